@@ -63,7 +63,7 @@ pub struct Cli {
     #[command(subcommand)]
     pub command: CliCommand,
 
-    /// Format of the answer
+    /// Output format
     #[arg(long, global = true, value_enum, default_value_t = Format::Text, env = "LEEWARD_FORMAT", hide_env = true)]
     pub format: Format,
 
@@ -229,7 +229,8 @@ impl ClusterArgs {
             )
     }
 
-    /// Returns the flags for a suggested command about a cluster with the context `configured` in `leeward.yaml`.
+    /// Returns these flags with `--context` replaced by `configured`, a cluster's context from
+    /// `leeward.yaml`. If `--context` was not given, it stays unset.
     #[must_use]
     pub fn for_context(&self, configured: Option<&str>) -> Self {
         let context = self

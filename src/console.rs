@@ -101,16 +101,19 @@ impl Console {
             let mut line = String::new();
             std::io::stdin().read_line(&mut line).ok()?;
             let input = line.trim();
-            let index = input
+            let by_number = input
                 .parse::<usize>()
                 .ok()
                 .and_then(|number| number.checked_sub(1));
-            let index = index.or_else(|| options.iter().position(|[name, _]| name == input));
+            let by_name = options.iter().position(|[name, _]| name == input);
 
-            match index.filter(|index| *index < options.len()) {
-                None if input.is_empty() => return None,
-                None => {}
-                index => return index,
+            if let Some(index) = by_number.or(by_name)
+                && index < options.len()
+            {
+                return Some(index);
+            }
+            if input.is_empty() {
+                return None;
             }
         }
     }

@@ -14,6 +14,7 @@ const CERTIFICATE_PROBLEMS: [(&str, &str); 5] = [
     ("expired", "has expired"),
     ("notvalidyet", "is not valid yet"),
     ("revoked", "is revoked"),
+    // rustls calls this `CaUsedAsEndEntity`.
     ("causedasendentity", "belongs to a CA, not to a server"),
 ];
 
@@ -44,14 +45,7 @@ pub(crate) fn classify_connection_error(
     server: &str,
     unknown_ca_clause: &str,
 ) -> (ConnectionError, String) {
-    // `std::io::Error` hides its cause from `source`.
-    let causes: Vec<_> = std::iter::successors(Some(error), |&cause| {
-        let inner = cause
-            .downcast_ref::<io::Error>()
-            .and_then(io::Error::get_ref);
-        inner.map_or_else(|| cause.source(), |inner| Some(inner))
-    })
-    .collect();
+    let causes: Vec<_> = std::iter::successors(Some(error), |&cause| next_cause(cause)).collect();
 
     // Skip the outermost message: it contains the URL, which could match any pattern.
     let messages: Vec<String> = causes
@@ -88,10 +82,11 @@ pub(crate) fn classify_connection_error(
     }
 
     let is_connecting = mentions(&["client error (connect)"]);
-    match causes
+    let io_error_kind = causes
         .iter()
-        .find_map(|cause| Some(cause.downcast_ref::<io::Error>()?.kind()))
-    {
+        .find_map(|cause| Some(cause.downcast_ref::<io::Error>()?.kind()));
+    // DNS and proxy failures come first, because their I/O error is not about the server itself.
+    match io_error_kind {
         _ if mentions(&["dns error", "failed to lookup"]) => {
             let preposition = if server.contains("://") { "in " } else { "" };
             (
@@ -140,6 +135,17 @@ pub(crate) fn classify_connection_error(
             )
         }
         _ => (ConnectionError::Interrupted, interrupted_message(server)),
+    }
+}
+
+/// Like `Error::source`, but also returns the error inside an `io::Error`, which `source` skips.
+fn next_cause<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a (dyn Error + 'static)> {
+    match error
+        .downcast_ref::<io::Error>()
+        .and_then(io::Error::get_ref)
+    {
+        Some(inner) => Some(inner),
+        None => error.source(),
     }
 }
 

@@ -13,6 +13,7 @@ const WRITE_FAILED: u8 = 4;
 
 #[expect(clippy::disallowed_methods, reason = "the clock is read only here")]
 fn main() -> ExitCode {
+    // The shell's completion script also starts leeward, only to get candidates.
     if commands::complete() {
         return ExitCode::SUCCESS;
     }
@@ -64,12 +65,9 @@ fn print_output(cli: &Cli, console: &Console, output: commands::CommandOutput) -
     }
 
     if let Some(failure) = output.failure {
-        print_error(
-            cli,
-            console,
-            &failure.into(),
-            cli.format == Format::Json && text.is_empty(),
-        );
+        // Stdout must hold a single JSON document, so the error goes there only if no report did.
+        let also_as_json = cli.format == Format::Json && text.is_empty();
+        print_error(cli, console, &failure.into(), also_as_json);
     }
 
     ExitCode::from(if written.is_ok() {
@@ -109,7 +107,8 @@ fn print_error(cli: &Cli, console: &Console, error: &anyhow::Error, also_as_json
 /// Prints a usage error. clap also returns the help and the version as errors.
 fn report_parse_error(error: &clap::Error) -> ExitCode {
     let written = error.print();
-    if !error.use_stderr() {
+    let is_help_or_version = !error.use_stderr();
+    if is_help_or_version {
         return if written.is_err() {
             ExitCode::from(WRITE_FAILED)
         } else {
@@ -120,6 +119,7 @@ fn report_parse_error(error: &clap::Error) -> ExitCode {
     if is_json_requested() {
         let text = error.render().to_string();
         let first_paragraph = text.split("\n\n").next().unwrap_or_default().trim();
+        // For a missing command, clap prints the help instead of a line with `error: `.
         let message = first_paragraph
             .strip_prefix("error: ")
             .unwrap_or("the command is missing");

@@ -51,6 +51,7 @@ pub(crate) fn run(
         .stdin(Stdio::null())
         .stdout(handle(&stdout)?)
         .stderr(handle(&stderr)?);
+    // 0 starts a new group whose id is that of the child.
     command.process_group(0);
     let mut child = command.spawn().context("it does not start")?;
 
@@ -64,17 +65,16 @@ pub(crate) fn run(
         kill_group(&mut child);
     }
 
-    let end = match status {
+    let exit = match status {
         _ if exceeds_limit() => ExitReason::OutputTooLarge,
         None => ExitReason::TimedOut,
         Some(status) if status.success() => ExitReason::Success,
-        Some(status) => status
-            .code()
-            .map_or(ExitReason::Signal, |_| ExitReason::Failure),
+        Some(status) if status.code().is_some() => ExitReason::Failure,
+        Some(_) => ExitReason::Signal,
     };
 
     Ok(ProcessOutput {
-        exit: end,
+        exit,
         stdout: read_from_start(&mut stdout, max_output_bytes)?,
         stderr: read_from_start(&mut stderr, max_output_bytes)?,
     })
@@ -169,6 +169,7 @@ mod tests {
 
     #[test]
     fn a_timeout_kills_the_whole_process_group() {
+        // The shell starts a grandchild that prints its process id and then sleeps.
         let result = run(
             sh("sh -c 'echo $$; exec sleep 600' & wait"),
             Duration::from_millis(300),
@@ -183,6 +184,7 @@ mod tests {
             .is_ok()
         {
             let state = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
+            // A killed process stays a zombie (state `Z`) until its new parent reaps it.
             if state.is_empty() || state.contains(") Z ") {
                 break;
             }

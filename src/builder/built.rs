@@ -9,6 +9,7 @@ use crate::model::path::RepoPath;
 
 pub(super) struct BuildTask<'a> {
     pub(super) files: &'a dyn Files,
+    /// The folder of the kustomization to build.
     pub(super) root: &'a RepoPath,
     /// Limits the files that the kustomization may read.
     pub(super) restrictor: Restrictor,
@@ -39,6 +40,7 @@ impl BuildOutput {
     /// The `text` fields are not updated.
     #[must_use]
     pub fn with_flux_changes(mut self, root: &Root) -> Self {
+        // An owner is a Flux `Kustomization` or an Argo CD `Application` that deploys the folder.
         let Some(owner) = root
             .owners()
             .find(|owner| owner.controller == Controller::Flux)
@@ -47,11 +49,17 @@ impl BuildOutput {
         };
 
         for BuiltObject { object, text } in &mut self.objects {
-            let namespace = owner
-                .namespace
-                .as_ref()
-                .filter(|_| object.id.namespace.is_some());
-            let variables = owner.substitutes.as_ref().filter(|_| text.contains('$'));
+            // An object without a namespace may be cluster-scoped, so it does not get one.
+            let namespace = if object.id.namespace.is_some() {
+                owner.namespace.as_ref()
+            } else {
+                None
+            };
+            let variables = if text.contains('$') {
+                owner.substitutes.as_ref()
+            } else {
+                None
+            };
             if namespace.is_none() && variables.is_none() {
                 continue;
             }
@@ -64,6 +72,7 @@ impl BuildOutput {
                 variables.apply(&mut value);
             }
 
+            // Recreate the object, because its id is derived from the value.
             *object = Object::new(value);
         }
 

@@ -30,6 +30,7 @@ pub(super) fn build(
 pub(super) fn convert_output(built: kustomize::Built) -> anyhow::Result<BuildOutput> {
     let texts = output::split_documents(&built.text);
     if texts.len() != built.objects.len() {
+        // They cannot be paired by position, so parse the objects from the text instead.
         return output::parse(built.text);
     }
 

@@ -28,32 +28,35 @@ pub(super) fn find_difference(
     let builtin = comparable_objects(builtin, extent);
     let program = comparable_objects(program, extent);
     for index in 0..builtin.len().max(program.len()) {
-        let left = builtin.get(index);
-        let right = program.get(index);
-        let id = left
-            .or(right)
+        let from_builtin = builtin.get(index);
+        let from_program = program.get(index);
+        let id = from_builtin
+            .or(from_program)
             .map(|built| built.object.id.to_string())
             .unwrap_or_default();
 
-        match (left, right) {
-            (Some(left), Some(right)) if left.text == right.text => {}
-            (Some(left), Some(right)) if left.object.id != right.object.id => {
+        match (from_builtin, from_program) {
+            (Some(from_builtin), Some(from_program)) if from_builtin.text == from_program.text => {}
+            (Some(from_builtin), Some(from_program))
+                if from_builtin.object.id != from_program.object.id =>
+            {
                 return Some(format!(
                     "`{id}` built in, `{}` by the program",
-                    right.object.id
+                    from_program.object.id
                 ));
             }
-            (Some(left), Some(right)) => {
+            (Some(from_builtin), Some(from_program)) => {
                 match first_different_path(
-                    &left.object.value,
-                    &right.object.value,
+                    &from_builtin.object.value,
+                    &from_program.object.value,
                     String::new(),
                     &names,
                 ) {
                     Some(path) => return Some(format!("`{id}` at `{path}`")),
-                    None if left.object.value == right.object.value => {
+                    None if from_builtin.object.value == from_program.object.value => {
                         return Some(format!("only the text of `{id}`"));
                     }
+                    // The values differ only in ways that are ignored, such as updated references.
                     None => {}
                 }
             }
@@ -61,6 +64,7 @@ pub(super) fn find_difference(
         }
     }
 
+    // All objects agree although the texts differ. That is expected only in a partial build.
     (extent == Extent::Whole).then(|| "the text between objects".to_owned())
 }
 
@@ -92,7 +96,8 @@ fn updated_reference_names(program: &BuildOutput, extent: Extent) -> BTreeSet<&s
     }
 }
 
-/// Returns the JSON pointer of the first difference. Ignores a string that became one of `names` by a prefix or suffix.
+/// Returns the JSON pointer of the first difference. Ignores a reference that was updated in `right`:
+/// a string such as `db` that became `prod-db`, where that is one of `names`.
 fn first_different_path(
     left: &Value,
     right: &Value,

@@ -16,6 +16,7 @@ pub(super) fn detect(task: &BuildTask) -> Result<Option<Version>, ReadError> {
     while !top.is_empty() && task.files.entry(&format!("{top}/.git"))?.is_none() {
         top = top.rsplit_once('/').map_or("", |(parent, _)| parent);
     }
+    // No `.git` was found. In a Git tree that is normal, but locally it would mean searching `/`.
     if top.is_empty() && task.is_local {
         Ok(None)
     } else {
@@ -36,6 +37,7 @@ fn detect_in_folder(files: &dyn Files, top: &str) -> Result<Option<Version>, Rea
             };
 
             match entry {
+                // Skip `.git` and bare repositories such as `name.git`.
                 Entry::Folder if extension != "git" => folders.push(path),
                 Entry::File { .. } if matches!(extension, "yaml" | "yml") => {
                     found.extend(versions_in(&likely_text(&files.read(&path)?)));
@@ -45,6 +47,7 @@ fn detect_in_folder(files: &dyn Files, top: &str) -> Result<Option<Version>, Rea
         }
     }
 
+    // Exactly one version remains if all are equal.
     found.dedup();
     Ok(if let [version] = found[..] {
         Some(version)
@@ -56,27 +59,42 @@ fn detect_in_folder(files: &dyn Files, top: &str) -> Result<Option<Version>, Rea
 /// Returns the kustomize version of each controller image in `text`.
 fn versions_in(text: &str) -> Vec<Version> {
     static IMAGE: LazyLock<Regex> = LazyLock::new(|| {
-        Regex::new(r"(fluxcd/kustomize-controller|argoproj/argocd):v([0-9]+)\.([0-9]+)")
-            .expect("the pattern is constant")
+        let controller = "(?<controller>fluxcd/kustomize-controller|argoproj/argocd)";
+        Regex::new(&format!(
+            r"{controller}:v(?<major>[0-9]+)\.(?<minor>[0-9]+)"
+        ))
+        .expect("the pattern is constant")
     });
     let version = |image: regex::Captures<'_>| {
-        let release = (image[2].parse::<u32>().ok()?, image[3].parse::<u32>().ok()?);
-        // The first releases of each controller that contain kustomize 5.7, 5.8.1 and 5.8.3.
-        let first_releases = if image[1].starts_with("fluxcd") {
-            [(1, 7), (1, 8), (u32::MAX, 0)]
+        let major = image["major"].parse().ok()?;
+        let minor = image["minor"].parse().ok()?;
+        if image["controller"].starts_with("fluxcd") {
+            Some(version_in_flux(major, minor))
         } else {
-            [(3, 2), (3, 3), (3, 6)]
-        };
-
-        Some(
-            Version::ALL[first_releases
-                .iter()
-                .filter(|first| release >= **first)
-                .count()],
-        )
+            Some(version_in_argo_cd(major, minor))
+        }
     };
 
     IMAGE.captures_iter(text).filter_map(version).collect()
+}
+
+/// Returns the kustomize version in a release of Flux's kustomize-controller.
+fn version_in_flux(major: u32, minor: u32) -> Version {
+    match (major, minor) {
+        release if release >= (1, 8) => Version::V5_8_1,
+        (1, 7) => Version::V5_7,
+        _ => Version::V5_6,
+    }
+}
+
+/// Returns the kustomize version in a release of Argo CD.
+fn version_in_argo_cd(major: u32, minor: u32) -> Version {
+    match (major, minor) {
+        release if release >= (3, 6) => Version::V5_8_3,
+        (3, 3..=5) => Version::V5_8_1,
+        (3, 2) => Version::V5_7,
+        _ => Version::V5_6,
+    }
 }
 
 #[cfg(test)]
@@ -93,10 +111,12 @@ mod tests {
             "image: ghcr.io/fluxcd/kustomize-controller:v1.7.3",
         );
 
+        // Only YAML files count.
         assert_eq!(
             detect_in([flux, ("notes.txt", "quay.io/argoproj/argocd:v3.6.4")]),
             Some(Version::V5_7)
         );
+        // Both controllers contain kustomize 5.7.
         assert_eq!(
             detect_in([
                 flux,
@@ -104,6 +124,7 @@ mod tests {
             ]),
             Some(Version::V5_7)
         );
+        // The controllers disagree.
         assert_eq!(
             detect_in([
                 flux,

@@ -17,16 +17,7 @@ pub(super) fn extract(stderr: &str) -> String {
     let text = NOISE.replace_all(stderr, "");
     let text = text.trim();
     let text = match text.split_once(KLOG_ERROR_PREFIX) {
-        // klog puts a multi-line message between `<` and `>`, and quotes a single line as a Go string.
-        Some((_, error)) => match error.strip_prefix('<') {
-            Some(block) => block
-                .strip_suffix("\n >")
-                .unwrap_or(block)
-                .replace("\n\t", "\n")
-                .trim()
-                .to_owned(),
-            None => serde_json::from_str(error).unwrap_or_else(|_| error.to_owned()),
-        },
+        Some((_, error)) => unquote_klog_value(error),
         None => text
             .strip_prefix("Error: ")
             .or_else(|| text.strip_prefix("error: "))
@@ -38,6 +29,18 @@ pub(super) fn extract(stderr: &str) -> String {
         "it failed without a message".to_owned()
     } else {
         text
+    }
+}
+
+/// klog puts a multi-line value between `<` and `>`, and indents each line with a tab. It quotes a
+/// single line as a Go string, which is usually valid JSON too.
+fn unquote_klog_value(value: &str) -> String {
+    match value.strip_prefix('<') {
+        Some(block) => {
+            let lines = block.strip_suffix("\n >").unwrap_or(block);
+            lines.replace("\n\t", "\n").trim().to_owned()
+        }
+        None => serde_json::from_str(value).unwrap_or_else(|_| value.to_owned()),
     }
 }
 

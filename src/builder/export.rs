@@ -1,4 +1,5 @@
-//! Copies the files that a root's build reads to a temporary folder, so that the external program can build it.
+//! Copies the files that a build reads to a temporary folder, so that an external program
+//! (`kustomize` or `kubectl`) can run it. The *root* is the folder with the kustomization to build.
 //!
 //! Paths and symbolic links are preserved, so the program's load restrictor behaves as it would in a checkout.
 
@@ -31,6 +32,7 @@ pub(super) struct ExportedRoot {
 impl ExportedRoot {
     pub(super) fn create(files: &dyn Files, root: &RepoPath) -> anyhow::Result<Self> {
         let inputs = list_build_inputs(files, root)?;
+        // Both the folder and its kustomization file may be symbolic links.
         let root = resolve(files, root)?.map_or_else(|| root.clone(), |resolved| resolved.real);
         let Some(file) = kustomization::find_in_folder(files, &root)? else {
             return Err(refused(format!("folder `{root}` has no kustomization")).into());
@@ -110,7 +112,7 @@ impl ExportedRoot {
         }
 
         let bytes = read_build_input(files, path)?;
-        // kubectl 1.32 expands nested YAML aliases until it runs out of time or memory.
+        // Refuse excessive YAML aliases, which kubectl 1.32 expands until it runs out of time or memory.
         if let Ok(text) = encoding::text(&bytes) {
             yaml::check_aliases(&text)?;
         }

@@ -1,4 +1,5 @@
-//! Makes the external program produce a partial build, which shows the objects as a patch will see them.
+//! Makes `kustomize` or `kubectl` produce a partial build, which shows the objects as a patch will
+//! see them.
 //!
 //! The program cannot stop early, so the fields of later phases are removed from the root's kustomization instead.
 //! Section 1.1 of `docs/kustomize.md` lists the phases.
@@ -30,6 +31,7 @@ pub(super) fn remove_later_fields(kustomization: &Kustomization, extent: Extent)
         .collect();
     fields.insert("sortOptions".to_owned(), json!({"order": "fifo"}));
 
+    // Reuse the file's spelling of the key, so that it does not appear twice.
     let key = fields
         .keys()
         .find(|key| key.eq_ignore_ascii_case("generatorOptions"))

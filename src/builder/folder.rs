@@ -13,6 +13,7 @@ use crate::kustomize::files::{Entry, Files, ReadError};
 pub struct LocalFiles;
 
 fn read_error(path: &str, error: &io::Error) -> ReadError {
+    // `Other` errors are made in this module and have their own message.
     let reason = if error.kind() == ErrorKind::Other {
         error.to_string()
     } else {
@@ -45,10 +46,15 @@ fn read_entry(path: &Path) -> io::Result<Entry> {
 }
 
 /// Converts an absolute link target into one that is relative to the link's folder.
+/// The builders refuse absolute targets. A link `/a/b/link` to `/c` becomes `../../c`.
 fn relative_link_target(path: &Path, target: &Path) -> String {
     let text = target.to_string_lossy();
     match text.strip_prefix('/') {
-        Some(rest) => "../".repeat(path.components().count().saturating_sub(2)) + rest,
+        Some(rest) => {
+            // Two components are not folders to climb out of: the leading `/` and the link's own name.
+            let depth = path.components().count().saturating_sub(2);
+            "../".repeat(depth) + rest
+        }
         None => text.into_owned(),
     }
 }
@@ -58,6 +64,7 @@ fn relative_link_target(path: &Path, target: &Path) -> String {
 fn read_regular_file(path: &Path) -> io::Result<Vec<u8>> {
     require_regular_file(&fs::metadata(path)?)?;
     let file = fs::File::open(path)?;
+    // Check again, in case the path was replaced between the first check and opening it.
     require_regular_file(&file.metadata()?)?;
     let mut bytes = Vec::new();
     file.take(FILE_BYTES as u64 + 1).read_to_end(&mut bytes)?;
@@ -166,6 +173,7 @@ mod tests {
             ("zero", "not a regular file"),
             ("sparse", "passes the limit of 33554432 bytes in one file"),
         ] {
+            // The kustomization refers to the file, as a resource or as a patch.
             for text in [
                 format!("resources: [{entry}]"),
                 format!("resources: []\npatches: [{{path: {entry}}}]"),
@@ -177,6 +185,7 @@ mod tests {
                 }
             }
 
+            // The file is the kustomization itself.
             fs::remove_file(folder.join("kustomization.yaml")).unwrap();
             fs::rename(folder.join(entry), folder.join("kustomization.yaml")).unwrap();
             for choice in [BuilderChoice::Builtin, BuilderChoice::Binary] {

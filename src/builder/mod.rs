@@ -148,10 +148,10 @@ impl Builder {
     /// Returns notes for the user if the program replaced the built-in builder, if its version is unknown, or if the
     /// output depends on the kustomize version.
     pub fn notes(&self) -> Vec<String> {
-        let has_unknown_version = self.unknown_program().is_some();
-        let needs_note = |name: &&String| {
-            *name != builtin::NAME && (self.choice != BuilderChoice::Verify || has_unknown_version)
-        };
+        // With `--builder verify`, the program always runs, so only an unknown version is worth a note.
+        let mentions_program =
+            self.choice != BuilderChoice::Verify || self.unknown_program().is_some();
+        let needs_note = |name: &&String| mentions_program && *name != builtin::NAME;
         let mut notes: Vec<_> = self
             .used_builders
             .borrow()
@@ -174,16 +174,17 @@ impl Builder {
 
     /// Describes the program, if it was used and leeward does not know how its version behaves.
     pub fn unknown_program(&self) -> Option<String> {
-        let has_built = self
+        let was_used = self
             .used_builders
             .borrow()
             .iter()
             .any(|name| name != builtin::NAME);
-        self.program
-            .get()?
-            .as_ref()
-            .filter(|program| has_built && program.known_version().is_none())
-            .map(KustomizeProgram::describe)
+        let program = self.program.get()?.as_ref()?;
+        if was_used && program.known_version().is_none() {
+            Some(program.describe())
+        } else {
+            None
+        }
     }
 
     /// Builds the folder `root` in `files`.
@@ -211,7 +212,7 @@ impl Builder {
             BuilderChoice::Builtin => self
                 .build_builtin(&task)?
                 .map_err(|error| builtin::to_failure(&error).into()),
-            BuilderChoice::Binary => self.build_with_program(&task, "")?.map_err(Into::into),
+            BuilderChoice::Binary => self.build_with_program(&task, None)?.map_err(Into::into),
             BuilderChoice::Verify => self.build_and_compare(&task),
         };
 
@@ -230,7 +231,7 @@ impl Builder {
                 if self.program().is_none() {
                     return Err(reason.hint(INSTALL_HINT).into());
                 }
-                self.build_with_program(task, &format!(", since {}", reason.message))?
+                self.build_with_program(task, Some(&reason))?
                     .map_err(Into::into)
             }
             // A newer kustomize may know the field that is unknown here.
@@ -238,7 +239,7 @@ impl Builder {
                 if self.program().is_some_and(KustomizeProgram::is_newer) =>
             {
                 let reason = builtin::to_failure(&error);
-                self.build_with_program(task, &format!(", since {}", reason.message))?
+                self.build_with_program(task, Some(&reason))?
                     .map_err(|_| reason.into())
             }
             Err(error) => Err(builtin::to_failure(&error).into()),
@@ -246,17 +247,20 @@ impl Builder {
     }
 
     fn build_and_compare(&self, task: &BuildTask) -> anyhow::Result<BuildOutput> {
-        let builtin_result = self
-            .build_builtin(task)?
-            .map_err(|error| (builtin::to_failure(&error), error));
-        if let Err((mut refusal, BuildError::Unsupported { .. })) = builtin_result {
-            refusal.message += ", so there is nothing to compare";
-            return Err(refusal.into());
-        }
+        let builtin_result = match self.build_builtin(task)? {
+            Ok(built) => Ok(built),
+            Err(error @ BuildError::Unsupported { .. }) => {
+                let mut refusal = builtin::to_failure(&error);
+                refusal.message += ", so there is nothing to compare";
+                return Err(refusal.into());
+            }
+            Err(error) => Err(builtin::to_failure(&error)),
+        };
 
-        let program_result = match (self.build_with_program(task, ""), &builtin_result) {
-            // The files are too broken to be exported for the program, so both builders agree.
-            (Err(error), Err((refusal, _))) if kind_of(&error) == FailureKind::Refused => {
+        let program_result = match (self.build_with_program(task, None), &builtin_result) {
+            // leeward refused to even copy the files for the program, and the built-in builder rejects them
+            // too. That counts as agreement.
+            (Err(error), Err(refusal)) if kind_of(&error) == FailureKind::Refused => {
                 return Err(refusal.clone().into());
             }
             (program_result, _) => program_result?,
@@ -268,8 +272,8 @@ impl Builder {
                     Some(difference) => difference,
                 }
             }
-            (Err((refusal, _)), Err(_)) => return Err(refusal.into()),
-            (Err((refusal, _)), Ok(_)) => {
+            (Err(refusal), Err(_)) => return Err(refusal.into()),
+            (Err(refusal), Ok(_)) => {
                 format!("only the built-in builder fails, {}", refusal.message)
             }
             (Ok(_), Err(refusal)) => format!("only the program fails, {}", refusal.message),
@@ -280,8 +284,10 @@ impl Builder {
             .into())
     }
 
-    /// The inner error is the built-in builder's own. If the output depends on the kustomize version, the root is built
-    /// again as the right version.
+    /// Runs the built-in builder. The inner error means that the build itself failed.
+    ///
+    /// Finding the right kustomize version can mean scanning the repository. So this builds as the
+    /// default version first, and builds again only if the output depends on the version.
     fn build_builtin(&self, task: &BuildTask) -> anyhow::Result<Result<BuildOutput, BuildError>> {
         let (mut built, differences) = builtin::build(task, &self.cache, Version::default());
         if !differences.is_empty() {
@@ -309,9 +315,11 @@ impl Builder {
             return Ok(*version);
         }
 
-        let program = self
-            .program()
-            .filter(|_| self.choice == BuilderChoice::Verify);
+        let program = if self.choice == BuilderChoice::Verify {
+            self.program()
+        } else {
+            None
+        };
         let version = match program.and_then(KustomizeProgram::known_version) {
             Some(version) => version,
             None => controller_version::detect(task)
@@ -322,20 +330,23 @@ impl Builder {
         Ok(*self.version.get_or_init(|| version))
     }
 
-    /// The inner error means that the program rejected the kustomization. `reason` is appended to its description.
+    /// Runs the program. The inner error means that it rejected the kustomization.
+    /// `fallback_reason` is the built-in builder's failure, if the program runs because of one.
     fn build_with_program(
         &self,
         task: &BuildTask,
-        reason: &str,
+        fallback_reason: Option<&Failure>,
     ) -> anyhow::Result<Result<BuildOutput, Failure>> {
         let missing =
             || external("no `kustomize` and no `kubectl` program in `PATH`").hint(INSTALL_HINT);
         let program = self.program().ok_or_else(missing)?;
         let built = program.build(task)?;
         if built.is_ok() {
-            self.used_builders
-                .borrow_mut()
-                .insert(format!("{}{reason}", program.describe()));
+            let description = match fallback_reason {
+                Some(reason) => format!("{}, since {}", program.describe(), reason.message),
+                None => program.describe(),
+            };
+            self.used_builders.borrow_mut().insert(description);
         }
 
         Ok(built.map_err(|failure| match &self.local_folder {

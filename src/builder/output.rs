@@ -25,13 +25,11 @@ pub(super) fn parse(text: String) -> anyhow::Result<BuildOutput> {
     Ok(BuildOutput { objects, text })
 }
 
+/// Returns each document with its final line break, and without the separator line.
 pub(super) fn split_documents(text: &str) -> Vec<String> {
-    let strip_separator = |document: &str| {
-        document
-            .strip_suffix("---\n")
-            .filter(|_| document.ends_with(DOCUMENT_SEPARATOR))
-            .unwrap_or(document)
-            .to_owned()
+    let strip_separator = |document: &str| match document.strip_suffix(DOCUMENT_SEPARATOR) {
+        Some(content) => format!("{content}\n"),
+        None => document.to_owned(),
     };
     text.split_inclusive(DOCUMENT_SEPARATOR)
         .map(strip_separator)

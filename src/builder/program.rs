@@ -85,7 +85,6 @@ impl KustomizeProgram {
                 "build"
             })
             .arg(export.root());
-
         command
             .arg("--load-restrictor")
             .arg(restrictor)
@@ -109,7 +108,6 @@ impl KustomizeProgram {
             "kustomize"
         };
         let version = self.version().unwrap_or("of unknown version");
-
         if self.known_version().is_some() {
             format!("{name} {version}")
         } else {
@@ -130,18 +128,21 @@ impl KustomizeProgram {
                 .map_while(|part| part.parse().ok())
                 .collect()
         };
+        let newest_known_minor = vec![5, 8];
+        // 5.8.1 also compares greater than `[5, 8]`, so known versions are excluded first.
         self.known_version().is_none()
             && self
                 .version()
-                .is_some_and(|version| components(version) > vec![5, 8])
+                .is_some_and(|version| components(version) > newest_known_minor)
     }
 
     fn version(&self) -> Option<&str> {
         let query_version = || {
             let mut command = Command::new(&self.path);
-            command
-                .arg("version")
-                .args(self.is_kubectl.then_some("--client"));
+            command.arg("version");
+            if self.is_kubectl {
+                command.arg("--client");
+            }
             let home = tempfile::tempdir().ok()?;
             let result = sandbox::run(command, home.path(), VERSION_TIMEOUT)
                 .ok()
@@ -166,7 +167,8 @@ fn parse_version(text: &str) -> Option<String> {
 fn find_executable(folder: &Path, name: &str) -> Option<PathBuf> {
     let path = folder.join(format!("{name}{}", env::consts::EXE_SUFFIX));
     let metadata = path.metadata().ok().filter(std::fs::Metadata::is_file)?;
-    (metadata.permissions().mode() & 0o111 != 0).then_some(path)
+    let has_execute_bit = metadata.permissions().mode() & 0o111 != 0;
+    has_execute_bit.then_some(path)
 }
 
 #[cfg(test)]
@@ -208,13 +210,9 @@ mod tests {
                 "kustomize of unknown version, but leeward knows only the output of 5.5 to 5.8",
             ),
         ] {
-            assert_eq!(
-                (
-                    program(version).describe().as_str(),
-                    program(version).known_version().is_some()
-                ),
-                (expected, !expected.contains(','))
-            );
+            let is_known = !expected.contains(UNKNOWN_VERSION_NOTE);
+            assert_eq!(program(version).describe(), expected);
+            assert_eq!(program(version).known_version().is_some(), is_known);
         }
     }
 

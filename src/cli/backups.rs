@@ -1,4 +1,8 @@
-//! The flags of `leeward backups`.
+//! The flags of `leeward backups`, which lists the backups of a database cluster or prints a script
+//! that copies them.
+//!
+//! A *storage* is an entry of the cluster's `spec.backup.storages`. A *target* is a destination
+//! defined in `leeward.yaml`. The doc comments of the flags are their help text.
 
 use std::path::PathBuf;
 
@@ -8,14 +12,21 @@ use clap::builder::BoolishValueParser;
 use super::ClusterArgs;
 use super::help::describe_context;
 
+/// Replaces the generic help of `--context`, a flag that several commands share.
+const CONTEXT_HELP: &str =
+    "Kubeconfig context of the cluster [default: from leeward.yaml, else the current one]";
+
 /// Arguments of `backups`.
 #[derive(Debug, Clone, Args)]
-#[command(mut_args = describe_context("Kubeconfig context of the cluster [default: that in leeward.yaml, else the current one]"))]
+#[command(mut_args = describe_context(CONTEXT_HELP))]
 pub struct BackupsArgs {
+    // `--context` and `--kubeconfig`, which select the Kubernetes API server.
     #[command(flatten)]
     pub live: ClusterArgs,
 
-    /// The cluster [default: the only one]
+    /// Database cluster whose backups to list [default: the only one]
+    ///
+    /// ROOT is the folder of the kustomization that deploys the cluster.
     #[arg(long, env = "LEEWARD_CLUSTER", value_name = "[ROOT:][NAMESPACE/]NAME")]
     #[arg(help_heading = "Backups")]
     pub cluster: Option<String>,
@@ -30,16 +41,17 @@ pub struct BackupsArgs {
     #[arg(help_heading = "Backups")]
     pub storage: Vec<String>,
 
-    /// Read the keys of the storages from their Secrets, to list how large the backups are
+    /// Show backup sizes, which needs the S3 keys from the storages' Secrets
     ///
-    /// Values are never shown.
+    /// The keys are never shown.
     #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Backups")]
     pub read_secrets: bool,
 
-    /// Print the shell script that copies backups and binlogs to this storage of the cluster or target of leeward.yaml
+    /// Print a shell script that copies backups and binlogs to TARGET
     ///
-    /// Without --storage, it copies what lies on other servers than this one.
+    /// TARGET is a storage of the cluster, or a target from leeward.yaml. Without --storage, the script
+    /// copies everything that is not already on the same S3 server as TARGET.
     #[arg(
         long,
         env = "LEEWARD_COPY_TO",
@@ -53,7 +65,7 @@ pub struct BackupsArgs {
     #[arg(help_heading = "Repository", default_value = ".")]
     pub repo: PathBuf,
 
-    /// Revision with leeward.yaml [default: the remote's default branch, else the checked-out one]
+    /// Git revision to read leeward.yaml from [default: the remote's default branch, else the checked-out one]
     #[arg(
         long,
         env = "LEEWARD_BASE",
@@ -62,7 +74,9 @@ pub struct BackupsArgs {
     )]
     pub base: Option<String>,
 
-    /// A flag that needs a context but was given without `--context`. `leeward.yaml` then has to provide one.
+    /// Not a flag. The parser stores `"--copy-to"` here if the user typed it without `--context` or
+    /// `--kubeconfig`. Copying must not rely on the current context, so the command then fails unless
+    /// `leeward.yaml` names one.
     #[arg(skip)]
     pub flag_without_context: Option<String>,
 }

@@ -111,7 +111,7 @@ const REQUIREMENTS: &[FlagRequirement] = &[
     },
 ];
 
-/// The flags that define a new storage. Variables that depend on a missing one would define only part of it.
+/// The flags that the definition of a new storage cannot do without.
 const STORAGE_FLAGS: [&str; 4] = ["bucket", "credentials_secret", "endpoint", "size"];
 
 /// Checks the rules of a command. Returns the first flag whose variable has to be ignored to satisfy them.
@@ -124,14 +124,16 @@ pub(super) fn find_variable_to_ignore(
 ) -> Result<Option<&'static str>, clap::Error> {
     for (first, second) in conflicts(command) {
         if is_set(matches, first) && is_set(matches, second) {
-            return match (
-                is_on_command_line(matches, first),
-                is_on_command_line(matches, second),
-            ) {
-                (true, false) => Ok(Some(second)),
-                (false, true) => Ok(Some(first)),
-                _ => Err(conflict_error(first, second)),
-            };
+            // A typed flag beats a variable. Two typed flags, or two variables, are an error.
+            let is_first_typed = is_on_command_line(matches, first);
+            let is_second_typed = is_on_command_line(matches, second);
+            if is_first_typed && !is_second_typed {
+                return Ok(Some(second));
+            }
+            if is_second_typed && !is_first_typed {
+                return Ok(Some(first));
+            }
+            return Err(conflict_error(first, second));
         }
     }
 
@@ -144,18 +146,22 @@ pub(super) fn find_variable_to_ignore(
         if !commands.contains(&command) || needs.iter().any(|flag| is_set(matches, flag)) {
             continue;
         }
+        let missing = needs[0];
         if let Some(flag) = find_on_command_line(matches, flags) {
-            return Err(missing_flag_error(flag, needs[0]));
+            return Err(missing_flag_error(flag, missing));
         }
 
+        // None of `flags` was typed, so any that is set comes from a variable.
         let Some(variable) = flags.iter().copied().find(|flag| is_set(matches, flag)) else {
             continue;
         };
-        // Without `--to`, `LEEWARD_ENDPOINT` is the only target that the user named, so it is not ignored.
+        // Without `--to`, `LEEWARD_ENDPOINT` is the only destination that the user named. Ignoring it
+        // could send the backups somewhere else, so report what is missing.
         if variable == "endpoint" && !is_set(matches, "to") {
-            return Err(missing_flag_error(variable, needs[0]));
+            return Err(missing_flag_error(variable, missing));
         }
-        if STORAGE_FLAGS.contains(&needs[0]) {
+        // Ignore a variable that would define half a storage. Other unused variables can stay set.
+        if STORAGE_FLAGS.contains(&missing) {
             return Ok(Some(variable));
         }
     }

@@ -187,6 +187,7 @@ pub(super) fn arrange(command: Command) -> Command {
         // Every flag has a variable with a predictable name, so the help does not list them.
         let arg = arg.hide_env(true);
         let detail_order = FIRST_DETAIL_ORDER + arg.get_display_order();
+        // Resetting the heading moves a main flag into clap's default section, which comes first.
         match help.flags.iter().position(|flag| arg.get_id() == flag) {
             Some(position) => arg.display_order(position).help_heading(Resettable::Reset),
             None => arg.display_order(detail_order).hide_short_help(true),
@@ -237,6 +238,7 @@ mod tests {
     #[test]
     fn every_example_parses() {
         for (line, _) in SHORT_HELP.iter().flat_map(|help| help.examples) {
+            // Cut the leeward command out of shell syntax such as `source <(...)` or `... | source`.
             let leeward = &line[line.find("leeward").expect("an example names the program")..];
             let words: Vec<&str> = leeward
                 .split([' ', ')'])

@@ -1,4 +1,4 @@
-//! The flags of `leeward key`.
+//! The flags of `leeward key`, which creates, tests and revokes S3 access keys.
 //!
 //! Keys are passed in files, because every user of a machine can see the arguments of a process.
 
@@ -18,7 +18,7 @@ pub struct KeyArgs {
     #[arg(help_heading = "Key", required = true)]
     pub credentials: PathBuf,
 
-    /// File with the keys of somebody who may make others [default: `MINIO_ROOT_USER` and `MINIO_ROOT_PASSWORD`]
+    /// File with an admin key that can create other keys [default: `MINIO_ROOT_USER` and `MINIO_ROOT_PASSWORD`]
     #[arg(
         long,
         env = "LEEWARD_ADMIN_CREDENTIALS",
@@ -34,8 +34,8 @@ pub struct KeyArgs {
 
     /// Disable the old key, once no Secret has it any more
     ///
-    /// Reads the Secrets of the storages and Backups. The file of --credentials says which key it is:
-    /// `OLD_ACCESS_KEY_ID=…`.
+    /// Reads the Secrets of the storages and Backups. The line `OLD_ACCESS_KEY_ID=…` in the
+    /// --credentials file names the old key.
     #[arg(long, env = "LEEWARD_REVOKE", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Key")]
     pub revoke: bool,
@@ -59,9 +59,10 @@ pub struct KeyArgs {
     #[arg(help_heading = "Storage")]
     pub cluster: Vec<String>,
 
-    /// A new storage instead: a target of leeward.yaml, or a name for the one of --endpoint and --bucket
+    /// Make the key for a new storage instead of an existing one
     ///
-    /// leeward makes its bucket if it is missing.
+    /// Name a target from leeward.yaml, or choose a name and give --endpoint and --bucket. leeward
+    /// creates the bucket if it is missing.
     #[arg(
         long,
         env = "LEEWARD_TO",
@@ -143,7 +144,8 @@ pub struct KeyArgs {
     )]
     pub base: Option<String>,
 
-    /// A flag that needs a context but was given without `--context`. `leeward.yaml` then has to provide one.
+    /// Not a flag. The parser stores `"--revoke"` or `"--read-secrets"` here if the user typed it without
+    /// `--context` or `--kubeconfig`. The command then fails unless `leeward.yaml` names a context.
     #[arg(skip)]
     pub flag_without_context: Option<String>,
 }

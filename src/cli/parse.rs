@@ -83,10 +83,11 @@ impl Cli {
             return Ok(cli);
         };
 
+        // An environment variable may have to give way, for example to a conflicting flag.
         let ignored = find_variable_to_ignore(name, matches)
             .map_err(|error| add_usage(error, &mut program, name))?;
         if let Some(flag) = ignored {
-            // Parsing again gives the flag its default value.
+            // Parse again without that variable, so that the flag gets its default value.
             let program =
                 program.mut_subcommand(name, |command| command.mut_arg(flag, ignore_variable));
             return Self::parse_with(program, args);
@@ -165,6 +166,7 @@ fn resolve_plan(args: &mut PlanArgs, matches: &ArgMatches) {
 fn resolve_propose(args: &mut ProposeArgs, matches: &ArgMatches) -> Result<(), clap::Error> {
     let pull = &args.pull;
     let incident = &mut args.recovery.incident;
+    // In the first stage, `--context` is meant for the preview in the pull request.
     if !pull.pr
         && incident.stage == Stage::Protect
         && let Some(flag) = find_on_command_line(matches, SERVER_FLAGS)
@@ -172,12 +174,13 @@ fn resolve_propose(args: &mut ProposeArgs, matches: &ArgMatches) -> Result<(), c
         return Err(missing_flag_error(flag, "pr"));
     }
 
-    // The cluster is searched for a successful backup on the target: in stage resume, or if the target failed before.
+    // The workflow uses this API server to look for a successful backup on the new storage.
     let cluster = ClusterArgs {
         context: pull.context.clone(),
         kubeconfig: pull.kubeconfig.clone(),
     };
     incident.live_cluster = cluster.is_explicit().then_some(cluster);
+    // `--pr` and `--push-to` imply `--push`.
     args.push.push |= pull.pr || args.push.push_to.is_some();
     Ok(())
 }
@@ -194,6 +197,7 @@ fn find_flag_without_context(matches: &ArgMatches, flags: &[&'static str]) -> Op
 fn resolve_evidence(args: &mut DiagnoseArgs, matches: &ArgMatches) {
     let evidence = &mut args.evidence;
     if !evidence.files.is_empty() && !is_on_command_line(matches, "log") {
+        // These logs came from `LEEWARD_LOG`.
         evidence.log.clear();
     }
     evidence.log.append(&mut evidence.files);
@@ -218,6 +222,7 @@ fn find_unused_probe_flag(args: &DiagnoseArgs, matches: &ArgMatches) -> Option<&
 
     let mut unused = Vec::new();
     if is_probe_without_url {
+        // The storages' own settings supply the region and the TLS mode.
         unused.extend(["region", "no_verify_tls"]);
     }
     if !sends_requests {

@@ -17,18 +17,21 @@ const TARGET_TIMEOUT_SECONDS: u64 = 30;
 pub struct ProbeArgs {
     /// Probe the storage from this machine with the requests a backup makes
     ///
-    /// The value is `https://HOST[:PORT]/BUCKET[/PREFIX]`. Without a value, leeward probes every S3 storage of --cluster, as the
-    /// cluster lists it, or else Git. It only reads. This is the default if --cluster is the only evidence.
+    /// The value is `https://HOST[:PORT]/BUCKET[/PREFIX]`. Without a value, leeward probes every S3
+    /// storage of --cluster, with the settings from the live cluster, or else from Git. That is the
+    /// default if --cluster is the only evidence. The probe only reads.
     #[arg(long, env = "LEEWARD_PROBE", value_name = "URL")]
     #[arg(num_args = 0..=1, default_missing_value = "")]
     pub probe: Option<String>,
 
     /// File with the keys of a storage, repeatable
     ///
-    /// The file is one that a shell, the AWS tools, MinIO or Kubernetes writes. If it has several accounts, `AWS_PROFILE` names
-    /// one. Without the name of a storage, the keys are those of the storage that failed. Without this flag, --read-secrets
-    /// takes them from the storage's Secret. Else leeward uses `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and
-    /// `AWS_SESSION_TOKEN`, which may be the keys of something else.
+    /// The file can be in the format of a shell, the AWS tools, MinIO or Kubernetes. If it has several
+    /// accounts, `AWS_PROFILE` selects one. Without `STORAGE=`, the keys are for the storage that failed.
+    ///
+    /// Without this flag, the keys come from the storage's Secret if --read-secrets is set. Otherwise
+    /// they come from `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`, which may
+    /// belong to another service.
     #[arg(long, env = "LEEWARD_CREDENTIALS", value_delimiter = ',')]
     #[arg(value_name = "[STORAGE=]FILE")]
     pub credentials: Vec<String>,
@@ -56,9 +59,10 @@ pub struct ProbeArgs {
     #[arg(long, env = "LEEWARD_WRITE_PROBE", value_parser = BoolishValueParser::new())]
     pub write_probe: bool,
 
-    /// Say if backups can move to the storage of --probe
+    /// Check whether backups can move to the storage that --probe names
     ///
-    /// Writes test objects, also in parts, as the binlog collector does. Finds out the region if the server says it.
+    /// Writes test objects, including a multipart upload as the binlog collector makes. Detects the
+    /// region if the server reports it.
     #[arg(long, env = "LEEWARD_AS_TARGET", value_parser = BoolishValueParser::new())]
     pub as_target: bool,
 
@@ -66,7 +70,7 @@ pub struct ProbeArgs {
     #[arg(long, env = "LEEWARD_NO_PROBE", value_parser = BoolishValueParser::new())]
     pub no_probe: bool,
 
-    /// The GitOps repository with --cluster, or a folder in it
+    /// The GitOps repository that defines --cluster, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
     pub repo: PathBuf,
 

@@ -1,4 +1,6 @@
 //! The flags for pushing, pull requests, comments and the output files of CI pipelines.
+//!
+//! A *forge* is the service that hosts the repository, such as GitHub or GitLab.
 
 use std::path::PathBuf;
 
@@ -81,7 +83,7 @@ pub struct PullArgs {
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Pull request")]
 pub struct CommentArgs {
-    /// Post the answer as a comment on the pull request, or update that comment
+    /// Post the report as a comment on the pull request, or update that comment
     #[arg(long, env = "LEEWARD_COMMENT", value_parser = BoolishValueParser::new())]
     pub comment: bool,
 

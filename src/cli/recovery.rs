@@ -1,4 +1,8 @@
 //! The flags of `leeward plan` and `leeward propose`.
+//!
+//! Both move backups from a failed *storage* to a *target*. They do so with an *overlay*, a folder
+//! with a Kustomize patch. One outage is an *incident*, which is handled in *stages*: `protect` moves
+//! the backups, and `resume` turns point-in-time recovery on again.
 
 use std::path::PathBuf;
 
@@ -88,7 +92,7 @@ pub struct RepositoryArgs {
     #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
     pub base: Option<String>,
 
-    /// Read leeward.yaml from this file [default: that of the base; `plan` prefers one that is not committed]
+    /// Read leeward.yaml from this file [default: the one in --base; `plan` prefers an uncommitted one]
     #[arg(long, env = "LEEWARD_CONFIG", value_name = "FILE")]
     pub config: Option<PathBuf>,
 
@@ -131,7 +135,7 @@ pub struct SelectionArgs {
     )]
     pub exclude: Vec<String>,
 
-    /// The storage that failed, or that a move leaves
+    /// The storage to move backups away from
     /// [default: that of the diagnosis or of the open incident, else the only one in use]
     #[arg(long, env = "LEEWARD_STORAGE", value_name = "NAME")]
     pub storage: Option<String>,
@@ -149,7 +153,7 @@ pub struct SelectionArgs {
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Target")]
 pub struct TargetArgs {
-    /// A target of leeward.yaml, a storage that the cluster has, or a name for the new storage below
+    /// Where backups go: a target from leeward.yaml, a storage of the cluster, or a name for a new storage
     /// [default: the only target that fits]
     #[arg(long, env = "LEEWARD_TO", value_name = "TARGET")]
     pub to: Option<String>,
@@ -174,7 +178,7 @@ pub struct TargetArgs {
     #[arg(long, env = "LEEWARD_CREDENTIALS_SECRET", value_name = "NAME")]
     pub credentials_secret: Option<String>,
 
-    /// The day on which the key in that Secret ends, `YYYY-MM-DD`. `status` warns before
+    /// Expiry date of the key in --credentials-secret, `YYYY-MM-DD`. `status` warns before that day
     #[arg(long, env = "LEEWARD_KEY_EXPIRES", value_name = "DATE")]
     pub key_expires: Option<Date>,
 
@@ -212,7 +216,7 @@ pub struct IncidentArgs {
     #[arg(long, env = "LEEWARD_INCIDENT", value_name = "ID")]
     pub incident: Option<String>,
 
-    /// The reason, which is kept in Git
+    /// Why the recovery is needed. The text is recorded in Git
     #[arg(long, env = "LEEWARD_REASON", value_name = "TEXT")]
     pub reason: Option<String>,
 
@@ -246,7 +250,7 @@ pub struct IncidentArgs {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Activation {
-    /// The first of the two that works
+    /// Try `component` first, then `append`
     Auto,
     /// A line in `components`
     Component,

@@ -20,6 +20,7 @@ fn all_flags() -> Vec<Arg> {
 fn every_flag_and_its_variable_are_named_after_the_field() {
     for flag in all_flags() {
         let id = flag.get_id().as_str();
+        // GitHub Actions sets variables such as `GITHUB_OUTPUT` itself, so they have no prefix.
         let prefix = if id.starts_with("github_") {
             ""
         } else {

@@ -1,4 +1,7 @@
-//! The flags of `leeward verify`.
+//! The flags of `leeward verify`, which checks that backups succeed after a recovery is merged.
+//!
+//! A recovery belongs to an *incident* and proceeds in *stages*. Each stage is one *proposal*: a
+//! commit with its branch and pull request. The result of the check is the *verdict*.
 
 use std::path::PathBuf;
 
@@ -110,7 +113,7 @@ pub struct BackupArgs {
     #[arg(long, env = "LEEWARD_TEST_BACKUP", value_parser = BoolishValueParser::new())]
     pub test_backup: bool,
 
-    /// Wait for this Backup object instead
+    /// Wait for this existing Backup object instead of creating a test backup
     #[arg(long, env = "LEEWARD_BACKUP", value_name = "NAME")]
     pub backup: Option<String>,
 
@@ -129,9 +132,9 @@ pub struct BackupArgs {
     #[arg(long, env = "LEEWARD_CA_FILE", value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
 
-    /// Write manifests that restore this backup, and the newest one on the old storage, to this file
+    /// Write restore manifests to this file: for the verified backup, and for the newest one on the old storage
     ///
-    /// Nothing is applied. Only a file of an earlier run is replaced.
+    /// Nothing is applied. An existing file is overwritten only if an earlier run wrote it.
     #[arg(long, env = "LEEWARD_RESTORE_MANIFEST", value_name = "FILE")]
     pub restore_manifest: Option<PathBuf>,
 }
@@ -151,7 +154,7 @@ pub struct WaitArgs {
 
     /// Also write the verdict to this file, for `propose --stage resume --verdict`
     ///
-    /// Only a verdict of an earlier run is replaced.
+    /// An existing file is overwritten only if it holds a verdict.
     #[arg(long, env = "LEEWARD_VERDICT_OUT", value_name = "FILE")]
     pub verdict_out: Option<PathBuf>,
 }

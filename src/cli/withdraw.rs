@@ -1,4 +1,5 @@
-//! The flags of `leeward withdraw`.
+//! The flags of `leeward withdraw`, which takes back an unmerged proposal: it closes the pull request
+//! on the forge (such as GitHub) and deletes the branch.
 
 use std::path::PathBuf;
 

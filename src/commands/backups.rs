@@ -17,6 +17,7 @@ pub(super) fn run(
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
+    // `--copy-to` must not rely on the current kubeconfig context.
     crate::workflow::forges::require_configured_context(
         args.flag_without_context.as_deref(),
         &args.repo,
@@ -41,11 +42,11 @@ pub(super) fn run(
         failure,
     } = backups::run(&request, now)?;
 
-    let code = failure
+    let exit_code = failure
         .as_ref()
         .map_or(0, |failure| failure.kind.exit_code());
     Ok(CommandOutput {
-        exit_code: code,
+        exit_code,
         failure,
         notes,
         ..CommandOutput::from_report(&report, format)

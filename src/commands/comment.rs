@@ -14,16 +14,20 @@ use crate::workflow::comments::{CommentRequest, post_comments};
 pub(super) struct CommentStep<'a> {
     pub(super) args: &'a CommentArgs,
     pub(super) timeout_seconds: u64,
-    /// See [`CommentRequest::kind`].
+    /// The kind of report, such as `preview`. Earlier comments of the same kind are replaced.
     pub(super) kind: &'static str,
     /// The head branch of the pull request.
     pub(super) branch: &'a str,
-    /// See [`CommentRequest::closed_pull`].
+    /// The base branch and the marker in the description, which identify a merged or closed pull
+    /// request. With `None`, the pull request must be open.
     pub(super) closed_pull: Option<(&'a str, Marker)>,
 }
 
 impl CommentStep<'_> {
     /// Posts the comments if `--comment` is set. An error is added to `output`, so that the report is still printed.
+    ///
+    /// `render` gets the size limit of a comment and returns the comments. `step` collects the outputs
+    /// for the CI pipeline.
     pub(super) fn post_if_requested(
         &self,
         repository: &Repository,

@@ -26,6 +26,7 @@ type NameLookup = fn(&Repository) -> anyhow::Result<BTreeSet<String>>;
 /// Prints the candidates if the completion script started this process, and returns whether it did.
 pub fn complete() -> bool {
     let current_dir = std::env::current_dir().ok();
+    // An error can only come from a completion request, so it counts as handled.
     CompleteEnv::with_factory(command_with_candidates)
         .var(REQUEST_VARIABLE)
         .try_complete(std::env::args_os(), current_dir.as_deref())
@@ -36,6 +37,7 @@ pub fn complete() -> bool {
 pub(super) fn script(shell: Shell) -> anyhow::Result<String> {
     let invoked_as = std::env::args_os().next().unwrap_or_default();
     let path = Path::new(&invoked_as);
+    // A relative path must keep working from other folders. A bare name is looked up in `PATH`.
     let program = if path.components().count() > 1 {
         std::env::current_dir()?.join(path)
     } else {
@@ -73,6 +75,7 @@ fn command_with_candidates() -> Command {
 
 /// Returns only the names that need no quotes, because the shell could execute parts of the others.
 fn candidates(lookup: NameLookup) -> Vec<CompletionCandidate> {
+    // Use a thread, so that a slow repository cannot block the shell beyond the timeout.
     let (sender, receiver) = mpsc::channel();
     std::thread::spawn(move || {
         sender.send(Repository::open(Path::new(".")).and_then(|repository| lookup(&repository)))

@@ -99,6 +99,7 @@ impl Demo {
     fn run_leeward(&self, line: &str) -> anyhow::Result<String> {
         let dir = self.dir.display().to_string();
         let (command, arguments) = line.split_once(' ').unwrap_or((line, ""));
+        // The process does not change directory, so prefix file names: the words with an extension.
         let resolve_file = |word: &str| {
             if Path::new(word).extension().is_some() {
                 format!("{dir}/{word}")
@@ -136,6 +137,7 @@ impl Demo {
     fn replay_verify(&self, incident: &str, recorded: &str) -> anyhow::Result<String> {
         let repository = Repository::open(&self.dir)?;
         let commit = repository.base(None)?.commit;
+        // The recording has placeholders in capitals for the values that differ in each run.
         let recorded = recorded
             .replace("INCIDENT", incident)
             .replace("COMMIT", &commit.id);
@@ -161,11 +163,11 @@ impl Demo {
     /// Returns the branch that was just proposed.
     fn proposed_branch(&self) -> anyhow::Result<String> {
         let branches = Repository::open(&self.dir)?.leeward_branches()?;
-        Ok(branches
+        let (name, _commit) = branches
             .into_iter()
             .next()
-            .context("nothing was proposed")?
-            .0)
+            .context("nothing was proposed")?;
+        Ok(name)
     }
 
     fn write(&self, name: &str, text: &str) -> anyhow::Result<()> {

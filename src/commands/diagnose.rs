@@ -33,11 +33,11 @@ pub(super) fn run(
         failure,
     } = diagnose::run(&request, now)?;
 
-    let code = failure
+    let exit_code = failure
         .as_ref()
         .map_or(0, |failure| failure.kind.exit_code());
     Ok(CommandOutput {
-        exit_code: code,
+        exit_code,
         failure,
         notes,
         ..CommandOutput::from_report(&report, format)
@@ -62,6 +62,7 @@ fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {
             path: args.probe.repo.clone(),
             base: args.probe.base.clone(),
         },
+        // The report suggests follow-up commands, which repeat these flags of the current run.
         access_flags: args.live.cluster.to_flags(),
         probe_flags: repeat_flags(Subcommand::Diagnose, &args.probe)
             .without(&["--probe", "--repo", "--base"])
@@ -71,7 +72,7 @@ fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {
 
 /// Selects an API server if a flag names one, or if `--cluster` is the only evidence and a default server exists.
 fn live_access(args: &DiagnoseArgs) -> Option<KubeOptions> {
-    // One request that hangs must leave time for the others.
+    // A request gets 40% of the total time, so that one that hangs leaves time for the others.
     let deadline = args.probe.time_limit();
     let request_timeout = (deadline * 2 / 5).max(Duration::from_secs(1));
     let access = KubeOptions {
@@ -91,6 +92,7 @@ fn to_probe_options(args: &ProbeArgs) -> ProbeOptions {
     let scope = match args.probe.as_deref() {
         _ if args.no_probe => ProbeScope::Off,
         None => ProbeScope::Auto,
+        // `--probe` without a URL.
         Some("") => ProbeScope::Storages,
         Some(url) => ProbeScope::Url(url.to_owned()),
     };

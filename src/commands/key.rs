@@ -6,12 +6,17 @@ use jiff::Timestamp;
 
 use super::CommandOutput;
 use crate::cli::{Format, KeyArgs, repeat_flags};
+use crate::failure::FailureKind;
 use crate::model::target::DEFAULT_REGION;
 use crate::suggestion::Subcommand;
 use crate::workflow::RepositoryOptions;
 use crate::workflow::keys::{self, KeyAction, KeyOutcome, KeyRequest, KeyStorage};
 
+/// The exit code if the storage denied a request with the key.
+const KEY_DOES_NOT_WORK: u8 = 1;
+
 pub(super) fn run(args: &KeyArgs, format: Format, now: Timestamp) -> anyhow::Result<CommandOutput> {
+    // `--revoke` and `--read-secrets` must not rely on the current kubeconfig context.
     crate::workflow::forges::require_configured_context(
         args.flag_without_context.as_deref(),
         &args.repo,
@@ -20,19 +25,21 @@ pub(super) fn run(args: &KeyArgs, format: Format, now: Timestamp) -> anyhow::Res
 
     let KeyOutcome { report, notes } = keys::run(&to_request(args), now)?;
 
-    let code = match report.works {
+    let exit_code = match report.works {
         Some(true) => 0,
-        Some(false) => 1,
-        None => 4,
+        Some(false) => KEY_DOES_NOT_WORK,
+        // The test could not tell whether the key works.
+        None => FailureKind::External.exit_code(),
     };
     Ok(CommandOutput {
-        exit_code: code,
+        exit_code,
         notes,
         ..CommandOutput::from_report(&report, format)
     })
 }
 
 fn to_request(args: &KeyArgs) -> KeyRequest {
+    // The report suggests a `leeward propose` command. Pass the repository and the target on to it.
     let mut propose_flags = repeat_flags(Subcommand::Propose, args).without(&[
         "--storage",
         "--context",
@@ -41,7 +48,8 @@ fn to_request(args: &KeyArgs) -> KeyRequest {
         "--cluster",
     ]);
 
-    // For a storage in Git, `--endpoint` is only its address from this machine.
+    // Without `--bucket`, the storage is defined in Git, and `--endpoint` is only its address from
+    // this machine. `propose` would take that flag for the definition of a new storage.
     if args.bucket.is_none() {
         propose_flags = propose_flags.without(&["--endpoint"]);
     }

@@ -136,10 +136,14 @@ pub fn run(
 
 /// Returns whether `--repo`, which defaults to the current folder, is inside a Git repository.
 pub fn has_repository(cli: &Cli) -> bool {
-    crate::git::Repository::is_inside_repository(cli.command.repo_and_base().0)
+    let (repo, _base) = cli.command.repo_and_base();
+    crate::git::Repository::is_inside_repository(repo)
 }
 
-/// Points a hint at the command's repository. Returns `None` if it suggests a flag that the command does not accept.
+/// Fits the hint of an error to the command that ran.
+///
+/// A hint that suggests flags is dropped if the command does not accept the first of them. A hint
+/// that suggests a command gets this run's `--repo` and `--base`, if it needs the repository.
 pub fn adapt_hint(command: &CliCommand, hint: &Hint) -> Option<Hint> {
     if let Hint::Flags(flags) = hint {
         let flag = flags.flag_names().next()?.strip_prefix("--");

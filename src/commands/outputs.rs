@@ -81,6 +81,7 @@ fn write_files(
     Ok(())
 }
 
+/// Names an exit code for later steps. `outside` means that an external system failed.
 fn exit_meaning(code: u8, step: &StepOutputs) -> &'static str {
     match code {
         0 => "done",
@@ -151,6 +152,7 @@ fn format_annotations(result: &StepResult) -> String {
             .map(|note| format_annotation("notice", "leeward", note, None)),
     );
     let mut seen = BTreeSet::new();
+    // Keep only the first occurrence of each line.
     commands.retain(|line| seen.insert(line.clone()));
 
     commands.concat()

@@ -18,6 +18,7 @@ pub(super) fn run(
 
     let mut recovery = to_recovery_request(&args.recovery)?;
     if args.direct {
+        // Suggested `plan` commands repeat these flags. `propose` does not accept them.
         recovery.flags.plan_only = Arguments::new()
             .switch("--direct")
             .optional_flag("--controller-context", args.controller_context.as_ref());

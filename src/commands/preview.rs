@@ -25,15 +25,16 @@ fn preview_and_comment(args: &PreviewArgs, format: Format) -> StepResult {
     let repository = Repository::open(&args.change.repo)?;
     let outcome = preview::run(&repository, &to_request(args))?;
 
-    let code = outcome.exit_code();
+    let exit_code = outcome.exit_code();
     let report = outcome.report;
     let mut output = CommandOutput {
-        exit_code: code,
+        exit_code,
         failure: outcome.failure,
         notes: outcome.notes,
         ..CommandOutput::from_report(&report, format)
     };
 
+    // A long report is split into several comments. The job summary has room for only the first.
     let summary = report
         .comments("preview", MAX_SUMMARY_BYTES)
         .into_iter()

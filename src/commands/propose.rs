@@ -80,7 +80,8 @@ fn to_request(args: &ProposeArgs) -> anyhow::Result<ProposeRequest> {
 fn step_outputs(report: &PlanReport) -> StepOutputs {
     let proposal = report.proposal.as_ref();
     let pull = proposal.and_then(|proposal| proposal.pull_request.as_ref());
-    let or_empty = |or_empty: Option<String>| or_empty.unwrap_or_default();
+    let or_empty = |value: Option<String>| value.unwrap_or_default();
+    // Without a pull request, link to the page that compares the branches.
     let url = pull
         .map(|pull| &pull.url)
         .or(proposal.and_then(|proposal| proposal.compare_url.as_ref()));

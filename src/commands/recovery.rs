@@ -34,6 +34,7 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
         target,
         incident,
     } = args;
+    // The incident id and the Secret name are parsed only to reject invalid ones early.
     if let Some(id) = &incident.incident {
         IncidentId::parse(id)?;
     }
@@ -129,7 +130,11 @@ fn read_verdict_file(path: &Path) -> anyhow::Result<SavedVerdict> {
     Ok(SavedVerdict { file, report })
 }
 
-/// Sorts the flags of this run into the groups from which suggested commands are built.
+/// Sorts the flags of this run into three groups, so that a suggested command can repeat some groups
+/// and change others:
+/// - `settings`: the builder, the failed storage, the target and the incident.
+/// - `clusters`: `--cluster`, `--all` and `--exclude`.
+/// - `stage`: `--stage`, and the flags that prove that a backup succeeded.
 fn repeat_recovery_flags(args: &RecoveryArgs) -> RecoveryFlags {
     let reason = args.incident.reason.as_deref().map(sanitize_line);
     let incident = repeat_flags(
@@ -157,6 +162,7 @@ fn repeat_recovery_flags(args: &RecoveryArgs) -> RecoveryFlags {
     }
 
     let mut stage = incident.without(&setting_names);
+    // Stages after the first (`protect`) read Backups from the API server, so they need its flags.
     if let Some(api_server) = &args.incident.live_cluster
         && args.incident.stage != Stage::Protect
     {
@@ -172,7 +178,7 @@ fn repeat_recovery_flags(args: &RecoveryArgs) -> RecoveryFlags {
     }
 }
 
-/// Returns the target that `--endpoint` or `--size` defines.
+/// Returns the target that flags define: an S3 storage with `--endpoint`, or volumes with `--size`.
 fn parse_inline_target(args: &TargetArgs) -> Result<Option<Target>, Failure> {
     let ca = args
         .ca_secret
@@ -231,12 +237,12 @@ pub(super) fn to_output(outcome: RecoveryOutcome, format: Format) -> CommandOutp
         failure,
         notes,
     } = outcome;
-    let code = failure
+    let exit_code = failure
         .as_ref()
         .map_or(0, |failure| failure.kind.exit_code());
 
     CommandOutput {
-        exit_code: code,
+        exit_code,
         failure,
         notes,
         ..CommandOutput::from_report(&report, format)

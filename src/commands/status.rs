@@ -24,12 +24,12 @@ pub(super) fn run(
         failure,
         notes,
     } = read_status(&to_request(args), now)?;
-    let code = failure
+    let exit_code = failure
         .as_ref()
         .map_or(0, |failure| failure.kind.exit_code());
 
     Ok(CommandOutput {
-        exit_code: code,
+        exit_code,
         failure,
         notes,
         ..CommandOutput::from_report(&report, format)

@@ -46,6 +46,7 @@ fn to_request(args: &VerifyArgs) -> VerifyRequest {
         wait,
         ..
     } = args;
+    // Without these, the flags of `proposal` are those that control how kustomizations are built.
     let selection_flags = [
         "--repo",
         "--base",
@@ -97,6 +98,8 @@ fn to_request(args: &VerifyArgs) -> VerifyRequest {
     }
 }
 
+/// Returns the flags to repeat when the report suggests running `verify` again. The flags that apply
+/// only to this attempt, such as the choice of backup and the timeout, are left out.
 fn rerun_flags(args: &VerifyArgs) -> Arguments {
     let mut flags = repeat_flags(Verify, &args.live)
         .append(&repeat_flags(Verify, &args.backup))

@@ -29,12 +29,12 @@ pub(super) fn run(args: &WithdrawArgs, format: Format) -> anyhow::Result<Command
         failure,
         notes,
     } = withdraw(&request)?;
-    let code = failure
+    let exit_code = failure
         .as_ref()
         .map_or(0, |failure| failure.kind.exit_code());
 
     Ok(CommandOutput {
-        exit_code: code,
+        exit_code,
         failure,
         notes,
         ..CommandOutput::from_report(&report, format)

@@ -83,10 +83,14 @@ pub fn list_retained(
 ) -> Result<Vec<RetainedBackup>, Failure> {
     let spec = cluster.backup()?;
     let cr_version = Version::parse(&cluster.cr_version).ok();
-    // With unknown versions, never promise that a backup stays.
-    let rules = operator
-        .or(cr_version)
-        .and_then(|_| VersionRules::new(operator, cr_version).ok());
+    let has_version = operator.is_some() || cr_version.is_some();
+    let rules = if has_version {
+        VersionRules::new(operator, cr_version).ok()
+    } else {
+        None
+    };
+    // If the version is unknown, assume that retention also deletes Backups with legacy labels, so as
+    // never to promise that a backup stays.
     let prunes_legacy = rules.is_none_or(|rules| rules.has(Quirk::PrunesByLegacyLabels));
 
     let belongs_to_cluster = |backup: &&BackupObject| {
@@ -146,7 +150,7 @@ pub fn recorded_storage(backup: &BackupObject, spec: &BackupSpec) -> Storage {
 
 /// Returns why a Backup is retained, and the number of successful runs until it is deleted.
 ///
-/// `cluster_backups` is sorted oldest first. The operator also counts the Backups that it is deleting, which are the oldest.
+/// `cluster_backups` is sorted oldest first.
 fn classify(
     backup: &BackupObject,
     spec: &BackupSpec,
@@ -168,7 +172,7 @@ fn classify(
     let Some(schedule) = spec.schedule(name) else {
         return (RetentionReason::ScheduleGone, None);
     };
-    let (Some(count), _) = schedule.retention() else {
+    let (Some(keep_count), _deletes_data) = schedule.retention() else {
         return (RetentionReason::NoLimit, None);
     };
 
@@ -177,7 +181,9 @@ fn classify(
         return (RetentionReason::LegacyLabels, None);
     }
 
-    let newer = cluster_backups
+    // Retention deletes a Backup once its schedule has `keep_count` newer successful ones. Like the
+    // operator, this also counts those that are being deleted.
+    let newer_count = cluster_backups
         .iter()
         .filter(|other| {
             other.schedule == backup.schedule
@@ -190,7 +196,7 @@ fn classify(
 
     (
         RetentionReason::Retention,
-        Some(count.saturating_sub(newer as u64)),
+        Some(keep_count.saturating_sub(newer_count as u64)),
     )
 }
 
@@ -274,6 +280,7 @@ mod tests {
         legacy["metadata"]["labels"] =
             json!({"ancestor": "1a2b3-daily", "cluster": "c1", "type": "cron"});
         legacy["metadata"]["finalizers"] = json!(["delete-s3-backup"]);
+        // (crVersion, why the Backup stays, whether deleting it leaves its data)
         let cases = [
             ("", RetentionReason::Retention, false),
             ("1.15.1", RetentionReason::Retention, false),
@@ -282,19 +289,19 @@ mod tests {
             ("1.18.0", RetentionReason::LegacyLabels, true),
         ];
 
-        for (version, kept, leaves_data) in cases {
+        for (version, reason, leaves_data) in cases {
             let mut cluster = cluster();
             cluster["spec"]["crVersion"] = json!(version);
             let retained = retained_in(&cluster, std::slice::from_ref(&legacy)).remove(0);
 
             assert_eq!(
                 (retained.reason, retained.leaves_data),
-                (kept, leaves_data),
+                (reason, leaves_data),
                 "{version}"
             );
             assert_eq!(
                 retained.estimated_deletion.is_some(),
-                kept == RetentionReason::Retention,
+                reason == RetentionReason::Retention,
                 "{version}"
             );
         }
@@ -324,6 +331,7 @@ mod tests {
         });
 
         let day = |day: &str| Some(format!("2026-11-{day}T03:00:00Z"));
+        // (name, reason, runs left, estimated deletion). Today is the 22nd, and `daily` keeps two.
         let expected = [
             ("d0", RetentionReason::Deleting, None, None),
             ("d1", RetentionReason::Retention, Some(1), day("23")),
@@ -377,9 +385,9 @@ mod tests {
         ];
 
         let retained = retained_in(&cluster(), &backups);
-        let kept: Vec<RetentionReason> = retained.iter().map(|entry| entry.reason).collect();
+        let reasons: Vec<RetentionReason> = retained.iter().map(|entry| entry.reason).collect();
         assert_eq!(
-            kept,
+            reasons,
             [
                 RetentionReason::OnDemand,
                 RetentionReason::ScheduleGone,
@@ -388,8 +396,10 @@ mod tests {
             ]
         );
         assert!(
-            kept[..3].iter().all(|kept| kept.needs_manual_deletion())
-                && !kept[3].needs_manual_deletion()
+            reasons[..3]
+                .iter()
+                .all(|reason| reason.needs_manual_deletion())
+                && !reasons[3].needs_manual_deletion()
         );
         assert!(
             retained

@@ -58,26 +58,26 @@ impl Failure {
     }
 }
 
-pub fn refused(fact: impl Into<String>) -> Failure {
+pub fn refused(message: impl Into<String>) -> Failure {
     Failure {
         kind: FailureKind::Refused,
-        message: fact.into(),
+        message: message.into(),
         hint: None,
     }
 }
 
-pub fn external(fact: impl Into<String>) -> Failure {
+pub fn external(message: impl Into<String>) -> Failure {
     Failure {
         kind: FailureKind::External,
-        message: fact.into(),
+        message: message.into(),
         hint: None,
     }
 }
 
-pub fn usage(fact: impl Into<String>) -> Failure {
+pub fn usage(message: impl Into<String>) -> Failure {
     Failure {
         kind: FailureKind::Usage,
-        message: fact.into(),
+        message: message.into(),
         hint: None,
     }
 }

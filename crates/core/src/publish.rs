@@ -3,6 +3,8 @@
 //!
 //! The commands read the key from its file, so it never appears in arguments. If the destination is uncertain, a delivery
 //! has only a note. `Err(String)` carries that note throughout this module.
+//!
+//! A *site* is a Kubernetes cluster that the repository is deployed to.
 
 mod external;
 mod sealed;
@@ -20,6 +22,8 @@ use crate::suggestion::quoted;
 pub const KEY_FIELDS: [&str; 3] = ["AWS_ACCESS_KEY_ID", SECRET_KEY, SESSION_TOKEN];
 const SECRET_KEY: &str = "AWS_SECRET_ACCESS_KEY";
 const SESSION_TOKEN: &str = "AWS_SESSION_TOKEN";
+/// The most files that a note lists as possible sources of a Secret.
+const MAX_LISTED_PATHS: usize = 5;
 
 const PLAIN_TEXT_ADVICE: &str = "everybody who reads the repository knows its keys: encrypt it with SOPS before you write new ones";
 const UNKNOWN_CONTEXT: &str =
@@ -59,7 +63,7 @@ pub struct Delivery {
     pub namespace: Option<String>,
     /// Its name.
     pub secret: String,
-    /// The root of the cluster that reads it.
+    /// The folder of the kustomization that deploys the database cluster which reads the Secret.
     pub root: RepoPath,
     /// The kubeconfig context of that cluster, if known.
     pub context: Option<String>,
@@ -114,7 +118,7 @@ impl Delivery {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum KubeContext<'a> {
     Named(&'a str),
-    /// No context is named, and nothing points to a second site.
+    /// No context is named, but there seems to be only one site, so the current context will do.
     Current,
     /// The cluster may run on any of several sites.
     Unknown,
@@ -127,9 +131,11 @@ pub struct DeliveryRequest<'a> {
     pub secret: &'a str,
     /// The key file. It has exactly one line `NAME=VALUE` for each field, and no value needs escaping.
     pub key_file: &'a str,
+    /// Whether the key has a session token.
     pub has_token: bool,
     pub context: KubeContext<'a>,
     pub kubeconfig: Option<&'a str>,
+    /// The Sealed Secrets certificate and controller that Git shows for the site.
     pub sealing: &'a Sealing,
     /// The source of another Secret of the cluster: a new Secret is encrypted in the same way.
     pub model_source: Option<&'a SecretSource>,
@@ -173,7 +179,7 @@ impl DeliveryRequest<'_> {
             SecretLookup::Ambiguous(paths) => {
                 let paths: Vec<String> = paths
                     .iter()
-                    .take(5)
+                    .take(MAX_LISTED_PATHS)
                     .map(|path| format!("`{path}`"))
                     .collect();
                 let reason = format!(
@@ -241,7 +247,8 @@ impl DeliveryRequest<'_> {
             return None;
         };
 
-        // A folder outside the root may be a base of other sites too.
+        // Put the file next to the other Secret, unless that is outside this cluster's folder, where
+        // other sites may include it too.
         let folder = if model.file.is_in(self.root) {
             model.file.parent()
         } else {
@@ -304,7 +311,7 @@ impl DeliveryRequest<'_> {
         }
     }
 
-    /// Returns the fields that the tested key has.
+    /// Returns the fields of the new key: all of them, or all but the session token, which is last.
     fn fields(&self) -> &'static [&'static str] {
         if self.has_token {
             &KEY_FIELDS

@@ -32,7 +32,7 @@ pub(super) struct Accumulator<'a> {
     pub(super) cache: &'a Cache,
     pub(super) budget: NodeBudget<'a>,
     pub(super) versions: &'a VersionTracker,
-    /// The last id given to a shared scalar. See `Scalar::shared_id`.
+    /// A counter for `Scalar::shared_id`, which links the copies of one label value in an object.
     pub(super) last_shared_id: Cell<u32>,
     /// Folders loaded so far.
     pub(super) folders: Cell<usize>,
@@ -47,8 +47,17 @@ pub(super) struct BuildTarget {
     pub(super) chain: Vec<String>,
     pub(super) file: String,
     pub(super) kustomization: Arc<KustomizationFile>,
-    /// How far it is run.
+    /// Whether all steps run, or the build stops early. Included kustomizations always run whole.
     pub(super) extent: Extent,
+}
+
+/// How a kustomization includes another folder.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Inclusion {
+    /// Listed in `resources` or `bases`.
+    Base,
+    /// Listed in `components`.
+    Component,
 }
 
 /// The objects, configuration and variables that have been loaded so far.
@@ -108,7 +117,7 @@ impl Accumulator<'_> {
                 .filter(|resolved| matches!(resolved.entry, Entry::File { .. }));
             match resolved.map(|resolved| self.loader.load_resolved(root, resolved)) {
                 Some(Ok(loaded)) => found.push(loaded),
-                // A file the restrictor refuses counts as absent here, as in kustomize.
+                // As in kustomize, a link that `--load-restrictor` forbids counts as a missing file.
                 None | Some(Err(BuildError::Invalid { .. })) => {}
                 Some(Err(error)) => return Err(error),
             }
@@ -139,22 +148,23 @@ impl Accumulator<'_> {
     /// Runs all steps of a kustomization.
     pub(super) fn run(&self, target: &BuildTarget, accumulated: &mut Accumulated) -> Result<()> {
         let kustomization = &target.kustomization;
+        // A component inherits objects that an earlier component may have renamed or deleted.
         accumulated.collection.rebuild_index();
         for path in kustomization.resources.iter().chain(&kustomization.bases) {
             self.add_resource(target, path, accumulated)?;
         }
 
-        self.merge_configuration(target, accumulated)?;
+        self.load_configurations(target, accumulated)?;
         for generator in &kustomization.config_map_generator {
             self.generate(target, "ConfigMap", generator, &mut accumulated.collection)?;
         }
         for generator in &kustomization.secret_generator {
             self.generate(target, "Secret", generator, &mut accumulated.collection)?;
         }
-
         self.run_generator_plugins(target, &mut accumulated.collection)?;
+
         for path in &kustomization.components {
-            self.add_folder(target, path, true, accumulated)?;
+            self.add_folder(target, path, Inclusion::Component, accumulated)?;
         }
 
         let configuration = accumulated.configuration();
@@ -168,7 +178,7 @@ impl Accumulator<'_> {
     }
 
     /// Merges the default transformer configuration and the files in `configurations`.
-    fn merge_configuration(
+    fn load_configurations(
         &self,
         target: &BuildTarget,
         accumulated: &mut Accumulated,
@@ -177,7 +187,8 @@ impl Accumulator<'_> {
         let mut from_files = TransformerConfig::default();
         for path in &target.kustomization.configurations {
             let loaded = self.loader.load(&target.root, path)?;
-            from_files = json::read(&loaded.bytes, true, &self.budget)
+            let rejects_duplicate_keys = true;
+            from_files = json::read(&loaded.bytes, rejects_duplicate_keys, &self.budget)
                 .and_then(|data| from_files.merged(&TransformerConfig::read(&data)?, &self.budget))
                 .map_err(|error| error.in_file(&loaded.path))?;
         }
@@ -196,19 +207,20 @@ impl Accumulator<'_> {
         path: &str,
         accumulated: &mut Accumulated,
     ) -> Result<()> {
-        // A remote entry need not be a path that stays in the tree.
-        let is_path = !is_remote(path) || join(&target.root, path).is_some();
-        let resolved = if is_path {
-            self.loader.find(&target.root, path)?
-        } else {
+        // An entry that looks remote may still be a local file, so it is looked up too. But if it leaves
+        // the tree, the lookup would fail with a path error. Let `add_folder` handle that entry.
+        let leaves_tree = join(&target.root, path).is_none();
+        let resolved = if is_remote(path) && leaves_tree {
             None
+        } else {
+            self.loader.find(&target.root, path)?
         };
 
         match resolved {
             Some(resolved) if matches!(resolved.entry, Entry::File { .. }) => {
                 self.add_file(target, resolved, accumulated)
             }
-            _ => self.add_folder(target, path, false, accumulated),
+            _ => self.add_folder(target, path, Inclusion::Base, accumulated),
         }
     }
 
@@ -238,7 +250,7 @@ impl Accumulator<'_> {
         &self,
         target: &BuildTarget,
         path: &str,
-        is_component: bool,
+        inclusion: Inclusion,
         accumulated: &mut Accumulated,
     ) -> Result<()> {
         if is_always_remote(path) {
@@ -246,6 +258,7 @@ impl Accumulator<'_> {
         }
 
         // Wrong indentation can join two list entries into one path: `../a - ../b`.
+        // Newer versions of kustomize reject such a path.
         let has_inner_dots = |part: &str| part != ".." && part.contains("..");
         if path.split('/').any(has_inner_dots)
             && self
@@ -262,7 +275,6 @@ impl Accumulator<'_> {
                 None if is_remote(path) => return Err(remote(path)),
                 None => return Err(invalid(format!("`{path}` is neither a file nor a folder"))),
             };
-        let limit = self.options.limits.includes;
 
         if target
             .chain
@@ -274,36 +286,38 @@ impl Accumulator<'_> {
             )));
         }
 
+        let limit = self.options.limits.includes;
         if target.chain.len() >= limit {
             return Err(over_limit(format!("{limit} bases inside each other")));
         }
 
         let child = self.load_target(&root, &target.chain)?;
-        if child.kustomization.is_component() != is_component {
-            let wanted = if is_component {
-                "a Component"
-            } else {
-                "no Component"
-            };
-            return Err(invalid(format!("expected {wanted} in `{root}`")));
+        match inclusion {
+            Inclusion::Component if !child.kustomization.is_component() => {
+                return Err(invalid(format!("expected a Component in `{root}`")));
+            }
+            Inclusion::Base if child.kustomization.is_component() => {
+                return Err(invalid(format!("expected no Component in `{root}`")));
+            }
+            _ => {}
         }
 
         let run = |accumulated: &mut Accumulated| {
             self.run(&child, accumulated)
                 .map_err(|error| error.in_file(&child.file))
         };
-        if !is_component {
+        if inclusion == Inclusion::Base {
             let mut base = Accumulated::default();
             run(&mut base)?;
             return accumulated.add_base(base, &self.budget);
         }
 
         run(accumulated)?;
-        // kustomize merges a component's result into an empty accumulator, which repeats these two steps.
-        if let Some(known) = accumulated.configuration.take() {
-            accumulated.merge_configuration(&known, &self.budget)?;
+        // kustomize now merges the component's result into an empty accumulator. That has two effects:
+        // overlapping field specs are dropped from the configuration, and duplicate ids are an error.
+        if let Some(configuration) = accumulated.configuration.take() {
+            accumulated.merge_configuration(&configuration, &self.budget)?;
         }
-
         accumulated.collection.check_unique()
     }
 }

@@ -7,10 +7,18 @@ use super::field_write::set_scalar;
 use super::node::Tag;
 use super::object::{PREFIXES, SUFFIXES};
 
-/// Adds a name prefix or suffix, and records it in a build annotation for resolving name references later.
+/// The end of a name that gets the text.
+#[derive(Clone, Copy)]
+pub(super) enum Affix {
+    Prefix,
+    Suffix,
+}
+
+/// Adds `text` to the fields that `specs` select. A renamed object records the text and its old id
+/// in internal annotations, so that references to it can be updated later.
 pub(super) fn add_affix(
     collection: &mut ObjectCollection,
-    is_prefix: bool,
+    affix: Affix,
     text: &str,
     specs: &[FieldSpec],
 ) -> Result<()> {
@@ -18,17 +26,27 @@ pub(super) fn add_affix(
         return Ok(());
     }
 
+    let annotation = match affix {
+        Affix::Prefix => PREFIXES,
+        Affix::Suffix => SUFFIXES,
+    };
     for object in &mut collection.objects {
-        let original = object.original_id().gvk;
-        let is_service =
-            &*original.group == "apiregistration.k8s.io" && &*original.kind == "APIService";
-        if is_service || matches!(&*original.kind, "CustomResourceDefinition" | "Namespace") {
+        // kustomize never adds a prefix or suffix to these three kinds.
+        let original_gvk = object.original_id().gvk;
+        let is_api_service =
+            &*original_gvk.group == "apiregistration.k8s.io" && &*original_gvk.kind == "APIService";
+        if is_api_service
+            || matches!(
+                &*original_gvk.kind,
+                "CustomResourceDefinition" | "Namespace"
+            )
+        {
             continue;
         }
 
-        for spec in specs.iter().filter(|spec| spec.applies_to(&original)) {
+        for spec in specs.iter().filter(|spec| spec.applies_to(&original_gvk)) {
             if *spec.path == ["metadata", "name"] {
-                object.append_to_annotation(if is_prefix { PREFIXES } else { SUFFIXES }, text)?;
+                object.append_to_annotation(annotation, text)?;
                 object.store_previous_id()?;
             }
 
@@ -39,10 +57,9 @@ pub(super) fn add_affix(
                 CreateMode::Scalar(Tag::Str),
                 &mut |node| {
                     let name = node.text();
-                    let name = if is_prefix {
-                        format!("{text}{name}")
-                    } else {
-                        format!("{name}{text}")
+                    let name = match affix {
+                        Affix::Prefix => format!("{text}{name}"),
+                        Affix::Suffix => format!("{name}{text}"),
                     };
                     set_scalar(node, &name, Tag::None)
                 },

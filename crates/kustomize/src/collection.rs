@@ -25,10 +25,12 @@ impl ObjectCollection {
     }
 
     fn push(&mut self, object: Object) {
+        let index = self.objects.len();
         for id in object.all_ids() {
             let indices = self.names.entry(id.name).or_default();
-            if indices.last() != Some(&self.objects.len()) {
-                indices.push(self.objects.len());
+            // Several ids of an object can have the same name. List the object only once.
+            if indices.last() != Some(&index) {
+                indices.push(index);
             }
         }
         self.objects.push(object);
@@ -81,14 +83,13 @@ impl ObjectCollection {
     /// Fails when two objects have the same identity.
     pub(super) fn check_unique(&self) -> Result<()> {
         let mut seen = HashSet::with_capacity(self.objects.len());
-        match self
-            .objects
-            .iter()
-            .find(|object| !seen.insert(object.id().key()))
-        {
-            Some(object) => Err(duplicate_error(object)),
-            None => Ok(()),
+        for object in &self.objects {
+            let is_new = seen.insert(object.id().key());
+            if !is_new {
+                return Err(duplicate_error(object));
+            }
         }
+        Ok(())
     }
 
     /// Drops objects that have become empty.
@@ -97,6 +98,7 @@ impl ObjectCollection {
     }
 
     /// Returns the index of the only object with this current or previous id.
+    /// It scans all objects, so it also works while the name index is out of date.
     pub(super) fn find_by_id(&self, id: &Id) -> Result<usize> {
         match self.matching_any_id(|other| id.equals(other)).as_slice() {
             [index] => Ok(*index),

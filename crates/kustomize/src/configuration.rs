@@ -15,7 +15,8 @@ use super::field_spec::{self, FieldSpec};
 use super::options::Limits;
 use super::order::default_sort_key;
 
-/// This many comparisons of field specs take one node from the budget.
+/// Merging takes quadratic time, so it is charged to the build's size limit (`NodeBudget`). This
+/// many comparisons of field specs cost as much as one YAML node.
 const COMPARISONS_PER_NODE: usize = 64;
 
 type SharedConfiguration = Arc<TransformerConfig>;
@@ -115,11 +116,12 @@ impl TransformerConfig {
             .flat_map(|reference| &reference.field_specs)
         {
             spec.check()?;
-            // References are resolved with an index of object ids. These paths could change an id while it is in use.
+            // References are resolved with an index of object ids, so updating one must not change an id.
+            // A top-level field could be `kind` or `metadata`. Only `subjects` is known to be safe.
             let path: Vec<&str> = spec.path.iter().map(String::as_str).collect();
-            if matches!(path[..], ["metadata", "name" | "namespace"])
-                || (path.len() == 1 && path != ["subjects"])
-            {
+            let is_id_field = matches!(path[..], ["metadata", "name" | "namespace"]);
+            let is_unsafe_top_level_field = path.len() == 1 && path != ["subjects"];
+            if is_id_field || is_unsafe_top_level_field {
                 return Err(unsupported(format!(
                     "the path `{}` in `nameReference`",
                     path.join("/")
@@ -131,6 +133,7 @@ impl TransformerConfig {
         Ok(configuration)
     }
 
+    /// Counts the field specs and name references. It takes `&mut self` only for `spec_lists_mut`.
     fn spec_count(&mut self) -> usize {
         let references = self
             .name_reference

@@ -2,6 +2,8 @@
 //!
 //! Field names are case-insensitive, a null field counts as absent, and an unknown field is an error.
 //! Values may be secret, so error messages never include them.
+//!
+//! An error is `invalid` if kustomize fails too, and `unsupported` if kustomize may accept the input.
 
 use serde::de::value::{MapDeserializer, SeqDeserializer};
 use serde::de::{DeserializeOwned, Deserializer, Expected, IntoDeserializer, Visitor};
@@ -15,7 +17,7 @@ pub(super) fn decode<T: DeserializeOwned>(value: &Value, field_path: &str) -> Re
     T::deserialize(GoDecoder {
         value,
         field_path: field_path.to_owned(),
-        is_lenient: false,
+        ignores_unknown_fields: false,
     })
 }
 
@@ -24,14 +26,14 @@ pub(super) fn decode_lenient<T: DeserializeOwned>(value: &Value, field_path: &st
     T::deserialize(GoDecoder {
         value,
         field_path: field_path.to_owned(),
-        is_lenient: true,
+        ignores_unknown_fields: true,
     })
 }
 
 struct GoDecoder<'a> {
     value: &'a Value,
     field_path: String,
-    is_lenient: bool,
+    ignores_unknown_fields: bool,
 }
 
 impl<'de> GoDecoder<'de> {
@@ -44,7 +46,7 @@ impl<'de> GoDecoder<'de> {
         Self {
             value,
             field_path,
-            is_lenient: self.is_lenient,
+            ignores_unknown_fields: self.ignores_unknown_fields,
         }
     }
 
@@ -75,7 +77,8 @@ impl<'de> GoDecoder<'de> {
         }
     }
 
-    /// A non-ASCII key is only unsupported, because Go's Unicode case folding might match it to a field.
+    /// Go folds case by Unicode rules, so it might match a non-ASCII key to a field. Such a key is
+    /// therefore reported as unsupported instead of invalid.
     fn unknown_field_error(&self, key: &str) -> BuildError {
         let field_path = if self.field_path.is_empty() {
             String::new()
@@ -125,7 +128,7 @@ impl<'de> Deserializer<'de> for GoDecoder<'de> {
         let item = |value| Self {
             value,
             field_path: self.field_path.clone(),
-            is_lenient: self.is_lenient,
+            ignores_unknown_fields: self.ignores_unknown_fields,
         };
         visitor.visit_seq(SeqDeserializer::new(items.iter().map(item)))
     }
@@ -155,7 +158,7 @@ impl<'de> Deserializer<'de> for GoDecoder<'de> {
             });
 
             let Some(name) = name else {
-                if self.is_lenient && key.is_ascii() {
+                if self.ignores_unknown_fields && key.is_ascii() {
                     continue;
                 }
                 return Err(self.unknown_field_error(key));
@@ -168,6 +171,7 @@ impl<'de> Deserializer<'de> for GoDecoder<'de> {
             fields.push((name, self.child(name, value)));
         }
 
+        // Null fields are dropped last, so that the checks above apply to them too.
         fields.retain(|(_, field)| !field.value.is_null());
         visitor.visit_map(MapDeserializer::new(fields.into_iter()))
     }

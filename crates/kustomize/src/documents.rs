@@ -34,6 +34,7 @@ fn has_tab_after_dash(line: &str) -> bool {
 
 /// Refuses the characters that YAML 1.1 readers reject, or that YAML 1.1 and 1.2 read differently.
 fn check_characters(text: &str) -> Result<()> {
+    // Fast path for printable ASCII.
     if text
         .bytes()
         .all(|byte| matches!(byte, b'\t' | b'\n' | b' '..=b'~'))
@@ -59,27 +60,29 @@ fn check_characters(text: &str) -> Result<()> {
 
 /// Splits at lines that start with `---`. Only a comment may follow the separator on its line.
 pub(super) fn split(text: &str) -> Result<Vec<&str>> {
+    const SEPARATOR: &str = "\n---";
+
     let mut documents = Vec::new();
     let mut start = 0;
-    let mut search_from = 0;
-    while let Some(index) = text[search_from..]
-        .find("\n---")
-        .map(|index| index + search_from)
-    {
-        let line_start = index + 4;
-        let Some(line_end) = text[line_start..].find('\n').map(|end| end + line_start) else {
+    while let Some(offset) = text[start..].find(SEPARATOR) {
+        let separator_start = start + offset;
+        let separator_end = separator_start + SEPARATOR.len();
+        // kustomize does not split at a separator on a last line that has no line break.
+        let Some(line_end) = text[separator_end..]
+            .find('\n')
+            .map(|end| end + separator_end)
+        else {
             break;
         };
 
-        let rest = text[line_start..line_end].trim();
+        let rest = text[separator_end..line_end].trim();
         if !rest.is_empty() && !rest.starts_with('#') {
             return Err(invalid(format!("invalid document separator `---{rest}`")));
         }
 
         // The line break before the separator belongs to the document, because it may end a block scalar.
-        documents.push(&text[start..=index]);
+        documents.push(&text[start..=separator_start]);
         start = line_end + 1;
-        search_from = start;
     }
 
     documents.push(&text[start..]);

@@ -11,15 +11,18 @@ use super::resolve::Dialect;
 use super::scalar_form::{ScalarForm, choose_form, is_printable, preferred_form};
 
 /// Lines are folded at spaces past this column.
-const BEST_WIDTH: usize = 80;
+const FOLD_COLUMN: usize = 80;
+
+/// go-yaml writes a longer key in the explicit form `? key`, which this emitter does not support.
+const MAX_KEY_BYTES: usize = 128;
 
 /// The output so far and the state of its last line.
 struct Emitter {
     out: String,
     /// Characters since the last line break.
     column: usize,
-    /// The current indentation; -1 before the first collection.
-    indent: i32,
+    /// The current indentation, or `None` before the first collection.
+    indent: Option<usize>,
     /// Whether the output ends with white space.
     after_whitespace: bool,
     /// Whether the current line has only indentation and list dashes so far.
@@ -30,12 +33,13 @@ pub(super) fn emit_document(node: &Node) -> Result<String> {
     let mut emitter = Emitter {
         out: String::new(),
         column: 0,
-        indent: -1,
+        indent: None,
         after_whitespace: true,
         in_indentation: true,
     };
     emitter.write_node(node, RoundTrip::Block, false)?;
-    emitter.indent = 0;
+    // End the last line.
+    emitter.indent = Some(0);
     emitter.write_indent();
 
     Ok(emitter.out)
@@ -43,6 +47,9 @@ pub(super) fn emit_document(node: &Node) -> Result<String> {
 
 impl Emitter {
     /// Writes a node; `in_mapping` says whether it is the value of a key.
+    ///
+    /// kustomize converts each object to YAML and then to JSON before it prints it, which can change
+    /// scalars. `round_trip` is the style of that intermediate YAML.
     fn write_node(&mut self, node: &Node, round_trip: RoundTrip, in_mapping: bool) -> Result<()> {
         match node {
             Node::Scalar(scalar) => match json::from_scalar(scalar, round_trip)? {
@@ -59,10 +66,15 @@ impl Emitter {
             Node::List(list) if list.items.is_empty() => self.write_token("[]"),
             Node::Map(map) if map.entries.is_empty() => self.write_token("{}"),
             Node::List(list) => {
-                let outer = self.increase_indent(in_mapping && !self.in_indentation);
+                let follows_key = in_mapping && !self.in_indentation;
+                let outer = if follows_key {
+                    self.indent
+                } else {
+                    self.increase_indent()
+                };
                 for item in &list.items {
                     self.write_indent();
-                    self.write_indicator("-", true, true);
+                    self.write_list_dash();
                     self.write_node(item, round_trip.inside(list.is_flow), false)?;
                 }
                 self.indent = outer;
@@ -74,21 +86,21 @@ impl Emitter {
     }
 
     fn write_map(&mut self, map: &Map, round_trip: RoundTrip) -> Result<()> {
-        let outer = self.increase_indent(false);
+        let outer = self.increase_indent();
         let entries = map
             .entries
             .iter()
             .map(|(key, value)| Ok((key_text(key, round_trip)?, value)));
         let mut sorted: Vec<_> = entries.collect::<Result<_>>()?;
-        sorted.sort_by(|left, right| key_order::compare(&left.0, &right.0));
+        sorted.sort_by(|(left_key, _), (right_key, _)| key_order::compare(left_key, right_key));
 
         for (key, value) in sorted {
             self.write_indent();
-            if key.len() > 128 || key.contains('\r') {
+            if key.len() > MAX_KEY_BYTES || key.contains('\r') {
                 return Err(unsupported("a key of more than 128 bytes or several lines"));
             }
             self.write_string(&key, true);
-            self.write_indicator(":", false, false);
+            self.write_attached(":");
             self.write_node(value, round_trip, true)?;
         }
 
@@ -97,18 +109,18 @@ impl Emitter {
     }
 
     /// Writes a string, quoted if it would not read back as one.
-    fn write_string(&mut self, text: &str, is_simple_key: bool) {
-        let outer = self.increase_indent(false);
+    fn write_string(&mut self, text: &str, is_key: bool) {
+        let outer = self.increase_indent();
         let preferred = if text.contains('\n') {
             ScalarForm::Literal
         } else {
             preferred_form(text, Dialect::V2)
         };
 
-        match choose_form(text, preferred, is_simple_key) {
-            ScalarForm::Plain => self.write_inline(text, "", !is_simple_key),
-            ScalarForm::SingleQuoted => self.write_inline(text, "'", !is_simple_key),
-            ScalarForm::DoubleQuoted => self.write_inline(text, "\"", !is_simple_key),
+        match choose_form(text, preferred, is_key) {
+            ScalarForm::Plain => self.write_inline(text, "", !is_key),
+            ScalarForm::SingleQuoted => self.write_inline(text, "'", !is_key),
+            ScalarForm::DoubleQuoted => self.write_inline(text, "\"", !is_key),
             ScalarForm::Literal => self.write_literal(text),
         }
 
@@ -117,53 +129,55 @@ impl Emitter {
 
     /// Writes a string between `quote`s, which is empty for plain style. `may_fold` allows line breaks at spaces.
     fn write_inline(&mut self, text: &str, quote: &str, may_fold: bool) {
-        let is_double = quote == "\"";
-        // go-yaml tests each character for a byte order mark, but always looks at the start of the string.
-        let escapes_all = text.starts_with('\u{FEFF}');
-        self.write_indicator(quote, true, false);
-        if quote.is_empty() && (self.column + text.len() < BEST_WIDTH || !text.contains(' ')) {
+        self.write_token(quote);
+        let has_nothing_to_fold = self.column + text.len() < FOLD_COLUMN || !text.contains(' ');
+        if quote.is_empty() && has_nothing_to_fold {
             return self.put(text);
         }
+
+        let is_double_quoted = quote == "\"";
+        // go-yaml means to escape byte order marks, but tests the start of the string instead of the
+        // current character. So a leading mark makes it escape every character.
+        let escapes_all = text.starts_with('\u{FEFF}');
 
         let mut after_space = true;
         let mut chars = text.chars().peekable();
         while let Some(character) = chars.next() {
-            let next = chars.peek();
-            let may_fold = may_fold
-                && character == ' '
-                && !after_space
-                && next.is_some()
-                && self.column > BEST_WIDTH;
-            after_space = character == ' ' && !escapes_all;
+            let is_last = chars.peek().is_none();
+            let before_space = chars.peek() == Some(&' ');
+            let needs_escape =
+                escapes_all || !is_printable(character) || matches!(character, '\n' | '"' | '\\');
+            let starts_inner_gap = character == ' ' && !after_space && !is_last;
+            let wants_fold = may_fold && starts_inner_gap && self.column > FOLD_COLUMN;
 
-            if is_double
-                && (escapes_all
-                    || !is_printable(character)
-                    || matches!(character, '\n' | '"' | '\\'))
-            {
+            if is_double_quoted && needs_escape {
                 self.put(&escape_char(character));
-            } else if may_fold && (is_double || next != Some(&' ')) {
+            } else if wants_fold && !before_space {
+                // The line break replaces the space.
                 self.write_indent();
-                self.put(if next == Some(&' ') { "\\" } else { "" });
+            } else if wants_fold && is_double_quoted {
+                // Another space follows. A backslash keeps it from counting as indentation.
+                self.write_indent();
+                self.put("\\");
+            } else if character == '\'' && quote == "'" {
+                self.put("''");
             } else {
-                self.put(if character == '\'' && quote == "'" {
-                    "'"
-                } else {
-                    ""
-                });
                 self.put(character.encode_utf8(&mut [0; 4]));
             }
+            after_space = character == ' ' && !escapes_all;
         }
 
-        self.write_indicator(quote, false, false);
+        self.write_attached(quote);
     }
 
     fn write_literal(&mut self, text: &str) {
-        self.write_indicator("|", true, false);
+        self.write_token("|");
+        // State the indentation if a parser could not infer it from the first line.
         if text.starts_with([' ', '\n']) {
             self.put("2");
         }
 
+        // `-` means no final line break, and `+` keeps trailing empty lines.
         if !text.ends_with('\n') {
             self.put("-");
         } else if text == "\n" || text.ends_with("\n\n") {
@@ -183,19 +197,15 @@ impl Emitter {
     }
 
     /// Enters a deeper level; returns the indentation to go back to.
-    fn increase_indent(&mut self, is_indentless: bool) -> i32 {
+    fn increase_indent(&mut self) -> Option<usize> {
         let outer = self.indent;
-        if outer < 0 {
-            self.indent = 0;
-        } else if !is_indentless {
-            self.indent += 2;
-        }
+        self.indent = Some(outer.map_or(0, |indent| indent + 2));
         outer
     }
 
     /// Moves to the current indentation, on a new line where needed.
     fn write_indent(&mut self) {
-        let indent = usize::try_from(self.indent).unwrap_or(0);
+        let indent = self.indent.unwrap_or(0);
         if !self.in_indentation
             || self.column > indent
             || (self.column == indent && !self.after_whitespace)
@@ -211,18 +221,25 @@ impl Emitter {
         self.in_indentation = true;
     }
 
-    /// Writes a token that never needs quotes, such as a number or `[]`.
+    /// Writes a token, such as a number or an opening quote, after a space if one is needed.
     fn write_token(&mut self, text: &str) {
-        self.write_indicator(text, true, false);
-    }
-
-    fn write_indicator(&mut self, indicator: &str, needs_blank: bool, is_indentation: bool) {
-        if needs_blank && !self.after_whitespace {
+        if !self.after_whitespace {
             self.put(" ");
         }
-        self.put(indicator);
+        self.write_attached(text);
+    }
+
+    /// Writes text directly after the previous output, such as the colon after a key.
+    fn write_attached(&mut self, text: &str) {
+        self.put(text);
         self.after_whitespace = false;
-        self.in_indentation = self.in_indentation && is_indentation;
+        self.in_indentation = false;
+    }
+
+    /// Writes the dash of a list item. It counts as indentation, so the item starts on the same line.
+    fn write_list_dash(&mut self) {
+        self.put("-");
+        self.after_whitespace = false;
     }
 
     fn put(&mut self, text: &str) {

@@ -6,6 +6,7 @@ use std::borrow::Cow;
 
 /// The byte order mark of UTF-8.
 const UTF8_MARK: &[u8] = b"\xEF\xBB\xBF";
+const UTF16_MARK_BYTES: usize = 2;
 
 /// The byte order of UTF-16.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -20,10 +21,10 @@ enum ByteOrder {
 /// Returns the reason why kustomize cannot read the file.
 pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, &'static str> {
     match detect_utf16(bytes) {
-        Some((order, true)) => from_utf16(&bytes[2..], order)
+        Some((order, has_mark)) if has_mark => from_utf16(&bytes[UTF16_MARK_BYTES..], order)
             .map(Cow::Owned)
             .ok_or("not valid UTF-16"),
-        Some((_, false)) => Err("UTF-16 without a byte order mark"),
+        Some(_) => Err("UTF-16 without a byte order mark"),
         None => std::str::from_utf8(strip_utf8_mark(bytes))
             .map(Cow::Borrowed)
             .map_err(|_| "not UTF-8 text"),
@@ -32,8 +33,10 @@ pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, &'static str> {
 
 /// Decodes a file on a best-effort basis, even if kustomize would reject it. Use it only to search for text.
 pub fn likely_text(bytes: &[u8]) -> Cow<'_, str> {
-    let decoded = detect_utf16(bytes)
-        .and_then(|(order, has_mark)| from_utf16(&bytes[usize::from(has_mark) * 2..], order));
+    let decoded = detect_utf16(bytes).and_then(|(order, has_mark)| {
+        let start = if has_mark { UTF16_MARK_BYTES } else { 0 };
+        from_utf16(&bytes[start..], order)
+    });
     decoded.map_or_else(
         || String::from_utf8_lossy(strip_utf8_mark(bytes)),
         Cow::Owned,
@@ -54,7 +57,8 @@ pub fn encoded_like(file: &[u8], text: &str) -> Vec<u8> {
         }
     };
 
-    std::iter::once(0xFEFF)
+    let byte_order_mark = 0xFEFF;
+    std::iter::once(byte_order_mark)
         .chain(text.encode_utf16())
         .flat_map(bytes)
         .collect()

@@ -15,14 +15,15 @@ use super::scalar_form::{ScalarForm, preferred_form};
 /// kustomize matches against the YAML text of a value, which may be folded from this length on.
 const MIN_FOLDED_LENGTH: usize = 60;
 
-/// Returns the addresses of the nodes that match `path`. If `new` is given, a missing field is created with that value.
+/// Returns the addresses (child indices from `node` down) of the nodes that match `path`.
+/// If `default_value` is given, a missing field is created with that value.
 pub(super) fn find_matches(
     node: &mut Node,
     path: &[String],
-    new: Option<Node>,
+    default_value: Option<Node>,
 ) -> Result<Vec<NodeAddress>> {
     let mut matcher = PathMatcher {
-        new,
+        default_value,
         address: NodeAddress::new(),
         found: Vec::new(),
     };
@@ -32,7 +33,7 @@ pub(super) fn find_matches(
 
 struct PathMatcher {
     /// The value for a missing field at the end of the path. `None` creates nothing.
-    new: Option<Node>,
+    default_value: Option<Node>,
     /// The address of the current node.
     address: NodeAddress,
     found: Vec<NodeAddress>,
@@ -54,8 +55,11 @@ impl PathMatcher {
             let Node::List(list) = &mut *node else {
                 return Err(wrong_kind("a sequence", node));
             };
-            if index == list.items.len() {
-                list.items.extend(self.new_node(rest));
+            // The index just past the end appends an element, if missing fields are created.
+            if index == list.items.len()
+                && let Some(element) = self.new_node(rest)
+            {
+                list.items.push(element);
             }
 
             if index >= list.items.len() {
@@ -83,9 +87,9 @@ impl PathMatcher {
 
     /// Returns the node to create for a missing part. The rest of the path decides whether it is a list or a map.
     fn new_node(&self, rest: &[String]) -> Option<Node> {
-        let new = self.new.clone()?;
+        let default_value = self.default_value.clone()?;
         Some(match rest.first().filter(|part| !part.is_empty()) {
-            None => new,
+            None => default_value,
             Some(part) if part.parse::<u32>().is_ok() || parse_element_selector(part).is_some() => {
                 Node::List(List::default())
             }
@@ -104,11 +108,11 @@ impl PathMatcher {
 
     fn visit_field(&mut self, node: &mut Node, name: &str, rest: &[String]) -> Result<()> {
         if node.is_null() {
-            // kustomize would write to a node that is not part of the object.
-            return self
-                .new
-                .as_ref()
-                .map_or(Ok(()), |_| Err(unsupported("a field created in null")));
+            if self.default_value.is_some() {
+                // kustomize would write to a node that is not part of the object.
+                return Err(unsupported("a field created in null"));
+            }
+            return Ok(());
         }
 
         let Node::Map(map) = &mut *node else {
@@ -132,7 +136,7 @@ impl PathMatcher {
         self.visit_child(node, index, rest)
     }
 
-    /// Follows the path into the elements that match a pattern.
+    /// Follows the path into the list elements that `[name=value]` selects. `value` is a pattern.
     fn visit_elements(
         &mut self,
         node: &mut Node,
@@ -143,18 +147,20 @@ impl PathMatcher {
         let wanted = pattern::compile("", value, "")?;
         // `[=value]` selects scalar elements, and kustomize ignores the rest of the path.
         let rest = if name.is_empty() { &[] } else { rest };
-        let before = self.found.len();
+        let matches_before = self.found.len();
         let count = items(node)?.len();
         for index in 0..count {
-            if is_matched(&items(node)?[index], name, &wanted)? {
+            if element_matches(&items(node)?[index], name, &wanted)? {
                 self.visit_child(node, index, rest)?;
             }
         }
 
-        if self.found.len() > before || self.new.is_none() {
+        let has_match = self.found.len() > matches_before;
+        if has_match || self.default_value.is_none() {
             return Ok(());
         }
 
+        // Nothing matched, so append the element that the selector describes: `{name: value}`.
         let mut new = Node::Scalar(Scalar::untagged(value));
         if !name.is_empty() {
             new = Node::Map(Map {
@@ -163,7 +169,7 @@ impl PathMatcher {
             });
         }
 
-        if !is_matched(&new, name, &wanted)? {
+        if !element_matches(&new, name, &wanted)? {
             return Err(unsupported(format!(
                 "an element created for the pattern `{value}`"
             )));
@@ -179,7 +185,7 @@ impl PathMatcher {
 }
 
 /// Whether the YAML text of the field `name` matches a pattern. An empty name means the element itself.
-fn is_matched(item: &Node, name: &str, wanted: &Regex) -> Result<bool> {
+fn element_matches(item: &Node, name: &str, wanted: &Regex) -> Result<bool> {
     let Some(field) = (if name.is_empty() {
         Some(item)
     } else {
@@ -200,16 +206,16 @@ fn is_matched(item: &Node, name: &str, wanted: &Regex) -> Result<bool> {
             format!("\"{text}\""),
             format!("'{text}'"),
         ];
-        let results = forms.map(|form| wanted.is_match(&form));
-        let is_simple = text
+        let [matches_plain, matches_double, matches_single] =
+            forms.map(|form| wanted.is_match(&form));
+        let all_forms_agree = matches_plain == matches_double && matches_plain == matches_single;
+        let needs_no_escapes = text
             .chars()
             .all(|character| matches!(character, ' '..='~') && !"\"'\\".contains(character));
+        let stays_on_one_line = text.len() < MIN_FOLDED_LENGTH || !text.contains(' ');
 
-        if is_simple
-            && (text.len() < MIN_FOLDED_LENGTH || !text.contains(' '))
-            && results == [results[0]; 3]
-        {
-            return Ok(results[0]);
+        if needs_no_escapes && stays_on_one_line && all_forms_agree {
+            return Ok(matches_plain);
         }
     }
 

@@ -15,11 +15,13 @@ pub(super) fn split(path: &str) -> Vec<String> {
     let mut parts = split_unescaped(path.strip_prefix('.').unwrap_or(path), '.').into_iter();
     let mut out = Vec::new();
     while let Some(part) = parts.next() {
-        if !part.starts_with('[') || part.ends_with(']') {
+        let has_unclosed_bracket = part.starts_with('[') && !part.ends_with(']');
+        if !has_unclosed_bracket {
             out.push(part);
             continue;
         }
 
+        // The path was split at a dot inside brackets. Rejoin the parts up to the closing bracket.
         let mut joined = part;
         for next in parts.by_ref() {
             joined = format!("{joined}.{next}");
@@ -81,7 +83,11 @@ pub(super) fn lookup(node: &Node, path: &[String]) -> Result<Option<NodeAddress>
 fn find_child(node: &Node, part: &str) -> Result<Option<usize>> {
     match (part.parse::<i64>(), parse_element_selector(part)) {
         (Ok(index), _) if index < 0 => Err(invalid(format!("the index `{index}` in a field path"))),
-        (Ok(index), _) => items(node).map(|_| usize::try_from(index).ok()),
+        (Ok(index), _) => {
+            // Fail unless the node is a list. The caller checks that the index is in range.
+            items(node)?;
+            Ok(usize::try_from(index).ok())
+        }
         (Err(_), _) if part == "-" => match items(node)?.len() {
             0 => Err(invalid(
                 "a field path names the last element of an empty list",
@@ -92,6 +98,7 @@ fn find_child(node: &Node, part: &str) -> Result<Option<usize>> {
         (Err(_), Some(element)) => {
             let (name, value) = element?;
             Ok(items(node)?.iter().position(|item| match name {
+                // `[=value]` selects from a list of scalars.
                 "" => item.text() == value,
                 name => item.get(name).is_some_and(|field| field.text() == value),
             }))
@@ -113,8 +120,7 @@ pub(super) fn items(node: &Node) -> Result<&[Node]> {
 
 /// Parses a part of the form `[name=value]`. Returns `None` if it has no brackets.
 pub(super) fn parse_element_selector(part: &str) -> Option<Result<(&str, &str)>> {
-    let inner = part.strip_prefix('[').filter(|_| part.ends_with(']'))?;
-    let inner = inner.strip_suffix(']').unwrap_or(inner);
+    let inner = part.strip_prefix('[')?.strip_suffix(']')?;
     Some(
         inner
             .split_once('=')

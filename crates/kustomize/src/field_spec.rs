@@ -153,7 +153,9 @@ pub(super) fn descend(
     }
 }
 
-/// Returns the field for one part of a path. A `[]` suffix marks a list, which only replaces a null and is never added.
+/// Returns the field for one part of a path, and fills it in if it is missing or null.
+///
+/// A part such as `volumes[]` names a list. A missing list stays missing, and a null becomes `[]`.
 fn get_or_create_field<'a>(
     map: &'a mut Map,
     part: &str,
@@ -165,12 +167,14 @@ fn get_or_create_field<'a>(
         return Err(invalid("cannot set or create an empty field name"));
     }
 
-    let is_list = name.len() < part.len();
-    let create = match create {
-        _ if is_list => CreateMode::Nothing,
-        CreateMode::Nothing => CreateMode::Nothing,
-        create if is_last_part => create,
-        _ => CreateMode::Map,
+    let is_list = part.ends_with("[]");
+    let create = if is_list || create == CreateMode::Nothing {
+        CreateMode::Nothing
+    } else if is_last_part {
+        create
+    } else {
+        // The path continues below this field.
+        CreateMode::Map
     };
 
     if map.get(name).is_none() {

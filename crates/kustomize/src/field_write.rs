@@ -2,6 +2,9 @@
 //!
 //! Each reproduces the side effects of the same write in kustomize, such as keeping the old quoting style, because
 //! they can change the type of a value in the output.
+//!
+//! A scalar is *shared* if kustomize has one node in several fields, such as a common label in both
+//! `metadata` and a selector. Here those are copies with the same non-zero `Scalar::shared_id`.
 
 use std::sync::Arc;
 
@@ -51,13 +54,14 @@ pub(super) fn set_scalar(node: &mut Node, value: &str, tag: Tag) -> Result<()> {
     Ok(())
 }
 
-/// Sets an annotation in the way that kustomize sets its build annotations.
+/// Sets an annotation in the way that kustomize sets its own internal annotations.
 pub(super) fn set_annotation(node: &mut Node, key: &str, value: &str) -> Result<()> {
     lookup_or_create_map(node, "metadata")?;
     let metadata = node
         .as_map_mut()
         .and_then(|map| map.get_mut("metadata"))
         .expect("it is there");
+    // Discard an `annotations` field that is empty or a scalar, so that a new map takes its place.
     if metadata
         .get("annotations")
         .is_some_and(|node| matches!(node, Node::Scalar(_)) || node.is_empty())
@@ -143,31 +147,40 @@ fn is_ambiguous(text: &str) -> bool {
         return true;
     }
 
+    // Text such as `a: b`, `[a]` or `1 # c` is not a string either. Only a parser can tell.
     let may_have_structure = text.contains([':', '-', '#', '[', '{', '?', '.']);
-    may_have_structure
-        && match parse::document(
-            text,
-            Dialect::V2,
-            false,
-            &NodeBudget::new(&Limits::default()),
-        ) {
-            Ok(None | Some(Node::Map(_) | Node::List(_))) => true,
-            Ok(Some(Node::Scalar(scalar))) => {
-                scalar.style == Style::Plain && is_non_string(&scalar.value)
-            }
-            Err(_) => false,
+    if !may_have_structure {
+        return false;
+    }
+
+    let limits = Limits::default();
+    let rejects_duplicate_keys = false;
+    let parsed = parse::document(
+        text,
+        Dialect::V2,
+        rejects_duplicate_keys,
+        &NodeBudget::new(&limits),
+    );
+    match parsed {
+        Ok(None | Some(Node::Map(_) | Node::List(_))) => true,
+        Ok(Some(Node::Scalar(scalar))) => {
+            scalar.style == Style::Plain && is_non_string(&scalar.value)
         }
+        Err(_) => false,
+    }
 }
 
 /// Writes to shared scalars that still have to be copied to the other scalars with the same `Scalar::shared_id`.
 #[derive(Debug, Default)]
-pub(super) struct SharedWrites(Vec<Scalar>);
+pub(super) struct SharedWrites {
+    pending: Vec<Scalar>,
+}
 
 impl SharedWrites {
     /// Records the new content of a scalar if it is shared.
     pub(super) fn record(&mut self, scalar: &Scalar) {
         if scalar.shared_id != 0 {
-            self.0.push(scalar.clone());
+            self.pending.push(scalar.clone());
         }
     }
 
@@ -199,13 +212,13 @@ impl SharedWrites {
 
     /// Copies the recorded writes to all scalars in `node` with the same id. The last write wins.
     pub(super) fn propagate(&mut self, node: &mut Node) {
-        if self.0.is_empty() {
+        if self.pending.is_empty() {
             return;
         }
 
         node.each_scalar(&mut |scalar| {
             if let Some(last) = self
-                .0
+                .pending
                 .iter()
                 .rev()
                 .find(|last| last.shared_id == scalar.shared_id)
@@ -214,6 +227,6 @@ impl SharedWrites {
             }
         });
 
-        self.0.clear();
+        self.pending.clear();
     }
 }

@@ -64,6 +64,7 @@ pub struct Followed {
 
 /// Resolves a path through at most `max_links` symbolic links. Returns `None` if it does not exist.
 pub fn follow(files: &dyn Files, path: &str, max_links: usize) -> Result<Option<Followed>> {
+    // A stack with the next component on top. A link pushes the components of its target.
     let mut remaining: Vec<String> = path.split('/').rev().map(str::to_owned).collect();
     let mut found = Followed {
         path: String::new(),
@@ -149,10 +150,9 @@ impl Files for Memory {
         if self.0.contains_key(path) {
             return Ok(Some(Entry::File { id: None }));
         }
-        Ok(
-            (path.is_empty() || files_under(&self.0, path).next().is_some())
-                .then_some(Entry::Folder),
-        )
+        // Folders are not stored. One exists if it is the top folder or contains a file.
+        let is_folder = path.is_empty() || files_under(&self.0, path).next().is_some();
+        Ok(is_folder.then_some(Entry::Folder))
     }
 
     fn read(&self, path: &str) -> Result<Arc<[u8]>, ReadError> {
@@ -205,11 +205,13 @@ impl Files for Patched<'_> {
             names.extend(self.base.list(path)?);
         }
 
-        for (path, change) in files_under(&self.changes, path) {
-            match (change, first_component(path)) {
-                (Some(_), (name, entry)) => drop(names.insert(name, entry)),
-                (None, (name, Entry::File { .. })) => drop(names.remove(&name)),
-                (None, _) => {}
+        for (relative_path, new_content) in files_under(&self.changes, path) {
+            let (name, entry) = first_component(relative_path);
+            if new_content.is_some() {
+                names.insert(name, entry);
+            } else if matches!(entry, Entry::File { .. }) {
+                // Only a direct child disappears. A subfolder stays listed when its files are removed.
+                names.remove(&name);
             }
         }
 
@@ -235,6 +237,7 @@ fn files_under<'a, T>(
     } else {
         format!("{folder}/")
     };
+    // The keys are sorted, so the paths with this prefix are adjacent.
     files
         .range(prefix.clone()..)
         .map_while(move |(path, content)| Some((path.strip_prefix(&prefix)?, content)))

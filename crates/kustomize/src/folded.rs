@@ -7,6 +7,7 @@ use super::scalar_form::allows_block;
 
 /// Returns the text after one round trip.
 pub(super) fn round_trip(text: &str) -> String {
+    // go-yaml quotes a text that cannot be a block, and the bug does not apply.
     if !allows_block(text) {
         return text.to_owned();
     }
@@ -17,14 +18,19 @@ pub(super) fn round_trip(text: &str) -> String {
 
     // Whether the last line that is not empty began at the base indentation.
     let mut after_unindented = false;
+    // The line breaks since that line.
     let mut breaks = 0;
     for line in text.split_inclusive('\n') {
         let content = line.trim_end_matches('\n');
         if !content.is_empty() {
-            let count = match (after_unindented, starts_indented, is_indented(content)) {
-                (true, false, true) => breaks + 1,
-                (true, true, false) => breaks - 1,
-                _ => breaks,
+            let count = if after_unindented && !starts_indented && is_indented(content) {
+                // The emitter adds a break, but a parser removes none before an indented line.
+                breaks + 1
+            } else if after_unindented && starts_indented && !is_indented(content) {
+                // The emitter adds no break, but a parser removes one between unindented lines.
+                breaks - 1
+            } else {
+                breaks
             };
             if breaks > 0 && count == 0 {
                 // A single line break is folded into a space.
@@ -40,8 +46,11 @@ pub(super) fn round_trip(text: &str) -> String {
         breaks += usize::from(line.ends_with('\n'));
     }
 
-    let is_doubled = breaks > 1 && after_unindented && !starts_indented;
-    out.extend(std::iter::repeat_n('\n', breaks + usize::from(is_doubled)));
+    // The emitter also adds a break after the last line. It survives if empty lines follow.
+    if breaks > 1 && after_unindented && !starts_indented {
+        breaks += 1;
+    }
+    out.extend(std::iter::repeat_n('\n', breaks));
     out
 }
 

@@ -19,6 +19,9 @@ use super::object::{BEHAVIOR, ENABLED, NEEDS_HASH, Object, StringMap};
 
 const BASE64_LINE_LENGTH: usize = 70;
 
+/// This many bytes of a generated value count as one node against the size limit of a build.
+const VALUE_BYTES_PER_NODE: usize = 64;
+
 /// The field `generatorOptions`, or the `options` of one generator.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
@@ -44,6 +47,7 @@ pub(super) struct Generator {
     pub(super) files: Vec<String>,
     /// Paths of files with one `key=value` per line.
     pub(super) envs: Vec<String>,
+    /// The old form of `envs`, with a single path.
     pub(super) env: String,
     pub(super) options: GeneratorOptions,
 }
@@ -79,10 +83,11 @@ impl Accumulator<'_> {
 
         let mut pairs = generator_data::load_pairs(generator, self.loader, target)?;
         pairs.sort();
+        // Each pair costs two nodes, key and value, and more if they are long.
         self.budget.take(
             pairs
                 .iter()
-                .map(|(key, value)| 2 + string_cost(key) + value.len() / 64)
+                .map(|(key, value)| 2 + string_cost(key) + value.len() / VALUE_BYTES_PER_NODE)
                 .sum(),
         )?;
 
@@ -106,7 +111,7 @@ impl Generator {
         }
     }
 
-    /// Builds the object, including its build annotations.
+    /// Builds the object. Internal annotations record its behavior and whether it gets a hash suffix.
     fn build_object(&self, kind: &str, pairs: &[DataPair], file: &str) -> Result<Object> {
         let mut map = Map::default();
         map.push("apiVersion", string_node("v1"));

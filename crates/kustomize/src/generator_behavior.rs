@@ -20,13 +20,13 @@ pub(super) fn add_generated(
     versions: &VersionTracker,
 ) -> Result<()> {
     let id = object.id();
-    let is_created = behavior == "create";
+    let must_be_new = behavior == "create";
     match collection.find_indexed_by_id(&id).as_slice() {
-        [] if is_created => collection.append(vec![object], limit),
+        [] if must_be_new => collection.append(vec![object], limit),
         [] => Err(invalid(format!(
             "`{id}` is not there, so nothing can be merged or replaced"
         ))),
-        [_] if is_created => Err(invalid(format!(
+        [_] if must_be_new => Err(invalid(format!(
             "`{id}` is there: `behavior` must be merge or replace"
         ))),
         [index] => {
@@ -40,6 +40,7 @@ pub(super) fn add_generated(
                     StringMap::default()
                 };
 
+                // Newer versions move the old Secret's `stringData` into `data`. Older ones drop it.
                 if !string_data.is_empty()
                     && versions.supports(Version::V5_8_3, "`stringData` of a Secret that is merged")
                 {
@@ -58,6 +59,7 @@ pub(super) fn add_generated(
                 return Err(invalid(format!("`{id}` has become another kind")));
             }
 
+            // Entries of `vars` that referred to the old object now refer to the new one.
             object.variables = std::mem::take(&mut old.variables);
             *old = object;
             Ok(())
@@ -66,22 +68,27 @@ pub(super) fn add_generated(
     }
 }
 
-/// Copies the metadata of `old` to its replacement. The new labels and annotations win, except for build annotations.
+/// Copies the metadata of `old` to its replacement. The new labels and annotations win, except for
+/// build annotations, in which kustomize keeps internal state such as previous names.
 fn inherit_metadata(object: &mut Object, old: &Object) -> Result<()> {
     let mut labels = old.metadata_map("labels");
     labels.extend(object.metadata_map("labels"));
     object.set_metadata_map("labels", &labels)?;
+
     let new_annotations = object.metadata_map("annotations");
     let mut merged = old.metadata_map("annotations");
-    merged.retain(|key, _| &**key != NEEDS_HASH || new_annotations.contains_key(key));
+    // The name gets a hash suffix only if both the old and the new object ask for one.
+    if !new_annotations.contains_key(NEEDS_HASH) {
+        merged.remove(NEEDS_HASH);
+    }
     merged.extend(
         new_annotations
             .into_iter()
             .filter(|(key, _)| !Object::is_build_annotation(key)),
     );
     object.set_metadata_map("annotations", &merged)?;
-    object.set_name(old.name())?;
 
+    object.set_name(old.name())?;
     object.set_namespace(old.namespace())
 }
 

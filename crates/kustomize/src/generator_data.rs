@@ -48,7 +48,8 @@ pub(super) fn load_pairs(
 fn check_keys(pairs: &[DataPair]) -> Result<()> {
     let mut seen = std::collections::HashSet::new();
     for (index, (key, _)) in pairs.iter().enumerate() {
-        if !seen.insert(key) {
+        let is_new = seen.insert(key);
+        if !is_new {
             return Err(invalid(format!(
                 "a generator repeats a key: entry {} of its data",
                 index + 1

@@ -30,24 +30,25 @@ pub(super) fn add_suffixes(collection: &mut ObjectCollection) -> Result<()> {
 }
 
 fn compute_suffix(object: &Object) -> Result<String> {
-    let (fields, optional): (&[&str], _) = match object.kind() {
+    let (always_hashed, hashed_if_map): (&[&str], _) = match object.kind() {
         "ConfigMap" => (&["data"], "binaryData"),
         "Secret" => (&["data", "type"], "stringData"),
         other => return Err(unsupported(format!("a hash suffix for kind `{other}`"))),
     };
 
     // kustomize means to hash the name as well, but looks for it in a field called `metadata/name`.
+    // That literal key normally does not exist, so the hashed name is the empty string.
     let mut content =
         json!({"kind": object.kind(), "name": hashed_value(object.node.get("metadata/name"))?});
-    for name in fields {
+    for name in always_hashed {
         content[name] = hashed_value(object.node.get(name))?;
     }
-    if let extra @ Value::Object(_) = hashed_value(object.node.get(optional))? {
-        content[optional] = extra;
+    if let extra @ Value::Object(_) = hashed_value(object.node.get(hashed_if_map))? {
+        content[hashed_if_map] = extra;
     }
 
     let digest = Sha256::digest(json::escape_like_go(&content.to_string()));
-    let nibbles = digest.iter().flat_map(|byte| [byte >> 4, byte & 15]);
+    let nibbles = digest.iter().flat_map(|byte| [byte >> 4, byte & 0x0F]);
     Ok(nibbles
         .take(SUFFIX_LENGTH)
         .map(|nibble| char::from(ALPHABET[usize::from(nibble)]))
@@ -70,7 +71,8 @@ fn hashed_value(node: Option<&Node>) -> Result<Value> {
                 .into_iter()
                 .flat_map(serde_json::Map::values_mut)
             {
-                // Go decodes every JSON number as a float.
+                // Go decodes every JSON number as a float, and writes a whole one back as an integer.
+                // `from_float` does the same, so a value that is still a float is not a plain integer.
                 if let Some(number) = value.as_f64() {
                     *value = number::from_float(number).into();
                 }

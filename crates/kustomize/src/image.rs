@@ -44,18 +44,20 @@ pub(super) fn set_images(
     specs: &[FieldSpec],
     versions: &VersionTracker,
 ) -> Result<()> {
-    let digest = r"(@[a-zA-Z0-9]+([.+_-][a-zA-Z0-9]+)*:[a-zA-Z0-9_.{}-]*)?$";
+    // Matches `NAME[:TAG][@ALGORITHM:DIGEST]`.
+    let optional_tag = r"(:[a-zA-Z0-9_.{}-]*)?";
+    let optional_digest = r"(@[a-zA-Z0-9]+([.+_-][a-zA-Z0-9]+)*:[a-zA-Z0-9_.{}-]*)?";
     let pattern = pattern::compile(
         "^",
         &image.name,
-        &format!(r"(:[a-zA-Z0-9_.{{}}-]*)?{digest}"),
+        &format!("{optional_tag}{optional_digest}$"),
     )?;
     let is_match = |text: &str| {
-        let has_supported_digest = text
+        let is_sha256_or_no_digest = text
             .split_once('@')
             .is_none_or(|(_, digest)| digest.starts_with("sha256:"));
         pattern.is_match(text)
-            && (has_supported_digest
+            && (is_sha256_or_no_digest
                 || versions.supports(Version::V5_8_3, "an image digest other than `sha256`"))
     };
 
@@ -75,9 +77,11 @@ pub(super) fn set_images(
             spec.apply(&gvk, &mut object.node, CreateMode::Nothing, &mut set)?;
         }
 
+        // Image volumes depend on the version, so they are not among the default specs.
         for (path, since) in IMAGE_VOLUMES {
             let path: Vec<String> = path.split('/').map(str::to_owned).collect();
-            if specs.iter().all(|spec| *spec.path != *path) {
+            let is_covered_by_specs = specs.iter().any(|spec| *spec.path == *path);
+            if !is_covered_by_specs {
                 let is_volume_match = |text: &str| {
                     is_match(text) && versions.supports(since, "an image that is a volume")
                 };
@@ -133,6 +137,7 @@ fn set_image(node: &mut Node, image: &ImageEntry, is_match: &dyn Fn(&str) -> boo
     }
 
     let (name, mut tag, mut digest) = split_image(&scalar.value);
+    // A new tag or digest replaces both, so setting only one of them removes the other.
     if !image.new_tag.is_empty() || !image.digest.is_empty() {
         tag.clone_from(&image.new_tag);
         digest.clone_from(&image.digest);
@@ -158,8 +163,12 @@ fn set_image(node: &mut Node, image: &ImageEntry, is_match: &dyn Fn(&str) -> boo
 
 /// Splits an image into name, tag and digest; a colon before the first slash is a port.
 fn split_image(image: &str) -> (String, String, String) {
-    let (start, rest) = image.split_at(image.find('/').unwrap_or(0));
+    let (registry, rest) = image.split_at(image.find('/').unwrap_or(0));
     let (rest, digest) = rest.split_once('@').unwrap_or((rest, ""));
     let (name, tag) = rest.split_once(':').unwrap_or((rest, ""));
-    (format!("{start}{name}"), tag.to_owned(), digest.to_owned())
+    (
+        format!("{registry}{name}"),
+        tag.to_owned(),
+        digest.to_owned(),
+    )
 }

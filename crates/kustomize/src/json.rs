@@ -87,20 +87,23 @@ pub(super) fn key_text(key: &Scalar, round_trip: RoundTrip) -> Result<Arc<str>> 
     }
 
     let is_string = key.style != Style::Plain || key.tag == Tag::Str || key.value.is_empty();
-    match if is_string {
+    let resolved = if is_string {
         ResolvedScalar::Str
     } else {
         resolve(&key.value, dialect(round_trip))
-    } {
-        ResolvedScalar::Bool(value) if round_trip == RoundTrip::SkippedV2 => {
+    };
+
+    let is_v2 = dialect(round_trip) == Dialect::V2;
+    match resolved {
+        ResolvedScalar::Bool(value) if is_v2 => {
             return Ok(Arc::from(value.to_string()));
         }
-        ResolvedScalar::Int(value) if round_trip == RoundTrip::SkippedV2 => {
+        ResolvedScalar::Int(value) if is_v2 => {
             return Ok(Arc::from(value.to_string()));
         }
         ResolvedScalar::Str => {}
-        ResolvedScalar::Time(_) if round_trip == RoundTrip::SkippedV2 => {}
-        _ if round_trip == RoundTrip::SkippedV2 => {
+        ResolvedScalar::Time(_) if is_v2 => {}
+        _ if is_v2 => {
             return Err(unsupported(format!("the mapping key `{}`", key.value)));
         }
         _ => {
@@ -125,7 +128,8 @@ fn dialect(round_trip: RoundTrip) -> Dialect {
 
 pub(super) fn from_scalar(scalar: &Scalar, round_trip: RoundTrip) -> Result<Value> {
     let text = &*scalar.value;
-    let is_text = match (scalar.style, scalar.tag) {
+    // Whether the scalar is a string even if its text looks like a number, a boolean or null.
+    let is_forced_string = match (scalar.style, scalar.tag) {
         (Style::Plain, Tag::Str) => true,
         // In flow style, go-yaml quotes an empty value and one with a colon, such as a timestamp.
         (Style::Plain, _)
@@ -138,39 +142,39 @@ pub(super) fn from_scalar(scalar: &Scalar, round_trip: RoundTrip) -> Result<Valu
         _ => true,
     };
 
-    let resolved = if is_text && scalar.tag == Tag::Str {
+    // The text must fit the scalar's tag even if the result is a string, so infer its type first.
+    let inferred = if is_forced_string && scalar.tag == Tag::Str {
         ResolvedScalar::Str
     } else {
         resolve(text, dialect(round_trip))
     };
-    check_tag(scalar, resolved.tag())?;
+    check_tag(scalar, inferred.tag())?;
 
-    Ok(
-        match if is_text {
-            ResolvedScalar::Str
-        } else {
-            resolved
-        } {
-            ResolvedScalar::Null => Value::Null,
-            ResolvedScalar::Bool(value) => Value::Bool(value),
-            ResolvedScalar::Int(value) => serde_json::Number::from_i128(value).into(),
-            ResolvedScalar::Float(value) => {
-                let number = number::from_float(value);
-                number
-                    .ok_or_else(|| invalid(format!("the number `{text}` has no JSON")))?
-                    .into()
-            }
-            ResolvedScalar::Time(time) if round_trip != RoundTrip::SkippedV2 => Value::String(time),
-            ResolvedScalar::Time(_) | ResolvedScalar::Str => {
-                check_characters(text)?;
-                Value::String(if round_trip == RoundTrip::Block {
-                    round_trip_block(scalar)?
-                } else {
-                    text.to_owned()
-                })
-            }
-        },
-    )
+    let resolved = if is_forced_string {
+        ResolvedScalar::Str
+    } else {
+        inferred
+    };
+    Ok(match resolved {
+        ResolvedScalar::Null => Value::Null,
+        ResolvedScalar::Bool(value) => Value::Bool(value),
+        ResolvedScalar::Int(value) => serde_json::Number::from_i128(value).into(),
+        ResolvedScalar::Float(value) => {
+            let number = number::from_float(value);
+            number
+                .ok_or_else(|| invalid(format!("the number `{text}` has no JSON")))?
+                .into()
+        }
+        ResolvedScalar::Time(time) if round_trip != RoundTrip::SkippedV2 => Value::String(time),
+        ResolvedScalar::Time(_) | ResolvedScalar::Str => {
+            check_characters(text)?;
+            Value::String(if round_trip == RoundTrip::Block {
+                round_trip_block(scalar)?
+            } else {
+                text.to_owned()
+            })
+        }
+    })
 }
 
 /// Fails if a scalar was overwritten with text that does not fit its tag, such as `abc` in an integer field.
@@ -189,8 +193,11 @@ fn check_tag(scalar: &Scalar, tag: Tag) -> Result<()> {
 /// Returns the value of a string after it is written in block style and parsed again.
 fn round_trip_block(scalar: &Scalar) -> Result<String> {
     let text = &*scalar.value;
-    let is_block =
-        scalar.style != Style::Quoted && (scalar.style != Style::Plain || text.contains('\n'));
+    let is_block = match scalar.style {
+        Style::Literal | Style::Folded => true,
+        Style::Plain => text.contains('\n'),
+        Style::Quoted => false,
+    };
     if is_block && text.starts_with('\t') && allows_block(text) {
         // go-yaml writes such a block without an indentation indicator and then fails to parse it.
         return Err(invalid("a text of several lines begins with a tab"));
@@ -224,16 +231,24 @@ fn check_characters(text: &str) -> Result<()> {
 
 /// Converts a value as if it were parsed from JSON text. kustomize reads the items of a `List` this way.
 pub(super) fn to_node(value: &Value) -> Node {
-    value_to_node(value, true)
+    value_to_node(value, Syntax::Json)
 }
 
 /// Converts the result of a JSON patch. kustomize decodes it into a Go map, where every number is a float, and then
 /// writes it with go-yaml v3.
 pub(super) fn to_patched_node(value: &Value) -> Node {
-    value_to_node(value, false)
+    value_to_node(value, Syntax::Yaml)
 }
 
-fn value_to_node(value: &Value, is_json: bool) -> Node {
+/// The syntax that kustomize writes a value in before it parses the text into nodes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Syntax {
+    Json,
+    Yaml,
+}
+
+fn value_to_node(value: &Value, syntax: Syntax) -> Node {
+    let is_json = syntax == Syntax::Json;
     let plain = |text: &str| {
         Node::Scalar(Scalar {
             tag: resolve(text, Dialect::V3).tag(),
@@ -268,14 +283,14 @@ fn value_to_node(value: &Value, is_json: bool) -> Node {
         Value::Array(items) => Node::List(List {
             items: items
                 .iter()
-                .map(|item| value_to_node(item, is_json))
+                .map(|item| value_to_node(item, syntax))
                 .collect(),
             is_flow: is_json || items.is_empty(),
         }),
         Value::Object(entries) => Node::Map(Map {
             entries: entries
                 .iter()
-                .map(|(key, value)| (string(key), value_to_node(value, is_json)))
+                .map(|(key, value)| (string(key), value_to_node(value, syntax)))
                 .collect(),
             is_flow: is_json || entries.is_empty(),
         }),

@@ -15,7 +15,8 @@ use super::node::Node;
 pub(super) struct JsonPatch {
     /// The operations: maps, or null.
     operations: Vec<Value>,
-    /// Whether the patch was written as JSON. `test` then compares its raw text with the text that Go writes.
+    /// Whether the patch was written as JSON instead of YAML. kustomize's `test` then compares values
+    /// by their spelling, so `1.0` differs from `1`. We refuse values for which that could matter.
     is_raw_json: bool,
 }
 
@@ -74,6 +75,7 @@ impl JsonPatch {
         let limits = budget.limits;
         let to_bounded_node = |document: &Value| {
             let node = json::to_patched_node(document);
+            // `copy` multiplies nodes as YAML aliases do, so the same limit applies.
             let is_small = node.size() <= limits.alias_nodes && node.depth() <= limits.depth;
             if is_small {
                 Ok(node)
@@ -201,11 +203,14 @@ impl<'a> PointerTarget<'a> {
             return Err(unsupported("a JSON patch of a whole object"));
         };
 
-        let container = document.pointer_mut(&parent[parent.find('/').unwrap_or(parent.len())..]);
+        // Ignore anything before the first slash: `x/spec` means `/spec`.
+        let pointer_start = parent.find('/').unwrap_or(parent.len());
+        let container = document.pointer_mut(&parent[pointer_start..]);
         let missing = format!("a JSON patch names the missing path `{path}`");
         match container.filter(|container| container.is_object() || container.is_array()) {
             Some(container) => Ok(Self {
                 container,
+                // A JSON pointer escapes `/` as `~1` and `~` as `~0`.
                 key: key.replace("~1", "/").replace("~0", "~"),
             }),
             // kustomize may accept this path, because it allows a negative index in any part.
@@ -237,6 +242,7 @@ impl<'a> PointerTarget<'a> {
         match &mut *self.container {
             Value::Array(items) if self.key == "-" => items.push(value),
             Value::Array(items) => {
+                // There is one more position to insert at than there are items, so -1 appends.
                 match parse_index(&self.key, items.len() + 1).filter(|&index| index <= items.len())
                 {
                     Some(index) => items.insert(index, value),
@@ -251,6 +257,7 @@ impl<'a> PointerTarget<'a> {
 
     /// Removes the value and returns it.
     fn remove(&mut self) -> Result<Value> {
+        // Fail on an index that is out of range, on which `Vec::remove` would panic.
         self.get()?;
         let missing = || {
             invalid(format!(

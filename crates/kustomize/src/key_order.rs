@@ -33,34 +33,39 @@ pub(super) fn compare(left: &str, right: &str) -> Ordering {
 
 /// Compares at the first difference, where neither side has a letter.
 fn compare_numbers(left: &[char], right: &[char], index: usize) -> Ordering {
-    // A zero after a non-zero digit is not a leading zero. go-yaml keeps it significant by starting both numbers at 1.
+    // The numbers are read from the first difference on. For `105` and `12` that gives `05` and `2`,
+    // where the zero looks like a leading zero. go-yaml keeps it significant by putting a 1 in front
+    // of both numbers.
     let has_zero = left[index] == '0' || right[index] == '0';
     let mut preceding_digits = left[..index]
         .iter()
         .rev()
         .take_while(|character| is_digit(**character));
-    let start = i64::from(has_zero && preceding_digits.any(|digit| *digit != '0'));
-    let left_number = read_number(left, index, start);
-    let right_number = read_number(right, index, start);
+    let has_inner_zero = has_zero && preceding_digits.any(|digit| *digit != '0');
+    let leading_digit = i64::from(has_inner_zero);
+    let (left_value, left_length) = read_number(left, index, leading_digit);
+    let (right_value, right_length) = read_number(right, index, leading_digit);
 
-    left_number
-        .cmp(&right_number)
+    left_value
+        .cmp(&right_value)
+        .then(left_length.cmp(&right_length))
         .then(left[index].cmp(&right[index]))
 }
 
-/// Returns the number at `index` and its count of digits. It wraps on overflow, as in Go.
-fn read_number(key: &[char], index: usize, start: i64) -> (i64, usize) {
+/// Returns the number at `index`, with `leading_digit` put in front, and the count of digits read.
+/// The number wraps on overflow, as in Go.
+fn read_number(key: &[char], index: usize, leading_digit: i64) -> (i64, usize) {
     let digits = key[index..]
         .iter()
         .take_while(|character| is_digit(**character));
-    digits.fold((start, 0), |(value, count), digit| {
-        (
-            value
-                .wrapping_mul(10)
-                .wrapping_add(i64::from(u32::from(*digit)) - i64::from(u32::from('0'))),
-            count + 1,
-        )
-    })
+    let mut value = leading_digit;
+    let mut length = 0;
+    for digit in digits {
+        let digit_value = i64::from(u32::from(*digit)) - i64::from(b'0');
+        value = value.wrapping_mul(10).wrapping_add(digit_value);
+        length += 1;
+    }
+    (value, length)
 }
 
 /// Go's `unicode.IsLetter`.

@@ -79,7 +79,8 @@ struct KustomizationMetadata {
 }
 
 pub(super) fn read(bytes: &[u8], budget: &NodeBudget<'_>) -> Result<KustomizationFile> {
-    let data = json::read(bytes, false, budget)?;
+    let rejects_duplicate_keys = false;
+    let data = json::read(bytes, rejects_duplicate_keys, budget)?;
     let mut kustomization: KustomizationFile = decode(&data, "")?;
     for (name, value) in [
         ("openapi", &kustomization.openapi),
@@ -101,14 +102,16 @@ pub(super) fn read(bytes: &[u8], budget: &NodeBudget<'_>) -> Result<Kustomizatio
         }
     }
 
-    if !data.as_object().is_some_and(|fields| {
+    let has_content = data.as_object().is_some_and(|fields| {
         fields
             .iter()
             .any(|(name, value)| counts_as_content(name, value))
-    }) {
+    });
+    if !has_content {
         return Err(invalid("kustomization.yaml is empty"));
     }
 
+    // Both generators are decoded into the same struct, but only a Secret has a `type`.
     if kustomization
         .config_map_generator
         .iter()
@@ -152,6 +155,8 @@ pub(super) fn read(bytes: &[u8], budget: &NodeBudget<'_>) -> Result<Kustomizatio
 fn counts_as_content(name: &str, value: &Value) -> bool {
     match (name, value) {
         ("apiVersion" | "kind", _) | (_, Value::Null) => false,
+        // kustomize first moves these deprecated lists into their successors, so an empty one leaves no
+        // trace. Any other empty list, such as `resources: []`, counts as content.
         ("bases" | "imageTags" | "helmChartInflationGenerator", Value::Array(items)) => {
             !items.is_empty()
         }

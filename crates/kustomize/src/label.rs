@@ -13,7 +13,7 @@ use super::field_write::{SharedWrites, quote_if_ambiguous, wrong_kind};
 use super::node::{Node, Scalar};
 use super::version::{Version, VersionTracker};
 
-/// The labels of the claims that a `StatefulSet` creates.
+/// The labels of the persistent volume claims that a `StatefulSet` creates.
 const CLAIM_LABELS: &str = "spec/volumeClaimTemplates[]/metadata/labels";
 
 /// An entry of `labels`.
@@ -58,10 +58,11 @@ impl LabelEntry {
                 merge(&mut specs, &pod_specs)?;
             }
 
-            // The claims of a StatefulSet cannot change, so newer versions leave them alone.
+            // `includeTemplates` used to cover volume claim templates too. Those are immutable, so newer
+            // versions label them only with `includeVolumeClaimTemplates`.
             let skips_claims = has_claims
                 && versions.supports(Version::V5_8_3, "`includeTemplates` for claim templates");
-            if self.include_volume_claim_templates || self.include_templates && !skips_claims {
+            if self.include_volume_claim_templates || (self.include_templates && !skips_claims) {
                 merge(&mut specs, &claim_specs)?;
             }
 
@@ -91,6 +92,7 @@ pub(super) fn add_entries(
         for (key, value) in pairs {
             let gvk = object.gvk();
             // kustomize puts the same node into all these maps, so a later write to one of them changes all.
+            // To imitate that, our copies get a common id, and `SharedWrites` repeats a write on all copies.
             last_shared_id.set(last_shared_id.get().wrapping_add(1));
             let entry = Scalar {
                 shared_id: last_shared_id.get(),

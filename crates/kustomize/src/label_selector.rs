@@ -11,9 +11,9 @@ use super::object::StringMap;
 
 /// Matches one requirement and the comma after it: `!key`, `key`, `key in (a,b)` or `key=value`.
 static REQUIREMENT: LazyLock<Regex> = LazyLock::new(|| {
-    let label = "[a-z0-9](?:[-a-z0-9]*[a-z0-9])?";
+    let dns_label = "[a-z0-9](?:[-a-z0-9]*[a-z0-9])?";
     let name = "(?:[A-Za-z0-9][-A-Za-z0-9_.]{0,61})?[A-Za-z0-9]";
-    let key = format!(r"(?:{label}(?:\.{label})*/)?{name}");
+    let key = format!(r"(?:{dns_label}(?:\.{dns_label})*/)?{name}");
     let set = format!(
         r"\s+(?<set_operator>in|notin)\s*\((?<set>(?:\s*(?:{name})?\s*,)*\s*(?:{name})?\s*)\)"
     );
@@ -30,6 +30,7 @@ struct LabelRequirement {
     key: String,
     /// A comparison, `!` if the label must be absent, or empty if it must exist.
     operator: String,
+    /// Never empty: a requirement without a value has one empty string.
     values: Vec<String>,
 }
 
@@ -48,6 +49,7 @@ impl LabelSelector {
         let mut requirements = Vec::new();
         while !rest.is_empty() {
             let found = REQUIREMENT.captures(rest).ok_or_else(syntax_error)?;
+            // Returns the text of the first of these groups that matched, or an empty string.
             let capture = |groups: &[&str]| {
                 groups
                     .iter()
@@ -78,29 +80,30 @@ impl LabelSelector {
 
     /// Whether a set of labels is selected.
     pub(super) fn matches(&self, labels: &StringMap) -> bool {
-        self.0.iter().all(
-            |LabelRequirement {
-                 key,
-                 operator,
-                 values,
-             }| {
-                let value = labels.get(key.as_str()).map(|value| &**value);
-                let is_listed =
-                    value.is_some_and(|value| values.iter().any(|wanted| wanted == value));
-                let number = value
-                    .and_then(|value| value.parse::<i64>().ok())
-                    .zip(values[0].parse().ok());
+        self.0.iter().all(|requirement| requirement.matches(labels))
+    }
+}
 
-                match operator.as_str() {
-                    "" => value.is_some(),
-                    "!" => value.is_none(),
-                    "!=" | "notin" => !is_listed,
-                    ">" => number.is_some_and(|(number, limit)| number > limit),
-                    "<" => number.is_some_and(|(number, limit)| number < limit),
-                    _ => is_listed,
-                }
-            },
-        )
+impl LabelRequirement {
+    fn matches(&self, labels: &StringMap) -> bool {
+        let value = labels.get(self.key.as_str()).map(|value| &**value);
+        let is_listed = value.is_some_and(|value| self.values.iter().any(|wanted| wanted == value));
+        let number = value.and_then(|value| value.parse::<i64>().ok());
+        let limit = self.values[0].parse::<i64>().ok();
+
+        match self.operator.as_str() {
+            "" => value.is_some(),
+            "!" => value.is_none(),
+            "!=" | "notin" => !is_listed,
+            ">" => number
+                .zip(limit)
+                .is_some_and(|(number, limit)| number > limit),
+            "<" => number
+                .zip(limit)
+                .is_some_and(|(number, limit)| number < limit),
+            // `=`, `==` and `in`.
+            _ => is_listed,
+        }
     }
 }
 

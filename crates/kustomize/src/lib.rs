@@ -126,7 +126,8 @@ pub fn build(
     options: &Options,
     cache: &Cache,
 ) -> Result<Built, BuildError> {
-    build_as(Version::default(), files, root, options, cache).0
+    let (built, _version_differences) = build_as(Version::default(), files, root, options, cache);
+    built
 }
 
 /// Builds the kustomization in folder `root` as the given version of kustomize does.
@@ -211,6 +212,7 @@ fn finish(
         .objects
         .iter()
         .try_for_each(|object| resource_file::check_metadata(&object.node))?;
+    // Objects marked as local configuration are only input for the build, so they are not printed.
     collection.objects.retain(|object| {
         object
             .annotation("config.kubernetes.io/local-config")
@@ -229,7 +231,9 @@ fn emit_objects(objects: &mut [Object], limit: usize) -> Result<String> {
         let document = object
             .strip_build_annotations()
             .and_then(|()| emit::emit_document(&object.node));
-        text.push_str(if text.is_empty() { "" } else { "---\n" });
+        if !text.is_empty() {
+            text.push_str("---\n");
+        }
         text.push_str(&document.map_err(|error| error.in_file(&object.origin))?);
         if text.len() > limit {
             return Err(over_limit(format!("{limit} bytes of output")).in_file(&object.origin));

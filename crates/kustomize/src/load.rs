@@ -70,6 +70,7 @@ impl<'a> Loader<'a> {
             );
         }
 
+        // Check the size before reading if it is known, and again afterwards in case it was not.
         if let Some(size) = self.files.size(&resolved.path)? {
             self.check_size(usize::try_from(size).unwrap_or(usize::MAX), &resolved.path)?;
         }

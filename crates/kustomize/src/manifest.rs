@@ -25,10 +25,9 @@ fn read_documents(bytes: &[u8]) -> Result<Vec<Value>, BuildError> {
 
     let mut objects = Vec::new();
     for document in documents::split(&text)? {
-        flatten_lists(
-            json::read(document.as_bytes(), false, &budget)?,
-            &mut objects,
-        );
+        let rejects_duplicate_keys = false;
+        let value = json::read(document.as_bytes(), rejects_duplicate_keys, &budget)?;
+        flatten_lists(value, &mut objects);
     }
     Ok(objects)
 }
@@ -41,7 +40,12 @@ fn flatten_lists(mut value: Value, objects: &mut Vec<Value>) {
     let is_list = value["kind"]
         .as_str()
         .is_some_and(|kind| kind.ends_with("List"));
-    match value.get_mut("items").filter(|_| is_list) {
+    if !is_list {
+        objects.push(value);
+        return;
+    }
+
+    match value.get_mut("items") {
         Some(Value::Array(items)) => {
             for item in items.drain(..) {
                 flatten_lists(item, objects);

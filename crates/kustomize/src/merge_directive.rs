@@ -3,7 +3,7 @@
 //! Reading a directive removes it from the patch, as in kustomize.
 
 use super::error::{Result, unsupported};
-use super::merge_list::set_element;
+use super::merge_list::remove_elements;
 use super::node::{Map, Node};
 
 const DIRECTIVE_KEY: &str = "$patch";
@@ -30,20 +30,18 @@ pub(super) fn take_from_map(map: &mut Map) -> Result<PatchDirective> {
 
 /// Removes the element `- $patch: ...` from a list and returns its directive.
 pub(super) fn take_from_list(items: &mut Vec<Node>) -> Result<PatchDirective> {
-    let found = items.iter().find_map(|item| {
-        Some((
-            item.as_map()?.entries.len(),
-            item.get(DIRECTIVE_KEY)?.text().to_owned(),
-        ))
-    });
-
-    // If the element has other fields, the directive applies to that element and not to the list.
-    let Some((1, name)) = found else {
+    let mut maps = items.iter().filter_map(Node::as_map);
+    let Some(element) = maps.find(|map| map.get(DIRECTIVE_KEY).is_some()) else {
         return Ok(PatchDirective::Merge);
     };
+    // If the element has other fields, the directive applies to that element and not to the list.
+    if element.entries.len() > 1 {
+        return Ok(PatchDirective::Merge);
+    }
 
+    let name = element.get(DIRECTIVE_KEY).map_or("", Node::text).to_owned();
     let directive = parse_directive(&name)?;
-    set_element(items, None, &[DIRECTIVE_KEY], &[name]);
+    remove_elements(items, &[DIRECTIVE_KEY], &[name]);
     Ok(directive)
 }
 

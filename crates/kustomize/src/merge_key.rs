@@ -19,6 +19,7 @@ pub(super) fn expand(mut map: Map, dialect: Dialect) -> Result<Map> {
 
     // In v2, later entries override earlier ones. In v3, the mapping's own keys always override merged ones.
     if dialect == Dialect::V3 {
+        // Move the merge key to the front (`false` sorts first), so that all own keys come later.
         map.entries.sort_by_key(|(key, _)| !is_merge(key));
     }
 
@@ -38,7 +39,7 @@ pub(super) fn expand(mut map: Map, dialect: Dialect) -> Result<Map> {
             vec![value]
         };
 
-        // If several mappings are merged, the first one wins.
+        // If several mappings are merged, the first one wins, so it is written last.
         for source in sources.into_iter().rev() {
             let Node::Map(source) = source else {
                 return Err(invalid(

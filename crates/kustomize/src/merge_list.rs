@@ -2,6 +2,9 @@
 //!
 //! The patch's elements come first, followed by the target's. A list can have several keys of which an element omits
 //! some, such as `containerPort` and `protocol`. The rules for that case follow kustomize, including its bugs.
+//!
+//! Throughout, `keys` are the names of the merge keys, and `values` are what one element has for
+//! them, such as `["80", "TCP"]`. An empty string stands for a key that the element omits.
 
 use super::error::{Result, unsupported};
 use super::field_write::{set_scalar, set_text, wrong_kind};
@@ -9,62 +12,65 @@ use super::node::{Node, Tag};
 use super::schema::MergeSchema;
 use super::strategic_merge::{MergeOutcome, Merger, PatchSource};
 
-/// Merges `patch` into `dest` and returns the resulting elements. Empty `keys` means a list of scalars.
+/// Merges `patch` into `target` and returns the resulting elements. Empty `keys` means a list of
+/// scalars.
 pub(super) fn merge(
     merger: &mut Merger,
-    dest: &mut Vec<Node>,
+    target: &mut Vec<Node>,
     mut patch: PatchSource<'_, Vec<Node>>,
     schema: Option<MergeSchema>,
     keys: &[&str],
 ) -> Result<Vec<Node>> {
     if keys.is_empty() {
-        return merge_scalars(dest, patch);
+        return merge_scalars(target, patch);
     }
 
-    let mut all_values = collect_key_values(dest, &patch, keys)?;
+    let mut all_values = collect_key_values(target, &patch, keys)?;
     if keys.len() > 1 {
         fill_missing_values(&mut all_values);
     }
 
     let mut items = Vec::new();
+    // The used keys depend only on `all_values`, so every iteration finds the same ones.
     let mut last_keys: Vec<&str> = Vec::new();
     for values in &all_values {
-        let (valid_keys, valid_values) = select_used_keys(&all_values, values, keys);
+        let (used_keys, used_values) = select_used_keys(&all_values, values, keys);
         merge_element(
             merger,
-            dest,
+            target,
             &mut patch,
             &mut items,
             schema,
-            &valid_keys,
-            &valid_values,
+            &used_keys,
+            &used_values,
         )?;
 
-        last_keys = valid_keys;
+        last_keys = used_keys;
     }
 
     if all_values.is_empty() {
-        return Ok(std::mem::take(dest));
+        return Ok(std::mem::take(target));
     }
 
-    append_dest_elements(&mut items, dest, &last_keys);
+    append_target_elements(&mut items, target, &last_keys);
     Ok(items)
 }
 
 /// Returns the union of two lists of scalars, such as `finalizers`. A value in both keeps the target's style.
-fn merge_scalars(dest: &mut Vec<Node>, patch: PatchSource<'_, Vec<Node>>) -> Result<Vec<Node>> {
+fn merge_scalars(target: &mut Vec<Node>, patch: PatchSource<'_, Vec<Node>>) -> Result<Vec<Node>> {
     let mut added = if let PatchSource::Present(patch_items) = patch {
         std::mem::take(patch_items)
     } else {
         Vec::new()
     };
+    // The patch's values lose their tags, so their types are inferred from the text again.
     for node in &mut added {
         let value = node.text().to_owned();
         set_scalar(node, &value, Tag::None)?;
     }
 
     let mut items: Vec<Node> = Vec::new();
-    for node in added.into_iter().chain(std::mem::take(dest)) {
+    for node in added.into_iter().chain(std::mem::take(target)) {
         if node.is_empty() || !matches!(node, Node::Scalar(_)) {
             return Err(unsupported(
                 "a merged list of plain values that holds something else",
@@ -86,13 +92,14 @@ fn merge_scalars(dest: &mut Vec<Node>, patch: PatchSource<'_, Vec<Node>>) -> Res
 /// Merges the element with the given key values, and adds the result to `items`.
 fn merge_element(
     merger: &mut Merger,
-    dest: &mut Vec<Node>,
+    target: &mut Vec<Node>,
     patch: &mut PatchSource<'_, Vec<Node>>,
     items: &mut Vec<Node>,
     schema: Option<MergeSchema>,
     keys: &[&str],
     values: &[String],
 ) -> Result<()> {
+    // Search only by the keys that this element sets.
     let (search_keys, search_values) = select_used_keys(&[values.to_vec()], values, keys);
     let find = |items: &[Node]| {
         items.iter().position(|item| {
@@ -100,7 +107,7 @@ fn merge_element(
             wanted.all(|(key, value)| item.get(key).is_some_and(|field| field.text() == value))
         })
     };
-    let dest_index = find(dest);
+    let target_index = find(target);
     let element_patch = match patch {
         PatchSource::SameNode => PatchSource::SameNode,
         PatchSource::Absent => PatchSource::Absent,
@@ -110,26 +117,27 @@ fn merge_element(
             }),
     };
 
-    let (mut value, is_dest) = match merger.walk(
-        dest_index.map(|index| &mut dest[index]),
+    let (mut value, is_merged_in_place) = match merger.walk(
+        target_index.map(|index| &mut target[index]),
         element_patch,
         schema,
     )? {
         MergeOutcome::Removed => (None, false),
-        MergeOutcome::Kept => (dest_index.map(|index| dest[index].clone()), true),
+        MergeOutcome::Kept => (target_index.map(|index| target[index].clone()), true),
         MergeOutcome::Replaced(node) => (Some(node), false),
     };
 
     let is_removed =
         |node: &Node| node.is_null() || node.as_map().is_some_and(|map| map.entries.is_empty());
     let Some(node) = value.as_mut().filter(|node| !is_removed(node)) else {
-        set_element(dest, None, keys, values);
+        remove_elements(target, keys, values);
         return Ok(());
     };
 
     add_missing_keys(node, keys, values)?;
-    if is_dest && let Some(index) = dest_index {
-        add_missing_keys(&mut dest[index], keys, values)?;
+    // `node` is a copy. Update the original too, because `append_target_elements` reads it later.
+    if is_merged_in_place && let Some(index) = target_index {
+        add_missing_keys(&mut target[index], keys, values)?;
     }
 
     set_element(items, Some(node), keys, values);
@@ -156,7 +164,7 @@ fn add_missing_keys(node: &mut Node, keys: &[&str], values: &[String]) -> Result
 
 /// Returns the distinct key values of all elements, the patch's first. A missing key has an empty value.
 fn collect_key_values(
-    dest: &[Node],
+    target: &[Node],
     patch: &PatchSource<'_, Vec<Node>>,
     keys: &[&str],
 ) -> Result<Vec<Vec<String>>> {
@@ -167,7 +175,7 @@ fn collect_key_values(
         &[]
     };
 
-    for item in patch_items.iter().chain(dest.iter()) {
+    for item in patch_items.iter().chain(target.iter()) {
         if item.is_empty() || item.as_map().is_none() {
             return Err(unsupported(
                 "a merged list with other elements than mappings",
@@ -229,31 +237,34 @@ fn select_used_keys<'k>(
 }
 
 /// Appends the target's elements to the merged ones. An element with the same keys is replaced.
-fn append_dest_elements(items: &mut Vec<Node>, dest: &[Node], keys: &[&str]) {
-    for item in dest {
+fn append_target_elements(items: &mut Vec<Node>, target: &[Node], keys: &[&str]) {
+    for item in target {
         let mut values = Vec::new();
         for key in keys {
             match item.get(key) {
+                // As in kustomize, the element is appended once for each key that it lacks.
                 None => items.push(item.clone()),
                 Some(field) => values.push(field.text().to_owned()),
             }
         }
 
+        // With several keys, the element moves to the end. With one key, it keeps its position.
         if keys.len() > 1 {
-            set_element(items, None, keys, &values);
+            remove_elements(items, keys, &values);
         }
 
         set_element(items, Some(item), keys, &values);
     }
 }
 
-/// Replaces the matching elements with `element`, or appends it if none match. `None` removes the matches.
-pub(super) fn set_element(
-    items: &mut Vec<Node>,
-    element: Option<&Node>,
-    keys: &[&str],
-    values: &[String],
-) {
+/// Removes the elements with the given key values.
+pub(super) fn remove_elements(items: &mut Vec<Node>, keys: &[&str], values: &[String]) {
+    set_element(items, None, keys, values);
+}
+
+/// Replaces the matching elements with `element`, or appends it if none match. `None` removes the
+/// matches. As in kustomize, empty `values` drop all existing elements.
+fn set_element(items: &mut Vec<Node>, element: Option<&Node>, keys: &[&str], values: &[String]) {
     let mut is_found = false;
     for item in std::mem::take(items) {
         if matches_keys(&item, keys, values) {

@@ -21,8 +21,9 @@ struct ReferenceCandidate {
     id: Id,
     /// Its earlier identities, oldest first.
     previous: Vec<Id>,
-    /// Its prefixes and suffixes.
-    affixes: [Vec<String>; 2],
+    /// The name prefixes and suffixes that it got, innermost first.
+    prefixes: Vec<String>,
+    suffixes: Vec<String>,
 }
 
 /// All objects of the build, with lookup tables.
@@ -30,9 +31,9 @@ struct ReferenceCandidate {
 struct CandidateIndex {
     all: Vec<ReferenceCandidate>,
     /// Indices into `all` by previous name.
-    by_name: HashMap<Arc<str>, Vec<usize>>,
+    by_previous_name: HashMap<Arc<str>, Vec<usize>>,
     /// Indices into `all` by original namespace.
-    by_origin: HashMap<String, Vec<usize>>,
+    by_original_namespace: HashMap<String, Vec<usize>>,
 }
 
 pub(super) fn update_references(
@@ -50,10 +51,10 @@ pub(super) fn update_references(
                 .iter()
                 .filter(|spec| spec.applies_to(original))
             {
-                let role = role.as_ref().filter(|_| {
-                    spec.path
-                        .ends_with(&["roleRef".to_owned(), "name".to_owned()])
-                });
+                let is_role_name = spec
+                    .path
+                    .ends_with(&["roleRef".to_owned(), "name".to_owned()]);
+                let role = if is_role_name { role.as_ref() } else { None };
                 let resolver = ReferenceResolver {
                     index: &index,
                     referrer,
@@ -86,6 +87,7 @@ impl CandidateIndex {
         let mut index = Self::default();
         for (position, object) in collection.objects.iter().enumerate() {
             let mut previous = object.all_ids();
+            // The last id is the current one.
             previous.pop();
             let list = |key| {
                 object
@@ -98,17 +100,25 @@ impl CandidateIndex {
             let candidate = ReferenceCandidate {
                 id: object.id(),
                 previous,
-                affixes: [list(PREFIXES), list(SUFFIXES)],
+                prefixes: list(PREFIXES),
+                suffixes: list(SUFFIXES),
             };
             for id in &candidate.previous {
-                let indices = index.by_name.entry(Arc::clone(&id.name)).or_default();
+                let indices = index
+                    .by_previous_name
+                    .entry(Arc::clone(&id.name))
+                    .or_default();
                 if indices.last() != Some(&position) {
                     indices.push(position);
                 }
             }
 
             let namespace = candidate.original().effective_namespace().to_owned();
-            index.by_origin.entry(namespace).or_default().push(position);
+            index
+                .by_original_namespace
+                .entry(namespace)
+                .or_default()
+                .push(position);
             index.all.push(candidate);
         }
 
@@ -191,7 +201,7 @@ impl ReferenceResolver<'_> {
 
     /// Returns the reachable objects that previously had this name.
     fn find_by_previous_name(&self, name: &str) -> Vec<&ReferenceCandidate> {
-        let indices = self.index.by_name.get(name).into_iter().flatten();
+        let indices = self.index.by_previous_name.get(name).into_iter().flatten();
         indices
             .map(|&position| &self.index.all[position])
             .filter(|candidate| self.can_reach(&candidate.id))
@@ -232,10 +242,16 @@ impl ReferenceResolver<'_> {
         let mut candidates = self.find_by_previous_name(&name);
         if let Some(namespace) = map.get("namespace").map(Node::text) {
             // Match by original namespace. If no object started in this namespace, match by current namespace.
-            let mut origins = self.index.by_origin.get(namespace).into_iter().flatten();
-            let is_origin = origins.any(|&position| self.can_reach(&self.index.all[position].id));
+            let mut origins = self
+                .index
+                .by_original_namespace
+                .get(namespace)
+                .into_iter()
+                .flatten();
+            let is_original_namespace =
+                origins.any(|&position| self.can_reach(&self.index.all[position].id));
             candidates.retain(|candidate| {
-                let id = if is_origin {
+                let id = if is_original_namespace {
                     candidate.original()
                 } else {
                     &candidate.id
@@ -268,11 +284,14 @@ impl ReferenceResolver<'_> {
         is_equivalent: impl Fn(&Id, &Id) -> bool,
     ) -> Result<Option<&'c Id>> {
         candidates.retain(|candidate| self.is_candidate(candidate, name));
+        // Prefer objects that got the same prefixes and suffixes as the referrer, because they went
+        // through the same kustomizations. Compare leniently first, and strictly if a tie remains.
         if candidates.len() > 1 {
-            candidates.retain(|candidate| same_affixes(candidate, self.referrer, true));
+            candidates
+                .retain(|candidate| affixes_match(candidate, self.referrer, same_ending_or_empty));
         }
         if candidates.len() > 1 {
-            candidates.retain(|candidate| same_affixes(candidate, self.referrer, false));
+            candidates.retain(|candidate| affixes_match(candidate, self.referrer, same_ending));
         }
 
         match candidates.as_slice() {
@@ -294,27 +313,32 @@ impl ReferenceResolver<'_> {
         let referrer = &self.referrer.id;
         let id = &candidate.id;
         let had_id = |matches: &dyn Fn(&Id) -> bool| candidate.previous.iter().any(matches);
-        had_id(&|id| *id.name == *name)
-            && had_id(&|id| is_selected(id.gvk.parts(), self.target))
-            && self
-                .role
-                .is_none_or(|role| had_id(&|id| is_selected(id.gvk.parts(), role.parts())))
-            && (referrer.is_cluster_scoped
-                || id.is_cluster_scoped
-                || &*id.gvk.kind == "ServiceAccount"
-                || referrer.effective_namespace() == id.effective_namespace())
+        let had_kind = |gvk: [&str; 3]| had_id(&|previous| is_selected(previous.gvk.parts(), gvk));
+
+        let had_name = had_id(&|previous| *previous.name == *name);
+        let fits_role_ref = self.role.is_none_or(|role| had_kind(role.parts()));
+        // `can_reach` admits every object in the namespace of a subject. Of those, only service accounts
+        // can be referred to from another namespace.
+        let is_visible = referrer.is_cluster_scoped
+            || id.is_cluster_scoped
+            || &*id.gvk.kind == "ServiceAccount"
+            || referrer.effective_namespace() == id.effective_namespace();
+
+        had_name && had_kind(self.target) && fits_role_ref && is_visible
     }
 }
 
-/// Whether the outermost prefixes and suffixes of two objects agree. With `lenient`, an empty list matches any.
-fn same_affixes(left: &ReferenceCandidate, right: &ReferenceCandidate, lenient: bool) -> bool {
-    left.affixes
-        .iter()
-        .zip(&right.affixes)
-        .all(|(left, right)| {
-            let is_any = lenient && (left.is_empty() || right.is_empty());
-            is_any || same_ending(left, right)
-        })
+/// Whether `lists_match` accepts both the prefixes and the suffixes of two objects.
+fn affixes_match(
+    left: &ReferenceCandidate,
+    right: &ReferenceCandidate,
+    lists_match: fn(&[String], &[String]) -> bool,
+) -> bool {
+    lists_match(&left.prefixes, &right.prefixes) && lists_match(&left.suffixes, &right.suffixes)
+}
+
+fn same_ending_or_empty(left: &[String], right: &[String]) -> bool {
+    left.is_empty() || right.is_empty() || same_ending(left, right)
 }
 
 /// Whether the shorter list is the end of the longer one; an empty list only fits an empty one.

@@ -39,12 +39,14 @@ fn set_object_namespace(object: &mut Object, namespace: &str, specs: &[FieldSpec
         update_default_subjects(&mut object.node, namespace)?;
     }
 
-    let is_core = object.api_version() == "v1";
-    // The spec for `metadata/name` renames a Namespace. It must not apply to a kind of that name in another group.
-    for spec in specs
-        .iter()
-        .filter(|spec| is_ordinary_spec(spec) && (is_core || *spec.path != ["metadata", "name"]))
-    {
+    let is_core_group = object.api_version() == "v1";
+    for spec in specs {
+        // The spec for `metadata/name` renames a Namespace object. It must not apply to a custom
+        // resource whose kind is also called `Namespace`.
+        let renames_custom_resource = *spec.path == ["metadata", "name"] && !is_core_group;
+        if is_handled_separately(spec) || renames_custom_resource {
+            continue;
+        }
         spec.apply(
             &gvk,
             &mut object.node,
@@ -56,14 +58,15 @@ fn set_object_namespace(object: &mut Object, namespace: &str, specs: &[FieldSpec
     Ok(())
 }
 
-/// Returns false for the fields that [`set_object_namespace`] handles with special rules.
-fn is_ordinary_spec(spec: &FieldSpec) -> bool {
+/// Whether [`set_object_namespace`] has its own rule for the field that `spec` selects.
+fn is_handled_separately(spec: &FieldSpec) -> bool {
     let is_binding = matches!(spec.kind.as_str(), "RoleBinding" | "ClusterRoleBinding");
-    *spec.path != ["metadata", "namespace"]
-        && !(is_binding && *spec.path == ["subjects", "namespace"])
+    *spec.path == ["metadata", "namespace"]
+        || (is_binding && *spec.path == ["subjects", "namespace"])
 }
 
-/// Sets the namespace of the subjects named `default`.
+/// Sets the namespace of a role binding's subjects that are named `default`. Other subjects are
+/// updated later, as references to the service accounts in the build.
 fn update_default_subjects(node: &mut Node, namespace: &str) -> Result<()> {
     let Some(subjects) = node.as_map_mut().and_then(|map| map.get_mut("subjects")) else {
         return Ok(());
@@ -80,13 +83,13 @@ fn update_default_subjects(node: &mut Node, namespace: &str) -> Result<()> {
             return Err(wrong_kind("a mapping", subject));
         };
 
-        match map.get("name") {
-            None => continue,
-            Some(Node::Scalar(name)) if &*name.value != "default" || name.tag == Tag::Null => {
-                continue;
-            }
-            Some(Node::Scalar(_)) => {}
+        let is_named_default = match map.get("name") {
+            None => false,
+            Some(Node::Scalar(name)) => &*name.value == "default" && name.tag != Tag::Null,
             Some(other) => return Err(wrong_kind("a scalar", other)),
+        };
+        if !is_named_default {
+            continue;
         }
 
         match map.get_mut("namespace") {

@@ -13,19 +13,22 @@ pub(super) fn parse_int(text: &str) -> Option<i128> {
         _ => (unsigned, 10),
     };
 
-    // Only a number without a sign may exceed the range of i64.
-    let magnitude = i128::from_str_radix(digits, radix)
-        .ok()
-        .filter(|_| !digits.starts_with(['+', '-']))?;
+    // `from_str_radix` would accept another sign here, as in `+-5` or `0x-5`. Go does not.
+    if digits.starts_with(['+', '-']) {
+        return None;
+    }
+    let magnitude = i128::from_str_radix(digits, radix).ok()?;
     let value = if text.starts_with('-') {
         -magnitude
     } else {
         magnitude
     };
-    let is_in_range = if unsigned.len() == text.len() {
-        u64::try_from(value).is_ok()
-    } else {
+
+    // Only a number without a sign may exceed the range of i64.
+    let is_in_range = if text.starts_with(['+', '-']) {
         i64::try_from(value).is_ok()
+    } else {
+        u64::try_from(value).is_ok()
     };
 
     is_in_range.then_some(value)
@@ -33,10 +36,12 @@ pub(super) fn parse_int(text: &str) -> Option<i128> {
 
 /// Converts a float as a JSON round trip does: a whole number becomes an integer. Returns `None` unless it is finite.
 pub(super) fn from_float(value: f64) -> Option<Number> {
-    let whole = json_float(value)
-        .parse()
-        .ok()
-        .filter(|_| value != 0.0 || value.is_sign_positive());
+    // Negative zero stays a float, because an integer would lose the sign.
+    if value == 0.0 && value.is_sign_negative() {
+        return Number::from_f64(value);
+    }
+
+    let whole = json_float(value).parse::<i128>().ok();
     whole
         .and_then(Number::from_i128)
         .or_else(|| Number::from_f64(value))
@@ -66,6 +71,7 @@ fn with_exponent(value: f64, plain_range: std::ops::Range<f64>) -> String {
     let text = format!("{value:e}");
     match text.split_once('e') {
         Some((digits, exponent)) if value != 0.0 && !plain_range.contains(&value.abs()) => {
+            // `+03` always writes the sign and pads to two digits: `e7` becomes `e+07`.
             format!(
                 "{digits}e{:+03}",
                 exponent.parse::<i32>().unwrap_or_default()

@@ -57,7 +57,7 @@ pub struct Object {
     pub origin: String,
     /// Whether its file has a comment that kustomize may read as an inline schema for strategic merges.
     pub(super) has_schema_comment: bool,
-    /// The variables that refer to it.
+    /// The names of the `vars` entries that take their value from this object.
     pub(super) variables: Vec<String>,
 }
 
@@ -211,6 +211,7 @@ impl Object {
                     gvk: Gvk::new(self.api_version(), kind),
                     name: name.into(),
                     namespace: namespace.into(),
+                    // kustomize does not look up the scope of a previous id.
                     is_cluster_scoped: false,
                 });
 
@@ -252,6 +253,7 @@ impl Object {
     }
 
     /// Returns the build annotations, so that they can be restored after a patch.
+    /// Unlike `is_build_annotation`, this includes unknown names with the internal prefix.
     pub(super) fn build_annotations(&self) -> StringMap {
         let mut annotations = self.metadata_map("annotations");
         annotations.retain(|key, _| {

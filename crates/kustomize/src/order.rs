@@ -83,10 +83,13 @@ pub(super) fn default_sort_key(gvk: [&str; 3]) -> (i64, String) {
 }
 
 /// The rank of each listed kind: negative for the first ones, positive for the last ones.
+/// For example, first `[A, B]` and last `[C]` give A = -2, B = -1 and C = 1. Other kinds rank 0.
 fn rank_kinds<T: AsRef<str>>(first: &[T], last: &[T]) -> HashMap<String, i64> {
-    let first = first.iter().rev().zip((1..).map(|position: i64| -position));
-    let all = first.chain(last.iter().zip(1..));
-    all.map(|(kind, rank)| (kind.as_ref().to_owned(), rank))
+    let first_ranks = first.iter().rev().zip((1..).map(|position: i64| -position));
+    let last_ranks = last.iter().zip(1..);
+    first_ranks
+        .chain(last_ranks)
+        .map(|(kind, rank)| (kind.as_ref().to_owned(), rank))
         .collect()
 }
 
@@ -94,8 +97,10 @@ fn rank_kinds<T: AsRef<str>>(first: &[T], last: &[T]) -> HashMap<String, i64> {
 fn sort_key(ranks: &HashMap<String, i64>, gvk: [&str; 3]) -> (i64, String) {
     let [group, version, kind] = gvk;
     let rank = ranks.get(kind).copied().unwrap_or(0);
-    // The core Namespace comes before namespaces of other groups.
-    let core = if rank != 0 && kind == "Namespace" {
+    // The core group has an empty name and normally sorts last, because `~` follows all letters.
+    // The core `Namespace` is the exception: a space sorts it before that kind in other groups.
+    let is_listed = ranks.contains_key(kind);
+    let core_group_placeholder = if is_listed && kind == "Namespace" {
         " "
     } else {
         "~G"
@@ -105,7 +110,7 @@ fn sort_key(ranks: &HashMap<String, i64>, gvk: [&str; 3]) -> (i64, String) {
         rank,
         format!(
             "{}_{}_{}",
-            or_placeholder(group, core),
+            or_placeholder(group, core_group_placeholder),
             or_placeholder(version, "~V"),
             or_placeholder(kind, "~K")
         ),

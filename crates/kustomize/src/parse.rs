@@ -17,6 +17,9 @@ use super::resolve::{Dialect, resolve};
 /// The maximum number of quoted strings that [`indent_quoted`] fixes in a document. Each costs another parse.
 const MAX_REINDENTED: usize = 16;
 
+/// The anchor id that saphyr reports for a node without an anchor.
+const NO_ANCHOR: usize = 0;
+
 /// A collection whose end has not been parsed yet.
 struct OpenCollection {
     node: Node,
@@ -29,7 +32,7 @@ struct OpenCollection {
 struct TreeBuilder<'a> {
     /// The version of go-yaml to imitate.
     dialect: Dialect,
-    is_strict: bool,
+    rejects_duplicate_keys: bool,
     budget: &'a NodeBudget<'a>,
     /// Open collections, outermost first.
     open: Vec<OpenCollection>,
@@ -41,22 +44,27 @@ struct TreeBuilder<'a> {
     root: Option<Node>,
 }
 
-/// Returns the first document of `text`, if any. A duplicate key is an error if `is_strict`.
+/// Returns the first document of `text`, if any.
+///
+/// saphyr rejects a quoted string whose continuation lines are not indented, but go-yaml accepts it.
+/// So after a syntax error at such a string, this indents the string and parses again.
 pub(super) fn document(
     text: &str,
     dialect: Dialect,
-    is_strict: bool,
+    rejects_duplicate_keys: bool,
     budget: &NodeBudget<'_>,
 ) -> Result<Option<Node>> {
     let mut text = Cow::Borrowed(text);
-    let mut last_fixed = None;
+    let mut last_fixed: Option<usize> = None;
     for _ in 0..=MAX_REINDENTED {
-        let error = match try_parse(&text, dialect, is_strict, budget)? {
+        let error = match try_parse(&text, dialect, rejects_duplicate_keys, budget)? {
             Ok(document) => return Ok(document),
             Err(error) => error,
         };
         let index = error.marker().index();
-        let reindented = if last_fixed < Some(index) {
+        // Give up if the previous fix did not move the error forward.
+        let has_progressed = last_fixed.is_none_or(|fixed_index| fixed_index < index);
+        let reindented = if has_progressed {
             indent_quoted(&text, index)
         } else {
             None
@@ -64,7 +72,6 @@ pub(super) fn document(
         let reindented =
             reindented.ok_or_else(|| unsupported(format!("YAML that does not parse: {error}")))?;
         text = Cow::Owned(reindented);
-
         last_fixed = Some(index);
     }
 
@@ -110,14 +117,14 @@ fn indent_quoted(text: &str, index: usize) -> Option<String> {
 fn try_parse(
     text: &str,
     dialect: Dialect,
-    is_strict: bool,
+    rejects_duplicate_keys: bool,
     budget: &NodeBudget<'_>,
 ) -> Result<Result<Option<Node>, ScanError>> {
     let open = Vec::new();
     let anchors = HashMap::new();
     let mut builder = TreeBuilder {
         dialect,
-        is_strict,
+        rejects_duplicate_keys,
         budget,
         open,
         anchors,
@@ -247,7 +254,7 @@ impl TreeBuilder<'_> {
 
         if let Node::Map(map) = node {
             let map = merge_key::expand(map, self.dialect)?;
-            if self.is_strict {
+            if self.rejects_duplicate_keys {
                 check_duplicates(&map)?;
             }
             node = Node::Map(map);
@@ -256,9 +263,9 @@ impl TreeBuilder<'_> {
         self.attach(node, anchor)
     }
 
-    /// Adds a finished node to its parent, or makes it the root. An `anchor` of 0 means none.
+    /// Adds a finished node to its parent, or makes it the root.
     fn attach(&mut self, node: Node, anchor: usize) -> Result<()> {
-        if anchor != 0 {
+        if anchor != NO_ANCHOR {
             self.count_copy(node.size())?;
             self.anchors.insert(anchor, node.clone());
         }
@@ -268,6 +275,7 @@ impl TreeBuilder<'_> {
             return Ok(());
         };
 
+        // In a mapping, nodes alternate: a key waits in `open.key` until its value arrives.
         match (&mut open.node, node) {
             (Node::List(list), node) => list.items.push(node),
             (Node::Map(map), node) if open.key.is_some() => {
@@ -285,6 +293,7 @@ impl TreeBuilder<'_> {
 
     /// Copies an anchored node.
     fn expand_alias(&mut self, anchor: usize) -> Result<()> {
+        // An anchor is recorded when its node ends, so a missing one belongs to an enclosing node.
         let node = self
             .anchors
             .get(&anchor)
@@ -292,7 +301,7 @@ impl TreeBuilder<'_> {
             .clone();
         self.count_copy(node.size())?;
         self.check_depth(node.depth())?;
-        self.attach(node, 0)
+        self.attach(node, NO_ANCHOR)
     }
 
     /// Fails if `extra_levels` more levels of nesting would exceed the limit.
@@ -371,14 +380,13 @@ fn check_tag(tag: Option<Cow<'_, YamlTag>>, name: &str) -> Result<()> {
 /// Refuses duplicate keys. kustomize fails on most of them, but silently drops some.
 fn check_duplicates(map: &Map) -> Result<()> {
     let mut seen = HashSet::with_capacity(map.entries.len());
-    match map
-        .entries
-        .iter()
-        .find(|(key, _)| !seen.insert(&*key.value))
-    {
-        Some((key, _)) => Err(unsupported(format!("the duplicate key `{}`", key.value))),
-        None => Ok(()),
+    for (key, _) in &map.entries {
+        let is_new = seen.insert(&*key.value);
+        if !is_new {
+            return Err(unsupported(format!("the duplicate key `{}`", key.value)));
+        }
     }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -1,6 +1,8 @@
 //! Loads and applies `patches`, `patchesStrategicMerge` and `patchesJson6902`.
 //!
 //! In kustomize, the three fields have slightly different side effects on the patched objects. All are reproduced here.
+//!
+//! *Build annotations* are the internal annotations in which kustomize keeps state during a build.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -67,18 +69,22 @@ impl Accumulator<'_> {
         inline: &str,
         path: &str,
     ) -> Result<(String, String)> {
-        match (inline.is_empty(), path.is_empty()) {
-            (true, true) => return Err(invalid("a patch needs one of `patch` and `path`")),
-            (false, false) => return Err(invalid("a patch has both `patch` and `path`")),
-            (false, true) => return Ok((inline.to_owned(), target.file.clone())),
-            (true, false) => {}
+        if inline.is_empty() && path.is_empty() {
+            return Err(invalid("a patch needs one of `patch` and `path`"));
+        }
+        if path.is_empty() {
+            return Ok((inline.to_owned(), target.file.clone()));
+        }
+        if !inline.is_empty() {
+            return Err(invalid("a patch has both `patch` and `path`"));
         }
 
         let loaded = self.loader.load(&target.root, path)?;
         let text =
             documents::decode_text(&loaded.bytes).map_err(|error| error.in_file(&loaded.path))?;
 
-        // Keep the byte order mark, because it makes kustomize parse even a JSON patch as YAML.
+        // Decoding removed any byte order mark. Put it back, because it makes kustomize parse even a JSON
+        // patch as YAML. The marks start with 0xEF in UTF-8, and with 0xFE or 0xFF in UTF-16.
         let has_mark = loaded.bytes.first().is_some_and(|byte| *byte >= 0xEF);
         Ok((
             if has_mark {
@@ -167,6 +173,7 @@ impl Accumulator<'_> {
     pub(super) fn parse_inline(&self, entry: &str) -> Result<Option<ParsedResources>> {
         match parse_resource_text(entry, &self.budget) {
             Ok(resources) => Ok(Some(resources)),
+            // An entry with several lines is not a path, so its parse error is real.
             Err(error) if matches!(error, BuildError::Limit { .. }) || entry.contains('\n') => {
                 Err(error)
             }
@@ -181,15 +188,17 @@ impl Accumulator<'_> {
         patch: &'a PatchEntry,
         source: &str,
     ) -> Result<LoadedPatch<'a>> {
-        let merges = documents::decode_text(text.as_bytes())
+        let as_merge_patch = documents::decode_text(text.as_bytes())
             .and_then(|text| parse_resource_text(&text, &self.budget));
-        match (merges, JsonPatch::read(text, &self.budget)) {
-            (Err(error), _)
-                if !matches!(error, BuildError::Invalid { .. }) && !text.starts_with('[') =>
-            {
-                Err(error)
-            }
-            (_, Err(error)) if !matches!(error, BuildError::Invalid { .. }) => Err(error),
+        let as_json_patch = JsonPatch::read(text, &self.budget);
+
+        // `Invalid` only shows that the text is not that type of patch. Other errors, such as unsupported
+        // syntax or an exceeded limit, leave the type open and so stop the build.
+        let is_fatal = |error: &BuildError| !matches!(error, BuildError::Invalid { .. });
+        let is_json_array = text.starts_with('[');
+        match (as_merge_patch, as_json_patch) {
+            (Err(error), _) if is_fatal(&error) && !is_json_array => Err(error),
+            (_, Err(error)) if is_fatal(&error) => Err(error),
             (Ok(resources), Ok(json)) if resources.nodes.is_empty() || json.is_empty() => {
                 let description = "a patch without content";
                 let is_allowed = self.versions.supports(Version::V5_8_1, description);
@@ -202,10 +211,11 @@ impl Accumulator<'_> {
             (Ok(_), Ok(_)) => Err(invalid(
                 "it is both a strategic merge patch and a JSON patch",
             )),
-            (Err(merge), Err(json)) => Err(if text.starts_with(['[', '-']) {
-                json
+            // Report the error for the type that the author probably meant. A list is a JSON patch.
+            (Err(merge_error), Err(json_error)) => Err(if text.starts_with(['[', '-']) {
+                json_error
             } else {
-                merge
+                merge_error
             }),
             (Ok(resources), Err(_)) if resources.nodes.is_empty() => {
                 Err(unsupported("a patch without content"))
@@ -255,7 +265,8 @@ impl Accumulator<'_> {
         }
 
         patches.iter().try_for_each(|patch| {
-            // Older versions crash here.
+            // A deleted object stays in the collection as an empty node until the whole entry is applied.
+            // Older versions of kustomize crash on that node when they apply the next patch.
             let has_deleted = collection
                 .objects
                 .iter()
@@ -344,7 +355,8 @@ fn merge(object: &mut Object, patch: &mut Object, budget: &NodeBudget<'_>) -> Re
     }
 
     let before = object.node.size();
-    if !strategic_merge::apply(&mut object.node, &mut patch.node)? {
+    let is_kept = strategic_merge::apply(&mut object.node, &mut patch.node)?;
+    if !is_kept {
         object.node = Node::empty_map();
     }
 
@@ -368,6 +380,7 @@ fn adapt_to_target(patch: &mut Object, target: &Object) -> Result<()> {
         patch.set_metadata_map(field, &patch.metadata_map(field))?;
     }
 
+    // Writing these fields back unchanged clears their YAML tags and removes an empty namespace.
     let name = patch.name().to_owned();
     let namespace = patch.namespace().to_owned();
     let kind = patch.kind().to_owned();

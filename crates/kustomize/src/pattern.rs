@@ -8,35 +8,42 @@ use regex::{Regex, RegexBuilder};
 
 use super::error::{Result, unsupported};
 
+const MAX_COMPILED_BYTES: usize = 1 << 20;
+const MAX_NESTING: u32 = 50;
+
 /// Matches portable patterns: no counted repetition, no nested classes, and only `\d`, `\w` and punctuation as escapes.
 static PORTABLE_SYNTAX: LazyLock<Regex> = LazyLock::new(|| {
+    // A backslash and any ASCII punctuation other than a backslash, such as `\.`.
     let escaped_punctuation = r"\\[!-/:-@\[\]-`{-~]";
-    let class = format!(r"\[\^?-?(?:(?:{escaped_punctuation}|[^\\\[\]&~-])-?)+\]");
+    // A class such as `[^a-z_-]`. It must not contain `&&`, `~~` or `--`, which are operators in Rust.
+    let class_member = format!(r"(?:{escaped_punctuation}|[^\\\[\]&~-])");
+    let class = format!(r"\[\^?-?(?:{class_member}-?)+\]");
+    // Anything but a backslash, a square bracket or a brace.
+    let ordinary_character = r"[^\\\[\]{}]";
     Regex::new(&format!(
-        r"^(?:[^\\\[\]{{}}]|\\[dw]|{escaped_punctuation}|{class})*$"
+        r"^(?:{ordinary_character}|\\[dw]|{escaped_punctuation}|{class})*$"
     ))
     .expect("the pattern is constant")
 });
 
 /// Compiles a Go pattern with a size limit. `before` and `after` are trusted Rust patterns that surround it.
 pub(super) fn compile(before: &str, pattern: &str, after: &str) -> Result<Regex> {
-    let is_portable = PORTABLE_SYNTAX.is_match(pattern) && !pattern.contains("(?");
+    let unsupported_error = || unsupported(format!("the regular expression `{pattern}`"));
+    let has_flags_or_special_group = pattern.contains("(?");
+    if has_flags_or_special_group || !PORTABLE_SYNTAX.is_match(pattern) {
+        return Err(unsupported_error());
+    }
+
     // In Go, these classes match only ASCII.
-    let rust = pattern
+    let translated = pattern
         .replace(r"\d", "[0-9]")
         .replace(r"\w", "[0-9A-Za-z_]");
-    let mut builder = RegexBuilder::new(&format!("{before}{rust}{after}"));
-    let built = builder
-        .size_limit(1 << 20)
-        .dfa_size_limit(1 << 20)
-        .nest_limit(50)
-        .build();
-    let unsupported_error = || unsupported(format!("the regular expression `{pattern}`"));
-
-    built
-        .ok()
-        .filter(|_| is_portable)
-        .ok_or_else(unsupported_error)
+    RegexBuilder::new(&format!("{before}{translated}{after}"))
+        .size_limit(MAX_COMPILED_BYTES)
+        .dfa_size_limit(MAX_COMPILED_BYTES)
+        .nest_limit(MAX_NESTING)
+        .build()
+        .map_err(|_| unsupported_error())
 }
 
 /// Returns a predicate that tests whether a Go pattern matches a whole string. An empty pattern matches any single line.
@@ -50,7 +57,9 @@ pub(super) fn full_matcher(pattern: &str) -> Result<impl Fn(&str) -> bool + '_> 
     } else {
         Some(compile("^(?:", pattern, ")$")?)
     };
-    let char_matches = |(pattern, c): (char, char)| pattern == c || pattern == '.' && c != '\n';
+    // In a plain pattern, only the dot is special. It matches any character but a line break.
+    let char_matches =
+        |(wanted, actual): (char, char)| wanted == actual || (wanted == '.' && actual != '\n');
 
     Ok(move |text: &str| match &compiled {
         Some(compiled) => compiled.is_match(text),

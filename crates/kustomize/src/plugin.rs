@@ -147,9 +147,9 @@ fn convert_transformer(plugin: &Object) -> Result<(KustomizationFile, Transforme
     match plugin.kind() {
         "PatchStrategicMergeTransformer" => {
             kustomization.patches_strategic_merge = fields.paths;
-            kustomization
-                .patches_strategic_merge
-                .extend(Some(fields.patches).filter(|text| !text.is_empty()));
+            if !fields.patches.is_empty() {
+                kustomization.patches_strategic_merge.push(fields.patches);
+            }
             if kustomization.patches_strategic_merge.is_empty() {
                 return Err(invalid("it holds neither `paths` nor `patches`"));
             }
@@ -179,6 +179,7 @@ fn convert_transformer(plugin: &Object) -> Result<(KustomizationFile, Transforme
         other => return Err(unsupported(format!("the transformer `{other}`"))),
     }
 
+    // Give the specs to every transformer. Only the one whose field was set above does anything.
     let specs = fields.field_specs.unwrap_or_default();
     specs.iter().try_for_each(FieldSpec::check)?;
     configuration

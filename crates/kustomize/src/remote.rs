@@ -2,6 +2,7 @@
 
 /// Returns whether an entry is a URL or a Git shorthand, which kustomize fetches if no such local path exists.
 pub fn is_remote(entry: &str) -> bool {
+    // Inline YAML or JSON may contain a URL, but is not one.
     if entry.contains(|c: char| c.is_whitespace() || c == '{') {
         return false;
     }
@@ -28,8 +29,9 @@ pub(super) fn is_always_remote(path: &str) -> bool {
     let has_scheme = ["ssh://", "https://", "http://", "file://"]
         .iter()
         .any(|scheme| lower.starts_with(scheme));
+    // The scp form of Git addresses, such as `git@host:org/repo`.
     let user = lower.split('@').next().unwrap_or("");
-    let has_user = user.len() < lower.len()
+    let has_user = lower.contains('@')
         && user.starts_with(|character: char| character.is_ascii_alphabetic())
         && user
             .chars()

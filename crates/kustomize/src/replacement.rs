@@ -104,15 +104,16 @@ impl Replacement {
                 .as_ref()
                 .is_some_and(|targets| !targets.is_empty());
 
-        match (self.path.is_empty(), has_inline_fields) {
-            (false, true) => Err(invalid(
+        let has_path = !self.path.is_empty();
+        if has_path && has_inline_fields {
+            return Err(invalid(
                 "an entry of `replacements` has both `path` and a replacement",
-            )),
-            (true, _) if self.targets.as_ref().is_some_and(Vec::is_empty) => {
-                Err(incomplete_error())
-            }
-            _ => Ok(()),
+            ));
         }
+        if !has_path && self.targets.as_ref().is_some_and(Vec::is_empty) {
+            return Err(incomplete_error());
+        }
+        Ok(())
     }
 
     /// Copies the value to every target.
@@ -277,9 +278,12 @@ impl ReplacementTarget {
         let by_text = is_match(select) && !self.rejected().any(is_match);
         let fits = |patterns: &SelectorPatterns<'_>| ids.iter().any(|id| patterns.is_match(id));
         let by_pattern = fits(select_patterns) && !reject_patterns.iter().any(fits);
-        let uses_patterns = by_text != by_pattern
-            && versions.supports(Version::V5_8_1, "patterns in the targets of `replacements`");
-
+        // `supports` also records that the output depends on the version, so ask only if it does.
+        if by_text == by_pattern {
+            return Ok(by_text);
+        }
+        let uses_patterns =
+            versions.supports(Version::V5_8_1, "patterns in the targets of `replacements`");
         Ok(if uses_patterns { by_pattern } else { by_text })
     }
 
@@ -293,28 +297,32 @@ impl ReplacementTarget {
         versions: &VersionTracker,
     ) -> Result<()> {
         let default = [DEFAULT_PATH.to_owned()];
-        for path in if self.field_paths.is_empty() {
+        let paths = if self.field_paths.is_empty() {
             &default[..]
         } else {
             &self.field_paths
-        } {
-            let new = match source_value.value(collection)? {
+        };
+        for path in paths {
+            // With `create`, a missing field starts as an empty node of the same type as the source.
+            let empty_node = match source_value.value(collection)? {
                 Node::Scalar(_) => Node::Scalar(Scalar::untagged("")),
                 Node::Map(_) => Node::empty_map(),
                 Node::List(_) => Node::List(List::default()),
             };
-            let new = self.options.create.then_some(new);
+            let default_value = self.options.create.then_some(empty_node);
 
-            if let Some(embedded) = EmbeddedDocument::find(
-                &collection.objects[object_index].node,
-                &split(path),
-                budget,
-            )? && versions.supports(
-                Version::V5_8_1,
-                "a replacement inside JSON or YAML that is a text",
-            ) {
+            // In newer versions, the path can continue inside a string that holds a document.
+            let target_node = &collection.objects[object_index].node;
+            let embedded = EmbeddedDocument::find(target_node, &split(path), budget)?;
+            if let Some(embedded) = embedded
+                && versions.supports(
+                    Version::V5_8_1,
+                    "a replacement inside JSON or YAML that is a text",
+                )
+            {
                 let value = source_value.value(collection)?.clone();
-                let text = embedded.replace_value(&value, new, &self.options, versions)?;
+                let text =
+                    embedded.replace_value(&value, default_value, &self.options, versions)?;
                 overwrite(
                     &mut collection.objects[object_index],
                     &embedded.address,
@@ -326,7 +334,7 @@ impl ReplacementTarget {
             let addresses = find_matches(
                 &mut collection.objects[object_index].node,
                 &split(path),
-                new,
+                default_value,
             )?;
             if addresses.is_empty() {
                 return Err(invalid(format!(
@@ -389,6 +397,7 @@ impl ReplacementTarget {
             ));
         }
 
+        // Unlink the copied scalars from their originals, so that a later write changes only one of them.
         value.each_scalar(&mut |scalar| scalar.shared_id = 0);
         if let Some(target) = node_at_mut(&mut collection.objects[object_index].node, address) {
             *target = value;
@@ -398,7 +407,8 @@ impl ReplacementTarget {
     }
 }
 
-/// Sets the text of a scalar, and of all scalars shared with it. The tag stays.
+/// Sets the text of a scalar and keeps its YAML tag. kustomize can have one node in several fields,
+/// such as a common label. All scalars with the same `shared_id` therefore change too.
 fn overwrite(object: &mut Object, address: &NodeAddress, text: &str) {
     let mut shared_writes = SharedWrites::default();
     if let Some(Node::Scalar(target)) = node_at_mut(&mut object.node, address) {
@@ -447,7 +457,7 @@ impl EmbeddedDocument {
     fn replace_value(
         &self,
         value: &Node,
-        new: Option<Node>,
+        default_value: Option<Node>,
         options: &FieldOptions,
         versions: &VersionTracker,
     ) -> Result<String> {
@@ -456,7 +466,7 @@ impl EmbeddedDocument {
         }
 
         let mut data = self.data.clone();
-        let addresses = find_matches(&mut data, &self.path, new)?;
+        let addresses = find_matches(&mut data, &self.path, default_value)?;
         if addresses.is_empty() {
             return Err(invalid(format!(
                 "the JSON in the target of a replacement has no `{}`",
@@ -464,21 +474,22 @@ impl EmbeddedDocument {
             )));
         }
 
-        let has_part = !options.delimiter.is_empty()
+        let uses_delimiter = !options.delimiter.is_empty()
             && versions.supports(Version::V5_8_3, "a delimiter inside a text");
         for address in addresses {
             match (node_at_mut(&mut data, &address), value) {
-                (Some(Node::Scalar(target)), Node::Scalar(value)) if has_part => {
+                (Some(Node::Scalar(target)), Node::Scalar(value)) if uses_delimiter => {
                     target.value = options.replace_part(&target.value, &value.value).into();
                 }
                 (Some(Node::Scalar(target)), value) => target.value = value.text().into(),
-                (Some(target), value) if !has_part => *target = value.clone(),
+                (Some(target), value) if !uses_delimiter => *target = value.clone(),
                 _ => return Err(not_a_scalar()),
             }
         }
 
         let data = json::from_node(&data, RoundTrip::Flow)
             .map_err(|_| unsupported("another type inside JSON"))?;
+        // Pretty-print the JSON if the original looks pretty-printed.
         let is_indented = self.text.contains('\n') && self.text.contains("  ");
         let text = if is_indented {
             format!("{data:#}")

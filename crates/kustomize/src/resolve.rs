@@ -11,6 +11,23 @@ use regex::Regex;
 use super::node::Tag;
 use super::number;
 
+/// The characters that a keyword (`yes`, `null`, `~`, `.inf`), a number or a timestamp can start
+/// with. Text that starts with any other character is a string.
+const NON_STRING_STARTS: &[u8] = b"yYnNtTfFoO~.+-0123456789";
+
+/// Matches a date with an optional time and zone, such as `2001-12-14T21:59:43.10-05:00`.
+static TIMESTAMP: LazyLock<Regex> = LazyLock::new(|| {
+    let date = "(?<year>[0-9]{4})-(?<month>[0-9]{1,2})-(?<day>[0-9]{1,2})";
+    let separator = "(?:[Tt]| +)";
+    let time = "(?<hour>[0-9]{1,2}):(?<minute>[0-9]{1,2}):(?<second>[0-9]{1,2})";
+    let fraction = "(?:[.,](?<fraction>[0-9]+))";
+    let zone = "(?<zone>Z|[-+](?:[01][0-9]|2[0-4]):[0-5][0-9])";
+    Regex::new(&format!("^{date}(?:{separator}{time}{fraction}?{zone}?)?$"))
+        .expect("the pattern is constant")
+});
+
+const NANOSECOND_DIGITS: usize = 9;
+
 /// The two go-yaml versions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Dialect {
@@ -51,14 +68,15 @@ pub(super) fn resolve(text: &str, dialect: Dialect) -> ResolvedScalar {
     let Some(&first) = text.as_bytes().first() else {
         return ResolvedScalar::Null;
     };
-    if !b"yYnNtTfFoO~.+-0123456789".contains(&first) {
+    if !NON_STRING_STARTS.contains(&first) {
         return ResolvedScalar::Str;
     }
     if let Some(keyword) = resolve_keyword(text, dialect) {
         return keyword;
     }
 
-    let digits = match first {
+    // go-yaml drops the underscores of a number such as `1_000`, unless it starts with a dot.
+    let number_text = match first {
         b'.' => text.to_owned(),
         b'+' | b'-' | b'0'..=b'9' => text.replace('_', ""),
         _ => return ResolvedScalar::Str,
@@ -66,12 +84,12 @@ pub(super) fn resolve(text: &str, dialect: Dialect) -> ResolvedScalar {
     if let Some(time) = parse_time(text) {
         return ResolvedScalar::Time(time);
     }
-    if let Some(integer) = number::parse_int(&digits) {
+    if let Some(integer) = number::parse_int(&number_text) {
         return ResolvedScalar::Int(integer);
     }
 
     // As in Go, a float that is out of range stays a string.
-    match digits.parse::<f64>() {
+    match number_text.parse::<f64>() {
         Ok(float) if float.is_finite() => ResolvedScalar::Float(float),
         _ => ResolvedScalar::Str,
     }
@@ -97,32 +115,46 @@ fn resolve_keyword(text: &str, dialect: Dialect) -> Option<ResolvedScalar> {
     })
 }
 
-/// Converts a timestamp that go-yaml accepts to RFC 3339. It must have a zone if, and only if, it has a `T`.
+/// Converts a timestamp to RFC 3339. Returns `None` if go-yaml does not read `text` as one.
 fn parse_time(text: &str) -> Option<String> {
-    static TIME: LazyLock<Regex> = LazyLock::new(|| {
-        let date = "([0-9]{4})-([0-9]{1,2})-([0-9]{1,2})";
-        let clock = "([0-9]{1,2}):([0-9]{1,2}):([0-9]{1,2})(?:[.,]([0-9]+))?";
-        let zone = "Z|[-+](?:[01][0-9]|2[0-4]):[0-5][0-9]";
-        Regex::new(&format!("^{date}(?:(?:[Tt]| +){clock}({zone})?)?$"))
-            .expect("the pattern is constant")
-    });
+    // Fast path: skip the regular expression unless a dash follows the four digits of the year.
     if text.as_bytes().get(4) != Some(&b'-') {
         return None;
     }
 
-    let parts = TIME.captures(text)?;
-    let part = |index| parts.get(index).map_or("", |part| part.as_str());
-    let number = |index| part(index).parse::<i8>().unwrap_or(0);
-    let date = Date::new(part(1).parse().ok()?, number(2), number(3)).ok()?;
-    let nanoseconds = format!("{:0<9.9}", part(7)).parse().ok()?;
-    let clock = Time::new(number(4), number(5), number(6), nanoseconds).ok()?;
-    let zone = match part(8) {
-        zone if zone.is_empty() == text.contains(['T', 't']) => return None,
-        "" | "Z" | "+00:00" | "-00:00" => "Z",
-        zone => zone,
+    // In a bare date, the groups of the time are missing. They count as zero, which is midnight.
+    let captures = TIMESTAMP.captures(text)?;
+    let group = |name: &str| captures.name(name).map(|found| found.as_str());
+    let number = |name: &str| group(name).unwrap_or("0").parse::<i8>().ok();
+
+    let year = group("year")?.parse().ok()?;
+    let date = Date::new(year, number("month")?, number("day")?).ok()?;
+    let nanoseconds = fraction_to_nanoseconds(group("fraction").unwrap_or("0"))?;
+    let time = Time::new(
+        number("hour")?,
+        number("minute")?,
+        number("second")?,
+        nanoseconds,
+    )
+    .ok()?;
+
+    // go-yaml requires a zone in the form with `T`. The other forms must not have one, and mean UTC.
+    let requires_zone = text.contains(['T', 't']);
+    let zone = match group("zone") {
+        None if requires_zone => return None,
+        Some(_) if !requires_zone => return None,
+        None | Some("Z" | "+00:00" | "-00:00") => "Z",
+        Some(offset) => offset,
     };
 
-    Some(format!("{date}T{clock}{zone}"))
+    Some(format!("{date}T{time}{zone}"))
+}
+
+/// Converts the decimal places of a second to nanoseconds: `25` becomes 250,000,000.
+fn fraction_to_nanoseconds(fraction: &str) -> Option<i32> {
+    let zero_padded = fraction.chars().chain(std::iter::repeat('0'));
+    let digits: String = zero_padded.take(NANOSECOND_DIGITS).collect();
+    digits.parse().ok()
 }
 
 #[cfg(test)]

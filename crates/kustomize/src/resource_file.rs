@@ -28,6 +28,7 @@ pub(super) fn parse_resources(bytes: &[u8], budget: &NodeBudget<'_>) -> Result<P
 }
 
 pub(super) fn parse_resource_text(text: &str, budget: &NodeBudget<'_>) -> Result<ParsedResources> {
+    // A build tracks renames in annotations with this prefix, so the input must not set them.
     if text.contains("internal.config.kubernetes.io/previous") {
         return Err(unsupported("an object with notes of earlier names"));
     }
@@ -57,12 +58,12 @@ fn has_schema_comment(text: &str) -> bool {
 }
 
 /// Adds a document to `nodes` unless it is empty. If the only document of a file is a `List`, adds its items instead.
-fn add_document(mut node: Node, is_only: bool, nodes: &mut Vec<Node>) -> Result<()> {
-    let is_unwrapped =
-        is_only && (node.get("items").is_some() || node.get("functionConfig").is_some());
+fn add_document(mut node: Node, is_only_document: bool, nodes: &mut Vec<Node>) -> Result<()> {
+    let should_unwrap =
+        is_only_document && (node.get("items").is_some() || node.get("functionConfig").is_some());
     match node.get("kind").map_or("", Node::text) {
-        "ResourceList" if is_unwrapped => return Err(unsupported("kind `ResourceList`")),
-        "List" if is_unwrapped => match node.as_map_mut().and_then(|map| map.remove("items")) {
+        "ResourceList" if should_unwrap => return Err(unsupported("kind `ResourceList`")),
+        "List" if should_unwrap => match node.as_map_mut().and_then(|map| map.remove("items")) {
             Some(Node::List(list)) => {
                 nodes.extend(list.items.into_iter().filter(|item| !item.is_empty()));
             }
@@ -119,7 +120,9 @@ fn flatten_lists(nodes: Vec<Node>, budget: &NodeBudget<'_>) -> Result<Vec<Node>>
             Some(Value::Array(items)) => {
                 let mut elements = Vec::new();
                 for item in items.iter().filter(|item| !item.is_null()) {
-                    add_document(json::to_node(item), true, &mut elements)?;
+                    // kustomize parses each item as if it were a file of its own.
+                    let is_only_document = true;
+                    add_document(json::to_node(item), is_only_document, &mut elements)?;
                 }
                 elements.iter().try_for_each(check_metadata)?;
                 queue.extend(elements);

@@ -20,6 +20,7 @@ pub(super) enum ScalarForm {
 
 /// Returns go-yaml's preferred form for a single-line string: plain, unless a parser could read it as another type.
 pub(super) fn preferred_form(text: &str, dialect: Dialect) -> ScalarForm {
+    // YAML 1.1 reads `1:30` as a number in base 60.
     static BASE_60: LazyLock<Regex> = LazyLock::new(|| {
         Regex::new(r"^[-+]?[0-9][0-9_]*(?::[0-5]?[0-9])+(?:\.[0-9_]*)?$")
             .expect("the pattern is constant")
@@ -37,37 +38,48 @@ pub(super) fn preferred_form(text: &str, dialect: Dialect) -> ScalarForm {
 }
 
 /// Returns `preferred` if `text` can be written in that form, and otherwise a quoted form.
-pub(super) fn choose_form(text: &str, preferred: ScalarForm, is_simple_key: bool) -> ScalarForm {
-    let is_special = text.contains(" \n") || !text.chars().all(is_printable);
-    let has_blank_end = text.starts_with(' ') || text.ends_with(' ');
+pub(super) fn choose_form(text: &str, preferred: ScalarForm, is_key: bool) -> ScalarForm {
+    // Only double quotes have escapes. Other forms could lose a space next to a line break.
+    let needs_escapes = text.contains(" \n") || !text.chars().all(is_printable);
+    if needs_escapes {
+        return ScalarForm::DoubleQuoted;
+    }
+
     match preferred {
-        _ if is_special => ScalarForm::DoubleQuoted,
-        ScalarForm::Plain
-            if !(text.is_empty()
-                || has_blank_end
-                || text.contains('\n')
-                || has_indicator(text)) =>
-        {
-            ScalarForm::Plain
-        }
+        ScalarForm::Plain if !needs_quotes(text) => ScalarForm::Plain,
         ScalarForm::Plain | ScalarForm::SingleQuoted if !text.contains("\n ") => {
             ScalarForm::SingleQuoted
         }
-        ScalarForm::Literal if !text.is_empty() && !text.ends_with(' ') && !is_simple_key => {
+        ScalarForm::Literal if !text.is_empty() && !text.ends_with(' ') && !is_key => {
             ScalarForm::Literal
         }
         _ => ScalarForm::DoubleQuoted,
     }
 }
 
+fn needs_quotes(text: &str) -> bool {
+    text.is_empty()
+        || text.starts_with(' ')
+        || text.ends_with(' ')
+        || text.contains('\n')
+        || has_indicator(text)
+}
+
 /// Whether go-yaml v3 can write a string as a block scalar. Unlike v2, it allows tabs there.
 pub(super) fn allows_block(text: &str) -> bool {
-    choose_form(&text.replace('\t', "x"), ScalarForm::Literal, false) == ScalarForm::Literal
+    // `choose_form` follows v2, so hide the tabs behind an ordinary letter.
+    let without_tabs = text.replace('\t', "x");
+    let is_key = false;
+    choose_form(&without_tabs, ScalarForm::Literal, is_key) == ScalarForm::Literal
 }
 
 /// Whether a character can be written without an escape.
 pub(super) fn is_printable(character: char) -> bool {
-    matches!(character, '\n' | ' '..='~' | '\u{A0}'..='\u{D7FF}' | '\u{E000}'..='\u{FEFE}' | '\u{FF00}'..='\u{FFFD}')
+    // The gaps are control characters, surrogates, the byte order mark, and all above U+FFFD.
+    matches!(
+                character,
+                '\n' | ' '..='~' | '\u{A0}'..='\u{D7FF}' | '\u{E000}'..='\u{FEFE}' | '\u{FF00}'..='\u{FFFD}'
+    )
 }
 
 /// Whether the text contains YAML syntax that an unquoted scalar in block style must not contain.

@@ -8,22 +8,35 @@
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-/// Maps `(definition number, field)` to a schema. The empty field name stands for all fields that are not listed.
-/// It also maps `("K", "API_VERSION KIND")` to a definition number.
-static TABLE: LazyLock<HashMap<(&str, &str), &str>> = LazyLock::new(|| {
-    let mut table = HashMap::new();
+/// The parsed table. Definitions are identified by their number.
+#[derive(Default)]
+struct SchemaTable {
+    /// The definition of each `API_VERSION KIND`.
+    kinds: HashMap<&'static str, &'static str>,
+    /// The schema of each listed field, by definition and field name.
+    fields: HashMap<(&'static str, &'static str), &'static str>,
+    /// The schema of all other fields, by definition.
+    unlisted_fields: HashMap<&'static str, &'static str>,
+}
+
+static TABLE: LazyLock<SchemaTable> = LazyLock::new(|| {
+    let mut table = SchemaTable::default();
     let mut definition = "";
     for line in include_str!("tables/merge_schema.txt").lines() {
         match line.split_once(' ') {
             Some(("D", rest)) => match rest.split_once(" {") {
                 Some((number, default_schema)) => {
                     definition = number;
-                    table.insert((number, ""), default_schema);
+                    table.unlisted_fields.insert(number, default_schema);
                 }
                 None => definition = rest,
             },
-            Some(("K", kind)) => drop(table.insert(("K", kind), definition)),
-            Some((field, schema)) => drop(table.insert((definition, field), schema)),
+            Some(("K", kind)) => {
+                table.kinds.insert(kind, definition);
+            }
+            Some((field, schema)) => {
+                table.fields.insert((definition, field), schema);
+            }
             None => {}
         }
     }
@@ -32,17 +45,21 @@ static TABLE: LazyLock<HashMap<(&str, &str), &str>> = LazyLock::new(|| {
 });
 
 /// The schema of a node, in the notation of the table:
-/// - `>NUMBER` refers to a definition.
+/// - `>NUMBER` or `NUMBER` refers to a definition.
 /// - `{SCHEMA` is a map with values of that schema.
 /// - `[SCHEMA STRATEGIES KEYS` is a list, with its patch strategies and merge keys.
 /// - `.` is anything else.
+///
+/// Brackets are never closed. For example, `[>7 merge name` is a list whose elements have
+/// definition 7 and are merged by `name`.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct MergeSchema(&'static str);
 
 impl MergeSchema {
     pub(super) fn for_kind(api_version: &str, kind: &str) -> Option<Self> {
         TABLE
-            .get(&("K", format!("{api_version} {kind}").as_str()))
+            .kinds
+            .get(format!("{api_version} {kind}").as_str())
             .map(|number| Self(number))
     }
 
@@ -53,8 +70,9 @@ impl MergeSchema {
         }
         let definition = self.0.trim_start_matches('>');
         TABLE
+            .fields
             .get(&(definition, name))
-            .or_else(|| TABLE.get(&(definition, "")))
+            .or_else(|| TABLE.unlisted_fields.get(definition))
             .map(|schema| Self(schema))
     }
 
@@ -65,13 +83,14 @@ impl MergeSchema {
 
     /// Returns the merge keys, which are empty for a list of scalars. Returns `None` if a patch replaces the list.
     pub(super) fn merge_keys(self) -> Option<Vec<&'static str>> {
-        let mut words = self.0.strip_prefix('[')?.split(' ').skip(1);
-        let is_merged = words.next()?.split(',').any(|word| word == "merge");
-        let keys = words
-            .next()
-            .unwrap_or_default()
-            .split(',')
-            .filter(|key| !key.is_empty());
-        is_merged.then(|| keys.collect())
+        let mut words = self.0.strip_prefix('[')?.split(' ');
+        let _element_schema = words.next()?;
+        let strategies = words.next()?;
+        let keys = words.next().unwrap_or_default();
+
+        if !strategies.split(',').any(|strategy| strategy == "merge") {
+            return None;
+        }
+        Some(keys.split(',').filter(|key| !key.is_empty()).collect())
     }
 }

@@ -68,16 +68,17 @@ impl ObjectSelector {
     /// The name and the namespace may match either the original or the current value.
     pub(super) fn select(&self, collection: &ObjectCollection) -> Result<Vec<usize>> {
         let patterns = self.patterns()?;
-        let name = &patterns.name;
-        let namespace = &patterns.namespace;
-        let has_labels = self.label_matcher()?;
+        let matches_name = &patterns.name;
+        let matches_namespace = &patterns.namespace;
+        let matches_labels = self.label_matcher()?;
         let is_selected = |object: &Object| {
             let current = object.id();
             let original = object.original_id();
-            (namespace(original.effective_namespace()) || namespace(current.effective_namespace()))
-                && (name(&original.name) || name(&current.name))
+            (matches_namespace(original.effective_namespace())
+                || matches_namespace(current.effective_namespace()))
+                && (matches_name(&original.name) || matches_name(&current.name))
                 && patterns.has_kind(&current)
-                && has_labels(object)
+                && matches_labels(object)
         };
 
         Ok((0..collection.objects.len())

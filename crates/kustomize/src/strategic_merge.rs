@@ -1,7 +1,8 @@
 //! Applies a strategic merge patch. Mappings are merged by field, and `schema` decides whether a list is merged or replaced.
 //!
-//! The target (`dest`) is changed in place, and `$patch` directives are removed from the patch. Like kustomize, this walks
-//! the whole target, so it also drops empty fields that the patch does not mention.
+//! The target is changed in place, and `$patch` directives are removed from the patch. Like
+//! kustomize, this walks the whole target, so it also drops empty fields that the patch does not
+//! mention.
 
 use super::error::Result;
 use super::field_write::{SharedWrites, quote_if_ambiguous, wrong_kind};
@@ -14,7 +15,8 @@ use super::schema::MergeSchema;
 pub(super) enum PatchSource<'a, T> {
     /// The patch does not mention the node.
     Absent,
-    /// The node being walked is itself part of the patch, so it may contain directives.
+    /// The node was taken from the patch because it is new or replaces the target's. It is walked as
+    /// its own patch, to process the directives and nulls inside it.
     SameNode,
     /// The patch has this value for the node.
     Present(&'a mut T),
@@ -33,6 +35,7 @@ pub(super) enum MergeOutcome {
 /// The state of applying one patch.
 #[derive(Debug, Default)]
 pub(super) struct Merger {
+    /// Writes to repeat on other fields, where kustomize uses one node for several (common labels).
     shared_writes: SharedWrites,
 }
 
@@ -49,10 +52,10 @@ pub(super) fn apply(target: &mut Node, patch: &mut Node) -> Result<bool> {
 }
 
 impl Merger {
-    /// Merges one node.
+    /// Merges one node. `target` is `None` if only the patch has the node.
     pub(super) fn walk(
         &mut self,
-        dest: Option<&mut Node>,
+        target: Option<&mut Node>,
         patch: PatchSource<'_, Node>,
         schema: Option<MergeSchema>,
     ) -> Result<MergeOutcome> {
@@ -62,28 +65,32 @@ impl Merger {
             None
         };
         let schema = schema
-            .or_else(|| infer_schema(dest.as_deref()?))
+            .or_else(|| infer_schema(target.as_deref()?))
             .or_else(|| infer_schema(patch_node?));
-        let has_dest = dest.as_ref().is_some_and(|dest| !dest.is_null());
+        let target_has_value = target.as_ref().is_some_and(|target| !target.is_null());
 
-        match (dest, patch) {
+        match (target, patch) {
             (None, PatchSource::Absent | PatchSource::SameNode) => Ok(MergeOutcome::Removed),
-            // An explicit `null` survives if the patch does not mention it. An empty value does not.
-            (Some(dest), PatchSource::Absent) if !has_dest && !dest.text().is_empty() => {
+            // The target is null and the patch does not mention it. `key: null` survives, but a bare `key:`,
+            // whose text is empty, is removed by the next arm.
+            (Some(target), PatchSource::Absent)
+                if !target_has_value && !target.text().is_empty() =>
+            {
                 Ok(MergeOutcome::Kept)
             }
-            (Some(_), PatchSource::Absent | PatchSource::SameNode) if !has_dest => {
+            (Some(_), PatchSource::Absent | PatchSource::SameNode) if !target_has_value => {
                 Ok(MergeOutcome::Removed)
             }
-            (Some(dest), PatchSource::Absent) => self.walk_alone(dest, false, schema),
-            (Some(dest), PatchSource::SameNode) => self.walk_alone(dest, true, schema),
+            (Some(target), PatchSource::Absent) => self.walk_alone(target, false, schema),
+            (Some(target), PatchSource::SameNode) => self.walk_alone(target, true, schema),
             (_, PatchSource::Present(patch_node)) if patch_node.is_null() => {
                 Ok(MergeOutcome::Removed)
             }
-            (Some(dest), PatchSource::Present(patch_node)) if has_dest => {
-                self.walk_both(dest, patch_node, schema)
+            (Some(target), PatchSource::Present(patch_node)) if target_has_value => {
+                self.walk_both(target, patch_node, schema)
             }
-            // kustomize does not process the directive of a list that the target lacks.
+            // From here on, only the patch has a value. kustomize does not process a `$patch` element in a
+            // list that the target lacks.
             (_, PatchSource::Present(Node::List(list))) => {
                 self.merge_lists(list, PatchSource::SameNode, schema)
             }
@@ -96,7 +103,7 @@ impl Merger {
         }
     }
 
-    /// Walks a node that exists only in the target, or only in the patch.
+    /// Walks a node that exists only in the patch (`is_patch`), or only in the target.
     fn walk_alone(
         &mut self,
         node: &mut Node,
@@ -146,17 +153,17 @@ impl Merger {
     /// Merges a node that is non-null in both the target and the patch.
     fn walk_both(
         &mut self,
-        dest: &mut Node,
+        target: &mut Node,
         patch_node: &mut Node,
         schema: Option<MergeSchema>,
     ) -> Result<MergeOutcome> {
-        match (dest, patch_node) {
+        match (target, patch_node) {
             (Node::Scalar(_), Node::Scalar(scalar)) => {
                 Ok(MergeOutcome::Replaced(Node::Scalar(scalar.clone())))
             }
-            (Node::Map(dest), Node::Map(patch_node)) => {
-                if dest.entries.is_empty() {
-                    dest.is_flow = patch_node.is_flow;
+            (Node::Map(target), Node::Map(patch_node)) => {
+                if target.entries.is_empty() {
+                    target.is_flow = patch_node.is_flow;
                 }
 
                 match take_from_map(patch_node)? {
@@ -166,7 +173,7 @@ impl Merger {
                         return Ok(MergeOutcome::Replaced(Node::Map(patch_node.clone())));
                     }
                     PatchDirective::Merge => {
-                        self.merge_fields(dest, PatchSource::Present(patch_node), schema)?;
+                        self.merge_fields(target, PatchSource::Present(patch_node), schema)?;
                     }
                 }
 
@@ -177,35 +184,37 @@ impl Merger {
             {
                 Ok(MergeOutcome::Replaced(Node::List(list.clone())))
             }
-            (Node::List(dest), Node::List(patch_node)) => {
+            (Node::List(target), Node::List(patch_node)) => {
                 match take_from_list(&mut patch_node.items)? {
                     PatchDirective::Delete => Ok(MergeOutcome::Removed),
                     PatchDirective::Replace => {
                         self.merge_lists(patch_node, PatchSource::SameNode, schema)
                     }
-                    PatchDirective::Merge => {
-                        self.merge_lists(dest, PatchSource::Present(&mut patch_node.items), schema)
-                    }
+                    PatchDirective::Merge => self.merge_lists(
+                        target,
+                        PatchSource::Present(&mut patch_node.items),
+                        schema,
+                    ),
                 }
             }
-            (dest, patch_node) => Err(wrong_kind(dest.type_name(), patch_node)),
+            (target, patch_node) => Err(wrong_kind(target.type_name(), patch_node)),
         }
     }
 
-    /// Returns the merged list, or a copy of `dest` if the schema does not mark the list for merging.
+    /// Returns the merged list, or a copy of `target` if the schema does not mark the list for merging.
     fn merge_lists(
         &mut self,
-        dest: &mut List,
+        target: &mut List,
         patch: PatchSource<'_, Vec<Node>>,
         schema: Option<MergeSchema>,
     ) -> Result<MergeOutcome> {
         let Some(keys) = schema.and_then(MergeSchema::merge_keys) else {
-            return Ok(MergeOutcome::Replaced(Node::List(dest.clone())));
+            return Ok(MergeOutcome::Replaced(Node::List(target.clone())));
         };
 
         let items = merge(
             self,
-            &mut dest.items,
+            &mut target.items,
             patch,
             schema.and_then(MergeSchema::elements),
             &keys,
@@ -219,7 +228,7 @@ impl Merger {
 
     fn merge_fields(
         &mut self,
-        dest: &mut Map,
+        target: &mut Map,
         mut patch: PatchSource<'_, Map>,
         schema: Option<MergeSchema>,
     ) -> Result<()> {
@@ -228,7 +237,7 @@ impl Merger {
         } else {
             None
         };
-        let keys = [Some(&*dest), patch_node]
+        let keys = [Some(&*target), patch_node]
             .into_iter()
             .flatten()
             .flat_map(|map| &map.entries)
@@ -238,14 +247,15 @@ impl Merger {
         names.dedup();
 
         for name in names {
-            let mut style = Style::Plain;
+            // A key that the patch adds keeps the quoting that it has in the patch.
+            let mut key_style = Style::Plain;
             let field_patch = match &mut patch {
                 PatchSource::SameNode => PatchSource::SameNode,
                 PatchSource::Absent => PatchSource::Absent,
                 PatchSource::Present(map) => {
                     match map.entries.iter_mut().find(|(key, _)| key.value == name) {
                         Some((key, value)) => {
-                            style = key.style;
+                            key_style = key.style;
                             PatchSource::Present(value)
                         }
                         None => PatchSource::Absent,
@@ -254,26 +264,28 @@ impl Merger {
             };
 
             let outcome = self.walk(
-                dest.get_mut(&name),
+                target.get_mut(&name),
                 field_patch,
                 schema.and_then(|schema| schema.field(&name)),
             )?;
-            match (outcome, dest.get_mut(&name)) {
-                (MergeOutcome::Kept, field) => field.into_iter().for_each(quote_if_ambiguous),
+            match (outcome, target.get_mut(&name)) {
+                // kustomize sets even an unchanged field again, which quotes a string such as `yes`.
+                (MergeOutcome::Kept, Some(field)) => quote_if_ambiguous(field),
+                (MergeOutcome::Kept, None) => {}
                 (MergeOutcome::Replaced(node), Some(field)) => {
                     self.shared_writes.overwrite(field, node);
                 }
                 (MergeOutcome::Replaced(mut node), None) => {
                     quote_if_ambiguous(&mut node);
-                    dest.entries.push((
+                    target.entries.push((
                         Scalar {
-                            style,
+                            style: key_style,
                             ..Scalar::untagged(&name)
                         },
                         node,
                     ));
                 }
-                (MergeOutcome::Removed, _) => drop(dest.remove(&name)),
+                (MergeOutcome::Removed, _) => drop(target.remove(&name)),
             }
         }
 

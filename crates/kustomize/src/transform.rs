@@ -1,7 +1,7 @@
 //! Runs the transformers of one kustomization, in kustomize's fixed order.
 
 use super::accumulate::{Accumulator, BuildTarget};
-use super::affix::add_affix;
+use super::affix::{Affix, add_affix};
 use super::budget::string_cost;
 use super::collection::ObjectCollection;
 use super::configuration::TransformerConfig;
@@ -17,11 +17,15 @@ use super::replacement::{Replacement, read_file};
 use super::replica::set_replicas;
 
 impl Accumulator<'_> {
+    /// Transforms `collection`. `configuration` lists the fields that each transformer writes.
+    ///
+    /// `target.extent` can stop this early: `Accumulated` runs nothing, and `Patched` runs only
+    /// `patchesStrategicMerge` and `patches`.
     pub(super) fn transform(
         &self,
         target: &BuildTarget,
         collection: &mut ObjectCollection,
-        fields: &TransformerConfig,
+        configuration: &TransformerConfig,
     ) -> Result<()> {
         let BuildTarget {
             kustomization,
@@ -50,23 +54,28 @@ impl Accumulator<'_> {
             return Ok(());
         }
 
+        // Count the new nodes against the memory limit before they are created.
         self.budget
             .take(count_added_nodes(kustomization).saturating_mul(collection.objects.len()))?;
-        set_namespace(collection, &kustomization.namespace, &fields.namespace)?;
+        set_namespace(
+            collection,
+            &kustomization.namespace,
+            &configuration.namespace,
+        )?;
         add_affix(
             collection,
-            true,
+            Affix::Prefix,
             &kustomization.name_prefix,
-            &fields.name_prefix,
+            &configuration.name_prefix,
+        )?;
+        add_affix(
+            collection,
+            Affix::Suffix,
+            &kustomization.name_suffix,
+            &configuration.name_suffix,
         )?;
 
-        add_affix(
-            collection,
-            false,
-            &kustomization.name_suffix,
-            &fields.name_suffix,
-        )?;
-        let has_claims = collection.objects.iter().any(|object| {
+        let has_claim_templates = collection.objects.iter().any(|object| {
             object.kind() == "StatefulSet"
                 && object
                     .node
@@ -74,12 +83,11 @@ impl Accumulator<'_> {
                     .and_then(|spec| spec.get("volumeClaimTemplates"))
                     .is_some()
         });
-
         for label in &kustomization.labels {
             add_entries(
                 collection,
                 &label.pairs,
-                &label.specs(fields, has_claims, self.versions)?,
+                &label.specs(configuration, has_claim_templates, self.versions)?,
                 &self.last_shared_id,
             )?;
         }
@@ -87,22 +95,22 @@ impl Accumulator<'_> {
         add_entries(
             collection,
             &kustomization.common_labels,
-            &fields.common_labels,
+            &configuration.common_labels,
             &self.last_shared_id,
         )?;
         add_entries(
             collection,
             &kustomization.common_annotations,
-            &fields.common_annotations,
+            &configuration.common_annotations,
             &self.last_shared_id,
         )?;
 
         apply_patches(&json_patches, collection)?;
         for replica in &kustomization.replicas {
-            set_replicas(collection, replica, &fields.replicas)?;
+            set_replicas(collection, replica, &configuration.replicas)?;
         }
         for image in kustomization.images.iter().chain(&kustomization.image_tags) {
-            set_images(collection, image, &fields.images, self.versions)?;
+            set_images(collection, image, &configuration.images, self.versions)?;
         }
 
         self.apply_replacements(target, collection)
@@ -156,7 +164,9 @@ fn count_added_nodes(kustomization: &KustomizationFile) -> usize {
     let pairs = labels
         .chain(&kustomization.common_labels)
         .chain(&kustomization.common_annotations);
-    let pairs = pairs.map(|(key, value)| 2 + string_cost(key) + string_cost(value));
+    // A pair is two nodes, key and value. Long strings cost extra.
+    let pair_costs = pairs.map(|(key, value)| 2 + string_cost(key) + string_cost(value));
+    let name_costs = names.map(|name| string_cost(name));
 
-    pairs.chain(names.map(|name| string_cost(name))).sum()
+    pair_costs.chain(name_costs).sum()
 }

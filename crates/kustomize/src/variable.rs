@@ -48,6 +48,7 @@ struct FieldReference {
 
 impl ObjectReference {
     fn id(&self) -> Id {
+        // `apiVersion` wins. The separate fields supply the parts that it lacks.
         let mut gvk = Gvk::new(&self.api_version, &self.kind);
         if !self.api_version.contains('/') {
             gvk.group = self.group.as_str().into();
@@ -150,9 +151,10 @@ impl VarEntry {
             .iter()
             .find(|object| object.variables.contains(&self.name));
         let object = object.ok_or_else(|| missing("an object"))?;
-        let path = Some(self.fieldref.field_path.as_str())
-            .filter(|path| !path.is_empty())
-            .unwrap_or("metadata.name");
+        let path = match self.fieldref.field_path.as_str() {
+            "" => "metadata.name",
+            path => path,
+        };
         let address = lookup(&object.node, &split_indices(split(path)))?;
         let node = address
             .and_then(|address| node_at(&object.node, &address))
@@ -195,7 +197,9 @@ fn split_indices(parts: Vec<String>) -> Vec<String> {
             !index.is_empty() && index.bytes().all(|byte| byte.is_ascii_digit())
         }) {
             Some((name, index)) => {
-                out.extend(Some(name.to_owned()).filter(|name| !name.is_empty()));
+                if !name.is_empty() {
+                    out.push(name.to_owned());
+                }
                 out.push(index.to_owned());
             }
             None => out.push(part),
@@ -215,6 +219,7 @@ impl Expander<'_> {
     fn expand_object(&self, object: &mut Object, specs: &[FieldSpec]) -> Result<()> {
         let gvk = object.gvk();
         for spec in specs.iter().filter(|spec| spec.applies_to(&gvk)) {
+            // A common label is one node in several fields in kustomize, so all its copies must change.
             let mut shared_writes = SharedWrites::default();
             descend(
                 &mut object.node,
@@ -270,8 +275,10 @@ impl Expander<'_> {
 
     /// Returns the expanded text and its type. Text that is exactly one reference gets the type of that variable.
     fn expand_text(&self, text: &str) -> Result<(String, Tag)> {
+        // Matches `$(NAME)`, or `$` and any one character. `$$` is an escaped dollar sign.
         static REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
-            Regex::new(r"(?s)\$(?:\(([^)]*)\)|(.))").expect("the pattern is constant")
+            Regex::new(r"(?s)\$(?:\((?<name>[^)]*)\)|(?<character>.))")
+                .expect("the pattern is constant")
         });
         let mut out = String::new();
         let mut end = 0;
@@ -280,12 +287,14 @@ impl Expander<'_> {
             out.push_str(&text[end..whole.start()]);
             end = whole.end();
 
-            let variable = found.get(1).and_then(|name| {
+            let variable = found.name("name").and_then(|name| {
                 self.values
                     .iter()
                     .find(|(known, _)| *known == name.as_str())
             });
-            let after_dollar = found.get(2).map_or("", |character| character.as_str());
+            let after_dollar = found
+                .name("character")
+                .map_or("", |character| character.as_str());
 
             match variable.and_then(|(_, value)| value.as_ref()) {
                 Some((value, tag)) if whole.len() == text.len() => {
@@ -293,6 +302,7 @@ impl Expander<'_> {
                 }
                 Some((value, _)) => out.push_str(value),
                 None if after_dollar == "$" => out.push('$'),
+                // Keep `$x`, and a `$(NAME)` without a value, for which `after_dollar` is empty.
                 None if after_dollar.is_ascii() => out.push_str(whole.as_str()),
                 // kustomize would corrupt the character by treating its first byte as a whole character.
                 None => {

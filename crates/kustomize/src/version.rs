@@ -27,7 +27,10 @@ impl Version {
             .trim_start_matches('v')
             .split('.')
             .map(|part| part.parse::<u32>().ok());
-        match (parts.next()??, parts.next()??, parts.next().flatten()) {
+        let major = parts.next().flatten()?;
+        let minor = parts.next().flatten()?;
+        let patch = parts.next().flatten();
+        match (major, minor, patch) {
             (5, 5 | 6, _) => Some(Self::V5_6),
             (5, 7, _) => Some(Self::V5_7),
             (5, 8, None | Some(0 | 1)) => Some(Self::V5_8_1),

@@ -36,6 +36,7 @@ fn a_value_cannot_inject_a_variable() {
         ..StepOutputs::default()
     };
     let output = CommandOutput {
+        // By default, exit code 1 is reported as `differences`.
         exit_code: 1,
         ..CommandOutput::success(String::new())
     };

@@ -1,6 +1,9 @@
 //! Generates the commands that update the key behind an `ExternalSecret`.
 //!
 //! They write each field to the store entry from which External Secrets Operator reads it, and then trigger a refresh.
+//!
+//! The key is an S3 credential with two or three fields. An `Err(String)` tells the user why there
+//! is no command.
 
 use std::collections::BTreeSet;
 
@@ -53,7 +56,11 @@ pub(super) fn update(
     Ok(steps)
 }
 
-/// Identifies the entry that holds the secret key. Without a certain address, equal references count as one entry.
+/// Returns a string that is equal for two `ExternalSecret` objects if they read the secret access key
+/// from the same store entry.
+///
+/// The write command serves as that string, because it contains the entry's full address. If there
+/// is no such command, the store and the references are compared as they are written.
 pub(super) fn store_entry_id(external: &Object, store: Option<&Object>) -> String {
     let spec = &external.value["spec"];
     let provider = store.map_or(&spec["secretStoreRef"]["name"], |store| {
@@ -98,6 +105,8 @@ fn resolve_field<'a>(spec: &'a Value, field: &'a str) -> Result<RemoteRef<'a>, S
         .ok_or_else(|| format!("a template decides `{field}`"))?;
     let unclear = || format!("Git does not show which entry holds `{field}`");
 
+    // An entry of `data` names its remote value directly. Failing that, a single `dataFrom.extract`
+    // copies all properties of one remote entry, so the property is `name` itself.
     let (entry, reference, property) = match (
         find_data(spec, name),
         spec["dataFrom"].as_array().map(Vec::as_slice),
@@ -120,6 +129,7 @@ fn resolve_field<'a>(spec: &'a Value, field: &'a str) -> Result<RemoteRef<'a>, S
         return Err(format!("it reads `{field}` with `{option}`"));
     }
 
+    // With any other value of these options, the Secret would not get what the command writes.
     for (option, neutral) in [
         ("version", "latest"),
         ("decodingStrategy", "None"),
@@ -153,10 +163,13 @@ fn resolve_template<'a>(template: &'a Value, field: &'a str) -> Option<&'a str> 
         return None;
     }
     let Some(text) = template["data"].get(field) else {
-        return (template.get("data").is_none() || template["mergePolicy"] == "Merge")
-            .then_some(field);
+        // A template with `data` drops the fields that it does not list, unless it merges.
+        let keeps_unlisted_fields =
+            template.get("data").is_none() || template["mergePolicy"] == "Merge";
+        return keeps_unlisted_fields.then_some(field);
     };
 
+    // Accept only the form `{{ .name }}`.
     let name = text
         .as_str()?
         .strip_prefix("{{")?
@@ -176,18 +189,19 @@ fn refresh_command(request: &DeliveryRequest<'_>, external: &Object) -> Result<S
         ));
     }
 
-    let delayed = |reason| format!("refresh the ExternalSecret yourself, since {reason}");
+    let advise_manual_refresh =
+        |reason| format!("refresh the ExternalSecret yourself, since {reason}");
     Ok(format!(
         "kubectl{} annotate externalsecret {} -n {} --overwrite force-sync=$(date +%s)",
-        request.connection_flags().map_err(delayed)?,
+        request.connection_flags().map_err(advise_manual_refresh)?,
         quote_name(&external.id.name)?,
-        quoted(request.require_namespace().map_err(delayed)?),
+        quoted(request.require_namespace().map_err(advise_manual_refresh)?),
     ))
 }
 
 /// Returns the setting that keeps the operator from updating the Secret.
 fn find_refresh_blocker(spec: &Value) -> Option<&'static str> {
-    // An interval with a `$` variable may have any value.
+    // An interval such as `0` or `0h0m` has no other digit than 0. A `$` variable may have any value.
     let is_zero = |interval: &Value| {
         !interval
             .to_string()

@@ -1,6 +1,7 @@
 //! Generates the `kubeseal` commands that store a key in a `SealedSecret`.
 //!
-//! Sealing for the wrong site gives no error, so the commands never rely on the current kubeconfig context.
+//! Each site (Kubernetes cluster) has its own sealing certificate. Sealing with the wrong one gives
+//! no error, so the commands never rely on the current kubeconfig context.
 
 use super::{
     DeliveryRequest, DeliverySteps, KEY_FIELDS, KubeContext, SESSION_TOKEN, UNKNOWN_CONTEXT,
@@ -16,7 +17,7 @@ pub(super) fn update(
     request: &DeliveryRequest<'_>,
     source: &SecretSource,
     written: &Object,
-    is_shared: bool,
+    file_has_other_objects: bool,
 ) -> Result<DeliverySteps, String> {
     let deployed = &source.object;
     let spec = &deployed.value["spec"];
@@ -40,15 +41,17 @@ pub(super) fn update(
         .map(|scope| format!(" --scope {scope}"))
         .unwrap_or_default();
 
-    // `--merge-into` drops other objects, and seals for the name and namespace that the file has.
-    let is_renamed = written.id.name != deployed.id.name
+    // `--merge-into` drops the file's other objects. It also binds the value to the name and namespace
+    // in the file, so it may not decrypt if the build changes them, unless the scope is cluster-wide.
+    // In these cases, print the sealed values for the user to copy.
+    let is_renamed_by_build = written.id.name != deployed.id.name
         || written
             .id
             .namespace
             .as_deref()
             .is_some_and(|namespace| Some(namespace) != request.namespace);
 
-    if is_shared || (is_renamed && scope != Some("cluster-wide")) {
+    if file_has_other_objects || (is_renamed_by_build && scope != Some("cluster-wide")) {
         let steps = seal(request, &deployed.id.name, &scope_flag)?;
         return Ok(
             steps.with_note("copy the values of `encryptedData` that this prints into the file")
@@ -92,11 +95,11 @@ fn seal(
     };
 
     // A certificate in the repository's top folder may belong to any site, so prefer asking the site's controller.
-    let certificate = request
-        .sealing
-        .certificate
-        .as_ref()
-        .filter(|file| !has_context || file.as_str().contains('/'));
+    let is_in_top_folder = |file: &RepoPath| !file.as_str().contains('/');
+    let certificate = match &request.sealing.certificate {
+        Some(file) if has_context && is_in_top_folder(file) => None,
+        certificate => certificate.as_ref(),
+    };
     match (certificate, &request.sealing.controller) {
         (Some(file), _) => Ok(command(&format!(" --cert {}", quote_path(file)))),
         (None, _) if !has_context => Err(format!("Git has no certificate for this site, and {UNKNOWN_CONTEXT}")),

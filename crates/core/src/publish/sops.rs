@@ -33,13 +33,15 @@ pub(super) fn is_encrypted(secret: &Object) -> bool {
 }
 
 /// Replaces the whole file if nothing is lost that way, because that needs no private key. Otherwise sets each value.
+///
+/// A file that the build merges with another manifest is never replaced.
 pub(super) fn update_manifest(
     request: &DeliveryRequest<'_>,
     file: &RepoPath,
     secret: &Object,
-    is_merged: bool,
+    is_merged_in_build: bool,
 ) -> Result<DeliverySteps, String> {
-    if !is_merged
+    if !is_merged_in_build
         && holds_only_key(&secret.value)
         && let Some(encrypt) = encrypt_command(file, secret)
     {
@@ -122,22 +124,25 @@ fn set_values(
         let section = SECTIONS
             .into_iter()
             .find(|section| secret.value[section].get(field).is_some());
-        let section = match (section, request.fields().contains(&field)) {
-            (Some(section), true) => section,
-            (None, false) => continue,
+        let is_in_new_key = request.fields().contains(&field);
+        let section = match section {
+            Some(section) if is_in_new_key => section,
+            Some(_) => return edit(file, &format!("the old `{field}` has to be removed")),
             // The rules of the file may leave a new field unencrypted.
-            (None, true) => return edit(file, &format!("the file has no `{field}`")),
-            (Some(_), false) => return edit(file, &format!("the old `{field}` has to be removed")),
+            None if is_in_new_key => return edit(file, &format!("the file has no `{field}`")),
+            None => continue,
         };
 
-        let (parent, encode) = match section {
+        // sops addresses a value as `["section"]["field"]`, and a dotenv file has no sections. It reads
+        // the value as JSON, so `sed` wraps it in double quotes.
+        let (section_path, encode_pipe) = match section {
             _ if format == SopsFormat::Dotenv => ("", ""),
             "data" => (r#"["data"]"#, r" | base64 | tr -d '\n'"),
             _ => (r#"["stringData"]"#, ""),
         };
-        let value = request.print_value(field);
+        let print_value = request.print_value(field);
         commands.push(format!(
-            r#"{value}{encode} | sed 's/.*/"&"/' | {set} '{parent}["{field}"]'"#
+            r#"{print_value}{encode_pipe} | sed 's/.*/"&"/' | {set} '{section_path}["{field}"]'"#
         ));
     }
 
@@ -152,11 +157,11 @@ fn set_values(
 fn encrypt_command(file: &RepoPath, secret: &Object) -> Option<String> {
     let metadata = &secret.value["sops"];
     let is_unset = |value: &Value| value.is_null() || value.as_array().is_some_and(Vec::is_empty);
-    if !metadata
+    let is_reproducible = metadata
         .as_object()?
         .iter()
-        .all(|(name, value)| REPRODUCIBLE.contains(&name.as_str()) || is_unset(value))
-    {
+        .all(|(name, value)| REPRODUCIBLE.contains(&name.as_str()) || is_unset(value));
+    if !is_reproducible {
         return None;
     }
 
@@ -177,18 +182,21 @@ fn encrypt_command(file: &RepoPath, secret: &Object) -> Option<String> {
         }
     }
 
-    (!recipients.is_empty()).then(|| {
-        format!(
-            "sops --config /dev/null encrypt {} --encrypted-regex {} --input-type yaml --output-type {} --output {} /dev/stdin",
-            recipients.join(" "),
-            quoted(rule),
-            manifest_format(file).as_str(),
-            quote_path(file),
-        )
-    })
+    if recipients.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "sops --config /dev/null encrypt {} --encrypted-regex {} --input-type yaml \
+         --output-type {} --output {} /dev/stdin",
+        recipients.join(" "),
+        quoted(rule),
+        manifest_format(file).as_str(),
+        quote_path(file),
+    ))
 }
 
-/// Returns whether `kubectl create secret` reproduces everything in a manifest but the key.
+/// Returns whether a Secret holds only the S3 key, so that `kubectl create secret` can recreate it
+/// without losing labels, annotations or other data.
 fn holds_only_key(secret: &Value) -> bool {
     let has_only = |value: &Value, allowed: &[&str]| {
         value

@@ -26,6 +26,7 @@ impl fmt::Display for RemoteRef<'_> {
 
 /// Returns the command that writes its standard input to a store, or the reason why there is none.
 pub(super) fn write_command(provider: &Value, reference: &RemoteRef<'_>) -> Result<String, String> {
+    // `provider` has a single key, which names the kind of store: `{"vault": {...}}`.
     match provider
         .as_object()
         .and_then(|fields| fields.iter().next())
@@ -38,6 +39,7 @@ pub(super) fn write_command(provider: &Value, reference: &RemoteRef<'_>) -> Resu
         Some(("aws", aws)) if aws["service"] == "SecretsManager" => {
             write_to_aws(aws, reference.key)
         }
+        // Google Secret Manager. There is no command for regional secrets, which have a `location`.
         Some(("gcpsm", google)) if google.get("location").is_none() => Ok(format!(
             "gcloud secrets versions add {} --project {} --data-file=-",
             quote_literal(reference.key)?,
@@ -70,7 +72,8 @@ fn write_to_vault(vault: &Value, reference: &RemoteRef<'_>) -> Result<String, St
 
     let address = quote_setting(vault, "server")?;
     let server = Endpoint::parse(vault["server"].as_str().unwrap_or_default());
-    if !server.is_ok_and(|server| is_external(&server)) {
+    let is_reachable = server.is_ok_and(|server| !looks_like_service(&server));
+    if !is_reachable {
         return Err("Git does not show Vault's address from outside the cluster".to_owned());
     }
 
@@ -89,14 +92,15 @@ fn write_to_vault(vault: &Value, reference: &RemoteRef<'_>) -> Result<String, St
     ))
 }
 
-/// Returns whether an address is not evidently a Kubernetes Service, which is another server on each site.
-fn is_external(server: &Endpoint) -> bool {
+/// Returns whether an address looks like a Kubernetes Service: `NAME`, `NAME.vault`, `NAME.default`
+/// or `NAME.NAMESPACE.svc...`. Such a name resolves only inside a cluster.
+fn looks_like_service(server: &Endpoint) -> bool {
     let host = server
         .authority()
         .rsplit_once(':')
         .map_or(server.authority(), |(host, _)| host);
     let labels: Vec<&str> = host.split('.').collect();
-    !matches!(
+    matches!(
         labels[..],
         [_] | [_, "vault" | "default"] | [_, _, "svc", ..]
     )
@@ -122,7 +126,9 @@ fn split_vault_key<'a>(mount: Option<&'a str>, key: &'a str) -> Option<(&'a str,
         .split('/')
         .chain(path.split('/'))
         .all(|part| !matches!(part, "" | "." | ".."));
-    (is_clean && !path.starts_with("data/") && !mount.ends_with("/data")).then_some((mount, path))
+    // A remaining `data` could be either a folder or the segment that the KV API adds.
+    let is_ambiguous = path.starts_with("data/") || mount.ends_with("/data");
+    (is_clean && !is_ambiguous).then_some((mount, path))
 }
 
 fn write_to_aws(aws: &Value, key: &str) -> Result<String, String> {

@@ -45,6 +45,8 @@ pub struct RcloneRemote {
     /// A CA bundle to trust in addition to the system's.
     pub ca: Option<SecretKeyRef>,
     /// Whether TLS verification is off.
+    #[serde(rename = "trusts_any")]
+    // RENAME: skips_tls_verification
     pub trusts_any: bool,
 }
 
@@ -80,7 +82,8 @@ pub struct Destinations {
     /// `BUCKET/PREFIX` that the script copies to.
     pub folder: String,
     pub manifest: String,
-    /// The folder of earlier releases, shared by clusters with the same name. A copy there is reused if it equals the source.
+    /// The folder that earlier releases of leeward copied to, which clusters with the same name share.
+    /// A copy there is reused if it equals the source.
     pub legacy_folder: String,
     pub legacy_manifest: String,
 }

@@ -1,6 +1,8 @@
-//! The permanent patch that stage `cleanup` writes when it cannot edit the cluster's manifest.
+//! The permanent patch that the last stage of a recovery (`cleanup`) writes when it cannot edit the
+//! cluster's manifest.
 //!
-//! Nothing renders this patch again, so it has no list index and tests no value: it applies whatever the base becomes.
+//! Nothing renders this patch again, so it must survive later edits of the manifest. It therefore
+//! uses no list index and tests no value.
 //! kustomize replaces a list of a custom resource as a whole, so a patch that moves one schedule lists all of them.
 
 use serde_json::{Value, json};
@@ -46,11 +48,11 @@ impl MergePatch {
                     now,
                     ..
                 } => {
-                    *field
-                        .iter()
-                        .fold(&mut patch["storages"][storage], |parent, key| {
-                            &mut parent[key]
-                        }) = now.clone();
+                    let mut nested = &mut patch["storages"][storage];
+                    for key in field {
+                        nested = &mut nested[key];
+                    }
+                    nested.clone_from(now);
                 }
                 BackupChange::SetPitr { field, now, .. } => patch["pitr"][field] = now.clone(),
                 BackupChange::MoveSchedule { was, now } => {
@@ -69,6 +71,7 @@ impl MergePatch {
     pub fn apply(&self, spec: &Value) -> Value {
         let mut spec = spec.clone();
         merge_values(&mut spec, &self.0);
+        // A null in the patch deletes a storage, but `merge_values` only copied the null.
         if let Some(Value::Object(storages)) = spec.get_mut("storages") {
             storages.retain(|name, _| self.0["storages"].get(name) != Some(&Value::Null));
         }
@@ -76,16 +79,18 @@ impl MergePatch {
     }
 
     /// Returns a file with a strategic merge patch.
-    pub fn render(&self, carrier: &BackupSource, cluster_name: &str) -> Vec<u8> {
-        let object = &carrier.object;
+    pub fn render(&self, backup_source: &BackupSource, cluster_name: &str) -> Vec<u8> {
+        let object = &backup_source.object;
         let mut document = json!({
             "apiVersion": format!("{}/{}", object.group, object.version),
             "kind": object.kind,
             "metadata": {"name": object.name},
         });
-        *split_pointer(carrier)
-            .into_iter()
-            .fold(&mut document, |parent, key| &mut parent[key]) = self.0.clone();
+        let mut backup_spec = &mut document;
+        for key in split_pointer(backup_source) {
+            backup_spec = &mut backup_spec[key];
+        }
+        backup_spec.clone_from(&self.0);
 
         self.render_file(&document, cluster_name)
     }
@@ -93,24 +98,24 @@ impl MergePatch {
     /// Returns a file with a JSON 6902 patch that has the same effect on `spec`.
     pub fn render_operations(
         &self,
-        carrier: &BackupSource,
+        backup_source: &BackupSource,
         spec: &Value,
         cluster_name: &str,
     ) -> Vec<u8> {
         let mut operations = Vec::new();
-        collect_operations(&self.0, spec, &carrier.block, &mut operations);
+        collect_operations(&self.0, spec, &backup_source.block, &mut operations);
 
         self.render_file(&operations.into(), cluster_name)
     }
 
     /// Adds the patch to a file that [`Self::render`] wrote earlier. Returns `None` if its lines cannot be edited.
-    pub fn extend_file(&self, file: &[u8], carrier: &BackupSource) -> Option<Vec<u8>> {
+    pub fn extend_file(&self, file: &[u8], backup_source: &BackupSource) -> Option<Vec<u8>> {
         let mut file = YamlFile::parse(file)?;
         let [document] = file.documents() else {
             return None;
         };
         let mut document = document.clone();
-        merge_values(document.pointer_mut(&carrier.block)?, &self.0);
+        merge_values(document.pointer_mut(&backup_source.block)?, &self.0);
 
         file.set_document(0, document, SCHEDULE_RENAMES)?;
         file.to_bytes()
@@ -133,9 +138,9 @@ impl MergePatch {
     }
 }
 
-/// Returns the keys that lead to the backup spec.
-fn split_pointer(carrier: &BackupSource) -> Vec<&str> {
-    carrier.block.split('/').skip(1).collect()
+/// Returns the keys that lead to the backup spec: `/spec/backup` gives `spec` and `backup`.
+fn split_pointer(backup_source: &BackupSource) -> Vec<&str> {
+    backup_source.block.split('/').skip(1).collect()
 }
 
 /// Changes the fields of a schedule that differ between `old` and `new`. Later build steps may set the others.
@@ -156,7 +161,10 @@ fn move_schedule(schedules: &mut Value, old: &Schedule, new: &Schedule) -> Resul
         ))
     })?;
 
-    schedule.retain(|field, _| new.value.get(field).is_some() || old.value.get(field).is_none());
+    schedule.retain(|field, _| {
+        let is_removed = old.value.get(field).is_some() && new.value.get(field).is_none();
+        !is_removed
+    });
     for (field, value) in new.value.as_object().into_iter().flatten() {
         if old.value.get(field) != Some(value) {
             schedule.insert(field.clone(), value.clone());
@@ -189,7 +197,7 @@ fn collect_operations(patch: &Value, target: &Value, pointer: &str, operations: 
                 );
             }
         }
-        // `remove` alone would fail once the base no longer has the field.
+        // Add the field first, because `remove` alone would fail once the manifest no longer has it.
         Value::Null => {
             operations.extend([
                 json!({"op": "add", "path": pointer, "value": {}}),

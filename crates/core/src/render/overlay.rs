@@ -1,5 +1,6 @@
 //! Renders the overlay of one cluster: the files in its folder, and the kustomization entry that activates them.
 //!
+//! The entry goes into the *root*, the kustomization that Flux or Argo CD deploys.
 //! The caller chooses the activation method, by building the result of each and checking it against the plan.
 
 use std::collections::BTreeMap;
@@ -74,7 +75,11 @@ pub fn render_overlay(
     let item = match method {
         ActivationMethod::Component => {
             let context = json!({
-                "id": incident.id, "stage": incident.stage, "cluster": placement.cluster_name, "patch": "backup-patch.yaml", "target": target,
+                "id": incident.id,
+                "stage": incident.stage,
+                "cluster": placement.cluster_name,
+                "patch": "backup-patch.yaml",
+                "target": target,
             });
             let kustomization = template::render("overlay-kustomization.yaml.j2", &context)?;
             files.insert(placement.folder.join("kustomization.yaml")?, kustomization);
@@ -104,7 +109,8 @@ pub fn patch_target(object: &ObjectId) -> PatchTarget {
 
     PatchTarget {
         group: object.group.clone(),
-        // An upgrade of the operator to 1.12 changes `v1-11-0` to `v1`: the patch has to go on matching.
+        // Leave out a version such as `v1-11-0`. Upgrading the operator to 1.12 changes it to `v1`, and
+        // the patch has to go on matching.
         version: Some(object.version.clone()).filter(|version| version == "v1"),
         kind: object.kind.clone(),
         name: escape(&object.name),
@@ -112,10 +118,12 @@ pub fn patch_target(object: &ObjectId) -> PatchTarget {
     }
 }
 
-/// Returns a target that still matches after the namespace moves from the manifest to the root or the controller.
+/// Like [`patch_target`], but also matches the object if it has no namespace.
 ///
-/// Both set it after the patches ran, and kustomize matches an object without a namespace as `default`. A target
-/// without any namespace would also select a cluster of the same name that is added in another namespace later.
+/// The user may later remove the namespace from the manifest, and have the kustomization, Flux or
+/// Argo CD set it. That happens after the patches ran, so the patch then sees no namespace, which
+/// kustomize matches as `default`. Omitting the namespace from the target would be too broad: it
+/// would also select a cluster of the same name in another namespace.
 pub fn lenient_patch_target(object: &ObjectId) -> PatchTarget {
     let mut target = patch_target(object);
     if let Some(namespace) = target

@@ -2,6 +2,10 @@
 //!
 //! List indices and `test` values come from a partial build that stops where kustomize applies the patch. The final
 //! build cannot be used, because later steps may change these values. See "The overlay" in docs/architecture.md.
+//!
+//! The patch belongs to an *overlay*: the folder that leeward adds for one incident and one cluster.
+//! If this cluster's kustomization includes another cluster's (a *shared base*), the other overlay
+//! runs first and may already have made some of the changes.
 
 mod storage;
 
@@ -74,6 +78,7 @@ pub fn render_backup_patch(
 /// Returns one line that says what the file does.
 fn summary(incident: &Incident, cluster_name: &str) -> String {
     let from = describe_failed_storage(incident);
+    // For a key rotation, the target is the name of the new Secret, or empty if the Secret stays.
     match incident.action {
         Action::Failover => format!(
             "backups of {cluster_name} go to {} while {from} is down",
@@ -108,7 +113,8 @@ fn summary(incident: &Incident, cluster_name: &str) -> String {
     }
 }
 
-/// Returns the endpoint of the failed storages, or their names if they have none.
+/// Returns the endpoint of the failed storages if it has a dot, as a domain name or an IPv4 address
+/// does. Otherwise returns their names.
 fn describe_failed_storage(incident: &Incident) -> String {
     if incident.from.endpoint.contains('.') {
         incident.from.endpoint.clone()
@@ -258,13 +264,14 @@ impl PatchBuilder<'_> {
         let index = position(&old.name)
             .or_else(|| position(&new.name))
             .ok_or_else(not_found)?;
-        let is_renamed = self.cluster.backup.schedules[index].name == new.name;
+        let already_has_new_name = self.cluster.backup.schedules[index].name == new.name;
         let index = index.to_string();
         let new = &new.value;
         let mut ops = Vec::new();
 
-        if is_renamed {
-            // The overlay of a shared base already moved the schedule. This patch must fail if that overlay is removed.
+        if already_has_new_name {
+            // Setting the name below adds no operation, so test it here. The patch then fails if the list
+            // changes, or if the overlay of a shared base that renamed the schedule is removed.
             let path = format!("{}/schedule/{index}/name", self.spec_pointer);
             ops.push(PatchOperation {
                 kind: "test",
@@ -308,6 +315,7 @@ impl PatchBuilder<'_> {
             }
         }
 
+        // The template writes the `retention` mapping with parts of its own. `keep` is a plain number.
         for op in &mut ops {
             op.kind = match (op.kind, op.value.is_object()) {
                 ("add", true) => "add-retention",

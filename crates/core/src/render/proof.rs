@@ -43,15 +43,15 @@ pub struct Mismatch {
     pub found: Option<Value>,
 }
 
-/// The plans of one root and its builds before and after the change.
+/// The plans and builds of one root, which is a kustomization that is deployed by itself.
 pub struct ProofInput<'a> {
     /// The plans of this root's clusters.
     pub plans: &'a [&'a ClusterPlan],
-    /// The build of the base.
+    /// The objects built from the base branch, without the change.
     pub before: &'a [&'a Object],
-    /// The build of the new tree.
+    /// The objects built with the change.
     pub after: &'a [&'a Object],
-    /// Secrets that a target or a flag names.
+    /// The Secrets that the user named in `leeward.yaml` or in a flag. They may exist outside Git.
     pub declared: &'a BTreeSet<String>,
 }
 
@@ -66,36 +66,42 @@ pub fn prove(input: &ProofInput) -> Result<(), Box<Mismatch>> {
         .map(|object| (&object.id, *object))
         .collect();
     for plan in input.plans {
-        let carrier = &plan.cluster.backup_source;
-        let object = after.get(&carrier.object).ok_or_else(|| {
+        // The object that holds the cluster's backup spec, and the JSON pointer to the spec in it.
+        let backup_source = &plan.cluster.backup_source;
+        let object = after.get(&backup_source.object).ok_or_else(|| {
             Box::new(Mismatch {
                 condition: CHANGES_APPLIED,
-                object: carrier.object.to_string(),
+                object: backup_source.object.to_string(),
                 path: String::new(),
                 wanted: Some(Value::String("the cluster".to_owned())),
                 found: None,
             })
         })?;
 
-        let found = object.value.pointer(&carrier.block).unwrap_or(&Value::Null);
+        let found = object
+            .value
+            .pointer(&backup_source.block)
+            .unwrap_or(&Value::Null);
         check_backup_spec(input, plan, found)?;
     }
 
     check_rest_unchanged(input, &after)
 }
 
+/// Checks the built backup spec `found`. It must equal the planned spec. The further checks catch a
+/// plan that is itself wrong.
 fn check_backup_spec(
     input: &ProofInput,
     plan: &ClusterPlan,
     found: &Value,
 ) -> Result<(), Box<Mismatch>> {
-    let carrier = &plan.cluster.backup_source;
+    let backup_source = &plan.cluster.backup_source;
     let mismatch =
         |condition: &'static str, path: &str, wanted: Option<&Value>, found: Option<&Value>| {
             Box::new(Mismatch {
                 condition,
-                object: carrier.object.to_string(),
-                path: format!("{}{path}", carrier.block),
+                object: backup_source.object.to_string(),
+                path: format!("{}{path}", backup_source.block),
                 wanted: wanted.cloned(),
                 found: found.cloned(),
             })
@@ -205,6 +211,7 @@ fn referenced_secrets(storage: &Storage) -> Vec<String> {
 pub fn produced_secrets(objects: &[&Object], namespace: Option<&str>) -> BTreeSet<String> {
     let is_in_namespace = |object: &&&Object| match (&object.id.namespace, namespace) {
         (Some(actual), Some(wanted)) => actual == wanted,
+        // An unknown namespace on either side may turn out to be the same one.
         _ => true,
     };
     objects
@@ -271,10 +278,10 @@ fn check_rest_unchanged(
     let ids: BTreeSet<&ObjectId> = before.keys().chain(after.keys()).copied().collect();
 
     for id in ids.into_iter().filter(|id| before.get(id) != after.get(id)) {
-        let strip =
+        let outside_backup_spec =
             |object: &&Object| without_backup_spec(&object.value, spec_pointers.get(id).copied());
-        let old = before.get(id).map_or(Value::Null, strip);
-        let new = after.get(id).map_or(Value::Null, strip);
+        let old = before.get(id).map_or(Value::Null, outside_backup_spec);
+        let new = after.get(id).map_or(Value::Null, outside_backup_spec);
         if let Some(difference) = first_difference(Some(&old), Some(&new), String::new()) {
             return Err(Box::new(Mismatch {
                 condition: OTHER_OBJECTS_UNCHANGED,

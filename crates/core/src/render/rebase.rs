@@ -1,4 +1,5 @@
-//! Adapts the patch of a merged overlay after the user added, removed or reordered schedules, or changed a retention.
+//! Adapts the JSON patch of a merged recovery (its overlay) after the user added, removed or
+//! reordered schedules, or changed a retention.
 //!
 //! The patch addresses schedules by index, so such edits break it. The adapted patch is never committed: it is built to
 //! recover the intended state, from which a later stage renders a new overlay.
@@ -22,7 +23,8 @@ pub fn rebase_patch(patch: &[u8], incident: &Incident, cluster: &Cluster) -> Opt
     let operations: Vec<&Value> = document.as_array()?.iter().collect();
 
     let schedules = &cluster.backup.schedules;
-    let has_unmoved_schedule = schedules.iter().any(|schedule| {
+    // A schedule on a failed storage that the incident does not list may be a listed one, renamed.
+    let may_have_renamed_schedule = schedules.iter().any(|schedule| {
         incident.from.storages.contains(&schedule.storage)
             && !incident
                 .schedules
@@ -31,14 +33,16 @@ pub fn rebase_patch(patch: &[u8], incident: &Incident, cluster: &Cluster) -> Opt
     });
 
     let mut rebased = Vec::new();
-    let mut recorded = incident.schedules.iter();
+    let mut recorded_schedules = incident.schedules.iter();
+    // Each group holds the operations on one schedule, or a run of operations on other fields.
     for group in operations.chunk_by(|left, right| index_of(*left) == index_of(*right)) {
         if index_of(group[0]).is_none() {
             rebased.extend(group.iter().copied().cloned());
             continue;
         }
 
-        // The patch of a planned move does not name its schedules. They are in the order of the incident's record.
+        // The group usually tests the name of its schedule. If it does not, use the incident's record,
+        // which lists the schedules in the same order. Every group consumes one entry of the record.
         let tests = || {
             group
                 .iter()
@@ -48,25 +52,26 @@ pub fn rebase_patch(patch: &[u8], incident: &Incident, cluster: &Cluster) -> Opt
         let tested_name = tests()
             .find(|test| field_of(*test) == "name")
             .and_then(|test| test["value"].as_str());
-        let name = tested_name.unwrap_or(&recorded.next()?.original_name);
+        let recorded_name = &recorded_schedules.next()?.original_name;
+        let name = tested_name.unwrap_or(recorded_name);
         let index = match schedules.iter().position(|schedule| schedule.name == name) {
             Some(index) => index,
-            None if has_unmoved_schedule => return None,
+            None if may_have_renamed_schedule => return None,
+            // The user deleted the schedule, so drop its operations.
             None => continue,
         };
 
         // A retention that was edited since wins over that of the overlay.
         let is_retention = |operation| matches!(field_of(operation), "retention" | "keep");
-        let is_edited = tests().any(|test| {
+        let is_retention_edited = tests().any(|test| {
             is_retention(test) && schedules[index].value[field_of(test)] != test["value"]
         });
 
         rebased.push(json!({"op": "test", "path": format!("{prefix}{index}/name"), "value": name}));
-        for operation in group
-            .iter()
-            .copied()
-            .filter(|operation| !(is_edited && is_retention(*operation)))
-        {
+        for &operation in group {
+            if is_retention_edited && is_retention(operation) {
+                continue;
+            }
             let mut moved = operation.clone();
             moved["path"] = format!("{prefix}{index}/{}", field_of(operation)).into();
             rebased.push(moved);

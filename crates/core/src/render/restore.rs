@@ -14,7 +14,6 @@ const MAX_INCIDENT_CHARS: usize = 10;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct RestoreManifest {
     /// Describes the backup in a comment.
-    #[serde(rename = "description")]
     pub description: String,
     /// The name of the restore.
     pub name: String,
@@ -23,13 +22,13 @@ pub struct RestoreManifest {
     /// The storage with the binlogs that follow the backup. Empty if none are known.
     pub binlogs: String,
     /// Explains in a comment why `binlogs` is empty.
-    #[serde(rename = "no_binlogs_reason")]
     pub no_binlogs_reason: String,
 }
 
 /// Returns `restore-LABEL-INCIDENT-CHECKSUM`. The checksum of the Backup's name keeps the names of restores distinct.
 pub fn restore_name(label: &str, incident: &str, backup: &str) -> String {
     let short_id: String = incident.chars().take(MAX_INCIDENT_CHARS).collect();
+    // Keep the top 20 of the 32 bits, which are five hexadecimal digits.
     let checksum = crc32fast::hash(backup.as_bytes()) >> 12;
     format!(
         "restore-{label}-{}-{checksum:05x}",
@@ -127,6 +126,8 @@ spec:
 ";
 
         assert_eq!(String::from_utf8(file).unwrap(), expected);
+
+        // A line break in the description would end its comment.
         assert!(
             render_restores(
                 "c",

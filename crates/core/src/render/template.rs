@@ -68,6 +68,7 @@ static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(|| {
         }
     });
 
+    // `Custom` is the shell mode from above. The `comment` filter marks its checked text as safe.
     environment.set_formatter(|output, state, value| match state.auto_escape() {
         AutoEscape::Custom(_) if value.is_safe() => Ok(output.write_str(&value.to_string())?),
         AutoEscape::Custom(_) => Ok(output.write_str(&quoted(&value.to_string()))?),

@@ -1,6 +1,8 @@
 //! Keeps Flux variables in rendered files.
 //!
 //! A plan is computed from substituted values. Written as it is, it would turn `count: ${KEEP}` into `count: 7`.
+//!
+//! Here, *written* means the text in Git, before Flux substitutes the variables.
 
 use std::collections::BTreeSet;
 
@@ -41,12 +43,14 @@ impl Variables<'_> {
         changes
     }
 
-    /// Restores the fields that a new storage copies from the failed storage, or from a target that the cluster lists.
+    /// Restores the variables of a new storage. It copies its pod settings from the failed storages.
+    /// If the incident's target is another storage of the cluster, it also copies fields from that one.
     fn restore_storage(&self, storage: &mut Value, incident: &Incident) {
-        let source = |name: &str| &self.spec["storages"][self.storage_key(name)];
+        let written_storage = |name: &str| &self.spec["storages"][self.storage_key(name)];
 
-        // A bucket gets a suffix, so its variable matches only the start.
-        let target = source(&incident.to.target);
+        // The plan appends a folder to the bucket, so only the start can match: `dr/pxc` becomes
+        // `${BUCKET}/pxc`.
+        let target = written_storage(&incident.to.target);
         if let Some(written) = target["s3"]["bucket"].as_str()
             && let Some(Value::String(bucket)) = storage.pointer_mut("/s3/bucket")
             && let Some(folder) =
@@ -59,7 +63,7 @@ impl Variables<'_> {
         for name in &incident.from.storages {
             for field in POD_FIELDS {
                 if let Some(value) = storage.get_mut(field) {
-                    self.restore_value(value, &source(name)[field]);
+                    self.restore_value(value, &written_storage(name)[field]);
                 }
             }
         }
@@ -69,14 +73,18 @@ impl Variables<'_> {
         let schedules = self.spec["schedule"].as_array().into_iter().flatten();
         let mut by_name =
             schedules.filter_map(|schedule| Some((schedule["name"].as_str()?, schedule)));
-        let Some((name, written)) =
-            by_name.find(|(name, _)| [&old.name, &new.name].contains(&&self.substitute_text(name)))
-        else {
+        // The spec may already have the schedule under its new name.
+        let is_moved_schedule = |written_name: &str| {
+            let name = self.substitute_text(written_name);
+            name == old.name || name == new.name
+        };
+        let Some((name, written)) = by_name.find(|(name, _)| is_moved_schedule(name)) else {
             return;
         };
 
         for schedule in [old, new] {
             self.restore_value(&mut schedule.value, written);
+            // Keep the parsed name in step with the restored value.
             if schedule.value["name"] == name {
                 name.clone_into(&mut schedule.name);
             }
@@ -134,6 +142,7 @@ impl Variables<'_> {
 
 /// Returns the variables that a schedule, a remaining storage or `pitr` uses in the spec `before`, but not in `after`.
 pub fn find_replaced(before: &Value, after: &Value) -> BTreeSet<String> {
+    // Pair each part of `before` with its counterpart: schedules by position, storages by name.
     let schedules = before["schedule"].as_array().into_iter().flatten();
     let schedules = schedules.zip(after["schedule"].as_array().into_iter().flatten());
     let storages = before["storages"].as_object().into_iter().flatten();
@@ -143,13 +152,20 @@ pub fn find_replaced(before: &Value, after: &Value) -> BTreeSet<String> {
     let parts = schedules
         .chain(storages)
         .chain([(&before["pitr"], &after["pitr"])]);
-    parts
-        .flat_map(|(before, after)| &list_variables(before) - &list_variables(after))
-        .collect()
+    let mut replaced = BTreeSet::new();
+    for (old, new) in parts {
+        replaced.extend(
+            list_variables(old)
+                .difference(&list_variables(new))
+                .cloned(),
+        );
+    }
+    replaced
 }
 
 /// Returns the names of the variables in a value. Their defaults are left out, since they may be secret.
 fn list_variables(value: &Value) -> BTreeSet<String> {
+    // `$$` is an escaped dollar sign, so `$${A}` is not a variable.
     let text = value.to_string().replace("$$", "");
     let read_name = |rest: &str| {
         rest.chars()

@@ -122,6 +122,8 @@ impl DiffWriter<'_> {
         format: EntryFormat,
     ) -> Option<EntryChanges<'v>> {
         let mut changes = EntryChanges::default();
+        // `pending` starts with all new and changed fields. The loop takes out those that it writes over
+        // an existing entry, and the rest are appended.
         let changed_fields = new
             .iter()
             .filter(|(key, value)| old.get(*key) != Some(value));
@@ -141,6 +143,7 @@ impl DiffWriter<'_> {
             if let Some(new_value) = pending.remove(key) {
                 self.update_entry(entry, old_value, new_value, format)?;
             } else if !new.contains_key(key) {
+                // The field is gone. If it was renamed, its successor takes its position.
                 let rename = self
                     .renames
                     .iter()
@@ -163,6 +166,8 @@ impl DiffWriter<'_> {
     /// Updates the items that stay in a list, and returns those to remove and to append.
     ///
     /// Items are matched by position. A list that shrinks loses the items just before its unchanged tail.
+    /// For example, from `[a, b, c, d]` to `[x, d]`, the tail is `d`: `a` becomes `x`, and `b` and `c`
+    /// are removed.
     fn update_items<'v>(
         &mut self,
         entries: &[EntrySpan],
@@ -199,6 +204,7 @@ impl DiffWriter<'_> {
         Some(changes)
     }
 
+    /// Edits inside the value if it stays a mapping or stays a list, and replaces the value otherwise.
     fn update_entry(
         &mut self,
         entry: &EntrySpan,

@@ -54,6 +54,7 @@ impl TextEditor<'_> {
         let mut result = String::with_capacity(self.text.len());
         let mut position = 0;
         for (range, replacement) in &self.replacements {
+            // Copy the text up to this edit. There is none if the previous edit overlaps it.
             result.push_str(&self.text[position..range.start.max(position)]);
             result.push_str(replacement);
             position = position.max(range.end);
@@ -81,8 +82,9 @@ impl TextEditor<'_> {
     /// Inserts lines, indented to `column`, before the line at `offset`. They get the line ending of the line above.
     pub(super) fn insert_lines(&mut self, offset: usize, column: usize, new_lines: &[String]) {
         let ending = lines::last_ending(&self.text[..offset]);
+        let indentation = " ".repeat(column);
         for line in new_lines {
-            self.insert(offset, &format!("{:column$}{line}{ending}", ""));
+            self.insert(offset, &format!("{indentation}{line}{ending}"));
         }
     }
 
@@ -105,10 +107,13 @@ impl TextEditor<'_> {
         let rest = &self.text[after..];
 
         if is_first && rest.starts_with(['\r', '\n']) {
+            // Alone on its line: delete the line.
             self.delete(before..lines::next_line_start(self.text, after));
         } else if !is_first && rest.starts_with(['\r', '\n', '#', ']', '}']) {
+            // Last on its line or in its brackets: delete the spaces before it.
             self.delete(before..range.end);
         } else {
+            // Delete the spaces after it, so that what follows moves into its position.
             self.delete(range.start..after);
         }
     }
@@ -119,7 +124,9 @@ impl TextEditor<'_> {
     /// The comments around a scalar stay, because they often apply to the neighbouring fields too.
     pub(super) fn remove_block_entry(&mut self, entry: &EntrySpan, column: usize) {
         let text = self.text;
-        if entry.children(text).is_none() || !lines::is_first_on_line(text, entry.start) {
+        let holds_scalar = entry.children(text).is_none();
+        let follows_dash = !lines::is_first_on_line(text, entry.start);
+        if holds_scalar || follows_dash {
             self.delete_with_spacing(entry.start..entry.value_span(text).end);
             return;
         }
@@ -174,7 +181,9 @@ impl TextEditor<'_> {
             }
         }
 
-        let last_kept = (0..entries.len()).rfind(|index| removed.binary_search(index).is_err());
+        // The last remaining entry needs a comma if entries follow or the original had a trailing one.
+        let is_removed = |index: &usize| removed.binary_search(index).is_ok();
+        let last_kept = (0..entries.len()).rfind(|index| !is_removed(index));
         if let Some(index) = last_kept {
             let needs_comma = last.comma.is_some() || !added.is_empty();
             match entries[index].comma {

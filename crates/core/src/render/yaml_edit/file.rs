@@ -69,7 +69,8 @@ impl YamlFile {
         Some(())
     }
 
-    /// Returns the edited file in its original encoding, or `None` if it does not parse to [`Self::parse_documents`].
+    /// Returns the edited file in its original encoding. As a last check, it parses the whole text, and
+    /// returns `None` if the values differ from [`Self::documents`].
     pub fn to_bytes(&self) -> Option<Vec<u8>> {
         let text = self.texts.concat();
         (yaml::parse_documents(&text).ok()? == self.values)
@@ -78,6 +79,7 @@ impl YamlFile {
 }
 
 /// Splits a file at `---`. The text of an empty document is joined to that of a neighbour.
+/// A document with only `null` or `~` counts as empty.
 fn split_documents(text: &str) -> Vec<String> {
     let mut documents = Vec::new();
     let mut current = String::new();
@@ -88,7 +90,8 @@ fn split_documents(text: &str) -> Vec<String> {
             if has_content {
                 documents.push(std::mem::take(&mut current));
             }
-            has_content = lines::is_content(&line[3..]);
+            // The content can begin on the line of the marker, as in `--- {a: b}`.
+            has_content = lines::is_content(&line["---".len()..]);
         } else if !lines::is_document_marker(line) && !matches!(line.trim(), "null" | "~") {
             has_content |= lines::is_content(line);
         }
@@ -112,7 +115,9 @@ pub fn apply_difference(target: &mut Value, before: &Value, after: &Value) -> Op
         _ if before == after => {}
         (Value::Object(before), Value::Object(after)) => {
             let fields = target.as_object_mut()?;
-            fields.retain(|key, _| after.contains_key(key) || !before.contains_key(key));
+            for removed_key in before.keys().filter(|key| !after.contains_key(*key)) {
+                fields.remove(removed_key);
+            }
             for (key, new) in after {
                 match before.get(key) {
                     Some(old) if old == new => {}

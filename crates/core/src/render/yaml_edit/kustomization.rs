@@ -1,6 +1,7 @@
 //! Adds an item to `components` or `patches` of a user's kustomization, and removes it again.
 //!
-//! This is the edit that activates an overlay. Adding only inserts bytes, and removing restores the original file.
+//! This is the edit that makes the files of a recovery take effect. Adding only inserts bytes, and
+//! removing restores the original file.
 
 mod item;
 mod placement;
@@ -39,6 +40,7 @@ pub fn insert_item(file: &[u8], item: &KustomizationItem) -> Result<Vec<u8>, Fai
     }
 
     let text = encoding::text(file).map_err(refused)?;
+    // Make the change on the parsed value first. The edited text must parse to that value.
     let mut expected = parse_mapping(&text)?;
     let key = find_key_spelling(&expected, item.key());
     let list = &mut expected[&key];
@@ -112,7 +114,8 @@ fn append_to_list(
 
     let list = field_index.and_then(|index| root.entries[index].children(text));
     if let Some(list) = list.filter(|list| list.style == CollectionStyle::Flow) {
-        // This changes a line that the user wrote, so it is the last resort. A component can still fall back to a patch.
+        // Adding to `[...]` changes a line that the user wrote, so it is the last resort. Refuse it for
+        // a component, because the caller can then try an entry in `patches` instead.
         if item.key() == item::COMPONENTS {
             return None;
         }
@@ -164,7 +167,9 @@ fn remove_from_list(
     let removed = document[key].as_array_mut()?.remove(index);
     let is_only_entry = list.entries.len() == 1;
 
-    // A tool that rewrote the entry may have dropped the marker from the key. An empty list means the same as none.
+    // Remove the key with its last entry if leeward created it. The marker comment shows that, but a
+    // formatter may have dropped it. So if the entry was reformatted, a key without any comment
+    // counts as created too. A wrong guess is harmless, because an empty list means the same as none.
     let is_reformatted =
         !is_as_inserted(&text[entry.start..entry.end], &removed, root.is_json(text));
     let key_line = text[field.start..].lines().next()?.trim_end();
@@ -183,6 +188,7 @@ fn remove_from_list(
     } else {
         editor.delete_content_lines(entry.start..entry.end);
         if is_only_entry {
+            // A key with nothing below it parses as null.
             document[key] = Value::Null;
         }
     }

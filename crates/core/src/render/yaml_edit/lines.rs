@@ -43,6 +43,7 @@ pub(super) fn is_first_on_line(text: &str, offset: usize) -> bool {
 }
 
 /// Returns the last line ending in `text`, or `\n` if there is none.
+/// A final `\r` counts as the start of `\r\n`.
 pub(super) fn last_ending(text: &str) -> &'static str {
     let complete_lines = &text[..line_start(text, text.len())];
     if complete_lines.ends_with("\r\n") || text.ends_with('\r') {

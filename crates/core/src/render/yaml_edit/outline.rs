@@ -49,8 +49,11 @@ impl Collection {
                 Some(start) if lines::is_document_marker(line) => {
                     return Self::parse(text, start..offset);
                 }
-                None if lines::is_document_start(line) && lines::is_content(&line[3..]) => {
-                    start = Some(offset + 3);
+                // The content can begin on the line of the marker, as in `--- {a: b}`.
+                None if lines::is_document_start(line)
+                    && lines::is_content(&line["---".len()..]) =>
+                {
+                    start = Some(offset + "---".len());
                 }
                 None if lines::is_content(line) && !lines::is_document_marker(line) => {
                     start = Some(offset);
@@ -73,7 +76,9 @@ impl Collection {
             return Some(Self::parse_flow(text, start..range.end));
         }
         let block = Self::parse_block(text, start..range.end);
-        (block.is_list || block.entries.first()?.key.is_some()).then_some(block)
+        // Text with neither a dash nor a key is a scalar.
+        let is_collection = block.is_list || block.entries.first()?.key.is_some();
+        is_collection.then_some(block)
     }
 
     fn parse_block(text: &str, range: Range<usize>) -> Self {
@@ -87,10 +92,12 @@ impl Collection {
         {
             let span = offset + indent(line)..offset + lines::strip_ending(line).len();
 
-            // The dashes and the closing bracket of a value may be in the same column as its key.
-            let continues_entry = indent(line) > column
-                || lines::is_list_item(line) != is_list
-                || line.trim_start().starts_with([']', '}']);
+            // A line in the same column can still belong to the previous entry: a mapping's value may have
+            // its dashes or its closing bracket directly below the key.
+            let has_dash = lines::is_list_item(line);
+            let looks_like_entry = if is_list { has_dash } else { !has_dash };
+            let closes_bracket = line.trim_start().starts_with([']', '}']);
+            let continues_entry = indent(line) > column || !looks_like_entry || closes_bracket;
             match entries.last_mut() {
                 Some(entry) if continues_entry => entry.end = span.end,
                 _ if is_list => entries.push(EntrySpan {
@@ -137,6 +144,7 @@ impl Collection {
                 _ => {}
             }
 
+            // Extend the current entry to this token, or start a new one.
             current = Some(current.map_or(token.start, |span| span.start)..token.end);
         }
 
@@ -187,8 +195,10 @@ impl EntrySpan {
     fn from_field(text: &str, span: Range<usize>) -> Self {
         /// A quoted or plain key and its colon.
         static KEY: LazyLock<Regex> = LazyLock::new(|| {
-            Regex::new(r#"^(?:(?:"[^"]*"|'[^']*') *:|[^"'][^#\n]*?:(?:\s|$))"#)
-                .expect("the pattern is constant")
+            let quoted_key = r#"(?:"[^"]*"|'[^']*') *:"#;
+            // A plain key ends at the first colon that is followed by white space or the end.
+            let plain_key = r#"[^"'][^#\n]*?:(?:\s|$)"#;
+            Regex::new(&format!("^(?:{quoted_key}|{plain_key})")).expect("the pattern is constant")
         });
 
         let Some(found) = KEY.find(&text[span.clone()]) else {

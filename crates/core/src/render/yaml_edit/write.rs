@@ -39,6 +39,7 @@ impl Indentation {
         let mut mapping = None;
         let mut list = None;
 
+        // Compare each `key:` line with the next one. A next key in the same column is a sibling.
         for (line, next_line) in content.clone().zip(content.skip(1)) {
             let without_comment = line.split(" #").next().unwrap_or(line);
             if lines::is_list_item(line) || !without_comment.trim_end().ends_with(':') {
@@ -80,13 +81,10 @@ pub(super) fn format_block_entry(
     indentation: Indentation,
 ) -> Vec<String> {
     let value_lines = format_block(value, indentation);
-    let indent_by = |width: usize| {
-        value_lines
-            .iter()
-            .map(move |line| format!("{:width$}{line}", ""))
-    };
+    let indent_by = |width: usize| value_lines.iter().map(move |line| " ".repeat(width) + line);
 
     match key.map(format_string) {
+        // The first line follows the dash, and the other lines align with it.
         None => [format!("- {}", value_lines[0])]
             .into_iter()
             .chain(indent_by(2).skip(1))

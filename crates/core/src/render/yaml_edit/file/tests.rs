@@ -81,7 +81,11 @@ fn changed_lines(before: &str, after: &str) -> Vec<String> {
 #[test]
 fn changes_only_the_lines_of_changed_values() {
     let after = edit_backup(FILE, |backup| {
-        backup["storages"]["new"] = json!({"verifyTLS": false, "type": "s3", "s3": {"bucket": "a b", "region": "no", "prefix": "1"}});
+        backup["storages"]["new"] = json!({
+            "verifyTLS": false,
+            "type": "s3",
+            "s3": {"bucket": "a b", "region": "no", "prefix": "1"},
+        });
         for schedule in backup["schedule"].as_array_mut().unwrap() {
             schedule["storageName"] = json!("new");
             schedule["retention"] = json!({"type": "count", "count": 2});
@@ -124,6 +128,7 @@ fn removes_a_storage_with_the_comment_above_it() {
     })
     .unwrap();
 
+    // The five lines of the storage, and the comment above them.
     assert_eq!(changed_lines(FILE, &after).len(), 6, "{after}");
     assert!(
         after.contains("    storages: # all on MinIO\n\n      minio-b"),
@@ -149,7 +154,15 @@ fn keeps_comments_after_a_tab_and_above_a_renamed_field() {
         );
     });
 
-    let expected = "    - name: nightly\t# ask Ann\n      schedule: 0 0 * * *\n      # Two weeks.\n      retention:\n        type: count\n        count: 14\n      storageName: minio-a\n";
+    let expected = concat!(
+        "    - name: nightly\t# ask Ann\n",
+        "      schedule: 0 0 * * *\n",
+        "      # Two weeks.\n",
+        "      retention:\n",
+        "        type: count\n",
+        "        count: 14\n",
+        "      storageName: minio-a\n"
+    );
     assert!(after.as_ref().unwrap().contains(expected), "{after:?}");
 }
 
@@ -258,11 +271,13 @@ fn overrides_a_value_that_comes_from_an_anchor() {
 
 #[test]
 fn refuses_to_change_an_alias_or_to_lose_a_comment() {
+    // Changing `a.b` would change `c.b` too.
     assert_eq!(
         edit_last_document("a: &a {b: 1}\nc: *a\n", |document| document["a"]["b"] =
             json!(2)),
         None
     );
+    // A scalar has no room for the comment inside the mapping.
     assert_eq!(
         edit_last_document("a:\n  # why\n  b: 1\n", |document| document["a"] = json!(2)),
         None
@@ -286,6 +301,7 @@ fn edits_each_of_many_documents() {
 
 #[test]
 fn applies_only_the_difference_to_a_source_value() {
+    // The build has `patched` and `added` from a patch. The change sets `a` and drops `removed`.
     let mut source = json!({"a": 1, "removed": 1, "patched": 1});
     let before = json!({"a": 1, "removed": 1, "patched": 2, "added": 2});
     apply_difference(
@@ -306,7 +322,10 @@ fn any_document() -> impl Strategy<Value = Value> {
         json!("é: #, ]\"'"),
         json!("x:y"),
     ]);
-    let values = scalars.prop_recursive(4, 24, 3, |inner| {
+    let max_depth = 4;
+    let desired_nodes = 24;
+    let items_per_collection = 3;
+    let values = scalars.prop_recursive(max_depth, desired_nodes, items_per_collection, |inner| {
         let lists = prop::collection::vec(inner.clone(), 0..4).prop_map(Value::from);
         let mappings = prop::collection::btree_map("a|b|keep|retention", inner, 0..4)
             .prop_map(Value::from_iter);

@@ -18,6 +18,8 @@ pub(super) fn find_offsets(text: &str, field: &EntrySpan, is_new_list: bool) -> 
         .take_while(|line| !lines::is_content(line))
         .collect();
 
+    // Each candidate assumes that the first `skipped` lines still belong to the field's value, and
+    // then goes past the comments that must stay above the insertion.
     let mut offsets = Vec::new();
     for skipped in (0..=trailing.len()).take(MAX_CANDIDATES) {
         let rest = &trailing[skipped..];

@@ -1,4 +1,6 @@
 //! Property tests of inserting and removing items, on generated kustomizations with unusual formatting.
+//!
+//! A repeated entry in a list of choices makes that choice more likely.
 
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -95,6 +97,8 @@ const EDITED_KEYS: &[&str] = &[
     "\"patches\"",
     "PATCHES",
 ];
+/// Bytes with a meaning in YAML, the bytes of a byte order mark, and one letter.
+const YAML_SYNTAX_BYTES: &[u8] = b"a:- \n\r\t[]{}#&*!|>'\"\xef\xbb\xbf?%.,~";
 
 /// Generates the lines of a field. Most values are block lists.
 fn field(key: &'static str) -> BoxedStrategy<Vec<String>> {
@@ -136,10 +140,11 @@ fn body() -> impl Strategy<Value = Vec<String>> {
             select(HEADERS),
             fields,
             select(FOOTERS),
+            // The indentation of the whole document, usually none.
             prop_oneof![6 => Just(0_usize), 1 => Just(2_usize)],
         )
     })
-    .prop_map(|(top, fields, end, indent)| {
+    .prop_map(|(header, fields, footer, indent)| {
         let to_owned_lines = |lines: &[&str]| {
             lines
                 .iter()
@@ -148,7 +153,7 @@ fn body() -> impl Strategy<Value = Vec<String>> {
         };
         let fields = fields
             .into_iter()
-            .flat_map(|(field, between)| [field, to_owned_lines(between)].concat());
+            .flat_map(|(field, separator)| [field, to_owned_lines(separator)].concat());
         let fields = fields.map(|line| {
             if line.is_empty() {
                 line
@@ -157,10 +162,10 @@ fn body() -> impl Strategy<Value = Vec<String>> {
             }
         });
 
-        to_owned_lines(top)
+        to_owned_lines(header)
             .into_iter()
             .chain(fields)
-            .chain(to_owned_lines(end))
+            .chain(to_owned_lines(footer))
             .collect()
     })
 }
@@ -172,10 +177,15 @@ fn kustomization() -> impl Strategy<Value = String> {
         1 => Just(vec!["\r\n"]),
         1 => prop::collection::vec(select(&["\n", "\r\n"][..]), 7),
     ];
-    let cut = select(&["whole", "whole", "bare"][..]);
+    let drops_last_ending = select(&[false, false, true][..]);
 
-    (body(), endings, select(&["", "", "\u{feff}"][..]), cut).prop_map(
-        |(lines, endings, bom, cut)| {
+    (
+        body(),
+        endings,
+        select(&["", "", "\u{feff}"][..]),
+        drops_last_ending,
+    )
+        .prop_map(|(lines, endings, bom, drops_last_ending)| {
             let mut text = bom.to_owned();
             text.extend(
                 lines
@@ -184,16 +194,16 @@ fn kustomization() -> impl Strategy<Value = String> {
                     .flat_map(|(line, ending)| [line.as_str(), ending]),
             );
 
-            if cut == "bare" {
+            if drops_last_ending {
                 text.trim_end_matches(['\r', '\n']).to_owned()
             } else {
                 text
             }
-        },
-    )
+        })
 }
 
 /// Returns an item for `list` whose path contains `number`.
+/// Only patch 1 has a namespace, so that targets with and without one are covered.
 fn item(list: &str, number: usize) -> KustomizationItem {
     if list == "components" {
         return KustomizationItem {
@@ -249,6 +259,7 @@ proptest! {
             let before = text.as_bytes();
             let item = item(list, 1);
             let Ok(after) = insert_item(before, &item) else { continue };
+            // The result is the original with one run of bytes inserted.
             let prefix_length = before.iter().zip(&after).take_while(|(b, a)| b == a).count();
             prop_assert!(after.ends_with(&before[prefix_length..]) && after.len() > before.len());
             prop_assert_eq!(value(&after), expected(before, &item));
@@ -264,7 +275,9 @@ proptest! {
         ["components", "patches"], ["patches", "components"],
     ][..])) {
         let items = [item(lists[0], 1), item(lists[1], 2)];
-        let Ok(both) = insert_item(text.as_bytes(), &items[0]).and_then(|with_one| insert_item(&with_one, &items[1])) else { return Ok(()) };
+        let both = insert_item(text.as_bytes(), &items[0])
+            .and_then(|with_one| insert_item(&with_one, &items[1]));
+        let Ok(both) = both else { return Ok(()) };
         for (first, second) in [(&items[0], &items[1]), (&items[1], &items[0])] {
             let with_one = remove_item(&both, &first.path).unwrap().unwrap();
             let alone = insert_item(text.as_bytes(), second).unwrap();
@@ -275,7 +288,7 @@ proptest! {
     }
 
     #[test]
-    fn never_panics_on_bytes(bytes in prop::collection::vec(select(&b"a:- \n\r\t[]{}#&*!|>'\"\xef\xbb\xbf?%.,~"[..]), 0..40)) {
+    fn never_panics_on_bytes(bytes in prop::collection::vec(select(YAML_SYNTAX_BYTES), 0..40)) {
         if let Ok(after) = insert_item(&bytes, &item("components", 1)) {
             prop_assert_eq!(remove_item(&after, "recovery/incident-1").unwrap().unwrap(), bytes);
         }
@@ -302,5 +315,6 @@ fn accepts_most_generated_files() {
         println!("refused: {failure}");
     }
 
+    // Fewer than a third are refused.
     assert!(failures.len() * 3 < texts.len(), "{failures:?}");
 }

@@ -37,10 +37,8 @@ fn assert_round_trip(item: &KustomizationItem, before: &str, after: &str) {
 /// Asserts that inserting a component fails with this message and hint.
 fn assert_refused(before: &str, message: &str, hint: &str) {
     let failure = insert_item(before.as_bytes(), &component()).unwrap_err();
-    assert_eq!(
-        (failure.message.as_str(), failure.hint_text().as_deref()),
-        (message, Some(hint).filter(|hint| !hint.is_empty()))
-    );
+    assert_eq!(failure.message, message);
+    assert_eq!(failure.hint_text().as_deref(), Some(hint));
 }
 
 /// The line that is inserted for [`component`].
@@ -220,7 +218,7 @@ fn recognises_the_key_as_kustomize_does() {
 
 #[test]
 fn appends_after_a_multi_line_item_and_its_comments() {
-    let target = "kind: A\n";
+    let next_field = "kind: A\n";
     for item in [
         "- patch: |-\n    - op: add\n      # no comment\n  target:\n    kind: A\n",
         "- patch: |-\n    a\n    # no comment\n",
@@ -237,13 +235,13 @@ fn appends_after_a_multi_line_item_and_its_comments() {
     ] {
         let path = patch().path;
         let after = format!(
-            "patches:\n{item}{}\n# last\n{target}",
+            "patches:\n{item}{}\n# last\n{next_field}",
             patch().lines().join("\n")
         );
         assert!(after.contains(&path));
         assert_round_trip(
             &patch(),
-            &format!("patches:\n{item}# last\n{target}"),
+            &format!("patches:\n{item}# last\n{next_field}"),
             &after,
         );
     }
@@ -330,9 +328,11 @@ fn stays_bounded_on_hostile_input() {
         .map(|n| format!("k{n}: &k{n} [*k{m}, *k{m}]", m = n - 1))
         .collect();
     for file in [
+        // Brackets and block lists that are nested very deeply.
         "[".repeat(10 << 20),
         "[".repeat(1 << 20),
         format!("a:\n{}", "- ".repeat(500_000)),
+        // Aliases that grow quadratically, exponentially, and without end.
         bomb,
         format!("k0: &k0 [{}]\n{}\n", "a,".repeat(100), nested.join("\n")),
         "a: &x [*x]\n".to_owned(),
@@ -454,7 +454,9 @@ fn edits_patches_when_components_are_in_flow_style() {
 
 #[test]
 fn appends_a_patch_to_a_flow_list() {
-    let entry = format_flow_entry(None, &patch().value(), false);
+    // `NEW` stands for this entry in the expected texts.
+    let is_json = false;
+    let entry = format_flow_entry(None, &patch().value(), is_json);
     for (before, after) in [
         ("patches: []\n", "patches: [NEW]\n"),
         ("patches: [ ] # none", "patches: [NEW ] # none"),
@@ -489,6 +491,7 @@ fn a_json_kustomization_stays_json() {
 
 #[test]
 fn removes_a_reformatted_entry() {
+    // Each case removes the entry with the path `x`.
     for (before, after) in [
         (
             "components:  # added by leeward\n  - 'x'\n# next\na: b\n",
