@@ -1,6 +1,6 @@
 //! leeward's exit codes, as listed in `docs/command-line.md`.
 
-/// The command worked and found something: a cause, a difference or a failed check.
+/// The command worked and found something: a difference, a failed check or a refused key.
 pub(crate) const FOUND: i32 = 1;
 /// The command line is invalid.
 pub(crate) const USAGE: i32 = 2;

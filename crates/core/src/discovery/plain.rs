@@ -15,8 +15,8 @@ use std::collections::BTreeSet;
 
 use super::deployment::{Deployment, ManifestScope};
 use super::graph::IncludeGraph;
-use super::kustomization::NAMES;
 use super::kustomization::NAMES as KUSTOMIZATION_NAMES;
+use super::manifest_file::{Content, ManifestFile};
 use super::scan::TreeScan;
 use super::source_ignore::{Patterns, SourceIgnore, is_ignored_by_default};
 use super::{Root, argo};
