@@ -56,7 +56,7 @@ impl BuildOutput {
                 None
             };
             let variables = if text.contains('$') {
-                owner.substitutes.as_ref()
+                owner.substitution.as_ref()
             } else {
                 None
             };

@@ -41,7 +41,7 @@ impl CommentStep<'_> {
                 .context("failed to comment on the pull request")
             {
                 Ok(posted) => {
-                    operation = posted.operation.as_str();
+                    operation = posted.counts.as_str();
                     step.values
                         .push(("pull-request-number", posted.pull_request.to_string()));
                     output.notes.push(format!(

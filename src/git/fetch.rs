@@ -23,8 +23,7 @@ pub(super) struct FetchedBranch {
     /// The fetched tip, or `None` if the remote does not have the branch.
     pub(super) tip: Option<Oid>,
     /// Whether the remote has no branch at all.
-    // RENAME: is_remote_empty
-    pub(super) is_empty: bool,
+    pub(super) is_remote_empty: bool,
 }
 
 impl Remote<'_> {
@@ -225,7 +224,7 @@ impl Remote<'_> {
 
         Ok(FetchedBranch {
             tip,
-            is_empty: may_be_empty && self.query(&heads)?.trim().is_empty(),
+            is_remote_empty: may_be_empty && self.query(&heads)?.trim().is_empty(),
         })
     }
 

@@ -106,7 +106,9 @@ impl Remote<'_> {
 
             let push = match fetched {
                 Err(error) => PushOutcome::from_error(error),
-                Ok(fetched) if fetched.is_empty && destination.branch.starts_with("leeward/") => {
+                Ok(fetched)
+                    if fetched.is_remote_empty && destination.branch.starts_with("leeward/") =>
+                {
                     return Err(self.empty_remote_error().into());
                 }
                 Ok(fetched) => self.push_if_fast_forward(

@@ -26,8 +26,7 @@ pub(crate) struct CommentRequest<'a> {
 
 pub(crate) struct PostedComments {
     pub(crate) pull_request: u64,
-    // RENAME: counts
-    pub(crate) operation: CommentCounts,
+    pub(crate) counts: CommentCounts,
 }
 
 /// `render` receives the forge's size limit for a comment, and returns the text of each comment.
@@ -50,7 +49,7 @@ pub(crate) fn post_comments(
     let operation = forge.sync_comments(pull_request, request.kind, &comments)?;
     Ok(PostedComments {
         pull_request,
-        operation,
+        counts: operation,
     })
 }
 

@@ -361,6 +361,6 @@ fn rclone_remote(name: &str, storage: &Storage) -> Result<RcloneRemote, String> 
             .map_err(|failure| failure.message)?
             .unwrap_or_default(),
         ca,
-        trusts_any: location.trust == TlsTrust::Any,
+        skips_tls_verification: location.trust == TlsTrust::Any,
     })
 }

@@ -103,8 +103,8 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
         .collect();
     let report = BackupsReport {
         cluster: format!("{namespace}/{name}"),
-        live: client.describe(),
-        at: now,
+        read_from: client.describe(),
+        read_at: now,
         storages: storages
             .into_iter()
             .map(|name| StorageLine::new(name, spec.uses(name), &retained))
@@ -116,12 +116,12 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
             })
             .collect(),
         next: suggest_copy(request, &live, &retained, &spec).map(Into::into),
-        trouble: sizes
+        read_errors: sizes
             .errors
             .values()
             .map(|error| error.message.clone())
             .collect(),
-        script,
+        copy_script: script,
     };
 
     let failure = sizes.errors.into_values().next().map(|error| Failure {

@@ -60,7 +60,7 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
             request, &git, &evidence, &subject,
         ))
     } else {
-        subject_checks::check_names(request, &git, &mut subject)
+        subject_checks::drop_undeclared_names(request, &git, &mut subject)
     };
     notes.extend(identity_note);
 
@@ -128,7 +128,7 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
     let is_inconclusive = diagnosis.leading.cause == Cause::CannotTell;
     let failure = is_inconclusive.then(|| Failure {
         hint: report.next.clone(),
-        ..external(Cause::CannotTell.claim())
+        ..external(Cause::CannotTell.description())
     });
     Ok(DiagnoseOutcome {
         report,

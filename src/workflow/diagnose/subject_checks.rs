@@ -13,8 +13,7 @@ use crate::workflow::declared_clusters::{DeclaredClusters, LazyRepository};
 pub(super) const CLUSTER_PLACEHOLDER: &str = "NAMESPACE/NAME";
 
 /// Removes the names that Git does not declare from the subject, and returns notes about them.
-// RENAME: drop_undeclared_names
-pub(super) fn check_names(
+pub(super) fn drop_undeclared_names(
     request: &DiagnoseRequest,
     git: &LazyRepository<'_>,
     subject: &mut DiagnosisSubject,

@@ -23,7 +23,7 @@ impl KeyContext<'_> {
                 .map(|scoped| scoped.name.clone())
                 .collect(),
             works,
-            places: folders,
+            folders,
             secrets: Vec::new(),
             deliveries: Vec::new(),
             warnings: Vec::new(),
@@ -102,8 +102,8 @@ fn report_folder(test: &FolderTest) -> KeyFolder {
             .iter()
             .map(|call| KeyCall::new(call.operation, call.result.clone()))
             .collect(),
-        is_wider: test.result.has_wider_access,
-        left: test
+        can_list_outside: test.result.has_wider_access,
+        leftover_object: test
             .result
             .leftover_key
             .as_ref()

@@ -78,7 +78,7 @@ pub fn run(
             propose: propose.clone().optional_flag("--incident", generated_id),
         };
 
-        report.direct = recovery.direct_script(repository, &options)?;
+        report.direct_script = recovery.direct_script(repository, &options)?;
     }
 
     let base_has_change = proven.changes.is_empty();

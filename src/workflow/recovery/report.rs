@@ -98,7 +98,7 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
         proof,
         proposal: None,
         next: None,
-        direct: Vec::new(),
+        direct_script: Vec::new(),
         refusal: None,
     };
 
@@ -147,7 +147,7 @@ fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -
     };
     ClusterReport {
         stage_number: plan.state.unwrap_or(fallback_state).step_and_total(),
-        from: plan
+        failed_storages: plan
             .incident
             .as_ref()
             .map(|incident| incident.from.storages.clone())

@@ -64,7 +64,7 @@ impl StatusSources<'_> {
             cluster,
             action: incident.map(|incident| incident.action),
             git_state: record.state,
-            fact: redact::url_credentials(&record.message),
+            state_description: redact::url_credentials(&record.message),
             stage: incident.map(|incident| incident.stage),
             // The number of stages: `protect`, and for some incidents `resume`.
             stages: if incident.is_some_and(has_resume_stage) {

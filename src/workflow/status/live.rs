@@ -149,7 +149,7 @@ impl LiveClusters {
                     live.state.clone()
                 }
             }),
-            is_ahead: is_ahead_of_git,
+            is_ahead_of_git,
             is_observed: live.is_some_and(ClusterState::is_observed),
             confirmed_backup: declared
                 .and_then(|cluster| find_confirming_backup(&backups, incident, cluster, bounds)),
@@ -159,7 +159,7 @@ impl LiveClusters {
                 .take(MAX_LISTED_BACKUPS)
                 .map(backup_line)
                 .collect(),
-            trouble: errors,
+            read_errors: errors,
         })
     }
 

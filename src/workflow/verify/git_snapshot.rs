@@ -297,7 +297,7 @@ fn find_cluster_object(
 /// Applies the `postBuild` variables of the root's Flux Kustomization.
 fn substitute_variables(object: &Object, root: &Root) -> Object {
     let mut value = object.value.clone();
-    if let Some(variables) = root.owners().find_map(|owner| owner.substitutes.as_ref()) {
+    if let Some(variables) = root.owners().find_map(|owner| owner.substitution.as_ref()) {
         variables.apply(&mut value);
     }
 

@@ -52,8 +52,7 @@ macro_rules! causes {
             }
 
             /// Describes the problem in one lower-case sentence.
-            // RENAME: description
-            pub fn claim(self) -> &'static str {
+            pub fn description(self) -> &'static str {
                 match self { $(Self::$name => $claim),* }
             }
 

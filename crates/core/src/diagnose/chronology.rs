@@ -189,8 +189,12 @@ fn last_success<'a>(logs: &[DatedLog<'a>]) -> Option<(&'a Log, LogTime)> {
 
 /// Returns whether `log` is user-supplied and its last matching line, ignoring commands, is older than `time`.
 fn ends_before(log: &Log, time: LogTime) -> bool {
-    let is_command =
-        |sighting: &&Sighting| matches!(sighting.signature.says, Says::Typed | Says::Scripted);
+    let is_command = |sighting: &&Sighting| {
+        matches!(
+            sighting.signature.says,
+            Says::ManualCommand | Says::ScriptCommand
+        )
+    };
     let last = log
         .sightings
         .iter()

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 
 use memchr::{memchr, memrchr};
 
-use super::paste::unpasted;
+use super::paste::restore_pasted;
 
 /// Larger input is assumed not to have been pasted.
 const PASTE_MAX: usize = 256 << 10;
@@ -36,8 +36,7 @@ pub(super) struct LineDecoder {
     /// Whether the input is still being buffered as a possible paste.
     may_be_pasted: bool,
     /// Whether a line exceeded `LINE_MAX`.
-    // RENAME: has_overlong_line
-    pub(super) has_long: bool,
+    pub(super) has_overlong_line: bool,
 }
 
 impl LineDecoder {
@@ -47,7 +46,7 @@ impl LineDecoder {
             undecoded: Vec::new(),
             pending: Vec::new(),
             may_be_pasted,
-            has_long: false,
+            has_overlong_line: false,
         }
     }
 
@@ -66,7 +65,8 @@ impl LineDecoder {
         } else {
             previous_length
         };
-        self.has_long |= memchr(b'\n', &self.pending).unwrap_or(self.pending.len()) > LINE_MAX;
+        self.has_overlong_line |=
+            memchr(b'\n', &self.pending).unwrap_or(self.pending.len()) > LINE_MAX;
 
         if let Some(end) = memrchr(b'\n', &self.pending[search_start..]) {
             let rest = self.pending.split_off(search_start + end + 1);
@@ -82,7 +82,7 @@ impl LineDecoder {
     pub(super) fn finish(mut self) -> Vec<u8> {
         self.pending.append(&mut self.undecoded);
         if self.may_be_pasted {
-            unpasted(&String::from_utf8_lossy(&self.pending)).into_bytes()
+            restore_pasted(&String::from_utf8_lossy(&self.pending)).into_bytes()
         } else {
             self.pending
         }

@@ -48,7 +48,7 @@ static SERVICE_PHRASES: LazyLock<(AhoCorasick, Vec<usize>)> = LazyLock::new(|| {
         SERVICES
             .iter()
             .enumerate()
-            .flat_map(|(index, service)| service.words.split('|').map(move |word| (index, word)))
+            .flat_map(|(index, service)| service.phrases.split('|').map(move |word| (index, word)))
     };
 
     // Only a few lines are searched, so a DFA is not worth building.
@@ -71,8 +71,7 @@ pub(super) struct Service {
     /// The cause to report if the service fails, or `None` if backups do not need it.
     pub(super) cause: Option<Cause>,
     /// Phrases that identify the service, whichever host the line mentions.
-    // RENAME: phrases
-    pub(super) words: &'static str,
+    pub(super) phrases: &'static str,
     /// Hosts that identify the service.
     hosts: &'static str,
     /// Suffixes of the first DNS label that identify a non-HTTP service. Only used for lines without a URL.
@@ -85,7 +84,7 @@ macro_rules! services {
         &[$(Service {
             name: $name,
             cause: $means,
-            words: $names,
+            phrases: $names,
             hosts: concat!($($hosts)?),
             endings: concat!($($endings)?),
         }),*]
@@ -449,11 +448,11 @@ mod tests {
     fn every_service_has_lower_case_patterns() {
         for service in SERVICES {
             assert!(
-                !service.words.is_empty() && !service.name.is_empty(),
+                !service.phrases.is_empty() && !service.name.is_empty(),
                 "{service:?}"
             );
 
-            let given = [service.words, service.hosts, service.endings]
+            let given = [service.phrases, service.hosts, service.endings]
                 .into_iter()
                 .filter(|texts| !texts.is_empty());
             let mut known = given.flat_map(|texts| texts.split('|'));

@@ -35,15 +35,13 @@ const OPERATIONS: [(&str, &str); 7] = [
 ];
 
 /// Removes one level of escaping from double quotes.
-// RENAME: unescape_quotes
-pub(super) fn unquoted(line: &str) -> String {
+pub(super) fn unescape_quotes(line: &str) -> String {
     // JSON logs and shell traces escape quotes this way.
     line.replace("\\\"", "\"")
 }
 
 /// Returns the part of a masked line around an offset.
-// RENAME: excerpt_around
-pub(super) fn around(line: &str, offset: usize) -> &str {
+pub(super) fn excerpt_around(line: &str, offset: usize) -> &str {
     let (start, end) = window(line.len(), offset);
     line[line.ceil_char_boundary(start)..line.floor_char_boundary(end)].trim()
 }
@@ -131,7 +129,7 @@ mod tests {
     #[test]
     fn takes_off_colours_and_the_quoting_of_json() {
         let line = decode_log_line(b"\x1b[31merror\x1b[0m: secret \\\"x\\\" not found\r");
-        assert_eq!(unquoted(&line), "error: secret \"x\" not found");
+        assert_eq!(unescape_quotes(&line), "error: secret \"x\" not found");
         assert_eq!(decode_log_line(b"caf\xe9 \xff"), "caf\u{fffd} \u{fffd}");
 
         let long = format!(
@@ -139,7 +137,7 @@ mod tests {
             "\u{e4}".repeat(5_000),
             "b".repeat(10_000)
         );
-        let excerpt = around(&long, 10_000);
+        let excerpt = excerpt_around(&long, 10_000);
 
         assert!(
             excerpt.contains("AccessDenied") && excerpt.len() <= WINDOW,

@@ -10,7 +10,7 @@ use super::cause::Confidence;
 use super::line_subject::SERVICES;
 use super::line_text::without_names;
 use super::log_metadata::strip_metadata;
-use super::signature::{Says, Signature, texts};
+use super::signature::{Says, Signature, split_phrases};
 use super::signature_table::SIGNATURES;
 
 /// Phrases that report a successful upload: the first for binlogs, the others for backups.
@@ -49,11 +49,13 @@ impl Matcher {
         let signature_phrases = SIGNATURES
             .iter()
             .flat_map(|signature| [signature.any, signature.with, signature.without])
-            .flat_map(texts);
+            .flat_map(split_phrases);
 
         // Include the phrases that identify other services, so that wrapped lines can be rejoined
         // in the middle of those too.
-        let service_phrases = SERVICES.iter().flat_map(|service| service.words.split('|'));
+        let service_phrases = SERVICES
+            .iter()
+            .flat_map(|service| service.phrases.split('|'));
         let mut all: Vec<&str> = signature_phrases.chain(service_phrases).collect();
         all.sort_unstable();
         all.dedup();
@@ -61,8 +63,8 @@ impl Matcher {
         // Signatures that only suppress other matches do not make a line a candidate.
         let triggers = SIGNATURES
             .iter()
-            .filter(|signature| signature.says != Says::Nothing)
-            .flat_map(|signature| texts(signature.any));
+            .filter(|signature| signature.says != Says::FalseAlarm)
+            .flat_map(|signature| split_phrases(signature.any));
         Self {
             triggers: automaton(triggers, AhoCorasickKind::DFA),
             progress: automaton(PROGRESS.into_iter(), AhoCorasickKind::DFA),
@@ -72,16 +74,14 @@ impl Matcher {
     }
 
     /// Returns the offset of the next trigger phrase at or after `from`.
-    // RENAME: find_trigger
-    pub(super) fn next(&self, block: &[u8], from: usize) -> Option<usize> {
+    pub(super) fn find_trigger(&self, block: &[u8], from: usize) -> Option<usize> {
         self.triggers
             .find(Input::new(block).span(from..block.len()))
             .map(|found| found.start())
     }
 
     /// Returns the offsets of the first and last upload message, for binlogs and then for backup chunks.
-    // RENAME: find_uploads
-    pub(super) fn progress(&self, block: &[u8]) -> [Option<[usize; 2]>; 2] {
+    pub(super) fn find_uploads(&self, block: &[u8]) -> [Option<[usize; 2]>; 2] {
         let mut found: [Option<[usize; 2]>; 2] = [None; 2];
         for text in self.progress.find_iter(block) {
             // Phrase 0 is for binlogs (slot 0). All others are for backup chunks (slot 1).
@@ -92,23 +92,21 @@ impl Matcher {
     }
 
     /// Joins two parts of a line with `separator`, and returns whether a known phrase spans the join.
-    // RENAME: has_phrase_across
-    pub(super) fn crosses(&self, [left, separator, right]: [&str; 3]) -> bool {
+    pub(super) fn has_phrase_across(&self, [left, separator, right]: [&str; 3]) -> bool {
         let line = format!("{left}{separator}{right}");
         let mut found = self.all.find_overlapping_iter(&line);
         found.any(|text| text.start() < left.len() && text.end() > left.len())
     }
 
     /// Returns the signatures that a line matches, or none if the line is a known false alarm.
-    // RENAME: matching_signatures
-    pub(super) fn rows(&self, line: &str) -> Vec<&'static Signature> {
+    pub(super) fn matching_signatures(&self, line: &str) -> Vec<&'static Signature> {
         let found = without_names(&strip_metadata(line));
         let found_phrases: Vec<&str> = self
             .all
             .find_overlapping_iter(&found)
             .map(|found| self.texts[found.pattern().as_usize()])
             .collect();
-        let contains_any = |list| texts(list).any(|text| found_phrases.contains(&text));
+        let contains_any = |list| split_phrases(list).any(|text| found_phrases.contains(&text));
         let is_match = |signature: &&Signature| {
             contains_any(signature.any)
                 && (signature.with.is_empty() || contains_any(signature.with))
@@ -118,7 +116,7 @@ impl Matcher {
 
         if matching
             .iter()
-            .any(|signature| signature.says == Says::Nothing)
+            .any(|signature| signature.says == Says::FalseAlarm)
         {
             return Vec::new();
         }
@@ -154,8 +152,10 @@ fn match_truncated_code(line: &str) -> Option<&'static Signature> {
     let is_certain =
         |signature: &&Signature| matches!(signature.says, Says::Cause(_, Confidence::Certain));
     let mut candidates = SIGNATURES.iter().filter(is_certain);
-    let mut next_match =
-        || candidates.find(|signature| texts(signature.any).any(|text| text.starts_with(&code)));
+    let mut next_match = || {
+        candidates
+            .find(|signature| split_phrases(signature.any).any(|text| text.starts_with(&code)))
+    };
     // Accept the first match only if there is no second one.
     next_match().filter(|_| next_match().is_none())
 }
@@ -188,7 +188,7 @@ mod tests {
 
             for text in [signature.any, signature.with, signature.without]
                 .into_iter()
-                .flat_map(texts)
+                .flat_map(split_phrases)
             {
                 assert!(
                     !text.is_empty() && text == text.to_lowercase(),
@@ -219,7 +219,7 @@ mod tests {
     fn host_and_bucket_names_do_not_match() {
         let signature_ids = |line: &str| {
             Matcher::get()
-                .rows(line)
+                .matching_signatures(line)
                 .iter()
                 .map(|signature| signature.id)
                 .collect::<Vec<_>>()
@@ -245,10 +245,11 @@ mod tests {
             .iter()
             .filter(|signature| !signature.any.is_empty())
         {
-            let more = texts(signature.with).next().unwrap_or_default();
-            let has_no_excluded_phrase =
-                |line: &String| !texts(signature.without).any(|without| line.contains(without));
-            let lines = texts(signature.any)
+            let more = split_phrases(signature.with).next().unwrap_or_default();
+            let has_no_excluded_phrase = |line: &String| {
+                !split_phrases(signature.without).any(|without| line.contains(without))
+            };
+            let lines = split_phrases(signature.any)
                 .map(|text| format!("{text} {more}"))
                 .filter(has_no_excluded_phrase);
             assert!(lines.count() > 0, "no line can match {}", signature.id);

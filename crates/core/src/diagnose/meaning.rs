@@ -103,10 +103,12 @@ pub(super) fn is_from_outside(log: &Log, sighting: &Sighting) -> bool {
 /// Returns whether the lines are output of a command that a user ran, judging by the nearest command line or else by
 /// the client.
 fn is_from_manual_command(log: &Log, sighting: &Sighting) -> bool {
-    let commands = log
-        .sightings
-        .iter()
-        .filter(|other| matches!(other.signature.says, Says::Typed | Says::Scripted));
+    let commands = log.sightings.iter().filter(|other| {
+        matches!(
+            other.signature.says,
+            Says::ManualCommand | Says::ScriptCommand
+        )
+    });
     let commands: Vec<(u64, Says)> = commands
         .flat_map(|other| {
             other
@@ -123,7 +125,7 @@ fn is_from_manual_command(log: &Log, sighting: &Sighting) -> bool {
             .filter(|(position, _)| distance(*position) <= MAX_COMMAND_DISTANCE);
         match nearby.min_by_key(|(position, _)| distance(*position)) {
             // A timestamp suggests a pod's log, even next to a typed command.
-            Some((_, says)) => *says == Says::Typed && sighting.last_time.is_none(),
+            Some((_, says)) => *says == Says::ManualCommand && sighting.last_time.is_none(),
             None => MANUAL_CLIENT_PHRASES
                 .split('|')
                 .any(|phrase| line.text.contains(phrase)),

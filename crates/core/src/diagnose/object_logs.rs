@@ -308,7 +308,7 @@ impl Observed {
             .flat_map(|cluster| &cluster.messages)
             .any(mentions_collector);
         let may_hide_cause =
-            |failed_read: &FailedRead| failed_read.what != PodRole::Operator.pods_label();
+            |failed_read: &FailedRead| failed_read.label != PodRole::Operator.pods_label();
         let has_failing_backup = all_locations(self)
             .iter()
             .any(|location| !LocationHistory::new(self, location).failing.is_empty());

@@ -57,8 +57,7 @@ pub struct ClusterSnapshot {
     pub lease: Option<Value>,
     /// The reads that failed.
     #[serde(rename = "unseen")]
-    // RENAME: failed_reads
-    pub unseen: Vec<FailedRead>,
+    pub failed_reads: Vec<FailedRead>,
 }
 
 /// A Kubernetes read that failed.
@@ -67,12 +66,10 @@ pub struct ClusterSnapshot {
 pub struct FailedRead {
     /// A label for the objects that were requested.
     #[serde(rename = "what")]
-    // RENAME: label
-    pub what: String,
+    pub label: String,
     /// Why the read failed.
     #[serde(rename = "trouble")]
-    // RENAME: error
-    pub trouble: RequestError,
+    pub error: RequestError,
 }
 
 /// The parsed form of a [`ClusterSnapshot`].
@@ -131,8 +128,8 @@ impl ClusterSnapshot {
         ];
 
         lists.into_iter().flatten().for_each(redact_object);
-        for failed_read in &mut self.unseen {
-            failed_read.trouble.message = redact_lines(&failed_read.trouble.message);
+        for failed_read in &mut self.failed_reads {
+            failed_read.error.message = redact_lines(&failed_read.error.message);
         }
     }
 }
@@ -178,7 +175,7 @@ impl Observed {
             claims: snapshot.claims.iter().map(ClaimState::from_value).collect(),
             lease: snapshot.lease.as_ref().map(LeaseState::from_value),
             missed_runs: Vec::new(),
-            failed_reads: snapshot.unseen.clone(),
+            failed_reads: snapshot.failed_reads.clone(),
         };
 
         observed.missed_runs = observed.schedules_with_missed_runs();
@@ -274,7 +271,7 @@ impl Observed {
     pub fn failed_to_read(&self, label: &str) -> bool {
         self.failed_reads
             .iter()
-            .any(|failed_read| failed_read.what == label)
+            .any(|failed_read| failed_read.label == label)
     }
 
     /// Returns the cluster's `namespace/name`.

@@ -40,8 +40,7 @@ static LOG_LINE_START: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 /// Restores the original lines of a pasted log.
-// RENAME: restore_pasted
-pub(super) fn unpasted(text: &str) -> String {
+pub(super) fn restore_pasted(text: &str) -> String {
     let plain: String = text.chars().filter_map(normalize_char).collect();
     let mut lines: Vec<&str> = plain
         .split('\n')
@@ -200,7 +199,7 @@ fn is_split_word(line: &str, next: &str) -> Option<bool> {
     let line = &line[line.floor_char_boundary(line.len().saturating_sub(BREAK_CONTEXT_BYTES))..];
     let next = &next[..next.ceil_char_boundary(BREAK_CONTEXT_BYTES.min(next.len()))];
     let [matches_with_space, matches_without_space] =
-        [" ", ""].map(|between| Matcher::get().crosses([line, between, next]));
+        [" ", ""].map(|between| Matcher::get().has_phrase_across([line, between, next]));
     // The phrases settle it only if exactly one way of joining completes one.
     (matches_with_space != matches_without_space).then_some(matches_without_space)
 }
@@ -248,7 +247,7 @@ mod tests {
 
     /// Returns the lines that are not empty.
     fn restored_lines(text: &str) -> Vec<String> {
-        unpasted(text)
+        restore_pasted(text)
             .lines()
             .filter(|line| !line.is_empty())
             .map(str::to_owned)
@@ -263,10 +262,10 @@ mod tests {
             .chunks(60)
             .map(|part| str::from_utf8(part).unwrap())
             .collect::<Vec<_>>();
-        let text = unpasted(&format!("{}\n{}", hard.join("\n"), lines[1]));
+        let text = restore_pasted(&format!("{}\n{}", hard.join("\n"), lines[1]));
         assert_eq!(text, format!("{}\n\n\n{}", lines[0], lines[1]));
-        assert_eq!(unpasted(&text), text);
-        assert_eq!(unpasted(LOG), LOG);
+        assert_eq!(restore_pasted(&text), text);
+        assert_eq!(restore_pasted(LOG), LOG);
     }
 
     #[test]

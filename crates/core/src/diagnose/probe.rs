@@ -87,7 +87,7 @@ pub(super) fn max_confidence(log: &Log, cause: Cause) -> Confidence {
     }
     if cause.is_connection_failure() {
         Confidence::Likely
-    } else if cause.is_credential_failure() && log.says(Says::Borrowed) {
+    } else if cause.is_credential_failure() && log.says(Says::UsedEnvironmentKeys) {
         Confidence::Possible
     } else {
         Confidence::Certain
@@ -96,7 +96,7 @@ pub(super) fn max_confidence(log: &Log, cause: Cause) -> Confidence {
 
 /// Returns whether `log` is a probe of a storage that the next backup does not depend on.
 pub(super) fn is_unused_storage_probe(log: &Log) -> bool {
-    is_probe(&log.name) && log.says(Says::Apart)
+    is_probe(&log.name) && log.says(Says::UnusedStorage)
 }
 
 /// Returns whether a success in `log` includes a write. A probe must have written its test object for that.

@@ -145,11 +145,11 @@ fn refutes(proof: Proof, suspect: &Suspect) -> bool {
         | Cause::BucketMissing
         | Cause::RegionMismatch
         | Cause::ServerStarting
-        | Cause::QuorumLost => proof >= Proof::Rights,
+        | Cause::QuorumLost => proof >= Proof::List,
         // A listing only refutes a denial if all denied operations are known to be reads.
         Cause::AccessDenied => {
             proof == Proof::Write
-                || (proof == Proof::Rights && only_reads() && !suspect.operations.is_empty())
+                || (proof == Proof::List && only_reads() && !suspect.operations.is_empty())
         }
         Cause::StorageFull | Cause::QuotaExceeded => proof == Proof::Write,
         _ => false,

@@ -118,9 +118,9 @@ fn hide_objects(mut snapshot: ClusterSnapshot, forbidden: Forbidden) -> ClusterS
     let mut hide = |is_hidden: bool, label: &str, list: &mut Vec<Value>| {
         if is_hidden {
             list.clear();
-            snapshot.unseen.push(FailedRead {
-                what: label.to_owned(),
-                trouble: error(),
+            snapshot.failed_reads.push(FailedRead {
+                label: label.to_owned(),
+                error: error(),
             });
         }
     };
@@ -134,9 +134,9 @@ fn hide_objects(mut snapshot: ClusterSnapshot, forbidden: Forbidden) -> ClusterS
 
     if forbidden.cluster {
         snapshot.cluster = None;
-        snapshot.unseen.push(FailedRead {
-            what: "the cluster itself".to_owned(),
-            trouble: error(),
+        snapshot.failed_reads.push(FailedRead {
+            label: "the cluster itself".to_owned(),
+            error: error(),
         });
     }
 
@@ -267,9 +267,9 @@ proptest! {
             json!({"waiting": {"reason": "X", "message": texts[index]}});
         snapshot.pods[0]["spec"] =
             json!({"containers": [{"env": [{"name": "K", "value": secret}]}]});
-        snapshot.unseen.push(FailedRead {
-            what: "x".to_owned(),
-            trouble: RequestError::new(ErrorReason::CannotTell, texts[index].clone()),
+        snapshot.failed_reads.push(FailedRead {
+            label: "x".to_owned(),
+            error: RequestError::new(ErrorReason::CannotTell, texts[index].clone()),
         });
 
         snapshot.mask();

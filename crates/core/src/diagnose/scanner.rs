@@ -10,7 +10,7 @@ use memchr::{memchr, memchr_iter, memrchr};
 use super::chronology::LinePosition;
 use super::evidence::{Log, LogContext};
 use super::line_decoder::{LineDecoder, truncate_overlong};
-use super::line_text::{around, unquoted};
+use super::line_text::{excerpt_around, unescape_quotes};
 use super::log_metadata::pod_prefix;
 use super::log_time::LogTime;
 use super::matcher::Matcher;
@@ -98,7 +98,7 @@ impl Scanner {
 
     /// Scans the remaining buffered input and returns the result.
     pub fn finish(mut self) -> Log {
-        self.log.has_long_line = self.lines.has_long;
+        self.log.has_long_line = self.lines.has_overlong_line;
         let rest = std::mem::replace(&mut self.lines, LineDecoder::new(false)).finish();
         self.scan_lines(&rest);
         // Count a last line that has no line break.
@@ -114,7 +114,7 @@ impl Scanner {
         let mut number = self.log.lines + 1;
         let mut consumed = 0;
         let mut from = 0;
-        while let Some(at) = matcher.next(block, from) {
+        while let Some(at) = matcher.find_trigger(block, from) {
             let (start, end) = line_bounds(block, at);
             number += count_lines(&block[consumed..start]);
             self.redactor.skip(&block[consumed..start]);
@@ -127,7 +127,7 @@ impl Scanner {
         self.redactor.skip(&block[consumed..]);
 
         // Track the upload messages: keep the first of the whole log, and update the last.
-        for (recorded, found) in self.progress.iter_mut().zip(matcher.progress(block)) {
+        for (recorded, found) in self.progress.iter_mut().zip(matcher.find_uploads(block)) {
             let Some(found) = found else { continue };
             let [first, last] = found.map(|at| {
                 let (start, end) = line_bounds(block, at);
@@ -184,17 +184,17 @@ impl Scanner {
 fn match_line(line: String) -> LineMatch {
     // Unescaping can make another secret recognizable, so mask the line again.
     let line = if line.contains('\\') {
-        redact_line(&unquoted(&line))
+        redact_line(&unescape_quotes(&line))
     } else {
         line
     };
     let matcher = Matcher::get();
-    let Some(at) = matcher.next(line.as_bytes(), 0) else {
+    let Some(at) = matcher.find_trigger(line.as_bytes(), 0) else {
         return LineMatch::default();
     };
 
-    let text = around(&line, at);
-    (matcher.rows(text), text.to_owned())
+    let text = excerpt_around(&line, at);
+    (matcher.matching_signatures(text), text.to_owned())
 }
 
 /// Returns the start and end of the line that contains the offset `at`.

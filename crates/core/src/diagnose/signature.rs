@@ -23,22 +23,17 @@ pub enum Says {
     /// A probe confirmed a level of access.
     Proves(Proof),
     /// A probe used the user's own keys, which may not be those of the storage.
-    // RENAME: UsedEnvironmentKeys
-    Borrowed,
+    UsedEnvironmentKeys,
     /// A probe checked a storage that is not in use.
-    // RENAME: UnusedStorage
-    Apart,
+    UnusedStorage,
     /// An informational note from a probe.
     Noted,
     /// A user ran a storage client.
-    // RENAME: ManualCommand
-    Typed,
+    ManualCommand,
     /// A backup script ran a storage client.
-    // RENAME: ScriptCommand
-    Scripted,
+    ScriptCommand,
     /// A false alarm: the line only looks like an error.
-    // RENAME: FalseAlarm
-    Nothing,
+    FalseAlarm,
 }
 
 /// The access that a probe confirmed. Each level includes the previous ones.
@@ -47,8 +42,7 @@ pub enum Proof {
     /// DNS, the connection and the certificate work.
     Reach,
     /// The key can list the bucket, so the region and the clock are also correct.
-    // RENAME: List
-    Rights,
+    List,
     /// The key may write, read and remove an object.
     Write,
 }
@@ -78,7 +72,7 @@ impl Signature {
     /// The defaults for a row of the table.
     pub(super) const EMPTY: Self = Self {
         id: "",
-        says: Says::Nothing,
+        says: Says::FalseAlarm,
         any: &[],
         with: &[],
         without: &[],
@@ -89,7 +83,6 @@ impl Signature {
 }
 
 /// Splits `|`-separated strings into single phrases.
-// RENAME: split_phrases
-pub(super) fn texts(list: &'static [&'static str]) -> impl Iterator<Item = &'static str> {
+pub(super) fn split_phrases(list: &'static [&'static str]) -> impl Iterator<Item = &'static str> {
     list.iter().flat_map(|texts| texts.split('|'))
 }

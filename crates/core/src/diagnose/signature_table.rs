@@ -10,8 +10,8 @@ use super::cause::Cause::{
 };
 use super::cause::Confidence::{Certain, Likely, Possible};
 use super::signature::Says::{
-    Apart, Borrowed, BucketHost, Cause, Failed, GaveUp, HungUp, Noted, Nothing, Proves, Scripted,
-    Succeeded, Typed,
+    BucketHost, Cause, Failed, FalseAlarm, GaveUp, HungUp, ManualCommand, Noted, Proves,
+    ScriptCommand, Succeeded, UnusedStorage, UsedEnvironmentKeys,
 };
 use super::signature::{Proof, Signature};
 
@@ -394,17 +394,17 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
     "collector-gone" Failed, CODE:
         ["no binlog collector pods|exec binlog collector pod|reconcile binlog collector|backofflimitexceeded|\
          specified backoff limit|crashloopbackoff|back-off restarting failed container"];
-    "expected" Nothing, OPERATOR:
+    "expected" FalseAlarm, OPERATOR:
         ["backup is incomplete|backup doesn't contain last file with prefix|nosuchkey|specified key does not exist"]
         without [LISTS];
     // Table and file names could match any phrase.
-    "file-names" Nothing, OPERATOR:
+    "file-names" FalseAlarm, OPERATOR:
         ["successfully uploaded chunk|successfully deleted chunk|successfully wrote binlog file|streaming ./|] done:|\
          streaming <stdin>"];
-    "trace" Nothing, CLIENT: ["+ grep "];
-    "typed" Typed, CLIENT: ["aws s3 |aws s3api |aws --endpoint|aws --profile"] without ["+ aws "];
-    "scripted" Scripted, OPERATOR: ["+ mc -c |+ aws "];
-    "first-consumer" Nothing, CODE: ["waitforfirstconsumer|waiting for first consumer|externalprovisioning"]
+    "trace" FalseAlarm, CLIENT: ["+ grep "];
+    "typed" ManualCommand, CLIENT: ["aws s3 |aws s3api |aws --endpoint|aws --profile"] without ["+ aws "];
+    "scripted" ScriptCommand, OPERATOR: ["+ mc -c |+ aws "];
+    "first-consumer" FalseAlarm, CODE: ["waitforfirstconsumer|waiting for first consumer|externalprovisioning"]
         without ["failedscheduling|provisioningfailed"];
 
     // Probe findings.
@@ -420,11 +420,11 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
     "setting" Cause(ClusterWiring, Certain), CODE: [];
     "probe-fine" Succeeded, CLIENT: [];
     "probe-answers" Proves(Proof::Reach), CLIENT: [];
-    "probe-rights" Proves(Proof::Rights), CLIENT: [];
+    "probe-rights" Proves(Proof::List), CLIENT: [];
     "probe-wrote" Proves(Proof::Write), CLIENT: [];
     "probe-errors" Failed, CLIENT: [];
     "probe-unanswered" Failed, CLIENT: [];
-    "probe-borrowed" Borrowed, CLIENT: [];
-    "probe-apart" Apart, CLIENT: [];
+    "probe-borrowed" UsedEnvironmentKeys, CLIENT: [];
+    "probe-apart" UnusedStorage, CLIENT: [];
     "probe-note" Noted, CLIENT: [];
 };

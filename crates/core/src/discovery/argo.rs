@@ -63,9 +63,9 @@ pub(super) fn read_claims(value: &Value, file: &RepoPath) -> Vec<DeployClaim> {
                 namespace: spec
                     .get("destination")
                     .and_then(|destination| text_field(destination, "namespace")),
-                substitutes: None,
+                substitution: None,
                 transforms: read_transforms(spec, &field, source),
-                suspended: suspension_reason(&object, spec),
+                suspension_reason: suspension_reason(&object, spec),
             },
         })
     };
@@ -136,7 +136,7 @@ pub(super) fn record_signature_requirement(owner: &mut Owner, project: &Object) 
         let reason = format!(
             "AppProject `{name}` takes only signed commits, the merge commit too ({field})"
         );
-        owner.suspended = Some(match &owner.suspended {
+        owner.suspension_reason = Some(match &owner.suspension_reason {
             Some(earlier) => format!("{earlier}; {reason}"),
             None => reason,
         });

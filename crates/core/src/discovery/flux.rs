@@ -31,11 +31,11 @@ pub(super) fn read_claim(value: &Value, file: &RepoPath) -> Option<DeployClaim> 
         file: file.clone(),
         manifest: object.value.clone(),
         namespace: text_field(spec, "targetNamespace"),
-        substitutes: spec
+        substitution: spec
             .get("postBuild")
             .and_then(Substitution::from_post_build),
         transforms: read_transforms(spec),
-        suspended: (spec.get("suspend") == Some(&Value::Bool(true)))
+        suspension_reason: (spec.get("suspend") == Some(&Value::Bool(true)))
             .then(|| "spec.suspend: true".to_owned()),
     };
 

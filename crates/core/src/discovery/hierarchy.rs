@@ -177,7 +177,7 @@ impl Walker<'_> {
             return Ok(());
         }
 
-        let substitution = parent.owner.substitutes.as_ref();
+        let substitution = parent.owner.substitution.as_ref();
         // Visit a folder once for each combination of inputs. Their debug text serves as the key.
         let variant = format!(
             "{:?}",

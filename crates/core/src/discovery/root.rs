@@ -41,13 +41,11 @@ pub struct Owner {
     /// `spec.destination.namespace`, which only fills missing ones.
     pub namespace: Option<String>,
     /// The variables of Flux's `spec.postBuild`, if set.
-    // RENAME: substitution
-    pub substitutes: Option<Substitution>,
+    pub substitution: Option<Substitution>,
     /// The changes that the controller makes to the built objects.
     pub transforms: Vec<Transform>,
     /// Why the controller will not apply a merged change automatically, such as `spec.suspend: true`.
-    // RENAME: suspension_reason
-    pub suspended: Option<String>,
+    pub suspension_reason: Option<String>,
 }
 
 impl Owner {

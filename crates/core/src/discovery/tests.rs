@@ -213,7 +213,7 @@ fn overlay_deployed_by_flux_is_the_only_root() {
         [("spec.patches[0]", TransformEffect::BackupBlock)]
     );
 
-    let substitution = owner.substitutes.unwrap();
+    let substitution = owner.substitution.unwrap();
     assert!(substitution.variables["size"] == "3" && substitution.sources == ["ConfigMap/vars"]);
 }
 
@@ -236,7 +236,7 @@ fn argo_applications_in_lists_with_several_sources_deploy_their_paths() {
     assert_eq!(discovery.roots[1].restrictor, Restrictor::RootOnly);
     assert_eq!(owner.object, "Application a");
     assert_eq!(
-        owner.suspended.as_deref(),
+        owner.suspension_reason.as_deref(),
         Some("spec.syncPolicy.automated is not set")
     );
     assert_eq!(
@@ -311,7 +311,7 @@ fn a_plain_folder_lists_what_flux_applies_there() {
         ]
     );
     assert_eq!(
-        root.owner.as_ref().unwrap().suspended.as_deref(),
+        root.owner.as_ref().unwrap().suspension_reason.as_deref(),
         Some("spec.suspend: true")
     );
     assert_eq!(
@@ -536,7 +536,7 @@ fn flux_variables_come_from_the_nearest_config_map_and_never_from_a_secret() {
         .owner
         .clone()
         .unwrap()
-        .substitutes
+        .substitution
         .unwrap();
     let known: Vec<_> = substitution
         .variables
@@ -629,7 +629,7 @@ fn argo_dry_source_is_a_root_and_argocd_cm_sets_its_load_restrictor() {
         ("a", Restrictor::RootOnly)
     );
 
-    let suspended = root.owner.unwrap().suspended.unwrap();
+    let suspended = root.owner.unwrap().suspension_reason.unwrap();
     assert!(
         suspended.starts_with("spec.sourceHydrator: "),
         "{suspended}"

@@ -261,7 +261,7 @@ impl IndexedTree<'_> {
 
             for Object { mut value, .. } in rendered.objects.into_iter().filter(Object::is_cluster)
             {
-                if let Some(substitution) = &owner.substitutes {
+                if let Some(substitution) = &owner.substitution {
                     substitution.apply(&mut value);
                 }
                 let mut cluster =

@@ -16,7 +16,7 @@ pub(super) fn resolve_variables(
     entry_point: &RepoPath,
     objects: &mut ConfigObjects<'_>,
 ) -> anyhow::Result<()> {
-    let Some(substitution) = &mut owner.substitutes else {
+    let Some(substitution) = &mut owner.substitution else {
         return Ok(());
     };
     let namespace = owner.manifest["metadata"]["namespace"].as_str();

@@ -69,8 +69,7 @@ pub struct ObjectPreview {
     pub action: ObjectAction,
     /// Why the action is unknown, or an error that did not prevent the prediction, such as a failed dry run.
     #[serde(rename = "trouble")]
-    // RENAME: error
-    pub trouble: Option<RequestError>,
+    pub error: Option<RequestError>,
     pub basis: Basis,
     /// Changes from the base commit to the head commit.
     pub intended: Vec<FieldChange>,
@@ -116,7 +115,7 @@ impl ObjectPreview {
             .iter_mut()
             .flat_map(|field| [&mut field.pointer, &mut field.path, &mut field.why]);
         let findings = self.findings.iter_mut().flat_map(Finding::texts_mut);
-        self.trouble
+        self.error
             .iter_mut()
             .flat_map(RequestError::texts_mut)
             .chain(unsure)
@@ -133,14 +132,12 @@ pub struct RootPreview {
     pub method: ApplyMethod,
     /// How the controller was identified, for display.
     #[serde(rename = "why")]
-    // RENAME: detection_reason
-    pub why: String,
+    pub detection_reason: String,
     /// The Kustomization or Application that deploys the root, such as `Kustomization flux-system/pxc`.
     pub owner: Option<String>,
     /// Why the live owner, or a related object such as its source or project, was not read.
     #[serde(rename = "trouble")]
-    // RENAME: read_error
-    pub trouble: Option<RequestError>,
+    pub read_error: Option<RequestError>,
     /// Notes and warnings about the whole root, such as a suspended owner or settings that leeward does not evaluate.
     pub findings: Vec<Finding>,
     /// The objects of both commits, and those that remain only in the controller's inventory.
@@ -153,9 +150,9 @@ impl RootPreview {
         let errors = self
             .objects
             .iter()
-            .filter_map(|object| object.trouble.as_ref());
+            .filter_map(|object| object.error.as_ref());
         errors
-            .chain(&self.trouble)
+            .chain(&self.read_error)
             .any(|error| error.reason.is_failure())
     }
 }

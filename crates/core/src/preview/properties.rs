@@ -211,7 +211,7 @@ proptest! {
 
             let object = &preview.objects[0];
             prop_assert_eq!(object.action, ObjectAction::Unchanged);
-            prop_assert_eq!(object.trouble.clone(), None);
+            prop_assert_eq!(object.error.clone(), None);
             prop_assert!(!has_differences(&preview), "{:?}", object);
             prop_assert_eq!(&object.findings, &[]);
         }
@@ -288,7 +288,7 @@ proptest! {
             for preview in [updated, removed, created] {
                 let object = &preview.objects[0];
                 prop_assert_eq!(object.action, ObjectAction::CannotTell);
-                prop_assert_eq!(object.trouble.as_ref().map(|error| error.reason), Some(reason));
+                prop_assert_eq!(object.error.as_ref().map(|error| error.reason), Some(reason));
                 prop_assert_eq!(preview.has_failure(), reason.is_failure());
             }
         }
@@ -313,7 +313,7 @@ proptest! {
             let kept = preview_change(&[&before], &[&after], &live, method);
             let removed = preview_change(&[&before], &[], &live, method);
             for preview in [&kept, &removed] {
-                prop_assert_eq!(preview.trouble.as_ref().map(|error| error.reason), Some(reason));
+                prop_assert_eq!(preview.read_error.as_ref().map(|error| error.reason), Some(reason));
                 prop_assert_eq!(preview.has_failure(), is_failed);
                 prop_assert!(has_finding(preview, "owner-not-read"));
             }

@@ -112,7 +112,7 @@ pub fn preview_among(
     shared.redactor.redact_findings(&mut findings);
     // Report one error. The owner's comes first, unless it is no failure (for example, the read
     // was not requested) while the read of a related object did fail.
-    let mut error = match &controller.trouble {
+    let mut error = match &controller.read_error {
         Some(owner_error) if owner_error.reason.is_failure() || related_error.is_none() => {
             Some(owner_error.clone())
         }
@@ -125,9 +125,9 @@ pub fn preview_among(
     RootPreview {
         path: root_change.path.clone(),
         method: controller.method,
-        why: controller.why.clone(),
+        detection_reason: controller.detection_reason.clone(),
         owner: controller.owner.clone(),
-        trouble: error,
+        read_error: error,
         findings,
         objects,
     }
@@ -206,7 +206,7 @@ fn paused_finding(controller: &RootController, is_emptied: bool) -> Option<Findi
         .as_deref()
         .unwrap_or("the controller's object");
     // If the live owner was not read, its settings come from Git.
-    let caveat = if controller.trouble.is_some() {
+    let caveat = if controller.read_error.is_some() {
         "as Git has it, "
     } else {
         ""

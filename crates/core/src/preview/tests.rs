@@ -71,7 +71,7 @@ fn reapply_after(method: ApplyMethod, change: impl Fn(Value) -> Value) -> Vec<St
         &default_options(),
     );
 
-    assert_eq!(preview.objects[0].trouble, None);
+    assert_eq!(preview.objects[0].error, None);
     effective(&preview.objects[0])
 }
 

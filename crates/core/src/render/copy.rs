@@ -46,8 +46,7 @@ pub struct RcloneRemote {
     pub ca: Option<SecretKeyRef>,
     /// Whether TLS verification is off.
     #[serde(rename = "trusts_any")]
-    // RENAME: skips_tls_verification
-    pub trusts_any: bool,
+    pub skips_tls_verification: bool,
 }
 
 /// A backup to copy.

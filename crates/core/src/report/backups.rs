@@ -25,24 +25,20 @@ pub struct BackupsReport {
     pub cluster: String,
     /// The kubeconfig context and the API server that the Backup objects were read from.
     #[serde(rename = "live")]
-    // RENAME: read_from
-    pub live: String,
+    pub read_from: String,
     /// The time that the ages of the backups are relative to.
     #[serde(rename = "at")]
-    // RENAME: read_at
-    pub at: Timestamp,
+    pub read_at: Timestamp,
     /// The storages that backups are on.
     pub storages: Vec<StorageLine>,
     /// The backups, the oldest first.
     pub backups: Vec<RetainedBackupLine>,
     /// The errors of reads that failed.
     #[serde(rename = "trouble")]
-    // RENAME: read_errors
-    pub trouble: Vec<String>,
+    pub read_errors: Vec<String>,
     /// With `--copy-to`, the shell script that copies the backups. It replaces the text output.
     #[serde(rename = "script")]
-    // RENAME: copy_script
-    pub script: Option<String>,
+    pub copy_script: Option<String>,
     /// The command that the user should run next.
     #[serde(flatten, serialize_with = "next_step::serialize")]
     pub next: Option<Hint>,
@@ -54,12 +50,10 @@ pub struct StorageLine {
     pub name: String,
     /// Whether a schedule or the binlog collector writes there.
     #[serde(rename = "is_used")]
-    // RENAME: is_written_to
-    pub is_used: bool,
+    pub is_written_to: bool,
     /// The number of Backup objects on this storage.
     #[serde(rename = "backups")]
-    // RENAME: backup_count
-    pub backups: usize,
+    pub backup_count: usize,
     /// The number of backups that stay until a user deletes them.
     #[serde(rename = "for_somebody")]
     pub kept_indefinitely: usize,
@@ -85,8 +79,7 @@ pub struct RetainedBackupLine {
     pub bytes: Option<u64>,
     /// The reason why it is kept: `retention`, `on-demand`, `failed`, `schedule-gone`, `no-limit`, `legacy-labels`, `unfinished`, `deleting`.
     #[serde(rename = "kept")]
-    // RENAME: retention_reason
-    pub kept: &'static str,
+    pub retention_reason: &'static str,
     /// The number of further successful runs of its schedule after which retention deletes it.
     pub runs_left: Option<u64>,
     /// The time of that deletion, assuming that every run succeeds.
@@ -96,8 +89,7 @@ pub struct RetainedBackupLine {
     pub leaves_data: bool,
     /// The text of the column `STAYS UNTIL`.
     #[serde(skip)]
-    // RENAME: stays_until
-    pub until: String,
+    pub stays_until: String,
 }
 
 impl RetainedBackupLine {
@@ -112,11 +104,11 @@ impl RetainedBackupLine {
             completed: backup.completed,
             destination: backup.destination.clone(),
             bytes,
-            kept: retained.reason.as_str(),
+            retention_reason: retained.reason.as_str(),
             runs_left: retained.runs_left,
             estimated_deletion: retained.estimated_deletion,
             leaves_data: retained.leaves_data,
-            until: describe_retention(retained),
+            stays_until: describe_retention(retained),
         }
     }
 }
@@ -130,8 +122,8 @@ impl StorageLine {
             .collect();
         Self {
             name: name.to_owned(),
-            is_used: is_written_to,
-            backups: on_storage.len(),
+            is_written_to,
+            backup_count: on_storage.len(),
             kept_indefinitely: on_storage
                 .iter()
                 .filter(|retained| retained.reason.needs_manual_deletion())
@@ -158,7 +150,7 @@ impl StorageLine {
             ));
         }
 
-        let expiring = self.backups - self.kept_indefinitely;
+        let expiring = self.backup_count - self.kept_indefinitely;
         if expiring > 0 {
             let last_day = self
                 .estimated_deletion
@@ -167,7 +159,7 @@ impl StorageLine {
             parts.push(pluralize(expiring, "goes by itself", "go by themselves") + &last_day);
         }
 
-        let backups = pluralize(self.backups, "backup needs it", "backups need it");
+        let backups = pluralize(self.backup_count, "backup needs it", "backups need it");
         format!(
             "{}: nothing writes there any more. {backups}: {}",
             self.name,
@@ -238,21 +230,28 @@ impl Report for BackupsReport {
     }
 
     fn styled_text(&self, _with_details: bool) -> StyledText {
-        if let Some(script) = &self.script {
+        if let Some(script) = &self.copy_script {
             return StyledText::plain(script.clone());
         }
 
         let mut writer = TextWriter::default();
         if self.backups.is_empty() {
-            writer.line(&format!("No backup of {} on {}.", self.cluster, self.live));
+            writer.line(&format!(
+                "No backup of {} on {}.",
+                self.cluster, self.read_from
+            ));
         }
-        for storage in self.storages.iter().filter(|storage| !storage.is_used) {
+        for storage in self
+            .storages
+            .iter()
+            .filter(|storage| !storage.is_written_to)
+        {
             writer.sentence(&storage.describe_remaining_backups());
         }
 
         let age = |line: &RetainedBackupLine| {
             line.created
-                .map(|time| format_duration(self.at.duration_since(time).as_secs()))
+                .map(|time| format_duration(self.read_at.duration_since(time).as_secs()))
         };
         let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
         let row = |line: &RetainedBackupLine| {
@@ -262,7 +261,7 @@ impl Report for BackupsReport {
                 line.state.clone(),
                 or_dash(age(line)),
                 or_dash(line.bytes.map(format_size)),
-                line.until.clone(),
+                line.stays_until.clone(),
             ]
         };
 
@@ -270,7 +269,7 @@ impl Report for BackupsReport {
             writer.table(&HEADERS, self.backups.iter().map(row));
         }
 
-        writer.rows("unchecked", &self.trouble);
+        writer.rows("unchecked", &self.read_errors);
         writer.next_commands(&self.next);
         writer.finish()
     }

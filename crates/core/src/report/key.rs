@@ -32,8 +32,7 @@ pub struct KeyReport {
     /// Whether every call was allowed; null if that is not known.
     pub works: Option<bool>,
     #[serde(rename = "places")]
-    // RENAME: folders
-    pub places: Vec<KeyFolder>,
+    pub folders: Vec<KeyFolder>,
     /// The Secrets that were checked for the old key before it was disabled.
     pub secrets: Vec<String>,
     /// How each Secret gets the new key.
@@ -52,12 +51,10 @@ pub struct KeyFolder {
     pub calls: Vec<KeyCall>,
     /// Whether the key can also list objects outside the backup folders; null if that is not known.
     #[serde(rename = "is_wider")]
-    // RENAME: can_list_outside
-    pub is_wider: Option<bool>,
+    pub can_list_outside: Option<bool>,
     /// The bucket and the key of an object that the test could not remove.
     #[serde(rename = "left")]
-    // RENAME: leftover_object
-    pub left: Option<String>,
+    pub leftover_object: Option<String>,
 }
 
 /// An S3 call that was tried with the key.
@@ -117,7 +114,7 @@ impl KeyReport {
         let Self {
             storage,
             file,
-            places,
+            folders: places,
             ..
         } = self;
         let calls = places
@@ -186,8 +183,8 @@ impl KeyReport {
 
     /// Writes the result of every call. Folders with the same results share a table.
     fn write_call_tables(&self, writer: &mut TextWriter) {
-        let paths_by_result = group_by_key(self.places.iter().map(|folder| {
-            let result = (&folder.calls, folder.is_wider);
+        let paths_by_result = group_by_key(self.folders.iter().map(|folder| {
+            let result = (&folder.calls, folder.can_list_outside);
             (result, folder.path.as_str())
         }));
 
@@ -268,9 +265,9 @@ impl Report for KeyReport {
         }
 
         if self
-            .places
+            .folders
             .iter()
-            .any(|folder| folder.is_wider == Some(true))
+            .any(|folder| folder.can_list_outside == Some(true))
         {
             writer.rows(
                 "note",
@@ -279,9 +276,9 @@ impl Report for KeyReport {
         }
 
         let leftovers: Vec<&str> = self
-            .places
+            .folders
             .iter()
-            .filter_map(|folder| folder.left.as_deref())
+            .filter_map(|folder| folder.leftover_object.as_deref())
             .collect();
         if !leftovers.is_empty() {
             writer.rows(
@@ -323,8 +320,8 @@ mod tests {
                 KeyCall::new("ListObjects", list.clone()),
                 KeyCall::new("PutObject", put.clone()),
             ],
-            is_wider: None,
-            left: None,
+            can_list_outside: None,
+            leftover_object: None,
         };
 
         let folders: Vec<KeyFolder> = answers.iter().enumerate().map(folder).collect();
@@ -335,7 +332,7 @@ mod tests {
             file: "new.env".to_owned(),
             clusters: Vec::new(),
             works: KeyReport::verdict(&folders),
-            places: folders,
+            folders,
             secrets: Vec::new(),
             deliveries: Vec::new(),
             warnings: Vec::new(),

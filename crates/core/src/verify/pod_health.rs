@@ -114,7 +114,7 @@ pub fn explain_crash(
         cause => format!(
             "{}: {} ({})",
             cause.name(),
-            cause.claim(),
+            cause.description(),
             likeliest.confidence.as_str()
         ),
     };

@@ -89,8 +89,8 @@ pub(super) fn read(
                 "the log of"
             };
             failures.push(FailedRead {
-                what: format!("{part} {}", origin.name()),
-                trouble: error,
+                label: format!("{part} {}", origin.name()),
+                error,
             });
         }
 
@@ -100,8 +100,8 @@ pub(super) fn read(
     let mut gaps = merge_by_error(failures);
     if dropped > 0 {
         gaps.push(FailedRead {
-            what: format!("the logs of {dropped} older pods"),
-            trouble: RequestError::new(
+            label: format!("the logs of {dropped} older pods"),
+            error: RequestError::new(
                 ErrorReason::NotAsked,
                 format!("no more than {MAX_LOGS} logs are read"),
             ),
@@ -110,8 +110,8 @@ pub(super) fn read(
 
     for log in logs.iter().filter(|log| log.lines >= MAX_LINES) {
         gaps.push(FailedRead {
-            what: format!("the start of the log of {}", log.name),
-            trouble: RequestError::new(
+            label: format!("the start of the log of {}", log.name),
+            error: RequestError::new(
                 ErrorReason::NotAsked,
                 format!("the last {MAX_LINES} lines of a log are read"),
             ),
@@ -142,7 +142,7 @@ fn merge_by_error(failures: Vec<FailedRead>) -> Vec<FailedRead> {
     let mut groups: BTreeMap<(String, ErrorReason), Vec<FailedRead>> = BTreeMap::new();
     for failure in failures {
         groups
-            .entry((failure.trouble.message.clone(), failure.trouble.reason))
+            .entry((failure.error.message.clone(), failure.error.reason))
             .or_default()
             .push(failure);
     }
@@ -151,7 +151,7 @@ fn merge_by_error(failures: Vec<FailedRead>) -> Vec<FailedRead> {
     for mut group in groups.into_values() {
         let mut first = group.remove(0);
         if !group.is_empty() {
-            first.what = format!("{}, and {} more logs", first.what, group.len());
+            first.label = format!("{}, and {} more logs", first.label, group.len());
         }
         merged.push(first);
     }

@@ -65,10 +65,10 @@ pub(super) fn collect(
     // The objects determine which logs and Secrets are relevant.
     let observed = Observed::from_snapshot(&snapshot);
     let (logs, gaps) = logs::read(&client, &observed, bundle)?;
-    snapshot.unseen.extend(gaps);
+    snapshot.failed_reads.extend(gaps);
     let secrets = if request.reads_secrets {
         let (secrets, gaps) = secrets::read(&client, &observed);
-        snapshot.unseen.extend(gaps);
+        snapshot.failed_reads.extend(gaps);
         secrets
     } else {
         StorageSecrets::default()

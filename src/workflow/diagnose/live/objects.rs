@@ -54,7 +54,9 @@ pub(super) fn read(
             return Err(cluster_lookup::not_found_error(client, &namespace, &name).into());
         }
         Some(ReadResult::Unread(error)) => {
-            snapshot.unseen.insert(0, gap("the cluster itself", error));
+            snapshot
+                .failed_reads
+                .insert(0, gap("the cluster itself", error));
         }
         None => {}
     }
@@ -145,8 +147,8 @@ fn read_round(
             Ok(objects) => (query.destination)(snapshot).extend(objects),
             Err(error) => {
                 let gap = gap(query.description, error);
-                if !snapshot.unseen.contains(&gap) {
-                    snapshot.unseen.push(gap);
+                if !snapshot.failed_reads.contains(&gap) {
+                    snapshot.failed_reads.push(gap);
                 }
             }
         }
@@ -197,7 +199,9 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
 
     match read_round(client, snapshot, uses_lease.then_some(&lease), queries) {
         Some(ReadResult::Found(object)) => snapshot.lease = Some(object),
-        Some(ReadResult::Unread(error)) => snapshot.unseen.push(gap("the lock of backups", error)),
+        Some(ReadResult::Unread(error)) => snapshot
+            .failed_reads
+            .push(gap("the lock of backups", error)),
         Some(ReadResult::Absent(_)) | None => {}
     }
 
@@ -210,12 +214,12 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
     };
     snapshot.servers.retain(has_waiting_container);
 
-    if snapshot.operators.is_empty() && !snapshot.unseen.iter().any(is_operator_gap) {
+    if snapshot.operators.is_empty() && !snapshot.failed_reads.iter().any(is_operator_gap) {
         let error = RequestError::new(
             ErrorReason::Absent,
             "no pod in the whole cluster has its labels",
         );
-        snapshot.unseen.push(gap(
+        snapshot.failed_reads.push(gap(
             PodRole::Operator.pods_label(),
             error.hint(diagnose_log_file()),
         ));
@@ -227,14 +231,14 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
 fn widen_operator_search(snapshot: &mut ClusterSnapshot) -> Option<ListQuery> {
     let was_found = !snapshot.operators.is_empty();
     let failed_for_other_reason = snapshot
-        .unseen
+        .failed_reads
         .iter()
-        .any(|gap| is_operator_gap(gap) && gap.trouble.reason != ErrorReason::Forbidden);
+        .any(|gap| is_operator_gap(gap) && gap.error.reason != ErrorReason::Forbidden);
     if was_found || failed_for_other_reason {
         return None;
     }
 
-    snapshot.unseen.retain(|gap| !is_operator_gap(gap));
+    snapshot.failed_reads.retain(|gap| !is_operator_gap(gap));
     Some(operator_query(ListRequest {
         label_selector: Some(OPERATOR_SELECTOR.to_owned()),
         namespace: None,
@@ -243,7 +247,7 @@ fn widen_operator_search(snapshot: &mut ClusterSnapshot) -> Option<ListQuery> {
 }
 
 fn is_operator_gap(gap: &FailedRead) -> bool {
-    gap.what == PodRole::Operator.pods_label()
+    gap.label == PodRole::Operator.pods_label()
 }
 
 /// Returns the namespaces of the storages whose host may be a Service: `NAME`, `NAME.NAMESPACE` or `NAME.NAMESPACE.svc`.
@@ -287,8 +291,8 @@ fn waits_for_volumes(observed: &Observed) -> bool {
 /// Describes a part of the evidence that could not be read.
 fn gap(description: &str, error: RequestError) -> FailedRead {
     FailedRead {
-        what: description.to_owned(),
-        trouble: error,
+        label: description.to_owned(),
+        error,
     }
 }
 

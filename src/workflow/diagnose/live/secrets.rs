@@ -43,8 +43,8 @@ pub(super) fn read(client: &KubeClient, observed: &Observed) -> (StorageSecrets,
                 secrets.insert(id.name, None);
             }
             ReadResult::Unread(error) => gaps.push(FailedRead {
-                what: format!("Secret `{}`", id.name),
-                trouble: error,
+                label: format!("Secret `{}`", id.name),
+                error,
             }),
         }
     }

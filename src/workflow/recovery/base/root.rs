@@ -115,7 +115,9 @@ fn explain_build_error(
 
 /// Warns about a variable that Flux cannot fill in.
 fn find_unset_variable(root: &Root, built: &BuildOutput) -> Option<(RepoPath, Finding)> {
-    let substitution = root.owners().find_map(|owner| owner.substitutes.as_ref())?;
+    let substitution = root
+        .owners()
+        .find_map(|owner| owner.substitution.as_ref())?;
     built
         .objects
         .iter()

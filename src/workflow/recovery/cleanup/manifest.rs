@@ -26,7 +26,7 @@ impl PermanentWriter<'_> {
         changes: &mut FileChanges,
         all_edits: &mut [Edits],
     ) -> anyhow::Result<()> {
-        let root = &self.editor.root.built.root;
+        let root = &self.editor.root.in_base.root;
         let options = Options {
             restrictor: root.restrictor,
             ..Options::default()

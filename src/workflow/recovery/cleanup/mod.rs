@@ -100,7 +100,7 @@ fn write_root(
         .collect();
 
     let root = PlannedRoot {
-        built: state.root(path)?,
+        in_base: state.root(path)?,
         kustomization: state.kustomization(path)?,
         reader_count: 1,
         overlays,

@@ -180,7 +180,7 @@ impl PermanentWriter<'_> {
         readers
             .find_readers([file])
             .iter()
-            .any(|folder| *folder != self.editor.root.built.root.path && is_root(folder))
+            .any(|folder| *folder != self.editor.root.in_base.root.path && is_root(folder))
     }
 }
 

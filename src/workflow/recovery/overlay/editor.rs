@@ -26,8 +26,7 @@ pub(crate) struct RootEditor<'a> {
 /// A root with the overlays to add to it.
 pub(crate) struct PlannedRoot<'a> {
     /// The root in the base.
-    // RENAME: in_base
-    pub built: &'a BuiltRoot,
+    pub in_base: &'a BuiltRoot,
     pub kustomization: RepoPath,
     /// The number of kustomizations that read this one, including itself.
     pub reader_count: usize,
@@ -74,7 +73,7 @@ impl RootEditor<'_> {
                 .unwrap_or_default()
         };
 
-        let (before, mut secrets) = find_yaml_and_secrets(&self.root.built.built);
+        let (before, mut secrets) = find_yaml_and_secrets(&self.root.in_base.built);
         let (after, secrets_after) = find_yaml_and_secrets(built);
         secrets.extend(secrets_after);
         ActivatedCluster {
@@ -97,7 +96,7 @@ impl RootEditor<'_> {
                 .iter()
                 .map(|overlay| overlay.plan)
                 .collect::<Vec<_>>(),
-            &self.root.built.built,
+            &self.root.in_base.built,
             built,
         )
     }
@@ -109,7 +108,7 @@ impl RootEditor<'_> {
         extent: Extent,
     ) -> anyhow::Result<BuildOutput> {
         let files = with_changes(self.files, changes);
-        let root = &self.root.built.root;
+        let root = &self.root.in_base.root;
         let built = self
             .builder
             .build(&files, &root.path, root.restrictor, extent)?;

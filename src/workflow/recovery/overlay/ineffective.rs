@@ -231,7 +231,7 @@ fn build_with_overlay(
     let kustomization = state.kustomization(&id.root).ok()?;
     // The editor is used only to build, so it needs no overlays and no activation methods.
     let root = PlannedRoot {
-        built,
+        in_base: built,
         kustomization: kustomization.clone(),
         reader_count: 1,
         overlays: Vec::new(),

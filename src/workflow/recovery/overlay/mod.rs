@@ -61,7 +61,7 @@ pub(crate) fn prove_overlays(
         let kustomization = state.kustomization(path)?;
         let reader_count = state.readers.find_readers([&kustomization]).len();
         ordered.push(PlannedRoot {
-            built: state.root(path)?,
+            in_base: state.root(path)?,
             kustomization,
             reader_count,
             overlays,
@@ -110,7 +110,7 @@ pub(crate) fn prove_overlays(
 
     // `activated` follows the order of `ordered`. Bring it back into the order of the plan.
     let positions = ordered.iter().flat_map(|root| {
-        roots[&root.built.root.path]
+        roots[&root.in_base.root.path]
             .iter()
             .map(|(position, _)| *position)
     });

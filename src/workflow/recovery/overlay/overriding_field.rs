@@ -70,11 +70,11 @@ pub(crate) fn explain_mismatch(
             }
             None => refused(format!(
                 "{message}: a later build step of `{}` overrides the patch",
-                editor.root.built.root.path
+                editor.root.in_base.root.path
             ))
             .hint(
                 SuggestedCommand::leeward(Subcommand::Build)
-                    .operand(editor.root.built.root.path.as_str()),
+                    .operand(editor.root.in_base.root.path.as_str()),
             ),
         },
     )

@@ -27,7 +27,7 @@ impl RootEditor<'_> {
         let object = &patch_input.backup_source.object;
         let ids = self
             .root
-            .built
+            .in_base
             .built
             .objects
             .iter()
@@ -56,10 +56,10 @@ impl RootEditor<'_> {
         let incident = plan.incident.as_ref().context("the plan was refused")?;
         let substitution = self
             .root
-            .built
+            .in_base
             .root
             .owners()
-            .find_map(|owner| owner.substitutes.as_ref());
+            .find_map(|owner| owner.substitution.as_ref());
         Ok(Variables { spec, substitution }.restore(&plan.changes, incident))
     }
 
@@ -89,7 +89,7 @@ impl RootEditor<'_> {
             .iter()
             .filter(|built| built.object.is_cluster());
         let objects =
-            objects.map(|built| read_unsubstituted(&self.root.built.root.path, &built.object));
+            objects.map(|built| read_unsubstituted(&self.root.in_base.root.path, &built.object));
 
         Ok(objects.collect::<Result<_, _>>()?)
     }
@@ -123,10 +123,10 @@ impl RootEditor<'_> {
 
         let substitution = self
             .root
-            .built
+            .in_base
             .root
             .owners()
-            .find_map(|owner| owner.substitutes.as_ref());
+            .find_map(|owner| owner.substitution.as_ref());
         let substitute = |value: &str| {
             substitution.map_or_else(
                 || value.to_owned(),
@@ -134,7 +134,7 @@ impl RootEditor<'_> {
             )
         };
 
-        let mut owners = self.root.built.root.owners();
+        let mut owners = self.root.in_base.root.owners();
         let has_target_namespace =
             owners.any(|owner| owner.controller == Controller::Flux && owner.namespace.is_some());
         let keeps_namespace = namespace.is_empty() && !has_target_namespace;

@@ -74,7 +74,7 @@ pub(super) fn find_releases(
             if !rendered.is_exact {
                 release.layers.push(ValuesLayer::unread(UNAPPLIED_PATCHES));
             }
-            if let Some(substitution) = claim.and_then(|claim| claim.owner.substitutes.as_ref()) {
+            if let Some(substitution) = claim.and_then(|claim| claim.owner.substitution.as_ref()) {
                 substitute_variables(release, substitution);
             }
         }

@@ -291,7 +291,7 @@ fn a_hydrator_deploys_its_dry_source_and_may_need_a_second_merge() {
     let suspended = |branches: &str| {
         let discovery = discover_with(&[&app(branches)], Some(THIS_REPO));
         assert_eq!(owner_names(&discovery), ["wiki"]);
-        discovery.roots[0].owner.clone().unwrap().suspended
+        discovery.roots[0].owner.clone().unwrap().suspension_reason
     };
 
     assert_eq!(
@@ -313,7 +313,7 @@ fn a_project_that_asks_for_signed_commits_keeps_a_merge_from_being_applied() {
     };
     let suspended = |project: String| {
         let discovery = discover_with(&[&(project + &argo("wiki", "{path: apps/wiki}"))], None);
-        discovery.roots[0].owner.clone().unwrap().suspended
+        discovery.roots[0].owner.clone().unwrap().suspension_reason
     };
     let keys = "{signatureKeys: [{keyID: 4AEE18F83AFDEB23}]}";
     let reason =

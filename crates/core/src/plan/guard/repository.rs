@@ -164,7 +164,7 @@ fn check_suspended(context: &GuardContext) -> Option<Finding> {
         .subject
         .owners
         .iter()
-        .find_map(|owner| Some((owner, owner.suspended.as_ref()?)))?;
+        .find_map(|owner| Some((owner, owner.suspension_reason.as_ref()?)))?;
     let message = format!(
         "{} `{}` will not apply a merged change by itself: {reason}",
         owner.controller, owner.object
@@ -178,7 +178,7 @@ fn check_variables(context: &GuardContext) -> Option<Finding> {
         .subject
         .owners
         .iter()
-        .find(|owner| owner.substitutes.is_some())?;
+        .find(|owner| owner.substitution.is_some())?;
     let variable = context
         .desired
         .changes

@@ -17,9 +17,9 @@ fn deployed_by_flux(change: impl FnOnce(&mut Owner)) -> PlanCase {
         file: RepoPath::parse("flux/pxc.yaml").unwrap(),
         manifest: serde_json::Value::Null,
         namespace: None,
-        substitutes: None,
+        substitution: None,
         transforms: Vec::new(),
-        suspended: None,
+        suspension_reason: None,
     };
 
     change(&mut owner);
@@ -103,7 +103,7 @@ fn reports_controller_changes_after_the_build() {
 
 #[test]
 fn warns_about_a_suspended_controller() {
-    deployed_by_flux(|owner| owner.suspended = Some("spec.suspend: true".to_owned()))
+    deployed_by_flux(|owner| owner.suspension_reason = Some("spec.suspend: true".to_owned()))
         .assert_findings(
             "controller-suspended",
             "warn: Flux `Kustomization flux-system/pxc` will not apply a merged change by \
@@ -113,7 +113,7 @@ fn warns_about_a_suspended_controller() {
 
 #[test]
 fn refuses_a_flux_variable_only_in_newly_written_values() {
-    let substitutes = |owner: &mut Owner| owner.substitutes = Some(Substitution::default());
+    let substitutes = |owner: &mut Owner| owner.substitution = Some(Substitution::default());
 
     // The node selector is copied to the new storage.
     let copied = "storages: {minio-a: {nodeSelector: {zone: '${ZONE}'}}}";

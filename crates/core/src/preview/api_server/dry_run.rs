@@ -82,7 +82,7 @@ fn find_response<'a>(
     match live.dry_runs.get(id).or_else(in_other_api_version)? {
         Ok(response) => Some(response),
         Err(error) => {
-            preview.trouble = Some(error.clone());
+            preview.error = Some(error.clone());
             None
         }
     }
@@ -112,7 +112,7 @@ pub(crate) fn rejection_message(
     context: &RootContext<'_>,
 ) -> Option<String> {
     let error = preview
-        .trouble
+        .error
         .as_ref()
         .filter(|error| error.reason == ErrorReason::Rejected)?;
 

@@ -99,8 +99,7 @@ impl FieldSet {
     }
 
     /// Returns whether a direct child is in the set. A field that the schema declares also counts if a descendant is.
-    // RENAME: has_child
-    pub(crate) fn has(&self, step: &PathElement, is_declared: bool) -> bool {
+    pub(crate) fn has_child(&self, step: &PathElement, is_declared: bool) -> bool {
         self.children
             .get(step)
             .is_some_and(|child| child.is_member || (is_declared && !child.children.is_empty()))
@@ -245,7 +244,7 @@ mod tests {
         let list = &set.children[&PathElement::Field("spec".into())].children
             [&PathElement::Field("list".into())];
         let merge = ListMerge::Map(vec!["name".into(), "a".into()]);
-        assert!(list.has(
+        assert!(list.has_child(
             &item_key(&json!({"a": 1, "name": "x", "c": 2}), &merge).unwrap(),
             false
         ));

@@ -145,7 +145,7 @@ fn remove_released(value: &Value, owned: &FieldSet, kept: &FieldSet, node: &Sche
     let empty = FieldSet::default();
     // Returns what remains of a map entry or list item, or `None` if all of it is removed.
     let remainder = |child: &Value, step: &PathElement, is_declared: bool, node: &SchemaNode| {
-        if owned.has(step, is_declared) && !kept.has(step, is_declared) {
+        if owned.has_child(step, is_declared) && !kept.has_child(step, is_declared) {
             return None;
         }
 

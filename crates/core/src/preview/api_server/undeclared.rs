@@ -77,7 +77,7 @@ pub(crate) fn mark_unknown_outcome(
     );
     let error = RequestError::new(ErrorReason::NotModelled, message)
         .hint("kubectl apply --dry-run=server --validate=strict -f FILE");
-    preview.trouble.get_or_insert(error);
+    preview.error.get_or_insert(error);
     preview.action = ObjectAction::CannotTell;
     preview.basis = Basis::Nothing;
 

@@ -142,8 +142,7 @@ impl ArgoSettings {
     }
 
     /// Returns the source whose folder is `root`, or else the only source.
-    // RENAME: source_for
-    pub(crate) fn origin(&self, root: &RepoPath) -> Option<FollowedSource> {
+    pub(crate) fn source_for(&self, root: &RepoPath) -> Option<FollowedSource> {
         let (_, source) = match self.sources.as_slice() {
             [only] => only,
             several => several.iter().find(|(path, _)| path == root.as_str())?,

@@ -136,9 +136,9 @@ mod tests {
             file: path.clone(),
             manifest,
             namespace: None,
-            substitutes: None,
+            substitution: None,
             transforms: Vec::new(),
-            suspended: None,
+            suspension_reason: None,
         };
 
         let root = Root {

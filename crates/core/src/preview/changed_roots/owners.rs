@@ -137,9 +137,9 @@ mod tests {
             file: path.clone(),
             manifest: manifest.clone(),
             namespace: None,
-            substitutes: None,
+            substitution: None,
             transforms: Vec::new(),
-            suspended: None,
+            suspension_reason: None,
         };
 
         let mut owners = owners.iter().map(owner);

@@ -40,14 +40,12 @@ use crate::preview::{ApplyMethod, RootChange};
 pub struct RootController {
     pub method: ApplyMethod,
     /// How the controller was identified, for display.
-    // RENAME: detection_reason
-    pub why: String,
+    pub detection_reason: String,
     /// The owner for display, such as `Kustomization flux-system/pxc`.
     pub owner: Option<String>,
     pub findings: Vec<Finding>,
     /// Why the live owner was not read. The settings are then those in Git, or unknown.
-    // RENAME: read_error
-    pub trouble: Option<RequestError>,
+    pub read_error: Option<RequestError>,
     /// Empty unless the owner is a Kustomization.
     pub(crate) flux: FluxSettings,
     /// Empty unless the owner is an Application.
@@ -172,10 +170,13 @@ pub fn find_controller(
     };
 
     let mut controller = controller_from_owner(owner_object, &id, root_change, live);
-    controller.why = format!("`{id}`, found by {evidence}; settings {}", controller.why);
+    controller.detection_reason = format!(
+        "`{id}`, found by {evidence}; settings {}",
+        controller.detection_reason
+    );
     if let Some(method) = forced.filter(|method| *method != controller.method) {
         controller.method = method;
-        controller.why = format!("asked for; {}", controller.why);
+        controller.detection_reason = format!("asked for; {}", controller.detection_reason);
     }
 
     controller
@@ -203,7 +204,7 @@ fn controller_from_owner(
     let mut findings: Vec<Finding> = owner_object.finding.into_iter().collect();
 
     // An unread live owner may differ from Git, so whether it prunes stays unknown.
-    let is_prune_known = owner_object.trouble.is_none() && has_spec;
+    let is_prune_known = owner_object.read_error.is_none() && has_spec;
     let method = if id.group == FLUX_GROUP {
         flux = FluxSettings::from_kustomization(&owner_object.manifest);
         if !is_prune_known {
@@ -253,10 +254,10 @@ fn controller_from_owner(
     let target = DeployTarget::from_owner(&owner_object.manifest);
     RootController {
         method,
-        why,
+        detection_reason: why,
         owner,
         findings,
-        trouble: owner_object.trouble,
+        read_error: owner_object.read_error,
         flux,
         argo,
         target,
@@ -293,7 +294,7 @@ fn controller_without_owner(
 
     RootController {
         method,
-        why,
+        detection_reason: why,
         findings,
         ..RootController::default()
     }

@@ -14,8 +14,7 @@ pub(crate) struct ResolvedOwner {
     /// Has only a name and namespace if neither the cluster nor Git provided the object.
     pub(crate) manifest: Value,
     /// Why the live object was not read.
-    // RENAME: read_error
-    pub(crate) trouble: Option<RequestError>,
+    pub(crate) read_error: Option<RequestError>,
     /// Where the manifest comes from, for display.
     pub(crate) source: &'static str,
     /// Set unless the manifest is the live one.
@@ -33,7 +32,7 @@ impl ResolvedOwner {
                 let source = "from the live object";
                 return Self {
                     manifest: found.clone(),
-                    trouble: None,
+                    read_error: None,
                     source,
                     finding: None,
                 };
@@ -68,7 +67,7 @@ impl ResolvedOwner {
 
         Self {
             manifest,
-            trouble: error,
+            read_error: error,
             source,
             finding: Some(finding),
         }

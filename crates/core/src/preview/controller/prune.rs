@@ -58,11 +58,11 @@ pub(crate) fn predict_pruning(
 
 fn unknown_pruning_error(controller: &RootController) -> RequestError {
     let why = controller
-        .trouble
+        .read_error
         .as_ref()
         .map_or("not known", |error| error.message.as_str());
     let reason = controller
-        .trouble
+        .read_error
         .as_ref()
         .map_or(ErrorReason::NotAsked, |error| error.reason);
 

@@ -48,7 +48,7 @@ pub(crate) fn check_source(
             None => (None, None),
         },
         ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => (
-            controller.argo.origin(root),
+            controller.argo.source_for(root),
             controller.argo.staging.as_ref().map(staging_finding),
         ),
     };
@@ -193,7 +193,7 @@ pub(crate) fn discard_unreached_effects(source: &SourceCheck, objects: &mut [Obj
     };
     for object in objects {
         let has_failed = object
-            .trouble
+            .error
             .as_ref()
             .is_some_and(|error| error.reason.is_failure());
         object.action = if may_be_mirror || has_failed {
@@ -213,7 +213,7 @@ pub(crate) fn discard_unreached_effects(source: &SourceCheck, objects: &mut [Obj
         // Keep the error of a failed read. Any other error concerned the discarded prediction.
         if !has_failed {
             let why = "whether it applies this repository is not known";
-            object.trouble = may_be_mirror.then(|| RequestError::new(ErrorReason::Undecided, why));
+            object.error = may_be_mirror.then(|| RequestError::new(ErrorReason::Undecided, why));
         }
     }
 }

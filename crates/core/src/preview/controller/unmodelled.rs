@@ -154,7 +154,7 @@ mod tests {
             assert_eq!(
                 (
                     object.action,
-                    object.trouble.as_ref().map(|error| error.reason)
+                    object.error.as_ref().map(|error| error.reason)
                 ),
                 expected
             );

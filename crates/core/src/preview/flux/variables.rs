@@ -44,7 +44,7 @@ pub(crate) fn check_variables(
         if object.action == ObjectAction::Unchanged {
             object.action = ObjectAction::CannotTell;
             object.basis = Basis::Nothing;
-            object.trouble.get_or_insert_with(|| {
+            object.error.get_or_insert_with(|| {
                 RequestError::new(ErrorReason::NotModelled, "a variable has no known value")
             });
         }

@@ -61,8 +61,8 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
     let mut preview = previewer.empty_preview();
     preview.intended = previewer.intended();
     match previewer.reading() {
-        Err(error) => preview.trouble = Some(error),
-        Ok(ReadResult::Unread(error)) => preview.trouble = Some(error.clone()),
+        Err(error) => preview.error = Some(error),
+        Ok(ReadResult::Unread(error)) => preview.error = Some(error.clone()),
         Ok(ReadResult::Absent(absence)) => {
             create::preview_creation(pair, *absence, &previewer.schema, context, &mut preview);
         }
@@ -73,7 +73,7 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
         && let Some(message) = previewer.unmodelled_reason()
     {
         preview
-            .trouble
+            .error
             .get_or_insert_with(|| RequestError::new(ErrorReason::NotModelled, message));
         preview.action = ObjectAction::CannotTell;
         preview.basis = Basis::Nothing;
@@ -100,7 +100,7 @@ impl ObjectPreviewer<'_> {
         ObjectPreview {
             id: self.pair.id.clone(),
             action: ObjectAction::CannotTell,
-            trouble: None,
+            error: None,
             basis: Basis::Nothing,
             intended: Vec::new(),
             drift: Vec::new(),
@@ -182,7 +182,7 @@ impl ObjectPreviewer<'_> {
             .old_root
             .map(|old_root| moved::predict_handover(id, live, old_root, self.current_root()));
         match (after, &handover) {
-            (Some(_), Some(PruneOutcome::Unsure(error))) => preview.trouble = Some(error.clone()),
+            (Some(_), Some(PruneOutcome::Unsure(error))) => preview.error = Some(error.clone()),
             (Some(after), Some(PruneOutcome::Deleted)) if let Some(old_root) = self.old_root => {
                 moved::preview_recreation(
                     after,
@@ -255,7 +255,7 @@ impl ObjectPreviewer<'_> {
                     .push(Finding::warn("not-pruned", format!("{STAYS}{why}")));
             }
             PruneOutcome::Unsure(error) => {
-                preview.trouble = Some(error);
+                preview.error = Some(error);
                 preview.basis = Basis::Nothing;
             }
         }
@@ -309,7 +309,7 @@ fn discard_secret_values(preview: &mut ObjectPreview) {
         preview.action = ObjectAction::CannotTell;
         preview.basis = Basis::Nothing;
         preview
-            .trouble
+            .error
             .get_or_insert_with(|| RequestError::new(ErrorReason::NotAsked, NO_VALUES));
     }
 }

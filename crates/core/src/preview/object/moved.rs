@@ -171,7 +171,7 @@ pub(crate) fn preview_recreation(
     // Flux may delete the object after Argo CD has synced. Only self-heal would then restore it.
     let is_flux_to_argo = old.controller.method.is_flux() && !new.controller.method.is_flux();
     if is_flux_to_argo && !new.controller.argo.self_heal {
-        preview.trouble = Some(RequestError::new(ErrorReason::Undecided, NOT_HEALED));
+        preview.error = Some(RequestError::new(ErrorReason::Undecided, NOT_HEALED));
         return;
     }
     let mut value = after.value;

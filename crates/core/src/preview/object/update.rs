@@ -76,7 +76,7 @@ fn record_changes(
     });
     preview.action = if !preview.effective.is_empty() {
         ObjectAction::Change
-    } else if preview.trouble.is_some() && preview.basis == Basis::Nothing {
+    } else if preview.error.is_some() && preview.basis == Basis::Nothing {
         // There were changes, but `mark_unsure` found none of them certain.
         ObjectAction::CannotTell
     } else {
@@ -216,7 +216,7 @@ fn mark_unsure(
     );
 
     if preview.effective.is_empty() && !unsure.is_empty() {
-        preview.trouble.get_or_insert(error);
+        preview.error.get_or_insert(error);
         preview.basis = Basis::Nothing;
     }
 }

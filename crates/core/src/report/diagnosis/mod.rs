@@ -46,24 +46,21 @@ pub struct DiagnosisReport {
     pub subject: SubjectLine,
     /// The kind of remedy.
     #[serde(rename = "calls_for")]
-    // RENAME: remedy
-    pub calls_for: Remedy,
+    pub remedy: Remedy,
     /// The remedy in a sentence.
     pub advice: String,
     /// Other possible causes, the likeliest first.
     pub others: Vec<SuspectLine>,
     /// Problems that have ended, as far as the evidence shows.
     #[serde(rename = "over")]
-    // RENAME: resolved
-    pub over: Vec<SuspectLine>,
+    pub resolved: Vec<SuspectLine>,
     /// A contradiction between the pods' logs and leeward's probe.
     #[serde(default)]
     pub contradiction: Option<ContradictionLine>,
     /// The results of leeward's probes, which may differ from what the pods see.
     #[serde(default)]
     #[serde(rename = "places")]
-    // RENAME: probes
-    pub places: Vec<ProbeSummary>,
+    pub probes: Vec<ProbeSummary>,
     /// With `--as-target`, whether backups can move to the probed storage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<TargetLine>,
@@ -80,8 +77,7 @@ pub struct DiagnosisReport {
     pub clock: Vec<ClockReport>,
     /// The logs that were read.
     #[serde(rename = "looked_at")]
-    // RENAME: logs_read
-    pub looked_at: Vec<SourceLine>,
+    pub logs_read: Vec<SourceLine>,
     /// The next command, if anything has to be done.
     #[serde(
         flatten,
@@ -136,8 +132,7 @@ pub struct ContradictionLine {
     pub found: Contradiction,
     /// The contradiction in a sentence.
     #[serde(rename = "says")]
-    // RENAME: explanation
-    pub says: String,
+    pub explanation: String,
 }
 
 /// The state of the cluster's objects. "The endpoint" is that of the failing storage.
@@ -165,12 +160,10 @@ pub struct SiteReport {
     pub findings: Vec<FindingLine>,
     /// The causes that the objects rule out.
     #[serde(rename = "not")]
-    // RENAME: ruled_out
-    pub not: Vec<String>,
+    pub ruled_out: Vec<String>,
     /// The objects and logs that could not be read.
     #[serde(rename = "unseen")]
-    // RENAME: failed_reads
-    pub unseen: Vec<UnseenLine>,
+    pub failed_reads: Vec<UnseenLine>,
 }
 
 /// An object or log that could not be read.
@@ -182,8 +175,7 @@ pub struct UnseenLine {
     pub reason: ErrorReason,
     /// The error message.
     #[serde(rename = "fact")]
-    // RENAME: message
-    pub fact: String,
+    pub message: String,
     /// The suggested fix.
     pub hint: Option<Hint>,
 }
@@ -248,15 +240,15 @@ impl DiagnosisReport {
             leading: leading_line,
             side: cause.side(),
             subject: SubjectLine::default(),
-            calls_for: remedy,
+            remedy,
             advice: advice.to_owned(),
             others: lines(&diagnosis.others),
-            over: lines(&diagnosis.resolved),
+            resolved: lines(&diagnosis.resolved),
             contradiction: diagnosis.contradiction.map(|found| ContradictionLine {
-                says: found.explanation(),
+                explanation: found.explanation(),
                 found,
             }),
-            places: diagnosis.probes.clone(),
+            probes: diagnosis.probes.clone(),
             target: None,
             notes: diagnosis.notes.clone(),
             site: context
@@ -271,7 +263,7 @@ impl DiagnosisReport {
                 })
                 .collect(),
             clock: Vec::new(),
-            looked_at: evidence
+            logs_read: evidence
                 .logs
                 .iter()
                 .map(|log| SourceLine {
@@ -301,8 +293,8 @@ impl DiagnosisReport {
 
     /// Records the result of `--as-target`. No backups are on that storage yet, so a failover is not the remedy.
     pub fn set_target_result(&mut self, region: String) {
-        if matches!(self.calls_for, Remedy::Failover | Remedy::Buffer) {
-            self.calls_for = Remedy::FixWiring;
+        if matches!(self.remedy, Remedy::Failover | Remedy::Buffer) {
+            self.remedy = Remedy::FixWiring;
             "repair this storage, or choose another one".clone_into(&mut self.advice);
         }
         self.target = Some(TargetLine {
@@ -313,8 +305,8 @@ impl DiagnosisReport {
 
     /// Replaces the advice to recover, for a storage that the backups have already left.
     pub fn mark_already_recovered(&mut self, advice: String, next: impl Into<Hint>) {
-        if self.calls_for.action().is_some() {
-            self.calls_for = Remedy::LookFurther;
+        if self.remedy.action().is_some() {
+            self.remedy = Remedy::LookFurther;
             self.advice = advice;
             self.next = Some(next.into());
         }
@@ -323,9 +315,9 @@ impl DiagnosisReport {
     /// Replaces a failover with `remedy`, for a repository that has no S3 target, and adds notes.
     pub fn adapt_to_targets(&mut self, remedy: Option<Remedy>, notes: Vec<String>) {
         if let Some(remedy) = remedy
-            && self.calls_for == Remedy::Failover
+            && self.remedy == Remedy::Failover
         {
-            self.calls_for = remedy;
+            self.remedy = remedy;
             ADVICE_BUFFER.clone_into(&mut self.advice);
         }
         self.notes.extend(notes);
@@ -348,7 +340,7 @@ impl SuspectLine {
         Self {
             cause: suspect.cause,
             confidence: suspect.confidence,
-            claim: suspect.cause.claim().to_owned(),
+            claim: suspect.cause.description().to_owned(),
             endpoint: suspect.endpoint.clone(),
             operations: suspect.operations.clone(),
             lines: suspect.count.saturating_sub(duplicates as u64),
@@ -372,10 +364,10 @@ impl SiteReport {
         let objects = counts
             .map(|(count, noun)| format!("{count} {noun}{}", if count == 1 { "" } else { "s" }));
         let failed_read_line = |entry: &crate::diagnose::FailedRead| UnseenLine {
-            what: entry.what.clone(),
-            reason: entry.trouble.reason,
-            fact: entry.trouble.message.clone(),
-            hint: entry.trouble.hint.clone(),
+            what: entry.label.clone(),
+            reason: entry.error.reason,
+            message: entry.error.message.clone(),
+            hint: entry.error.hint.clone(),
         };
 
         Self {
@@ -389,8 +381,8 @@ impl SiteReport {
             being_deleted: context.pending_deletions.clone(),
             keep_commands: keep_data::commands(&context.namespace, &context.pending_deletions),
             findings: context.findings.iter().map(FindingLine::new).collect(),
-            not: context.ruled_out.clone(),
-            unseen: context.failed_reads.iter().map(failed_read_line).collect(),
+            ruled_out: context.ruled_out.clone(),
+            failed_reads: context.failed_reads.iter().map(failed_read_line).collect(),
         }
     }
 }

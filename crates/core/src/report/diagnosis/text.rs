@@ -27,7 +27,10 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
         evidence_lines(leading, if with_details { usize::MAX } else { 1 }),
     );
     writer.rows("target", report.target.as_ref().map(describe_target));
-    writer.rows("but", report.contradiction.iter().map(|found| &found.says));
+    writer.rows(
+        "but",
+        report.contradiction.iter().map(|found| &found.explanation),
+    );
 
     for line in &report.elsewhere {
         writer.rows(
@@ -42,7 +45,7 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
     } else {
         if leading.cause == Cause::CannotTell {
             // A skipped or unclear probe is often the reason why there is no cause.
-            writer.rows("from here", report.places.iter().map(describe_probe));
+            writer.rows("from here", report.probes.iter().map(describe_probe));
         }
 
         // No finding is attributed to a particular cluster or object here.
@@ -57,10 +60,10 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
         clock::write_summary(&mut writer, &report.clock);
     }
 
-    write_read_errors(&mut writer, site.map_or(&[], |site| &site.unseen));
+    write_read_errors(&mut writer, site.map_or(&[], |site| &site.failed_reads));
     writer.rows(
         "to do",
-        [format!("{}: {}", report.calls_for.as_str(), report.advice)],
+        [format!("{}: {}", report.remedy.as_str(), report.advice)],
     );
     if !with_details {
         write_omitted_counts(&mut writer, report);
@@ -96,10 +99,13 @@ fn write_details(writer: &mut TextWriter, report: &DiagnosisReport) {
         "deleted",
         deleting.map(|deleting| format!("{}: {}", deleting.name, deleting.destination)),
     );
-    writer.rows("from here", report.places.iter().map(describe_probe));
+    writer.rows("from here", report.probes.iter().map(describe_probe));
     writer.rows("also", report.others.iter().flat_map(describe_other_cause));
-    writer.rows("over", report.over.iter().flat_map(describe_other_cause));
-    writer.rows("not", site.iter().flat_map(|site| &site.not));
+    writer.rows(
+        "over",
+        report.resolved.iter().flat_map(describe_other_cause),
+    );
+    writer.rows("not", site.iter().flat_map(|site| &site.ruled_out));
     writer.rows("note", &report.notes);
     writer.findings(site.iter().flat_map(|site| site.findings.clone()));
     for clock in &report.clock {
@@ -112,7 +118,7 @@ fn write_details(writer: &mut TextWriter, report: &DiagnosisReport) {
         site.map(|site| format!("objects of {}: {}", site.cluster, site.objects)),
     );
     let logs = report
-        .looked_at
+        .logs_read
         .iter()
         .map(|log| format!("{}, {}", log.name, pluralize(log.lines, "line", "lines")));
 
@@ -293,11 +299,11 @@ fn describe_probe(probe: &ProbeSummary) -> String {
 
 /// Writes the reads that failed. Consecutive reads with the same error share a line.
 fn write_read_errors(writer: &mut TextWriter, errors: &[UnseenLine]) {
-    for group in errors.chunk_by(|left, right| left.fact == right.fact) {
+    for group in errors.chunk_by(|left, right| left.message == right.message) {
         let sources: Vec<&str> = group.iter().map(|line| line.what.as_str()).collect();
         writer.rows(
             "unchecked",
-            [format!("{}: {}", sources.join(", "), group[0].fact)],
+            [format!("{}: {}", sources.join(", "), group[0].message)],
         );
         writer.hint(INDENT + 2, group[0].hint.as_ref());
     }

@@ -47,8 +47,7 @@ pub struct PlanReport {
     /// The lines of the script for `--direct`, which makes the change without Git.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[serde(rename = "direct")]
-    // RENAME: direct_script
-    pub direct: Vec<String>,
+    pub direct_script: Vec<String>,
     /// Why leeward refused the plan, or why the push or the pull request failed.
     pub refusal: Option<RefusalLine>,
 }
@@ -125,8 +124,7 @@ pub struct ClusterReport {
     pub stage_number: (u8, u8),
     /// The storages that the failure covers.
     #[serde(rename = "from")]
-    // RENAME: failed_storages
-    pub from: Vec<String>,
+    pub failed_storages: Vec<String>,
     pub changes: Vec<BackupChange>,
     /// Schedules that stay as they are.
     pub unchanged_schedules: Vec<String>,

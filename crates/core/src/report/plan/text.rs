@@ -38,7 +38,7 @@ const UNCHECKED: [(&str, &str); 7] = [
 ];
 
 pub(super) fn render(report: &PlanReport, with_details: bool) -> StyledText {
-    if !report.direct.is_empty() {
+    if !report.direct_script.is_empty() {
         return StyledText::plain(render_direct_script(report));
     }
 
@@ -146,7 +146,7 @@ fn render_direct_script(report: &PlanReport) -> String {
     let lines = [first]
         .into_iter()
         .chain(warnings)
-        .chain(report.direct.iter().cloned());
+        .chain(report.direct_script.iter().cloned());
 
     lines
         .flat_map(|line| [line.replace('\n', " "), "\n".to_owned()])

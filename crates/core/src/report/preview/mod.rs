@@ -102,7 +102,7 @@ impl PreviewReport {
 /// Returns whether there is nothing to report about an object.
 fn is_quiet(object: &ObjectPreview) -> bool {
     object.action == ObjectAction::Unchanged
-        && object.trouble.is_none()
+        && object.error.is_none()
         && [&object.intended, &object.drift, &object.effective]
             .iter()
             .all(|changes| changes.is_empty())
@@ -112,7 +112,7 @@ fn is_quiet(object: &ObjectPreview) -> bool {
 
 /// Returns whether there is nothing to report about a root.
 fn is_quiet_root(root: &RootPreview) -> bool {
-    root.trouble.is_none() && root.findings.is_empty() && root.objects.iter().all(is_quiet)
+    root.read_error.is_none() && root.findings.is_empty() && root.objects.iter().all(is_quiet)
 }
 
 /// Returns the objects with something to report, the urgent ones first.

@@ -141,7 +141,7 @@ prop_compose! {
                 name,
             },
             action,
-            trouble: error,
+            error,
             basis: Basis::Predicted,
             intended,
             drift,
@@ -164,9 +164,9 @@ prop_compose! {
             path: RepoPath::parse(&format!("root-{number}")).unwrap(),
             method: ApplyMethod::Flux,
             findings: vec![Finding::note("some-note", text.clone())],
-            why: text,
+            detection_reason: text,
             owner: flux_kustomization,
-            trouble: None,
+            read_error: None,
             objects,
         }
     }

@@ -119,7 +119,7 @@ pub(super) fn has_warning(findings: &[Finding]) -> bool {
 /// Returns whether the object is a Secret that leeward was not asked to read.
 fn is_skipped_secret(object: &ObjectPreview) -> bool {
     let is_skipped = object
-        .trouble
+        .error
         .as_ref()
         .is_some_and(|error| error.reason == ErrorReason::NotAsked);
     object.id.is_secret() && is_skipped
@@ -148,7 +148,7 @@ pub(super) fn describe_controllers(report: &PreviewReport) -> String {
         [root] => format!(
             "controller {} ({}){basis_note}",
             method_name(root.method),
-            root.why
+            root.detection_reason
         ),
         roots => {
             let mut methods: Vec<&str> =

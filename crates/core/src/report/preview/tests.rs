@@ -32,7 +32,7 @@ fn object(id: ObjectId, action: ObjectAction) -> ObjectPreview {
     ObjectPreview {
         id,
         action,
-        trouble: None,
+        error: None,
         basis: if action == ObjectAction::CannotTell {
             Basis::Nothing
         } else {
@@ -69,9 +69,9 @@ fn root(path: &str, objects: Vec<ObjectPreview>) -> RootPreview {
     RootPreview {
         path: RepoPath::parse(path).unwrap(),
         method: ApplyMethod::Flux,
-        why: "kustomize.toolkit.fluxcd.io labels".to_owned(),
+        detection_reason: "kustomize.toolkit.fluxcd.io labels".to_owned(),
         owner: Some("Kustomization flux-system/pxc".to_owned()),
-        trouble: None,
+        read_error: None,
         findings: Vec::new(),
         objects,
     }
@@ -154,7 +154,7 @@ fn failover() -> PreviewReport {
         id("v1", "Secret", "minio-b-credentials"),
         ObjectAction::CannotTell,
     );
-    secret.trouble = Some(
+    secret.error = Some(
         RequestError::new(
             ErrorReason::NotAsked,
             "Secrets are read only where asked for",
@@ -202,7 +202,7 @@ fn mixed() -> PreviewReport {
         ObjectAction::CannotTell,
     );
     forbidden.intended = vec![change("spec.pause", Value::Null, json!(true))];
-    forbidden.trouble = Some(
+    forbidden.error = Some(
         RequestError::new(
             ErrorReason::Forbidden,
             "role of `ci` may not `get` `perconaxtradbclusters` in namespace `pxc`",
@@ -323,9 +323,9 @@ fn redacts_url_credentials_in_errors() {
         .hint("curl https://bob:hunter2@hook.example")
     };
     let mut object = object(id("v1", "ConfigMap", "haproxy"), ObjectAction::CannotTell);
-    object.trouble = Some(error());
+    object.error = Some(error());
     let mut report = report(vec![RootPreview {
-        trouble: Some(error()),
+        read_error: Some(error()),
         ..root("pxc", vec![object])
     }]);
     report.findings = vec![Finding::warn("unread", error().message)];
@@ -399,7 +399,7 @@ fn says_no_difference_only_where_everything_was_read() {
     );
 
     let mut unread = preview_with(ObjectAction::CannotTell);
-    unread.roots[0].objects[0].trouble = Some(RequestError::new(
+    unread.roots[0].objects[0].error = Some(RequestError::new(
         ErrorReason::TimedOut,
         "no answer in 10 s",
     ));
@@ -417,7 +417,7 @@ fn says_no_difference_only_where_everything_was_read() {
 
     // The prediction succeeded, but the requested dry run failed.
     let mut unverified = preview_with(ObjectAction::Unchanged);
-    unverified.roots[0].objects[0].trouble = Some(RequestError::new(
+    unverified.roots[0].objects[0].error = Some(RequestError::new(
         ErrorReason::Unreachable,
         "the connection broke",
     ));

@@ -54,12 +54,12 @@ fn write_summary(writer: &mut TextWriter, report: &PreviewReport) {
         add_problems(
             &object.id.to_string(),
             &object.findings,
-            object.trouble.as_ref(),
+            object.error.as_ref(),
         );
     }
     for root in &report.roots {
         let path = root.path.to_string();
-        add_problems(&path, &root.findings, root.trouble.as_ref());
+        add_problems(&path, &root.findings, root.read_error.as_ref());
     }
     add_problems(WHOLE_RUN, &report.findings, None);
 
@@ -152,7 +152,7 @@ fn write_root(writer: &mut TextWriter, root: &RootPreview, with_heading: bool) {
             "root {}: {} ({}){owner}",
             root.path,
             method_name(root.method),
-            root.why
+            root.detection_reason
         ));
     }
 
@@ -204,7 +204,7 @@ fn write_object(writer: &mut TextWriter, object: &ObjectPreview) {
             .iter()
             .map(|unsure| format!("{}: {}", unsure.path, unsure.why)),
     );
-    if let Some(error) = &object.trouble {
+    if let Some(error) = &object.error {
         writer.rows("trouble", [&error.message]);
         writer.hint(INDENT, error.hint.as_ref());
     }

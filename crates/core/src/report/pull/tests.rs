@@ -18,7 +18,7 @@ fn cluster(number: usize, diff: &str) -> ClusterReport {
     ClusterReport {
         cluster: format!("pxc-{number}/cluster"),
         stage_number: (1, 2),
-        from: vec!["a".to_owned()],
+        failed_storages: vec!["a".to_owned()],
         changes: Vec::new(),
         unchanged_schedules: Vec::new(),
         is_refused: false,
@@ -56,7 +56,7 @@ fn report(clusters: usize, diff: &str, reason: &str) -> PlanReport {
         },
         proposal: None,
         next: None,
-        direct: Vec::new(),
+        direct_script: Vec::new(),
         refusal: None,
     }
 }

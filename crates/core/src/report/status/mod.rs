@@ -76,8 +76,7 @@ pub struct IncidentLine {
     pub git_state: IncidentGitState,
     /// That state in a sentence.
     #[serde(rename = "fact")]
-    // RENAME: state_description
-    pub fact: String,
+    pub state_description: String,
     /// The stage in the base, else the proposed one.
     pub stage: Option<Stage>,
     /// 2 if the incident has a resume stage, otherwise 1.
@@ -158,8 +157,7 @@ pub struct LiveLine {
     /// Whether the cluster has the change and the base does not: the controller undoes it, unless the change is merged first.
     #[serde(default)]
     #[serde(rename = "is_ahead")]
-    // RENAME: is_ahead_of_git
-    pub is_ahead: bool,
+    pub is_ahead_of_git: bool,
     /// The Backups on storages that the incident left and that nothing writes to any more.
     #[serde(default)]
     pub old_backups: Vec<String>,
@@ -168,8 +166,7 @@ pub struct LiveLine {
     pub old_backups_shown_by: Option<String>,
     /// The errors of reads that failed.
     #[serde(rename = "trouble")]
-    // RENAME: read_errors
-    pub trouble: Vec<String>,
+    pub read_errors: Vec<String>,
 }
 
 /// A Backup.

@@ -70,12 +70,12 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
             .incidents
             .iter()
             .filter(has_problem)
-            .map(|line| (name(line), line.fact.clone())),
+            .map(|line| (name(line), line.state_description.clone())),
     );
     let ahead = report
         .incidents
         .iter()
-        .filter(|line| line.live.as_ref().is_some_and(|live| live.is_ahead));
+        .filter(|line| line.live.as_ref().is_some_and(|live| live.is_ahead_of_git));
     writer.grouped_messages(ahead.map(|line| (name(line), AHEAD_OF_GIT.to_owned())));
     clock::write_summary(
         writer,
@@ -86,7 +86,7 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
     );
 
     let read_errors = report.incidents.iter().flat_map(|line| {
-        let errors = line.live.iter().flat_map(|live| &live.trouble);
+        let errors = line.live.iter().flat_map(|live| &live.read_errors);
         errors.map(|message| {
             (
                 line.cluster.as_deref().unwrap_or(WHOLE_RUN),
@@ -174,7 +174,7 @@ fn write_details(writer: &mut TextWriter, line: &IncidentLine) {
         .unwrap_or_default();
     writer.line("");
     writer.line(&format!("{}{cluster_suffix}", line.incident));
-    writer.rows("state", [&line.fact]);
+    writer.rows("state", [&line.state_description]);
     writer.rows("cause", Some(&line.cause).filter(|cause| !cause.is_empty()));
     let compare = line
         .proposed
@@ -219,10 +219,10 @@ fn describe_live_state(live: &LiveLine) -> Vec<String> {
     };
 
     let errors = live
-        .trouble
+        .read_errors
         .iter()
         .map(|error| format!("not read: {error}"));
-    let ahead = live.is_ahead.then(|| AHEAD_OF_GIT.to_owned());
+    let ahead = live.is_ahead_of_git.then(|| AHEAD_OF_GIT.to_owned());
     state
         .into_iter()
         .chain(ahead)

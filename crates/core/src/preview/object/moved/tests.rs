@@ -112,7 +112,7 @@ fn reports_deletion(object: &ObjectPreview) -> bool {
 fn outcome_is_unknown_if_the_controllers_can_run_in_either_order() {
     for method in METHODS {
         let (old, new) = preview_move(method, &owner(method, "pxc"), &owner(method, "new"));
-        let reasons = [&old, &new].map(|object| object.trouble.as_ref().map(|error| error.reason));
+        let reasons = [&old, &new].map(|object| object.error.as_ref().map(|error| error.reason));
         assert_eq!(
             (old.action, new.action),
             (ObjectAction::CannotTell, ObjectAction::CannotTell),
@@ -149,7 +149,7 @@ fn outcome_is_unknown_if_the_controllers_can_run_in_either_order() {
     );
 
     let hint = "kubectl annotate perconaxtradbcluster.pxc.percona.com cluster1 -n pxc kustomize.toolkit.fluxcd.io/prune=disabled";
-    assert_eq!(old.trouble.unwrap().hint_text().as_deref(), Some(hint));
+    assert_eq!(old.error.unwrap().hint_text().as_deref(), Some(hint));
 }
 
 #[test]
@@ -290,7 +290,7 @@ fn move_between_flux_and_argo_cd_deletes_the_object() {
         (old.action, new.action),
         (ObjectAction::Delete, ObjectAction::CannotTell)
     );
-    assert_eq!(new.trouble.unwrap().reason, ErrorReason::Undecided);
+    assert_eq!(new.error.unwrap().reason, ErrorReason::Undecided);
 
     let mut healing = argo;
     healing["spec"]["syncPolicy"]["automated"]["selfHeal"] = true.into();
