@@ -1,6 +1,7 @@
 //! Sets `LEEWARD_COMMIT` to the commit that a release is built from. `leeward --version` prints it.
 //!
-//! The script reads Git's files directly, so the build does not need `git`. If it finds no commit, the value is `unknown`.
+//! The script reads Git's files directly, so the build does not need `git`. If it finds no commit,
+//! the value is `unknown`.
 
 use std::path::{Path, PathBuf};
 
@@ -49,7 +50,8 @@ fn find_commit(root: &Path) -> Option<String> {
         return parse_commit_id(&text);
     }
 
-    // The branch is packed. Its next commit creates a ref file, which Cargo cannot watch yet, so watch the reflog instead.
+    // The branch is packed. Its next commit creates a ref file, which Cargo cannot watch yet, so
+    // watch the reflog instead.
     read_and_watch(&git_dir.join("logs/HEAD"));
     let packed = read_and_watch(&common_dir.join("packed-refs"))?;
     parse_commit_id(

@@ -1,7 +1,8 @@
 //! Defines and parses the command line. [`crate::commands`] acts on the result.
 //!
-//! clap turns the doc comments of commands, flags and values into help text. Scripts depend on the names of flags and
-//! variables (see `docs/command-line.md`). Field names are clap's argument ids, which other modules refer to.
+//! clap turns the doc comments of commands, flags and values into help text. Scripts depend on the
+//! names of flags and variables (see `docs/command-line.md`). Field names are clap's argument ids,
+//! which other modules refer to.
 
 mod backups;
 mod build;
@@ -147,7 +148,8 @@ pub enum CliCommand {
     },
     /// Print the manual page
     Man,
-    /// `leeward` without a command, which shows the state of the repository and suggests a next step.
+    /// `leeward` without a command, which shows the state of the repository and suggests a next
+    /// step.
     #[command(skip)]
     Overview(Box<StatusArgs>),
 }
@@ -209,7 +211,8 @@ pub struct ClusterArgs {
     #[arg(long, env = "LEEWARD_CONTEXT", value_name = "NAME")]
     pub context: Option<String>,
 
-    /// Kubeconfig file [default: `KUBECONFIG`, else ~/.kube/config, else the service account of the pod]
+    /// Kubeconfig file [default: `KUBECONFIG`, else ~/.kube/config, else the service account of the
+    /// pod]
     #[arg(long, env = "LEEWARD_KUBECONFIG", value_name = "FILE")]
     pub kubeconfig: Option<PathBuf>,
 }

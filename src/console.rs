@@ -1,4 +1,5 @@
-//! Writes reports to stdout, and notes, errors and prompts to stderr. No other module writes to these streams.
+//! Writes reports to stdout, and notes, errors and prompts to stderr. No other module writes to
+//! these streams.
 
 pub mod progress;
 
@@ -78,7 +79,8 @@ impl Console {
         }
     }
 
-    /// Asks the user to pick one of `options`, each a name and a description, and returns its index.
+    /// Asks the user to pick one of `options`, each a name and a description, and returns its
+    /// index.
     ///
     /// Returns `None` if the session is not interactive or the input is empty.
     pub fn pick(&self, question: &str, options: &[[String; 2]]) -> Option<usize> {

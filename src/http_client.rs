@@ -1,6 +1,7 @@
 //! Configures the HTTP client for forges and S3, and explains why a request got no response.
 //!
-//! The explanations never quote a library's error, because it can contain a proxy URL with a password.
+//! The explanations never quote a library's error, because it can contain a proxy URL with a
+//! password.
 
 use std::error::Error;
 use std::io::{self, ErrorKind};
@@ -114,7 +115,8 @@ pub(crate) fn classify_connection_error(
                 format!("connecting to `{server}` took too long"),
             )
         }
-        // This also happens if the server is shutting down, or if its load balancer has no backend left.
+        // This also happens if the server is shutting down, or if its load balancer has no backend
+        // left.
         _ if mentions(&["tls handshake eof"]) => {
             let reason = "it is stopping, or does not use TLS";
             (
@@ -153,7 +155,8 @@ pub(crate) fn interrupted_message(server: &str) -> String {
     format!("the connection to `{server}` broke before the answer was complete")
 }
 
-/// Returns a builder for a client that neither retries nor follows redirects, which could leak keys and tokens.
+/// Returns a builder for a client that neither retries nor follows redirects, which could leak keys
+/// and tokens.
 pub(crate) fn builder() -> ClientBuilder {
     if CryptoProvider::get_default().is_none() {
         // This fails only if another thread has just installed the same provider.

@@ -1,10 +1,14 @@
-//! leeward moves the backups of Percona XtraDB Cluster to another storage by pull request when their storage fails.
+//! leeward moves the backups of Percona XtraDB Cluster to another storage by pull request when
+//! their storage fails.
 //!
-//! The pure decisions are in `leeward_core`, whose modules are re-exported here. This crate adds the I/O:
+//! The pure decisions are in `leeward_core`, whose modules are re-exported here. This crate adds
+//! the I/O:
 //!
-//! - The adapters [`git`], [`builder`], [`kubernetes`], [`forge`] and [`s3`] talk to external systems.
+//! - The adapters [`git`], [`builder`], [`kubernetes`], [`forge`] and [`s3`] talk to external
+//!   systems.
 //! - [`workflow`] combines the adapters with the decisions.
-//! - [`cli`] parses the command line, [`commands`] calls the workflows, and [`console`] prints the results.
+//! - [`cli`] parses the command line, [`commands`] calls the workflows, and [`console`] prints the
+//!   results.
 
 pub mod builder;
 pub mod cli;

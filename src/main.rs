@@ -136,7 +136,8 @@ fn report_parse_error(error: &clap::Error) -> ExitCode {
     ExitCode::from(FailureKind::Usage.exit_code())
 }
 
-/// Returns whether a command line that failed to parse, or else the environment, selects JSON output.
+/// Returns whether a command line that failed to parse, or else the environment, selects JSON
+/// output.
 #[expect(
     clippy::disallowed_methods,
     reason = "clap returns no values if parsing fails"
@@ -161,7 +162,8 @@ fn is_json_requested() -> bool {
     }
 }
 
-/// Runs the command. If it needs a decision and a user is at the terminal, asks for it and runs the command again.
+/// Runs the command. If it needs a decision and a user is at the terminal, asks for it and runs the
+/// command again.
 fn run(
     cli: &mut Cli,
     console: &Console,

@@ -1,7 +1,8 @@
 //! Runs an external program with limits on its time and output.
 //!
-//! The program gets no stdin and its own process group, so that a timeout also kills its children. Its output goes to
-//! temporary files. A pipe would block while a long-lived child, such as a shared SSH connection, keeps it open.
+//! The program gets no stdin and its own process group, so that a timeout also kills its children.
+//! Its output goes to temporary files. A pipe would block while a long-lived child, such as a
+//! shared SSH connection, keeps it open.
 
 use std::fs::File;
 use std::io::{Read as _, Seek as _};
@@ -92,7 +93,8 @@ fn read_from_start(file: &mut File, max_output_bytes: u64) -> anyhow::Result<Str
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-/// Waits for the child to exit. Returns `None` at the timeout, or as soon as `should_stop` returns true.
+/// Waits for the child to exit. Returns `None` at the timeout, or as soon as `should_stop` returns
+/// true.
 fn wait(
     child: &mut Child,
     timeout: Duration,

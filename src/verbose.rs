@@ -1,7 +1,9 @@
-//! Tracks slow calls (requests, builds, waits and runs of `git`) for `--verbose` and for the progress line.
+//! Tracks slow calls (requests, builds, waits and runs of `git`) for `--verbose` and for the
+//! progress line.
 //!
-//! The code that makes a call keeps a `tracing` span open while it runs. The span's fields are printed, so they must
-//! not contain headers or bodies. Spans and events of dependencies are ignored, because they can contain credentials.
+//! The code that makes a call keeps a `tracing` span open while it runs. The span's fields are
+//! printed, so they must not contain headers or bodies. Spans and events of dependencies are
+//! ignored, because they can contain credentials.
 
 use std::collections::HashMap;
 use std::fmt::Debug;
@@ -20,7 +22,8 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 const PROGRESS_DELAY: Duration = Duration::from_secs(1);
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Logs a numbered line when each call starts and another when it ends, which shows the call that hangs.
+/// Logs a numbered line when each call starts and another when it ends, which shows the call that
+/// hangs.
 pub fn log_calls(log: impl Fn(&str) + Send + Sync + 'static) {
     create_subscriber(Arc::default(), log).init();
 }

@@ -36,8 +36,8 @@ pub struct BuildOutput {
 }
 
 impl BuildOutput {
-    /// Makes the changes that Flux makes after a build: sets `spec.targetNamespace` and substitutes variables.
-    /// The `text` fields are not updated.
+    /// Makes the changes that Flux makes after a build: sets `spec.targetNamespace` and substitutes
+    /// variables. The `text` fields are not updated.
     #[must_use]
     pub fn with_flux_changes(mut self, root: &Root) -> Self {
         // An owner is a Flux `Kustomization` or an Argo CD `Application` that deploys the folder.

@@ -1,4 +1,5 @@
-//! Calls the built-in kustomize implementation, and converts its output and errors to leeward's types.
+//! Calls the built-in kustomize implementation, and converts its output and errors to leeward's
+//! types.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +13,8 @@ use crate::suggestion::Hint;
 /// The name in reports. Section 1.6 of `docs/kustomize.md` explains the range of versions.
 pub(super) const NAME: &str = "the built-in builder (kustomize 5.5 to 5.8)";
 
-/// Builds like the given kustomize version. Also returns the features in use that other versions treat differently.
+/// Builds like the given kustomize version. Also returns the features in use that other versions
+/// treat differently.
 pub(super) fn build(
     task: &BuildTask,
     cache: &Cache,

@@ -1,7 +1,9 @@
-//! Compares the output of the built-in builder with that of the external program, for `--builder verify`.
+//! Compares the output of the built-in builder with that of the external program, for
+//! `--builder verify`.
 //!
-//! In a partial build (see [`Extent`]), only the built-in builder really stops early. The program still runs the last
-//! steps, which drop local objects and update references to renamed ones. These effects and the order are ignored.
+//! In a partial build (see [`Extent`]), only the built-in builder really stops early. The program
+//! still runs the last steps, which drop local objects and update references to renamed ones. These
+//! effects and the order are ignored.
 
 use std::collections::BTreeSet;
 
@@ -96,8 +98,8 @@ fn updated_reference_names(program: &BuildOutput, extent: Extent) -> BTreeSet<&s
     }
 }
 
-/// Returns the JSON pointer of the first difference. Ignores a reference that was updated in `right`:
-/// a string such as `db` that became `prod-db`, where that is one of `names`.
+/// Returns the JSON pointer of the first difference. Ignores a reference that was updated in
+/// `right`: a string such as `db` that became `prod-db`, where that is one of `names`.
 fn first_different_path(
     left: &Value,
     right: &Value,

@@ -1,4 +1,5 @@
-//! Detects the kustomize version that deploys a repository, from the Flux or Argo CD image in its manifests.
+//! Detects the kustomize version that deploys a repository, from the Flux or Argo CD image in its
+//! manifests.
 
 use std::sync::LazyLock;
 
@@ -9,7 +10,8 @@ use crate::kustomize::encoding::likely_text;
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::{ReadError, Version};
 
-/// Returns `None` if the repository has no controller image, or several with different kustomize versions.
+/// Returns `None` if the repository has no controller image, or several with different kustomize
+/// versions.
 pub(super) fn detect(task: &BuildTask) -> Result<Option<Version>, ReadError> {
     // A local build sees the whole file system, so search only the enclosing Git work tree.
     let mut top = task.root.as_str();

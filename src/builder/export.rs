@@ -1,7 +1,8 @@
 //! Copies the files that a build reads to a temporary folder, so that an external program
 //! (`kustomize` or `kubectl`) can run it. The *root* is the folder with the kustomization to build.
 //!
-//! Paths and symbolic links are preserved, so the program's load restrictor behaves as it would in a checkout.
+//! Paths and symbolic links are preserved, so the program's load restrictor behaves as it would in
+//! a checkout.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -112,7 +113,8 @@ impl ExportedRoot {
         }
 
         let bytes = read_build_input(files, path)?;
-        // Refuse excessive YAML aliases, which kubectl 1.32 expands until it runs out of time or memory.
+        // Refuse excessive YAML aliases, which kubectl 1.32 expands until it runs out of time or
+        // memory.
         if let Ok(text) = encoding::text(&bytes) {
             yaml::check_aliases(&text)?;
         }

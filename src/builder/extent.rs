@@ -1,22 +1,24 @@
 //! Makes `kustomize` or `kubectl` produce a partial build, which shows the objects as a patch will
 //! see them.
 //!
-//! The program cannot stop early, so the fields of later phases are removed from the root's kustomization instead.
-//! Section 1.1 of `docs/kustomize.md` lists the phases.
+//! The program cannot stop early, so the fields of later phases are removed from the root's
+//! kustomization instead. Section 1.1 of `docs/kustomize.md` lists the phases.
 
 use serde_json::{Map, Value, json};
 
 use super::Extent;
 use crate::discovery::kustomization::Kustomization;
 
-/// The fields for loading and generating resources. They are in lower case, because kustomize ignores case.
+/// The fields for loading and generating resources. They are in lower case, because kustomize
+/// ignores case.
 const ACCUMULATION_FIELDS: &str = "apiversion kind metadata resources bases components configmapgenerator secretgenerator generators \
     generatoroptions configurations crds openapi helmcharts helmglobals";
 /// The transformers that run first.
 const PATCH_FIELDS: [&str; 2] = ["patchesstrategicmerge", "patches"];
 
 /// Returns the kustomization without the fields that run after `extent`, which must not be `Whole`.
-/// Also turns off sorting and the hash suffixes of generated names, because those are the last steps of a build.
+/// Also turns off sorting and the hash suffixes of generated names, because those are the last
+/// steps of a build.
 pub(super) fn remove_later_fields(kustomization: &Kustomization, extent: Extent) -> Value {
     let is_kept = |key: &str| {
         let key = key.to_ascii_lowercase();

@@ -8,7 +8,8 @@ use std::sync::Arc;
 use crate::kustomize::FILE_BYTES;
 use crate::kustomize::files::{Entry, Files, ReadError};
 
-/// The whole file system. Paths are relative to `/`, so that a kustomization can refer to folders outside of its own.
+/// The whole file system. Paths are relative to `/`, so that a kustomization can refer to folders
+/// outside of its own.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct LocalFiles;
 
@@ -51,7 +52,8 @@ fn relative_link_target(path: &Path, target: &Path) -> String {
     let text = target.to_string_lossy();
     match text.strip_prefix('/') {
         Some(rest) => {
-            // Two components are not folders to climb out of: the leading `/` and the link's own name.
+            // Two components are not folders to climb out of: the leading `/` and the link's own
+            // name.
             let depth = path.components().count().saturating_sub(2);
             "../".repeat(depth) + rest
         }
@@ -59,8 +61,9 @@ fn relative_link_target(path: &Path, target: &Path) -> String {
     }
 }
 
-/// Checks the file type before opening, because opening a pipe blocks until it has a writer. The size limit is applied
-/// while reading, because a file can grow, and those in `/proc` report no size.
+/// Checks the file type before opening, because opening a pipe blocks until it has a writer. The
+/// size limit is applied while reading, because a file can grow, and those in `/proc` report no
+/// size.
 fn read_regular_file(path: &Path) -> io::Result<Vec<u8>> {
     require_regular_file(&fs::metadata(path)?)?;
     let file = fs::File::open(path)?;
@@ -129,7 +132,8 @@ mod tests {
     use crate::kustomize::restrict::Restrictor;
     use crate::model::path::RepoPath;
 
-    /// Returns the error from building `folder`, or from exporting it for the program. Panics if that hangs.
+    /// Returns the error from building `folder`, or from exporting it for the program. Panics if
+    /// that hangs.
     fn build_error(folder: &Path, choice: BuilderChoice) -> String {
         let root = RepoPath::parse(folder.to_str().expect("UTF-8").trim_start_matches('/'))
             .expect("a path");

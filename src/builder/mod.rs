@@ -1,7 +1,8 @@
-//! Builds kustomizations, with the built-in implementation or with an external program (`kustomize` or `kubectl`).
+//! Builds kustomizations, with the built-in implementation or with an external program (`kustomize`
+//! or `kubectl`).
 //!
-//! By default, the program runs only for features that the built-in builder lacks. Their output can differ, so
-//! [`Builder`] records which one it used, and reports show that.
+//! By default, the program runs only for features that the built-in builder lacks. Their output can
+//! differ, so [`Builder`] records which one it used, and reports show that.
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeSet;
@@ -69,7 +70,8 @@ pub struct Builder {
     cache: Arc<Cache>,
     /// A description of each implementation that has built a root.
     used_builders: RefCell<BTreeSet<String>>,
-    /// The kustomize version that the built-in builder emulates. It is looked up only if the output depends on it.
+    /// The kustomize version that the built-in builder emulates. It is looked up only if the output
+    /// depends on it.
     version: OnceCell<Version>,
     /// The features in the built roots that kustomize versions treat differently.
     differences: RefCell<BTreeSet<&'static str>>,
@@ -145,10 +147,11 @@ impl Builder {
             .join(", ")
     }
 
-    /// Returns notes for the user if the program replaced the built-in builder, if its version is unknown, or if the
-    /// output depends on the kustomize version.
+    /// Returns notes for the user if the program replaced the built-in builder, if its version is
+    /// unknown, or if the output depends on the kustomize version.
     pub fn notes(&self) -> Vec<String> {
-        // With `--builder verify`, the program always runs, so only an unknown version is worth a note.
+        // With `--builder verify`, the program always runs, so only an unknown version is worth a
+        // note.
         let mentions_program =
             self.choice != BuilderChoice::Verify || self.unknown_program().is_some();
         let needs_note = |name: &&String| mentions_program && *name != builtin::NAME;
@@ -190,7 +193,8 @@ impl Builder {
     /// Builds the folder `root` in `files`.
     ///
     /// # Errors
-    /// Fails if the kustomization is invalid, or if the program is needed but is missing or times out.
+    /// Fails if the kustomization is invalid, or if the program is needed but is missing or times
+    /// out.
     pub fn build(
         &self,
         files: &dyn Files,
@@ -258,8 +262,8 @@ impl Builder {
         };
 
         let program_result = match (self.build_with_program(task, None), &builtin_result) {
-            // leeward refused to even copy the files for the program, and the built-in builder rejects them
-            // too. That counts as agreement.
+            // leeward refused to even copy the files for the program, and the built-in builder
+            // rejects them too. That counts as agreement.
             (Err(error), Err(refusal)) if kind_of(&error) == FailureKind::Refused => {
                 return Err(refusal.clone().into());
             }
@@ -309,7 +313,8 @@ impl Builder {
         Ok(Ok(built))
     }
 
-    /// Returns the program's version if the builders are compared, and otherwise the version inside Flux or Argo CD.
+    /// Returns the program's version if the builders are compared, and otherwise the version inside
+    /// Flux or Argo CD.
     fn version_to_emulate(&self, task: &BuildTask) -> anyhow::Result<Version> {
         if let Some(version) = self.version.get() {
             return Ok(*version);

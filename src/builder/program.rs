@@ -1,6 +1,7 @@
 //! Finds and runs the external `kustomize` or `kubectl` program.
 //!
-//! It always runs on a temporary copy of the files, never in the user's work tree, and cannot download anything.
+//! It always runs on a temporary copy of the files, never in the user's work tree, and cannot
+//! download anything.
 
 use std::cell::OnceCell;
 use std::env;
@@ -45,7 +46,8 @@ impl KustomizeProgram {
             .find_map(|(is_kubectl, name)| {
                 let mut folders = path.into_iter().flat_map(env::split_paths);
                 let found = folders.find_map(|folder| find_executable(&folder, name))?;
-                // The program runs in another folder. Links are not resolved, because some programs check their own name.
+                // The program runs in another folder. Links are not resolved, because some programs
+                // check their own name.
                 let path = std::path::absolute(&found).unwrap_or(found);
                 Some(Self {
                     is_kubectl,
@@ -65,7 +67,8 @@ impl KustomizeProgram {
         }
     }
 
-    /// The outer error means that the program could not run, and the inner one that it rejected the kustomization.
+    /// The outer error means that the program could not run, and the inner one that it rejected the
+    /// kustomization.
     pub(super) fn build(&self, task: &BuildTask) -> anyhow::Result<Result<BuildOutput, Failure>> {
         let export = ExportedRoot::create(task.files, task.root)?;
         if task.extent != Extent::Whole {
@@ -120,7 +123,8 @@ impl KustomizeProgram {
         Version::of_release(self.version()?)
     }
 
-    /// Returns whether the program is newer than every version that the built-in builder can emulate.
+    /// Returns whether the program is newer than every version that the built-in builder can
+    /// emulate.
     pub(super) fn is_newer(&self) -> bool {
         let components = |text: &str| -> Vec<u32> {
             text.trim_start_matches('v')

@@ -1,4 +1,5 @@
-//! Runs `kustomize` or `kubectl` without network access or user configuration, and limits its time and output.
+//! Runs `kustomize` or `kubectl` without network access or user configuration, and limits its time
+//! and output.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -37,8 +38,8 @@ pub(super) fn run(
     Err(failure.into())
 }
 
-/// Clears the environment except for the search path, and blocks downloads: Git may use no transport, and HTTP
-/// requests go to a proxy on a closed port.
+/// Clears the environment except for the search path, and blocks downloads: Git may use no
+/// transport, and HTTP requests go to a proxy on a closed port.
 fn isolate(command: &mut Command, home: &Path) {
     command.env_clear();
     command.envs(

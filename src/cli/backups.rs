@@ -50,8 +50,8 @@ pub struct BackupsArgs {
 
     /// Print a shell script that copies backups and binlogs to TARGET
     ///
-    /// TARGET is a storage of the cluster, or a target from leeward.yaml. Without --storage, the script
-    /// copies everything that is not already on the same S3 server as TARGET.
+    /// TARGET is a storage of the cluster, or a target from leeward.yaml. Without --storage, the
+    /// script copies everything that is not already on the same S3 server as TARGET.
     #[arg(
         long,
         env = "LEEWARD_COPY_TO",
@@ -65,7 +65,8 @@ pub struct BackupsArgs {
     #[arg(help_heading = "Repository", default_value = ".")]
     pub repo: PathBuf,
 
-    /// Git revision to read leeward.yaml from [default: the remote's default branch, else the checked-out one]
+    /// Git revision to read leeward.yaml from [default: the remote's default branch, else the
+    /// checked-out one]
     #[arg(
         long,
         env = "LEEWARD_BASE",
@@ -75,8 +76,8 @@ pub struct BackupsArgs {
     pub base: Option<String>,
 
     /// Not a flag. The parser stores `"--copy-to"` here if the user typed it without `--context` or
-    /// `--kubeconfig`. Copying must not rely on the current context, so the command then fails unless
-    /// `leeward.yaml` names one.
+    /// `--kubeconfig`. Copying must not rely on the current context, so the command then fails
+    /// unless `leeward.yaml` names one.
     #[arg(skip)]
     pub flag_without_context: Option<String>,
 }

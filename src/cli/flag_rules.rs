@@ -1,8 +1,9 @@
 //! The flags that exclude or require each other.
 //!
-//! clap's `conflicts_with` and `requires` treat a variable like a flag on the command line. Pipelines set `LEEWARD_*`
-//! variables once for many commands, so here a flag overrides a conflicting variable, and an unused variable is no error.
-//! Flags are named by their argument ids, such as `no_sign`.
+//! clap's `conflicts_with` and `requires` treat a variable like a flag on the command line.
+//! Pipelines set `LEEWARD_*` variables once for many commands, so here a flag overrides a
+//! conflicting variable, and an unused variable is no error. Flags are named by their argument ids,
+//! such as `no_sign`.
 
 use clap::ArgMatches;
 use clap::error::ErrorKind;
@@ -114,7 +115,8 @@ const REQUIREMENTS: &[FlagRequirement] = &[
 /// The flags that the definition of a new storage cannot do without.
 const STORAGE_FLAGS: [&str; 4] = ["bucket", "credentials_secret", "endpoint", "size"];
 
-/// Checks the rules of a command. Returns the first flag whose variable has to be ignored to satisfy them.
+/// Checks the rules of a command. Returns the first flag whose variable has to be ignored to
+/// satisfy them.
 ///
 /// # Errors
 /// Fails if ignoring a variable cannot satisfy a rule.
@@ -155,8 +157,8 @@ pub(super) fn find_variable_to_ignore(
         let Some(variable) = flags.iter().copied().find(|flag| is_set(matches, flag)) else {
             continue;
         };
-        // Without `--to`, `LEEWARD_ENDPOINT` is the only destination that the user named. Ignoring it
-        // could send the backups somewhere else, so report what is missing.
+        // Without `--to`, `LEEWARD_ENDPOINT` is the only destination that the user named. Ignoring
+        // it could send the backups somewhere else, so report what is missing.
         if variable == "endpoint" && !is_set(matches, "to") {
             return Err(missing_flag_error(variable, missing));
         }
@@ -169,7 +171,8 @@ pub(super) fn find_variable_to_ignore(
     Ok(None)
 }
 
-/// Returns whether the command line or a variable sets a flag. `false` and `--dry-run none` count as not set.
+/// Returns whether the command line or a variable sets a flag. `false` and `--dry-run none` count
+/// as not set.
 pub(super) fn is_set(matches: &ArgMatches, flag: &str) -> bool {
     let is_given = matches
         .value_source(flag)

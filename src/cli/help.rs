@@ -1,9 +1,11 @@
-//! Lays out the help pages. `-h` shows up to five main flags and two examples, and `--help` shows all flags.
+//! Lays out the help pages. `-h` shows up to five main flags and two examples, and `--help` shows
+//! all flags.
 
 use clap::builder::Resettable;
 use clap::{Arg, Command};
 
-/// The display order of the first flag that only `--help` shows. Lower numbers are left for the main flags.
+/// The display order of the first flag that only `--help` shows. Lower numbers are left for the
+/// main flags.
 const FIRST_DETAIL_ORDER: usize = 10;
 
 struct ShortHelp {
@@ -195,7 +197,8 @@ pub(super) fn arrange(command: Command) -> Command {
     })
 }
 
-/// Replaces the help of the shared `--context` flag in one command. `-h` shows only the first paragraph.
+/// Replaces the help of the shared `--context` flag in one command. `-h` shows only the first
+/// paragraph.
 pub(super) fn describe_context(help: &'static str) -> impl Fn(Arg) -> Arg {
     let first_paragraph = help.split("\n\n").next();
     move |arg| {
@@ -238,7 +241,8 @@ mod tests {
     #[test]
     fn every_example_parses() {
         for (line, _) in SHORT_HELP.iter().flat_map(|help| help.examples) {
-            // Cut the leeward command out of shell syntax such as `source <(...)` or `... | source`.
+            // Cut the leeward command out of shell syntax such as `source <(...)` or
+            // `... | source`.
             let leeward = &line[line.find("leeward").expect("an example names the program")..];
             let words: Vec<&str> = leeward
                 .split([' ', ')'])

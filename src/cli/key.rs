@@ -13,12 +13,14 @@ use serde::Serialize;
 pub struct KeyArgs {
     /// The file with the new key, as lines `AWS_ACCESS_KEY_ID=…` and `AWS_SECRET_ACCESS_KEY=…`
     ///
-    /// If there is no such file, leeward makes a key on MinIO and writes it there. The file has to be outside of the repository.
+    /// If there is no such file, leeward makes a key on MinIO and writes it there. The file has to
+    /// be outside of the repository.
     #[arg(long, env = "LEEWARD_CREDENTIALS", value_name = "FILE")]
     #[arg(help_heading = "Key", required = true)]
     pub credentials: PathBuf,
 
-    /// File with an admin key that can create other keys [default: `MINIO_ROOT_USER` and `MINIO_ROOT_PASSWORD`]
+    /// File with an admin key that can create other keys [default: `MINIO_ROOT_USER` and
+    /// `MINIO_ROOT_PASSWORD`]
     #[arg(
         long,
         env = "LEEWARD_ADMIN_CREDENTIALS",
@@ -116,7 +118,8 @@ pub struct KeyArgs {
     #[arg(help_heading = "Cluster")]
     pub context: Vec<String>,
 
-    /// Kubeconfig file [default: `KUBECONFIG`, else ~/.kube/config, else the service account of the pod]
+    /// Kubeconfig file [default: `KUBECONFIG`, else ~/.kube/config, else the service account of the
+    /// pod]
     #[arg(
         long,
         env = "LEEWARD_KUBECONFIG",
@@ -135,7 +138,8 @@ pub struct KeyArgs {
     #[arg(help_heading = "Repository", default_value = ".")]
     pub repo: PathBuf,
 
-    /// Revision of the repository to read [default: the remote's default branch, else the checked-out one]
+    /// Revision of the repository to read [default: the remote's default branch, else the
+    /// checked-out one]
     #[arg(
         long,
         env = "LEEWARD_BASE",
@@ -144,8 +148,9 @@ pub struct KeyArgs {
     )]
     pub base: Option<String>,
 
-    /// Not a flag. The parser stores `"--revoke"` or `"--read-secrets"` here if the user typed it without
-    /// `--context` or `--kubeconfig`. The command then fails unless `leeward.yaml` names a context.
+    /// Not a flag. The parser stores `"--revoke"` or `"--read-secrets"` here if the user typed it
+    /// without `--context` or `--kubeconfig`. The command then fails unless `leeward.yaml` names a
+    /// context.
     #[arg(skip)]
     pub flag_without_context: Option<String>,
 }

@@ -1,4 +1,5 @@
-//! Parses the command line, and fills in the values that depend on whether a flag or only its variable was set.
+//! Parses the command line, and fills in the values that depend on whether a flag or only its
+//! variable was set.
 
 use std::ffi::OsString;
 
@@ -30,7 +31,8 @@ impl Cli {
         )
     }
 
-    /// Parses `args` as a request for the overview, if `error` from the first attempt is about a missing command.
+    /// Parses `args` as a request for the overview, if `error` from the first attempt is about a
+    /// missing command.
     pub fn parse_overview(
         args: impl IntoIterator<Item = impl Into<OsString>>,
         error: &clap::Error,
@@ -113,7 +115,8 @@ fn add_usage(error: clap::Error, program: &mut Command, command_name: &str) -> c
     )
 }
 
-/// Turns `--cluster -/NAME` into `--cluster=-/NAME`. Reports write an unknown namespace as `-`, which looks like a flag.
+/// Turns `--cluster -/NAME` into `--cluster=-/NAME`. Reports write an unknown namespace as `-`,
+/// which looks like a flag.
 fn attach_cluster_names(args: impl Iterator<Item = OsString>) -> Vec<OsString> {
     let mut attached: Vec<OsString> = Vec::new();
     for arg in args {
@@ -156,7 +159,8 @@ fn resolve_flags(command: &mut CliCommand, matches: &ArgMatches) -> Result<(), c
 }
 
 fn resolve_plan(args: &mut PlanArgs, matches: &ArgMatches) {
-    // Pipelines set `LEEWARD_CONTEXT` for other commands, and rely on `plan` working without a cluster.
+    // Pipelines set `LEEWARD_CONTEXT` for other commands, and rely on `plan` working without a
+    // cluster.
     let uses_cluster = args.direct || find_on_command_line(matches, SERVER_FLAGS).is_some();
     if uses_cluster && args.live.is_explicit() {
         args.recovery.incident.live_cluster = Some(args.live.clone());
@@ -193,7 +197,8 @@ fn find_flag_without_context(matches: &ArgMatches, flags: &[&'static str]) -> Op
     find_on_command_line(matches, flags).map(long_name)
 }
 
-/// Adds the file operands to `--log`. Evidence on the command line overrides the variables for logs and the API server.
+/// Adds the file operands to `--log`. Evidence on the command line overrides the variables for logs
+/// and the API server.
 fn resolve_evidence(args: &mut DiagnoseArgs, matches: &ArgMatches) {
     let evidence = &mut args.evidence;
     if !evidence.files.is_empty() && !is_on_command_line(matches, "log") {

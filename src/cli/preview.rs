@@ -53,7 +53,8 @@ pub struct ChangeArgs {
     )]
     pub cluster: Vec<String>,
 
-    /// Which files a kustomization may read [default: none if Flux deploys the root, else root-only]
+    /// Which files a kustomization may read [default: none if Flux deploys the root, else
+    /// root-only]
     #[arg(long, env = "LEEWARD_LOAD_RESTRICTOR")]
     pub load_restrictor: Option<LoadRestrictor>,
 }

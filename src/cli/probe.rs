@@ -1,4 +1,5 @@
-//! The flags of `leeward diagnose` that control probes: test requests from this machine to an S3 storage.
+//! The flags of `leeward diagnose` that control probes: test requests from this machine to an S3
+//! storage.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -26,12 +27,13 @@ pub struct ProbeArgs {
 
     /// File with the keys of a storage, repeatable
     ///
-    /// The file can be in the format of a shell, the AWS tools, MinIO or Kubernetes. If it has several
-    /// accounts, `AWS_PROFILE` selects one. Without `STORAGE=`, the keys are for the storage that failed.
+    /// The file can be in the format of a shell, the AWS tools, MinIO or Kubernetes. If it has
+    /// several accounts, `AWS_PROFILE` selects one. Without `STORAGE=`, the keys are for the
+    /// storage that failed.
     ///
-    /// Without this flag, the keys come from the storage's Secret if --read-secrets is set. Otherwise
-    /// they come from `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`, which may
-    /// belong to another service.
+    /// Without this flag, the keys come from the storage's Secret if --read-secrets is set.
+    /// Otherwise they come from `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and
+    /// `AWS_SESSION_TOKEN`, which may belong to another service.
     #[arg(long, env = "LEEWARD_CREDENTIALS", value_delimiter = ',')]
     #[arg(value_name = "[STORAGE=]FILE")]
     pub credentials: Vec<String>,
@@ -44,7 +46,8 @@ pub struct ProbeArgs {
     #[arg(long, env = "LEEWARD_CA_FILE", value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
 
-    /// Overall time limit in seconds for cluster reads and probes [default: 10, or 30 with --as-target]
+    /// Overall time limit in seconds for cluster reads and probes [default: 10, or 30 with
+    /// --as-target]
     #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "SECONDS")]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=3_600))]
     pub timeout: Option<u64>,
@@ -55,7 +58,8 @@ pub struct ProbeArgs {
 
     /// Also write, read and delete a test object of 1 MiB
     ///
-    /// Only this finds a full disk, a used-up quota and most missing rights. The object is `PREFIX/leeward-probe-…`.
+    /// Only this finds a full disk, a used-up quota and most missing rights. The object is
+    /// `PREFIX/leeward-probe-…`.
     #[arg(long, env = "LEEWARD_WRITE_PROBE", value_parser = BoolishValueParser::new())]
     pub write_probe: bool,
 
@@ -74,7 +78,8 @@ pub struct ProbeArgs {
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
     pub repo: PathBuf,
 
-    /// Revision of the repository to read [default: the remote's default branch, else the checked-out one]
+    /// Revision of the repository to read [default: the remote's default branch, else the
+    /// checked-out one]
     #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
     pub base: Option<String>,
 }

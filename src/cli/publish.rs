@@ -70,7 +70,8 @@ pub struct PullArgs {
 
     /// Kubeconfig context of the clusters that have none in leeward.yaml
     ///
-    /// With it, the pull request shows a preview, and --stage resume finds the backup that it needs.
+    /// With it, the pull request shows a preview, and --stage resume finds the backup that it
+    /// needs.
     #[arg(long, env = "LEEWARD_CONTEXT", value_name = "NAME")]
     pub context: Option<String>,
 
@@ -87,7 +88,8 @@ pub struct CommentArgs {
     #[arg(long, env = "LEEWARD_COMMENT", value_parser = BoolishValueParser::new())]
     pub comment: bool,
 
-    /// Number of the pull request [default: the one that the pipeline runs for, else that of the branch]
+    /// Number of the pull request [default: the one that the pipeline runs for, else that of the
+    /// branch]
     #[arg(long, env = "LEEWARD_PULL_REQUEST", value_name = "NUMBER")]
     pub pull_request: Option<u64>,
 

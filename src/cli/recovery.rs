@@ -1,8 +1,8 @@
 //! The flags of `leeward plan` and `leeward propose`.
 //!
 //! Both move backups from a failed *storage* to a *target*. They do so with an *overlay*, a folder
-//! with a Kustomize patch. One outage is an *incident*, which is handled in *stages*: `protect` moves
-//! the backups, and `resume` turns point-in-time recovery on again.
+//! with a Kustomize patch. One outage is an *incident*, which is handled in *stages*: `protect`
+//! moves the backups, and `resume` turns point-in-time recovery on again.
 
 use std::path::PathBuf;
 
@@ -28,7 +28,8 @@ pub struct PlanArgs {
     #[arg(long, env = "LEEWARD_OUT", value_name = "DIR")]
     pub out: Option<PathBuf>,
 
-    /// Print the commands that make this change without Git, while the forge or the controller is down. leeward runs none
+    /// Print the commands that make this change without Git, while the forge or the controller is
+    /// down. leeward runs none
     #[arg(long, env = "LEEWARD_DIRECT", value_parser = BoolishValueParser::new())]
     pub direct: bool,
 
@@ -92,15 +93,18 @@ pub struct RepositoryArgs {
     #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
     pub base: Option<String>,
 
-    /// Read leeward.yaml from this file [default: the one in --base; `plan` prefers an uncommitted one]
+    /// Read leeward.yaml from this file [default: the one in --base; `plan` prefers an uncommitted
+    /// one]
     #[arg(long, env = "LEEWARD_CONFIG", value_name = "FILE")]
     pub config: Option<PathBuf>,
 
-    /// Which files a kustomization may read [default: none if Flux deploys the root, else root-only]
+    /// Which files a kustomization may read [default: none if Flux deploys the root, else
+    /// root-only]
     #[arg(long, env = "LEEWARD_LOAD_RESTRICTOR")]
     pub load_restrictor: Option<LoadRestrictor>,
 
-    /// Add a kustomization to a folder of plain manifests. This changes how the controller reads the folder
+    /// Add a kustomization to a folder of plain manifests. This changes how the controller reads
+    /// the folder
     #[arg(long, env = "LEEWARD_CREATE_KUSTOMIZATION", value_parser = BoolishValueParser::new())]
     pub create_kustomization: bool,
 
@@ -153,8 +157,8 @@ pub struct SelectionArgs {
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Target")]
 pub struct TargetArgs {
-    /// Where backups go: a target from leeward.yaml, a storage of the cluster, or a name for a new storage
-    /// [default: the only target that fits]
+    /// Where backups go: a target from leeward.yaml, a storage of the cluster, or a name for a new
+    /// storage [default: the only target that fits]
     #[arg(long, env = "LEEWARD_TO", value_name = "TARGET")]
     pub to: Option<String>,
 
@@ -237,7 +241,8 @@ pub struct IncidentArgs {
     )]
     pub verdict: Vec<PathBuf>,
 
-    /// The API server to read Backups from. It is filled in after parsing, from `--context` and `--kubeconfig`.
+    /// The API server to read Backups from. It is filled in after parsing, from `--context` and
+    /// `--kubeconfig`.
     #[arg(skip)]
     pub live_cluster: Option<ClusterArgs>,
 

@@ -13,9 +13,11 @@ use crate::suggestion::{Arguments, Subcommand, placeholder};
 /// Building the definition of the command line takes longer than most of a run, so it is done once.
 static DEFINITION: LazyLock<clap::Command> = LazyLock::new(Cli::command);
 
-/// Returns the flags in `args` that `subcommand` also accepts, without default values and with secrets redacted.
+/// Returns the flags in `args` that `subcommand` also accepts, without default values and with
+/// secrets redacted.
 ///
-/// `args` is a struct of parsed flags. Its serialized field names have to match clap's argument ids.
+/// `args` is a struct of parsed flags. Its serialized field names have to match clap's argument
+/// ids.
 pub fn repeat_flags(subcommand: Subcommand, args: &impl Serialize) -> Arguments {
     // Serializing fails for a path that is not UTF-8. A placeholder shows that flags are missing.
     let Ok(fields) = serde_json::to_value(args) else {

@@ -38,7 +38,8 @@ pub struct IncidentFilterArgs {
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
     pub repo: PathBuf,
 
-    /// Revision that changes are merged into [default: the remote's default branch, else the checked-out one]
+    /// Revision that changes are merged into [default: the remote's default branch, else the
+    /// checked-out one]
     #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
     pub base: Option<String>,
 
@@ -55,7 +56,8 @@ pub struct IncidentFilterArgs {
     )]
     pub cluster: Vec<String>,
 
-    /// Which files a kustomization may read [default: none if Flux deploys the root, else root-only]
+    /// Which files a kustomization may read [default: none if Flux deploys the root, else
+    /// root-only]
     #[arg(long, env = "LEEWARD_LOAD_RESTRICTOR")]
     pub load_restrictor: Option<LoadRestrictor>,
 }
@@ -77,7 +79,8 @@ pub struct StatusForgeArgs {
     pub remote: Option<String>,
 }
 
-/// Retention settings that leeward cannot read itself. They determine how long backups and binlogs last.
+/// Retention settings that leeward cannot read itself. They determine how long backups and binlogs
+/// last.
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "Risk clock")]
 pub struct ClockArgs {
@@ -91,7 +94,8 @@ pub struct ClockArgs {
     #[arg(value_parser = clap::value_parser!(u32).range(1..=36_500))]
     pub lock_days: Option<u32>,
 
-    /// Value of `binlog_expire_logs_seconds` on the server [default: from `spec.pxc.configuration`, else `MySQL`'s own]
+    /// Value of `binlog_expire_logs_seconds` on the server [default: from `spec.pxc.configuration`,
+    /// else `MySQL`'s own]
     #[arg(long, env = "LEEWARD_BINLOG_EXPIRE_SECONDS", value_name = "SECONDS")]
     pub binlog_expire_seconds: Option<u64>,
 }

@@ -57,7 +57,8 @@ pub struct ProposalArgs {
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
     pub repo: PathBuf,
 
-    /// Revision that the change was merged into [default: the remote's default branch, else the checked-out one]
+    /// Revision that the change was merged into [default: the remote's default branch, else the
+    /// checked-out one]
     #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
     pub base: Option<String>,
 
@@ -65,7 +66,8 @@ pub struct ProposalArgs {
     #[arg(long, env = "LEEWARD_FETCH", value_parser = BoolishValueParser::new())]
     pub fetch: bool,
 
-    /// Which files a kustomization may read [default: none if Flux deploys the root, else root-only]
+    /// Which files a kustomization may read [default: none if Flux deploys the root, else
+    /// root-only]
     #[arg(long, env = "LEEWARD_LOAD_RESTRICTOR")]
     pub load_restrictor: Option<LoadRestrictor>,
 
@@ -123,8 +125,8 @@ pub struct BackupArgs {
 
     /// File with keys that can list the objects of the backup
     ///
-    /// Without it, the keys come from the Secret if --secrets is `values`, else from `AWS_ACCESS_KEY_ID` and
-    /// `AWS_SECRET_ACCESS_KEY`.
+    /// Without it, the keys come from the Secret if --secrets is `values`, else from
+    /// `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`.
     #[arg(long, env = "LEEWARD_CREDENTIALS", value_name = "FILE")]
     pub credentials: Option<PathBuf>,
 
@@ -132,7 +134,8 @@ pub struct BackupArgs {
     #[arg(long, env = "LEEWARD_CA_FILE", value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
 
-    /// Write restore manifests to this file: for the verified backup, and for the newest one on the old storage
+    /// Write restore manifests to this file: for the verified backup, and for the newest one on the
+    /// old storage
     ///
     /// Nothing is applied. An existing file is overwritten only if an earlier run wrote it.
     #[arg(long, env = "LEEWARD_RESTORE_MANIFEST", value_name = "FILE")]

@@ -1,5 +1,5 @@
-//! The flags of `leeward withdraw`, which takes back an unmerged proposal: it closes the pull request
-//! on the forge (such as GitHub) and deletes the branch.
+//! The flags of `leeward withdraw`, which takes back an unmerged proposal: it closes the pull
+//! request on the forge (such as GitHub) and deletes the branch.
 
 use std::path::PathBuf;
 
@@ -23,7 +23,8 @@ pub struct WithdrawArgs {
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
     pub repo: PathBuf,
 
-    /// Revision that the proposal would be merged into [default: the remote's default branch, else the checked-out one]
+    /// Revision that the proposal would be merged into [default: the remote's default branch, else
+    /// the checked-out one]
     #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
     pub base: Option<String>,
 

@@ -1,4 +1,5 @@
-//! Handles `--comment` for `preview` and `verify`: posts the report on the pull request and records the result.
+//! Handles `--comment` for `preview` and `verify`: posts the report on the pull request and records
+//! the result.
 
 use std::time::Duration;
 
@@ -24,10 +25,11 @@ pub(super) struct CommentStep<'a> {
 }
 
 impl CommentStep<'_> {
-    /// Posts the comments if `--comment` is set. An error is added to `output`, so that the report is still printed.
+    /// Posts the comments if `--comment` is set. An error is added to `output`, so that the report
+    /// is still printed.
     ///
-    /// `render` gets the size limit of a comment and returns the comments. `step` collects the outputs
-    /// for the CI pipeline.
+    /// `render` gets the size limit of a comment and returns the comments. `step` collects the
+    /// outputs for the CI pipeline.
     pub(super) fn post_if_requested(
         &self,
         repository: &Repository,

@@ -1,5 +1,5 @@
-//! Shell completion. The script that `leeward completions` prints calls leeward again to get the candidates: commands,
-//! flags, and names from the current Git repository.
+//! Shell completion. The script that `leeward completions` prints calls leeward again to get the
+//! candidates: commands, flags, and names from the current Git repository.
 //!
 //! Errors are ignored, because they would be printed into the line that the user is typing.
 

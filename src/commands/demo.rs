@@ -1,6 +1,7 @@
 //! `leeward demo`: walks through an incident on a small GitOps repository in a temporary folder.
 //!
-//! It runs real command lines and touches nothing outside that folder. Steps that need a cluster use recordings.
+//! It runs real command lines and touches nothing outside that folder. Steps that need a cluster
+//! use recordings.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -133,7 +134,8 @@ impl Demo {
         Ok(format!("$ git merge --ff-only {branch}\n\n"))
     }
 
-    /// Writes the recorded verdict for each cluster, and returns a transcript of `verify` for the first one.
+    /// Writes the recorded verdict for each cluster, and returns a transcript of `verify` for the
+    /// first one.
     fn replay_verify(&self, incident: &str, recorded: &str) -> anyhow::Result<String> {
         let repository = Repository::open(&self.dir)?;
         let commit = repository.base(None)?.commit;

@@ -70,7 +70,8 @@ fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {
     }
 }
 
-/// Selects an API server if a flag names one, or if `--cluster` is the only evidence and a default server exists.
+/// Selects an API server if a flag names one, or if `--cluster` is the only evidence and a default
+/// server exists.
 fn live_access(args: &DiagnoseArgs) -> Option<KubeOptions> {
     // A request gets 40% of the total time, so that one that hangs leaves time for the others.
     let deadline = args.probe.time_limit();

@@ -1,4 +1,5 @@
-//! One module per command. Each turns flags into a request, calls a workflow, and formats its report.
+//! One module per command. Each turns flags into a request, calls a workflow, and formats its
+//! report.
 //!
 //! Commands return their output, and `main` prints it.
 

@@ -1,7 +1,8 @@
-//! Passes a command's results to a CI pipeline: step outputs, a job summary and annotations for GitHub Actions, and a
-//! dotenv report for GitLab CI.
+//! Passes a command's results to a CI pipeline: step outputs, a job summary and annotations for
+//! GitHub Actions, and a dotenv report for GitLab CI.
 //!
-//! Values can come from the repository or the cluster, so they are escaped to prevent injected variables and commands.
+//! Values can come from the repository or the cluster, so they are escaped to prevent injected
+//! variables and commands.
 
 use std::collections::BTreeSet;
 use std::io::Write as _;
@@ -31,7 +32,8 @@ pub(super) struct StepOutputs {
 
 pub(super) type StepResult = anyhow::Result<(CommandOutput, StepOutputs)>;
 
-/// Writes the pipeline's files, even if the command failed. Each output in `names` is written, if necessary as empty.
+/// Writes the pipeline's files, even if the command failed. Each output in `names` is written, if
+/// necessary as empty.
 ///
 /// # Errors
 /// Returns the command's error, or else the error from writing a file.

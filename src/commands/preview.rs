@@ -1,4 +1,5 @@
-//! `leeward preview`: shows how merging a change affects the live cluster, and can post that on the pull request.
+//! `leeward preview`: shows how merging a change affects the live cluster, and can post that on the
+//! pull request.
 
 use super::CommandOutput;
 use super::comment::CommentStep;

@@ -130,8 +130,8 @@ fn read_verdict_file(path: &Path) -> anyhow::Result<SavedVerdict> {
     Ok(SavedVerdict { file, report })
 }
 
-/// Sorts the flags of this run into three groups, so that a suggested command can repeat some groups
-/// and change others:
+/// Sorts the flags of this run into three groups, so that a suggested command can repeat some
+/// groups and change others:
 /// - `settings`: the builder, the failed storage, the target and the incident.
 /// - `clusters`: `--cluster`, `--all` and `--exclude`.
 /// - `stage`: `--stage`, and the flags that prove that a backup succeeded.

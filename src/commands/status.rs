@@ -1,4 +1,5 @@
-//! `leeward status`, which lists the open incidents, and the overview that `leeward` prints without a subcommand.
+//! `leeward status`, which lists the open incidents, and the overview that `leeward` prints without
+//! a subcommand.
 
 use std::time::Duration;
 

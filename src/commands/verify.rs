@@ -1,5 +1,5 @@
-//! `leeward verify`: checks that backups succeed after a merge. Also passes the verdict to the pull request and to the
-//! CI pipeline.
+//! `leeward verify`: checks that backups succeed after a merge. Also passes the verdict to the pull
+//! request and to the CI pipeline.
 
 use std::time::Duration;
 
@@ -98,8 +98,8 @@ fn to_request(args: &VerifyArgs) -> VerifyRequest {
     }
 }
 
-/// Returns the flags to repeat when the report suggests running `verify` again. The flags that apply
-/// only to this attempt, such as the choice of backup and the timeout, are left out.
+/// Returns the flags to repeat when the report suggests running `verify` again. The flags that
+/// apply only to this attempt, such as the choice of backup and the timeout, are left out.
 fn rerun_flags(args: &VerifyArgs) -> Arguments {
     let mut flags = repeat_flags(Verify, &args.live)
         .append(&repeat_flags(Verify, &args.backup))

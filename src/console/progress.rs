@@ -1,4 +1,5 @@
-//! Shows progress and `--verbose` lines on stderr, from any thread. All text is redacted and escaped first.
+//! Shows progress and `--verbose` lines on stderr, from any thread. All text is redacted and
+//! escaped first.
 
 use std::io::Write as _;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -25,7 +26,8 @@ pub fn can_redraw() -> bool {
     !ProgressDrawTarget::stderr().is_hidden()
 }
 
-/// Updates the progress line of a terminal. On other streams, writes a new line whenever the message changes.
+/// Updates the progress line of a terminal. On other streams, writes a new line whenever the
+/// message changes.
 pub fn show(message: &str) {
     let message = sanitize(message);
     let mut state = lock_state();

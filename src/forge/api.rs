@@ -1,7 +1,7 @@
 //! The REST operations that leeward needs from a forge, and helpers for parsing the responses.
 //!
-//! The default methods implement GitHub's API, which Gitea mostly copies. Each forge overrides those that differ.
-//! The decisions about what to create or update are made by the callers.
+//! The default methods implement GitHub's API, which Gitea mostly copies. Each forge overrides
+//! those that differ. The decisions about what to create or update are made by the callers.
 
 use reqwest::Method;
 use serde_json::{Map, Value, json};
@@ -10,7 +10,8 @@ use super::error::{ApiError, ApiErrorKind};
 use super::http::{HttpClient, Idempotence};
 use super::types::{Author, Comment, PullRequest, PullRequestSpec, PullRequestState};
 
-/// Sends requests for one project. Paths are relative to the project, or to the API root if they start with `/`.
+/// Sends requests for one project. Paths are relative to the project, or to the API root if they
+/// start with `/`.
 pub(super) struct ProjectClient {
     pub(super) http: HttpClient,
     /// `OWNER/NAME`. On GitLab, it includes all subgroups.
@@ -78,7 +79,8 @@ pub(super) trait Api: Sync {
 
     /// Lists the pull requests from branch `head`, newest first, without those from forks.
     ///
-    /// All open ones are returned. A forge may use `base` to narrow the search for closed and merged ones.
+    /// All open ones are returned. A forge may use `base` to narrow the search for closed and
+    /// merged ones.
     fn list_pulls(
         &self,
         client: &ProjectClient,

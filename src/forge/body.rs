@@ -1,7 +1,9 @@
-//! Updates leeward's section of a pull request description and keeps the text that users added around it.
+//! Updates leeward's section of a pull request description and keeps the text that users added
+//! around it.
 //!
-//! The section is delimited by two HTML comments. The closing one stores digests of the last generated content, so
-//! a later run can tell whether that content changed, even if a user or the forge has edited the description.
+//! The section is delimited by two HTML comments. The closing one stores digests of the last
+//! generated content, so a later run can tell whether that content changed, even if a user or the
+//! forge has edited the description.
 //!
 //! ```text
 //! <!-- leeward:INCIDENT/STAGE -->
@@ -19,7 +21,8 @@ use super::types::{Marker, PullRequestSpec};
 struct Digests {
     title: String,
     text: String,
-    /// Reviews are requested only when this changes, so a reviewer whom a user removed is not added again.
+    /// Reviews are requested only when this changes, so a reviewer whom a user removed is not added
+    /// again.
     reviewers: String,
 }
 

@@ -1,5 +1,5 @@
-//! Closes the pull requests of a withdrawn branch. This includes those of other users, which cannot be merged
-//! without the branch either.
+//! Closes the pull requests of a withdrawn branch. This includes those of other users, which cannot
+//! be merged without the branch either.
 
 use anyhow::Context as _;
 
@@ -10,7 +10,8 @@ use super::types::{Marker, PullRequest, PullRequestAction, PullRequestOutcome, P
 impl Forge {
     /// Closes all open pull requests from `head`, and returns the first of them.
     ///
-    /// If none is open, returns the newest closed or merged one with `marker`. `base` only narrows that search.
+    /// If none is open, returns the newest closed or merged one with `marker`. `base` only narrows
+    /// that search.
     pub fn close(
         &self,
         head: &str,

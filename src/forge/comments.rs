@@ -1,7 +1,7 @@
 //! Posts a report as one or more pull request comments, and updates them in later runs.
 //!
-//! leeward recognizes its comments by their author and a hidden marker at the start. Comments of other users, and
-//! comments that only quote a marker, are never changed.
+//! leeward recognizes its comments by their author and a hidden marker at the start. Comments of
+//! other users, and comments that only quote a marker, are never changed.
 
 use anyhow::Context as _;
 use reqwest::Method;
@@ -25,7 +25,8 @@ enum CommentStep {
 }
 
 impl Forge {
-    /// Creates, updates and deletes the comments of `kind` on a pull request until they match `parts`.
+    /// Creates, updates and deletes the comments of `kind` on a pull request until they match
+    /// `parts`.
     ///
     /// Each part must start with its marker, `<!-- leeward:KIND part=N of=M -->`.
     pub fn sync_comments(
@@ -65,7 +66,8 @@ impl Forge {
                 unconfirmed_creation = unconfirmed_creation.or(lost_response);
             }
 
-            // A new comment needs another pass, because a concurrent run may have created a duplicate.
+            // A new comment needs another pass, because a concurrent run may have created a
+            // duplicate.
             if !steps
                 .iter()
                 .any(|step| matches!(step, CommentStep::Create(_)))

@@ -1,4 +1,5 @@
-//! Derives the kind of forge, its API URL and the project path from a remote URL and the CI variables.
+//! Derives the kind of forge, its API URL and the project path from a remote URL and the CI
+//! variables.
 //!
 //! Nothing here uses the network. Credentials in the remote URL appear in no result or error.
 
@@ -208,7 +209,8 @@ pub(super) fn is_github_cloud(host: &str) -> bool {
     host == "github.com" || host.ends_with(".ghe.com")
 }
 
-/// Returns the web URL and the API URL. CI variables for the same host take precedence over the defaults.
+/// Returns the web URL and the API URL. CI variables for the same host take precedence over the
+/// defaults.
 fn base_urls(kind: ForgeKind, remote_origin: &Url, environment: &ForgeEnvironment) -> (Url, Url) {
     let host = remote_origin.host_str().unwrap_or_default();
     let [mut web_variable, mut api_variable] = kind.profile().url_variables;

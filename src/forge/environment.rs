@@ -1,4 +1,5 @@
-//! Reads the environment variables of forges and their CI systems: server URLs, tokens and the current pull request.
+//! Reads the environment variables of forges and their CI systems: server URLs, tokens and the
+//! current pull request.
 //!
 //! Tokens are stored apart from the other variables and never appear in `Debug` output.
 
@@ -62,7 +63,8 @@ impl ForgeEnvironment {
         environment
     }
 
-    /// Returns the number of the pull request that triggered the CI job, if it belongs to `project`.
+    /// Returns the number of the pull request that triggered the CI job, if it belongs to
+    /// `project`.
     pub fn pull_request(&self, project: &Project) -> Option<u64> {
         let (project_variable, number) = if project.kind == ForgeKind::GitLab {
             (

@@ -1,4 +1,5 @@
-//! Converts failed API responses into classified errors with hints. Response text is redacted before it is quoted.
+//! Converts failed API responses into classified errors with hints. Response text is redacted
+//! before it is quoted.
 
 use std::time::Duration;
 
@@ -166,7 +167,8 @@ fn retry_later_advice(wait: Option<Duration>) -> String {
     format!("run the command again {when}")
 }
 
-/// Returns the message of a body that is not JSON: the title of an HTML page, or else the whole text.
+/// Returns the message of a body that is not JSON: the title of an HTML page, or else the whole
+/// text.
 fn text_message(response: &ApiResponse) -> String {
     let text = String::from_utf8_lossy(&response.body);
     if response.media_type != "text/html" {

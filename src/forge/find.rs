@@ -1,8 +1,9 @@
-//! Finds the pull request of a proposal branch, and waits for a concurrent run that is about to open it.
+//! Finds the pull request of a proposal branch, and waits for a concurrent run that is about to
+//! open it.
 //!
-//! A pull request belongs to leeward if it has the hidden marker and its author is the user of the token.
-//! When several runs propose the same change, the one whose push moved the branch opens and labels
-//! the pull request.
+//! A pull request belongs to leeward if it has the hidden marker and its author is the user of the
+//! token. When several runs propose the same change, the one whose push moved the branch opens and
+//! labels the pull request.
 
 use std::time::Duration;
 
@@ -41,8 +42,8 @@ impl TokenUser {
 }
 
 impl Forge {
-    /// Returns the open pull request from `head`, or else the newest closed or merged one with `marker`.
-    /// `base` only narrows the search for the latter.
+    /// Returns the open pull request from `head`, or else the newest closed or merged one with
+    /// `marker`. `base` only narrows the search for the latter.
     pub fn find(
         &self,
         head: &str,
@@ -107,7 +108,8 @@ impl Forge {
         Ok(pulls)
     }
 
-    /// Prefers leeward's oldest open pull request, then the oldest other open one, then the newest with `marker`.
+    /// Prefers leeward's oldest open pull request, then the oldest other open one, then the newest
+    /// with `marker`.
     pub(super) fn find_current(
         &self,
         head: &str,

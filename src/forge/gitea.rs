@@ -1,7 +1,8 @@
 //! The API of Gitea and Forgejo.
 //!
-//! Unlike GitHub, it refers to labels by id and cannot filter the list of pull requests by branch. Its lookup by
-//! base and head returns an arbitrary match, so that is used only to test whether one exists.
+//! Unlike GitHub, it refers to labels by id and cannot filter the list of pull requests by branch.
+//! Its lookup by base and head returns an arbitrary match, so that is used only to test whether one
+//! exists.
 
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -30,8 +31,8 @@ impl Api for Gitea {
     ) -> Result<Vec<PullRequest>, ApiError> {
         let open = list_in_state(client, head, "open")?;
 
-        // There can be thousands of closed pull requests, so list them only if the branch has had one.
-        // An empty `base` means that the caller wants only open ones.
+        // There can be thousands of closed pull requests, so list them only if the branch has had
+        // one. An empty `base` means that the caller wants only open ones.
         if open.is_empty() && !base.is_empty() && has_any_pull(client, head, base)? {
             return list_in_state(client, head, "closed");
         }
@@ -43,14 +44,16 @@ impl Api for Gitea {
         client: &ProjectClient,
         spec: &PullRequestSpec,
     ) -> Result<PullRequest, ApiError> {
-        // Set the labels at once, so that a concurrent run never sees the pull request without them.
-        // An error is ignored here, because the caller adds missing labels afterwards and reports it then.
+        // Set the labels at once, so that a concurrent run never sees the pull request without
+        // them. An error is ignored here, because the caller adds missing labels afterwards and
+        // reports it then.
         let labels = label_ids(client, &spec.labels).unwrap_or_default();
         let body = json!({
             "title": spec.title, "head": spec.head, "base": spec.base, "body": spec.body, "labels": labels,
         });
         let response = client.create("pulls", &body).map_err(|mut error| {
-            // Gitea returns 404 both for a missing branch and for a project that the token cannot see.
+            // Gitea returns 404 both for a missing branch and for a project that the token cannot
+            // see.
             if error.kind == ApiErrorKind::NotFound {
                 let message = error.failure.message;
                 error.failure.message = format!(
@@ -169,7 +172,8 @@ fn label_ids(client: &ProjectClient, wanted: &[String]) -> Result<Vec<u64>, ApiE
     Ok(ids)
 }
 
-/// Creates a label. Gitea allows duplicate names, so the label is deleted again if a concurrent run came first.
+/// Creates a label. Gitea allows duplicate names, so the label is deleted again if a concurrent run
+/// came first.
 fn create_label(client: &ProjectClient, label: &str) -> Result<u64, ApiError> {
     let color = format!("#{LABEL_COLOR}");
     let body = json!({"name": label, "color": color, "description": LABEL_DESCRIPTION});

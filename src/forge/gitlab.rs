@@ -1,6 +1,7 @@
 //! The API of GitLab, which calls pull requests "merge requests" and comments "notes".
 //!
-//! GitLab creates labels on first use. It also runs lines such as `/merge` as quick actions, so those are escaped.
+//! GitLab creates labels on first use. It also runs lines such as `/merge` as quick actions, so
+//! those are escaped.
 
 use reqwest::Method;
 use serde_json::{Value, json};

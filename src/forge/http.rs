@@ -1,6 +1,8 @@
-//! A blocking JSON client for one forge, with authentication, time and size limits, retries and pagination.
+//! A blocking JSON client for one forge, with authentication, time and size limits, retries and
+//! pagination.
 //!
-//! It follows neither redirects nor URLs in responses, so the token is sent only to the configured API.
+//! It follows neither redirects nor URLs in responses, so the token is sent only to the configured
+//! API.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};
@@ -139,7 +141,8 @@ impl HttpClient {
         for page in 1..=MAX_PAGES {
             let mut url = self.url(path);
 
-            // Count pages instead of following the `Link` header, which could point to another host.
+            // Count pages instead of following the `Link` header, which could point to another
+            // host.
             url.query_pairs_mut()
                 .extend_pairs(query)
                 .extend_pairs([self.page_size, ("page", &page.to_string())]);

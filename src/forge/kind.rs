@@ -39,7 +39,8 @@ pub(super) struct ForgeProfile {
     pub(super) headers: &'static [(&'static str, &'static str)],
     /// The permissions that the token needs, as shown in hints.
     pub(super) permissions: &'static str,
-    /// Title prefixes that mark a draft. leeward writes the first one. Empty if the API has a draft field instead.
+    /// Title prefixes that mark a draft. leeward writes the first one. Empty if the API has a draft
+    /// field instead.
     pub(super) draft_prefixes: &'static [&'static str],
     pub(super) api: &'static dyn Api,
 }

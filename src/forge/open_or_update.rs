@@ -1,7 +1,8 @@
 //! Opens or updates the pull request for one stage of an incident.
 //!
-//! Repeated and concurrent runs end up with a single pull request. One that another user opened is never edited.
-//! leeward recognizes its own (`is_ours`) by the author and a hidden [`Marker`] in the description.
+//! Repeated and concurrent runs end up with a single pull request. One that another user opened is
+//! never edited. leeward recognizes its own (`is_ours`) by the author and a hidden [`Marker`] in
+//! the description.
 
 use anyhow::Context as _;
 
@@ -22,7 +23,8 @@ const MAX_TITLE_CHARS: usize = 240;
 const MAX_CREATE_ATTEMPTS: u32 = 3;
 
 impl Forge {
-    /// Opens the pull request, or updates the existing one. Failing to add a label or a reviewer is only a warning.
+    /// Opens the pull request, or updates the existing one. Failing to add a label or a reviewer is
+    /// only a warning.
     pub fn open_or_update(
         &self,
         spec: &PullRequestSpec,
@@ -69,7 +71,8 @@ impl Forge {
             Some(pull) if pull.state == PullRequestState::Closed && pull.is_ours => {
                 self.reopen(pull, spec, marker)
             }
-            // An earlier run opened the finished pull request, so there is no concurrent run to wait for.
+            // An earlier run opened the finished pull request, so there is no concurrent run to
+            // wait for.
             Some(_) => self.open(spec, marker),
             None => match self.wait_for_other_run(spec, marker)? {
                 Some(pull) => self.update(pull, spec, marker, PullRequestAction::Nothing),
@@ -158,7 +161,8 @@ impl Forge {
         })
     }
 
-    /// Closes `created` if leeward has an older open pull request for the same branches. Returns the one that stays.
+    /// Closes `created` if leeward has an older open pull request for the same branches. Returns
+    /// the one that stays.
     fn close_if_duplicate(
         &self,
         created: PullRequest,
@@ -258,7 +262,8 @@ impl Forge {
         }
 
         if let Err(mut error) = self.api().request_reviewers(&self.client, pull, &reviewers) {
-            // Here, 404 means an unknown reviewer, so the hint about token permissions would mislead.
+            // Here, 404 means an unknown reviewer, so the hint about token permissions would
+            // mislead.
             if error.kind == ApiErrorKind::NotFound {
                 error.kind = ApiErrorKind::Rejected;
             }
@@ -277,7 +282,8 @@ impl Forge {
         }
     }
 
-    /// Refuses a description that exceeds the forge's limit. `subject` names the pull request in the error.
+    /// Refuses a description that exceeds the forge's limit. `subject` names the pull request in
+    /// the error.
     fn check_length(&self, text: &str, subject: &str) -> Result<(), Failure> {
         let profile = self.project.kind.profile();
         if text.len() <= profile.text_limit {

@@ -1,7 +1,8 @@
-//! Decides whether and when to retry a request after a rate limit, a server error or a connection failure.
+//! Decides whether and when to retry a request after a rate limit, a server error or a connection
+//! failure.
 //!
-//! A request that could create a duplicate is not retried. Reset times are compared with the forge's `Date` header,
-//! so the local clock does not matter.
+//! A request that could create a duplicate is not retried. Reset times are compared with the
+//! forge's `Date` header, so the local clock does not matter.
 
 use std::time::Duration;
 
@@ -87,7 +88,8 @@ pub(super) fn requested_wait<'a>(header: impl Fn(&str) -> Option<&'a str>) -> Op
     Some(until(reset_at)?.saturating_add(Duration::from_secs(1)))
 }
 
-/// Returns whether a response reports a rate limit, and how long to wait. GitHub also uses 403 for rate limits.
+/// Returns whether a response reports a rate limit, and how long to wait. GitHub also uses 403 for
+/// rate limits.
 pub(super) fn detect_rate_limit(
     code: u16,
     wait: Option<Duration>,

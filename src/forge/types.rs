@@ -29,8 +29,8 @@ pub struct PullRequestSpec {
     pub reviewers: Vec<String>,
     /// Whether to open it as a draft. Updates do not change the draft state.
     pub is_draft: bool,
-    /// Whether this run moved the branch. Among concurrent runs, that one opens the pull request and the others
-    /// wait a few seconds, because simultaneous requests make Gitea open duplicates.
+    /// Whether this run moved the branch. Among concurrent runs, that one opens the pull request
+    /// and the others wait a few seconds, because simultaneous requests make Gitea open duplicates.
     pub moved_branch: bool,
 }
 
@@ -70,7 +70,8 @@ pub struct PullRequest {
     /// The requested reviewers. Teams are written as `ORG/TEAM`.
     pub reviewers: Vec<String>,
     pub author: Author,
-    /// Whether it has the marker and its author could be the token's user. Only then does leeward edit it.
+    /// Whether it has the marker and its author could be the token's user. Only then does leeward
+    /// edit it.
     pub is_ours: bool,
 }
 

@@ -1,5 +1,5 @@
-//! Identifies the branch and the repository that a proposal is merged into, for comparison with the source that a
-//! GitOps controller follows. URLs are returned without credentials.
+//! Identifies the branch and the repository that a proposal is merged into, for comparison with the
+//! source that a GitOps controller follows. URLs are returned without credentials.
 
 use anyhow::Context as _;
 

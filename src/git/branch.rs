@@ -1,6 +1,7 @@
 //! Reads and moves proposal branches, which are named `leeward/<incident>/<stage>`.
 //!
-//! A branch moves only by compare-and-swap, so a concurrent update is never lost. Lock files are never removed.
+//! A branch moves only by compare-and-swap, so a concurrent update is never lost. Lock files are
+//! never removed.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -76,7 +77,8 @@ impl Repository {
         Ok(tips.into_iter().collect())
     }
 
-    /// Returns `REMOTE/BRANCH` if only a remote-tracking branch points to `commit`, and otherwise `branch`.
+    /// Returns `REMOTE/BRANCH` if only a remote-tracking branch points to `commit`, and otherwise
+    /// `branch`.
     pub fn branch_name_at(&self, branch: &str, commit: &Commit) -> anyhow::Result<String> {
         if self.tip(&format!("refs/heads/{branch}"))? != Some(commit.oid()?) {
             for remote in self.remotes()? {
@@ -168,7 +170,8 @@ impl Repository {
         })
     }
 
-    /// Returns the tip that contains the other one: `first` if they are equal, `None` if they have diverged.
+    /// Returns the tip that contains the other one: `first` if they are equal, `None` if they have
+    /// diverged.
     fn descendant_tip(
         &self,
         first: &NamedTip,
@@ -184,7 +187,8 @@ impl Repository {
         })
     }
 
-    /// Refuses an invalid proposal branch name, or one that conflicts with a branch: Git cannot have both `a` and `a/b`.
+    /// Refuses an invalid proposal branch name, or one that conflicts with a branch: Git cannot
+    /// have both `a` and `a/b`.
     pub(super) fn refuse_invalid_branch(&self, branch: &str) -> anyhow::Result<()> {
         if !branch.starts_with("leeward/")
             || !git2::Reference::is_valid_name(&format!("refs/heads/{branch}"))
@@ -211,7 +215,8 @@ impl Repository {
         Ok(())
     }
 
-    /// Refuses a branch that a work tree has checked out or is rebasing. Moving it would leave that work tree out of sync.
+    /// Refuses a branch that a work tree has checked out or is rebasing. Moving it would leave that
+    /// work tree out of sync.
     pub(super) fn refuse_checked_out(&self, branch: &str) -> anyhow::Result<()> {
         let name = format!("refs/heads/{branch}");
         let refers_to_branch = |path: PathBuf| -> anyhow::Result<bool> {
@@ -263,7 +268,8 @@ impl Repository {
         }
     }
 
-    /// Moves the branch to `commit` if it still points to `expected`. `None` expects that the branch does not exist.
+    /// Moves the branch to `commit` if it still points to `expected`. `None` expects that the
+    /// branch does not exist.
     pub(super) fn move_branch(
         &self,
         branch: &str,
@@ -292,7 +298,8 @@ impl Repository {
         }
     }
 
-    /// Returns the error for a lock file, which belongs to a running process or was left by a crashed one.
+    /// Returns the error for a lock file, which belongs to a running process or was left by a
+    /// crashed one.
     fn locked_error(&self, branch: &str) -> anyhow::Error {
         let lock = self.lock_path(branch);
         let failure = external(format!(

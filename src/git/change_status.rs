@@ -1,7 +1,8 @@
 //! Finds the commit that merged a change into the base branch, or the one that removed it again.
 //!
-//! The search follows the content of one file along the first-parent history, so it works the same for merge
-//! commits, squashes and rebases. The boundary of a shallow clone is never reported as the origin of a change.
+//! The search follows the content of one file along the first-parent history, so it works the same
+//! for merge commits, squashes and rebases. The boundary of a shallow clone is never reported as
+//! the origin of a change.
 
 use std::cell::RefMut;
 use std::collections::HashMap;
@@ -47,7 +48,8 @@ pub struct DeletedFile {
     pub bytes: Vec<u8>,
 }
 
-/// A cache of the first-parent history of a base. It grows on demand and is shared by the searches for all files.
+/// A cache of the first-parent history of a base. It grows on demand and is shared by the searches
+/// for all files.
 #[derive(Default)]
 pub(super) struct FirstParentHistory {
     /// The commits, the newest first.
@@ -69,7 +71,8 @@ struct Transition {
 impl Repository {
     /// Finds out whether and how a change reached `base`.
     ///
-    /// `contains_change` tests one version of `file`. `incident` identifies leeward's commit inside a merge.
+    /// `contains_change` tests one version of `file`. `incident` identifies leeward's commit inside
+    /// a merge.
     pub fn change_status(
         &self,
         base: &Commit,
@@ -134,7 +137,8 @@ impl Repository {
         Ok(history)
     }
 
-    /// Adds the next older commit. Returns `false` at the end of the history or at the search limit.
+    /// Adds the next older commit. Returns `false` at the end of the history or at the search
+    /// limit.
     fn extend_history(&self, history: &mut FirstParentHistory) -> anyhow::Result<bool> {
         let position = history.commits.len() - 1;
         let last = history.commits[position];
@@ -199,7 +203,8 @@ impl Repository {
         })
     }
 
-    /// Returns the result for commit `id`, which added the change if `is_present`, and otherwise removed it.
+    /// Returns the result for commit `id`, which added the change if `is_present`, and otherwise
+    /// removed it.
     fn describe_transition(
         &self,
         is_present: bool,
@@ -236,7 +241,8 @@ impl Repository {
         })
     }
 
-    /// Returns the files called `name` that were deleted from subfolders of the base since `since`, newest first.
+    /// Returns the files called `name` that were deleted from subfolders of the base since `since`,
+    /// newest first.
     pub fn deleted_files(
         &self,
         base: &Commit,

@@ -1,6 +1,7 @@
 //! Writes a prepared commit and then moves the proposal branch to it.
 //!
-//! The changed paths are first compared with the planned ones, so that a bug causes an error instead of a bad commit.
+//! The changed paths are first compared with the planned ones, so that a bug causes an error
+//! instead of a bad commit.
 
 use anyhow::{Context as _, anyhow, ensure};
 use git2::Oid;
@@ -15,14 +16,16 @@ use super::revision::Commit;
 use super::sign::Signing;
 
 impl Repository {
-    /// Creates the commit and moves the branch to it. If the change is already proposed, returns the existing commit.
+    /// Creates the commit and moves the branch to it. If the change is already proposed, returns
+    /// the existing commit.
     ///
-    /// `message` needs the `Leeward-Incident` trailer, by which later runs recognize the commit. Unsigned commits are
-    /// reproducible: the same tree, parents, message, identity and `now` give the same id.
+    /// `message` needs the `Leeward-Incident` trailer, by which later runs recognize the commit.
+    /// Unsigned commits are reproducible: the same tree, parents, message, identity and `now` give
+    /// the same id.
     ///
     /// # Errors
-    /// Fails without moving the branch if it is locked, checked out or was moved concurrently, if no author is
-    /// configured, if signing fails, or if an object cannot be written.
+    /// Fails without moving the branch if it is locked, checked out or was moved concurrently, if
+    /// no author is configured, if signing fails, or if an object cannot be written.
     pub fn commit(
         &self,
         prepared: PreparedCommit<'_>,

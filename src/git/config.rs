@@ -1,5 +1,5 @@
-//! Reads Git's configuration with Git's precedence: the system, user, repository and work tree files, overridden by
-//! the `GIT_CONFIG_KEY_n` and `GIT_CONFIG_VALUE_n` environment variables.
+//! Reads Git's configuration with Git's precedence: the system, user, repository and work tree
+//! files, overridden by the `GIT_CONFIG_KEY_n` and `GIT_CONFIG_VALUE_n` environment variables.
 
 use anyhow::Context as _;
 use git2::{Config, ErrorCode};

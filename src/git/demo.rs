@@ -1,4 +1,5 @@
-//! Creates and updates the repository of `leeward demo`. This is the only Git code that writes to a work tree.
+//! Creates and updates the repository of `leeward demo`. This is the only Git code that writes to a
+//! work tree.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -9,7 +10,8 @@ use git2::{RepositoryInitOptions, Signature, Time};
 use super::open::Repository;
 
 impl Repository {
-    /// Creates a repository with one commit of `files` on `main`, by the author `name`. `dir` must be empty.
+    /// Creates a repository with one commit of `files` on `main`, by the author `name`. `dir` must
+    /// be empty.
     pub fn create(
         dir: &Path,
         files: &BTreeMap<&str, &str>,
@@ -57,7 +59,8 @@ impl Repository {
         Ok(())
     }
 
-    /// Fast-forwards the checked-out branch and the work tree to `branch`, which must descend from it.
+    /// Fast-forwards the checked-out branch and the work tree to `branch`, which must descend from
+    /// it.
     pub fn fast_forward(&self, branch: &str) -> anyhow::Result<()> {
         let context = || format!("failed to merge `{branch}`");
         let tip = self

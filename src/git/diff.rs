@@ -1,4 +1,5 @@
-//! Compares two Git trees by object id and mode, without rename detection, attributes or configuration.
+//! Compares two Git trees by object id and mode, without rename detection, attributes or
+//! configuration.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -97,7 +98,8 @@ fn compare_folders(
                 diff,
             )?;
         } else {
-            // Git sorts a file and a folder of the same name apart, so neither side is a folder here.
+            // Git sorts a file and a folder of the same name apart, so neither side is a folder
+            // here.
             diff.insert(path, EntryChange { before, after });
         }
     }

@@ -1,6 +1,7 @@
 //! Converts libgit2 errors into messages and hints for the user.
 //!
-//! Callers that expect an object to be absent match `NotFound` first. Every error that gets here is a failure.
+//! Callers that expect an object to be absent match `NotFound` first. Every error that gets here is
+//! a failure.
 
 use crate::failure::{Failure, external};
 use crate::suggestion::{SuggestedCommand, quoted};

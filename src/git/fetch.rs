@@ -1,7 +1,8 @@
-//! Fetches the base and the proposal branches, and chooses the base of a proposal that will be pushed.
+//! Fetches the base and the proposal branches, and chooses the base of a proposal that will be
+//! pushed.
 //!
-//! The remote is listed first, so a branch that was never fetched is not mistaken for one that does not exist.
-//! Only the tracking references of the requested branches change.
+//! The remote is listed first, so a branch that was never fetched is not mistaken for one that does
+//! not exist. Only the tracking references of the requested branches change.
 
 use std::thread::sleep;
 
@@ -29,12 +30,13 @@ pub(super) struct FetchedBranch {
 impl Remote<'_> {
     /// Fetches and returns the base revision for a proposal to this remote.
     ///
-    /// A requested branch, or else the remote's default branch, is returned as `REMOTE/BRANCH`. Any other revision is
-    /// returned unchanged. If the remote is unreachable, the last fetched state is used.
+    /// A requested branch, or else the remote's default branch, is returned as `REMOTE/BRANCH`. Any
+    /// other revision is returned unchanged. If the remote is unreachable, the last fetched state
+    /// is used.
     ///
     /// # Errors
-    /// Refuses a revision that the remote does not have, because pushing the proposal would publish it too.
-    /// Also fails if the default branch is unknown or `git` cannot be run.
+    /// Refuses a revision that the remote does not have, because pushing the proposal would publish
+    /// it too. Also fails if the default branch is unknown or `git` cannot be run.
     pub fn fetch_proposal_base(&self, requested: Option<&str>) -> anyhow::Result<String> {
         // `REMOTE/HEAD` means the default branch, as `None` does. Plain `HEAD` is the checkout.
         let requested = match requested {
@@ -122,9 +124,11 @@ impl Remote<'_> {
         .hint(hint)
     }
 
-    /// Fetches the base (`None` for the default branch) and all proposal branches, which identify the open incidents.
+    /// Fetches the base (`None` for the default branch) and all proposal branches, which identify
+    /// the open incidents.
     ///
-    /// Returns the name of the base branch if it is known. An unreachable remote is ignored: the push reports it later.
+    /// Returns the name of the base branch if it is known. An unreachable remote is ignored: the
+    /// push reports it later.
     pub fn fetch_base_and_proposals(&self, base: Option<&str>) -> anyhow::Result<Option<String>> {
         let base = base
             .map(str::to_owned)
@@ -155,7 +159,8 @@ impl Remote<'_> {
         Ok(base.or(head))
     }
 
-    /// Returns whether the remote's branch still points to `commit`. Returns `false` if the remote is unreachable.
+    /// Returns whether the remote's branch still points to `commit`. Returns `false` if the remote
+    /// is unreachable.
     pub fn is_branch_at(&self, branch: &str, commit: &Commit) -> anyhow::Result<bool> {
         let name = format!("refs/heads/{branch}");
         let id = commit.oid()?;
@@ -163,7 +168,8 @@ impl Remote<'_> {
         Ok(listed.is_ok_and(|listed| listed.refs.contains(&(name, id))))
     }
 
-    /// Fetches a branch and the base (`None` for the default branch). The inner error means that the remote failed.
+    /// Fetches a branch and the base (`None` for the default branch). The inner error means that
+    /// the remote failed.
     pub(super) fn fetch_branch(
         &self,
         branch: &str,
@@ -171,7 +177,8 @@ impl Remote<'_> {
     ) -> anyhow::Result<Result<FetchedBranch, RemoteError>> {
         let mut result = RemoteError::catch(self.fetch_branch_once(branch, base))?;
         for attempt in 1..FETCH_ATTEMPTS {
-            // Retry if another process locked or moved a tracking reference, or deleted the branch after it was listed.
+            // Retry if another process locked or moved a tracking reference, or deleted the branch
+            // after it was listed.
             let Err(RemoteError {
                 kind: RemoteErrorKind::Broken,
                 ..
@@ -228,7 +235,8 @@ impl Remote<'_> {
         })
     }
 
-    /// Lists `branches` (`None` for the default branch), fetches those that changed, and returns the listing.
+    /// Lists `branches` (`None` for the default branch), fetches those that changed, and returns
+    /// the listing.
     fn fetch_changed(
         &self,
         remote_name: &str,

@@ -1,7 +1,9 @@
-//! Answers ancestry questions, and separates leeward's commits on a proposal branch from those of users.
+//! Answers ancestry questions, and separates leeward's commits on a proposal branch from those of
+//! users.
 //!
-//! A commit is leeward's if it has the incident trailer and was not amended. A clean merge counts as changing
-//! nothing, so a user can merge the base into the branch without that being an edit of leeward's files.
+//! A commit is leeward's if it has the incident trailer and was not amended. A clean merge counts
+//! as changing nothing, so a user can merge the base into the branch without that being an edit of
+//! leeward's files.
 
 use std::collections::BTreeSet;
 
@@ -32,7 +34,8 @@ pub(super) struct BranchHistory {
     pub(super) user_commits: Vec<(Commit, BTreeSet<TreePath>)>,
     /// The paths that leeward touched.
     pub(super) generated_paths: BTreeSet<TreePath>,
-    /// Whether a commit has no parent, because it is a root commit or the boundary of a shallow clone.
+    /// Whether a commit has no parent, because it is a root commit or the boundary of a shallow
+    /// clone.
     pub(super) has_parentless_commit: bool,
 }
 
@@ -73,7 +76,8 @@ impl Repository {
         self.history_contains(commit.oid()?, ancestor.oid()?)
     }
 
-    /// Returns whether `id` is `commit` or one of its ancestors. An invalid or unknown id gives `false`.
+    /// Returns whether `id` is `commit` or one of its ancestors. An invalid or unknown id gives
+    /// `false`.
     pub fn has_ancestor_id(&self, commit: &Commit, id: &str) -> anyhow::Result<bool> {
         match Oid::from_str(id) {
             Ok(id) if self.raw.find_commit(id).is_ok() => self.history_contains(commit.oid()?, id),
@@ -159,7 +163,8 @@ impl Repository {
         Ok(history)
     }
 
-    /// Returns whether `base` contains the commit for which the branch was last planned, or `true` if that is unknown.
+    /// Returns whether `base` contains the commit for which the branch was last planned, or `true`
+    /// if that is unknown.
     pub(super) fn was_planned_on(
         &self,
         base: Oid,
@@ -185,7 +190,8 @@ impl Repository {
         }
     }
 
-    /// Returns the commits that are reachable from `tip` but not from any of `excluded`, newest first.
+    /// Returns the commits that are reachable from `tip` but not from any of `excluded`, newest
+    /// first.
     pub(super) fn walk_commits(
         &self,
         tip: Oid,
@@ -217,7 +223,8 @@ impl Repository {
         }))
     }
 
-    /// Returns the paths that a commit changed. For a merge, these are the paths that differ from an automatic merge.
+    /// Returns the paths that a commit changed. For a merge, these are the paths that differ from
+    /// an automatic merge.
     fn paths_changed_by(&self, commit: &git2::Commit<'_>) -> anyhow::Result<BTreeSet<TreePath>> {
         let mut parents = Vec::new();
         for id in commit.parent_ids() {

@@ -1,7 +1,7 @@
 //! Finds the author and the committer of a commit.
 //!
-//! The precedence is Git's: `GIT_AUTHOR_*`, then `author.*`, then `user.*`, and likewise for the committer.
-//! Unlike Git, leeward does not guess an identity from the login and host names.
+//! The precedence is Git's: `GIT_AUTHOR_*`, then `author.*`, then `user.*`, and likewise for the
+//! committer. Unlike Git, leeward does not guess an identity from the login and host names.
 
 use anyhow::Context as _;
 use git2::{Signature, Time};

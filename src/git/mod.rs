@@ -1,12 +1,15 @@
 //! The Git adapter: reads the files of commits, and creates and publishes proposal branches.
 //!
-//! Local work uses libgit2 on the object database. Except in the demo, the work tree and the index stay unchanged,
-//! and no hook or filter runs. A write creates blobs, trees and the commit, and moves the branch last, by
-//! compare-and-swap. A crash leaves only unreachable objects and at most the lock file of that branch.
+//! Local work uses libgit2 on the object database. Except in the demo, the work tree and the index
+//! stay unchanged, and no hook or filter runs. A write creates blobs, trees and the commit, and
+//! moves the branch last, by compare-and-swap. A crash leaves only unreachable objects and at most
+//! the lock file of that branch.
 //!
-//! Fetching, pushing and signing run the user's `git` program, so that their credentials and keys work.
+//! Fetching, pushing and signing run the user's `git` program, so that their credentials and keys
+//! work.
 //!
-//! Start reading at [`Repository::open`], [`Repository::prepare`], [`Repository::commit`] and [`Remote::publish`].
+//! Start reading at [`Repository::open`], [`Repository::prepare`], [`Repository::commit`] and
+//! [`Remote::publish`].
 
 mod backoff;
 mod base_branch;

@@ -1,7 +1,8 @@
 //! Finds and opens the repository that contains a folder.
 //!
-//! Bare repositories, linked work trees, detached heads and shallow clones are supported. Partial clones, reftable
-//! and SHA-256 are refused with a command that converts them, because libgit2 cannot read them completely.
+//! Bare repositories, linked work trees, detached heads and shallow clones are supported. Partial
+//! clones, reftable and SHA-256 are refused with a command that converts them, because libgit2
+//! cannot read them completely.
 
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
@@ -34,7 +35,8 @@ impl Repository {
     /// Opens the repository that contains `dir`.
     ///
     /// # Errors
-    /// Refuses a folder outside any repository, a repository of another user, and unsupported formats.
+    /// Refuses a folder outside any repository, a repository of another user, and unsupported
+    /// formats.
     pub fn open(dir: &Path) -> anyhow::Result<Self> {
         Self::discover(dir)
             .with_context(|| format!("failed to open repository `{}`", dir.display()))
@@ -45,13 +47,15 @@ impl Repository {
         git2::Repository::discover_path(dir, NO_CEILING_DIRS).is_ok()
     }
 
-    /// Returns the work tree in which `git add` would pick up `file`, or `None` if it is ignored or outside any.
+    /// Returns the work tree in which `git add` would pick up `file`, or `None` if it is ignored or
+    /// outside any.
     pub fn work_tree_that_would_add(file: &Path) -> Option<PathBuf> {
         let file = std::path::absolute(file).ok()?;
         let folder = file.parent()?.canonicalize().ok()?;
         let git_folder = git2::Repository::discover_path(&folder, NO_CEILING_DIRS).ok()?;
 
-        // Git may support a repository that libgit2 cannot open, so assume that the file could be committed.
+        // Git may support a repository that libgit2 cannot open, so assume that the file could be
+        // committed.
         let Ok(repository) = git2::Repository::open(&git_folder) else {
             return Some(folder);
         };
@@ -81,7 +85,8 @@ impl Repository {
             });
         }
 
-        // Open the main repository too: libgit2 looks for the `shallow` file in the wrong folder of a linked work tree.
+        // Open the main repository too: libgit2 looks for the `shallow` file in the wrong folder of
+        // a linked work tree.
         Ok(Self {
             raw: open_git_folder(&common)?,
             blobs: BlobCache::default(),
@@ -90,7 +95,8 @@ impl Repository {
         })
     }
 
-    /// Opens a handle for reading trees on another thread. It shares the blob cache, but not a linked `HEAD`.
+    /// Opens a handle for reading trees on another thread. It shares the blob cache, but not a
+    /// linked `HEAD`.
     pub fn reopen_for_thread(&self) -> anyhow::Result<Self> {
         Ok(Self {
             raw: open_git_folder(self.raw.path())?,
@@ -121,7 +127,8 @@ impl Repository {
             .is_ok_and(|status| !status.is_empty())
     }
 
-    /// Returns the working directory for subprocesses: the top of the work tree, or the Git folder if there is none.
+    /// Returns the working directory for subprocesses: the top of the work tree, or the Git folder
+    /// if there is none.
     pub(super) fn folder(&self) -> &Path {
         self.current().workdir().unwrap_or_else(|| self.raw.path())
     }
@@ -168,7 +175,8 @@ fn discovery_error(dir: &Path, error: git2::Error) -> Failure {
     }
 }
 
-/// Returns the Git folder of the main repository, which differs from `git_folder` only for a linked work tree.
+/// Returns the Git folder of the main repository, which differs from `git_folder` only for a linked
+/// work tree.
 fn common_folder(git_folder: &Path) -> anyhow::Result<PathBuf> {
     let link = git_folder.join("commondir");
     match std::fs::read_to_string(&link) {

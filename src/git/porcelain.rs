@@ -1,4 +1,5 @@
-//! Parses the output of `git push --porcelain`, which has one `FLAG<tab>FROM:TO<tab>SUMMARY` line per reference.
+//! Parses the output of `git push --porcelain`, which has one `FLAG<tab>FROM:TO<tab>SUMMARY` line
+//! per reference.
 
 /// The result of pushing one reference.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,7 +47,8 @@ fn parse_line(line: &str, reference: &str) -> Option<RefStatus> {
     })
 }
 
-/// Returns the text in the trailing parentheses of a summary, or the whole summary if there are none.
+/// Returns the text in the trailing parentheses of a summary, or the whole summary if there are
+/// none.
 fn rejection_reason(summary: &str) -> &str {
     let inner = summary
         .split_once('(')

@@ -103,8 +103,8 @@ impl Repository {
     /// Prepares a commit that creates or updates a proposal branch.
     ///
     /// # Errors
-    /// Refuses a branch that leeward did not create, is checked out or has diverged. Also refuses to overwrite the
-    /// edits of users, and to write through symbolic links or into submodules.
+    /// Refuses a branch that leeward did not create, is checked out or has diverged. Also refuses
+    /// to overwrite the edits of users, and to write through symbolic links or into submodules.
     pub fn prepare(&self, request: &CommitRequest<'_>) -> anyhow::Result<PreparedCommit<'_>> {
         let (base, changes) = self.read_base_and_write_blobs(request)?;
         let BranchHeads {
@@ -118,7 +118,8 @@ impl Repository {
         self.finish_preparing(request, &base, changes, plan, local_tip)
     }
 
-    /// Prepares a commit directly on the base, for a push without a pull request. The proposal branch stays local.
+    /// Prepares a commit directly on the base, for a push without a pull request. The proposal
+    /// branch stays local.
     ///
     /// # Errors
     /// Refuses a local branch with commits of users, because resetting it would lose them.
@@ -359,7 +360,8 @@ impl Repository {
         Ok(true)
     }
 
-    /// Returns whether the branch still has a change by leeward to a file that is no longer in the plan.
+    /// Returns whether the branch still has a change by leeward to a file that is no longer in the
+    /// plan.
     fn has_stale_files(
         &self,
         trees: MergeTrees,
@@ -415,7 +417,8 @@ fn foreign_branch_error(request: &CommitRequest<'_>) -> Failure {
     refused(message).hint(hints::rename_branch(request.branch))
 }
 
-/// Returns the error for a branch that was proposed for another base. Updating it would mix the two bases.
+/// Returns the error for a branch that was proposed for another base. Updating it would mix the two
+/// bases.
 fn other_base_error(request: &CommitRequest<'_>) -> Failure {
     refused(format!(
         "branch `{}` starts from a commit that the base does not have",

@@ -1,8 +1,9 @@
 //! Runs the user's `git` program for network access and signing.
 //!
-//! Network calls never prompt. Git is also kept from running code that a repository could supply: hooks, filters,
-//! submodules, a file system monitor, or a `git` in the work tree. Other configuration applies, including
-//! `.git/config`, because anyone who can write that file can already run programs through any Git command.
+//! Network calls never prompt. Git is also kept from running code that a repository could supply:
+//! hooks, filters, submodules, a file system monitor, or a `git` in the work tree. Other
+//! configuration applies, including `.git/config`, because anyone who can write that file can
+//! already run programs through any Git command.
 
 use std::env;
 use std::ffi::OsString;
@@ -99,7 +100,8 @@ impl GitProgram {
         }
     }
 
-    /// Adds a configuration value. It may contain a credential, so it is passed in the environment, not as an argument.
+    /// Adds a configuration value. It may contain a credential, so it is passed in the environment,
+    /// not as an argument.
     pub(super) fn set_config(&mut self, key: &str, value: &str) {
         // Git reads `GIT_CONFIG_COUNT` numbered pairs. Append this one after the pairs of earlier
         // calls, or else after those that the user's environment defines.
@@ -160,7 +162,8 @@ impl GitProgram {
             .with_context(|| format!("failed to run `{}`", self.path.display()))
     }
 
-    /// Builds a command with the configuration overrides and a cleaned environment. Prompts are still enabled.
+    /// Builds a command with the configuration overrides and a cleaned environment. Prompts are
+    /// still enabled.
     pub(super) fn command(&self, args: &[&str]) -> Command {
         let mut command = Command::new(&self.path);
         command
@@ -184,7 +187,8 @@ impl GitProgram {
     }
 }
 
-/// Returns the absolute folders in `PATH`. A relative one could resolve to a `git` inside the work tree.
+/// Returns the absolute folders in `PATH`. A relative one could resolve to a `git` inside the work
+/// tree.
 fn absolute_folders(path: Option<String>) -> Vec<PathBuf> {
     env::split_paths(&path.unwrap_or_default())
         .filter(|folder| folder.is_absolute())
@@ -197,7 +201,8 @@ fn path_option(option: &str, path: &Path) -> OsString {
     argument
 }
 
-/// Returns the variables that disable prompts. An askpass program or SSH command that the user configured is kept.
+/// Returns the variables that disable prompts. An askpass program or SSH command that the user
+/// configured is kept.
 fn no_prompt_variables(config: &GitConfig) -> anyhow::Result<Vec<(String, String)>> {
     let mut variables = vec![
         ("GIT_TERMINAL_PROMPT", "0"),

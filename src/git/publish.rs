@@ -1,7 +1,9 @@
-//! Publishes a proposal: fetches, creates the commit, pushes, and starts again if another push came first.
+//! Publishes a proposal: fetches, creates the commit, pushes, and starts again if another push came
+//! first.
 //!
-//! Each attempt plans the commit anew instead of rebasing it. If the inputs of the plan change between attempts,
-//! publishing stops, because the result would no longer be the change that the user requested.
+//! Each attempt plans the commit anew instead of rebasing it. If the inputs of the plan change
+//! between attempts, publishing stops, because the result would no longer be the change that the
+//! user requested.
 
 use std::collections::BTreeMap;
 use std::thread::sleep;
@@ -20,7 +22,8 @@ pub const PUSH_ATTEMPTS: u32 = 5;
 
 #[derive(Debug, Clone, Copy)]
 pub struct PushDestination<'a> {
-    /// The remote branch to update: a proposal branch, or the target of a push without a pull request.
+    /// The remote branch to update: a proposal branch, or the target of a push without a pull
+    /// request.
     pub branch: &'a str,
     /// The branch of the remote that the proposal starts from; `None` for the remote's default.
     pub base: Option<&'a str>,
@@ -50,12 +53,13 @@ pub struct Publication {
 impl Remote<'_> {
     /// Pushes the commit that `create_commit` returns. Returns `None` if there is nothing to push.
     ///
-    /// `create_commit` runs after each fetch and receives the attempt number, starting at 0. It runs once even if the
-    /// remote is unreachable, so that the commit exists locally.
+    /// `create_commit` runs after each fetch and receives the attempt number, starting at 0. It
+    /// runs once even if the remote is unreachable, so that the commit exists locally.
     ///
     /// # Errors
-    /// Passes on errors of `create_commit`. Refuses inputs that changed between attempts, a commit that is not a
-    /// fast-forward, and a proposal branch on an empty remote, where it would become the default branch.
+    /// Passes on errors of `create_commit`. Refuses inputs that changed between attempts, a commit
+    /// that is not a fast-forward, and a proposal branch on an empty remote, where it would become
+    /// the default branch.
     pub fn publish(
         &self,
         destination: &PushDestination<'_>,
@@ -135,7 +139,8 @@ impl Remote<'_> {
             .map(Some)
     }
 
-    /// Pushes `commit` if it contains `tip`, the fetched tip of the remote branch, or there is none.
+    /// Pushes `commit` if it contains `tip`, the fetched tip of the remote branch, or there is
+    /// none.
     fn push_if_fast_forward(
         &self,
         commit: &Commit,

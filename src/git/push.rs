@@ -1,7 +1,8 @@
 //! Makes one attempt to update or delete a remote branch.
 //!
-//! `--force-with-lease` makes the push a compare-and-swap. It would also allow rewriting history, so this module
-//! checks for a fast-forward itself. A push succeeds only if the remote confirms it or is seen to have the commit.
+//! `--force-with-lease` makes the push a compare-and-swap. It would also allow rewriting history,
+//! so this module checks for a fast-forward itself. A push succeeds only if the remote confirms it
+//! or is seen to have the commit.
 
 use std::path::PathBuf;
 use std::thread::sleep;
@@ -55,7 +56,8 @@ pub(super) enum Attempt {
 }
 
 impl Remote<'_> {
-    /// Fast-forwards a remote branch from `expected` to `commit`. If `commit` is `None`, deletes the branch.
+    /// Fast-forwards a remote branch from `expected` to `commit`. If `commit` is `None`, deletes
+    /// the branch.
     pub(super) fn push(
         &self,
         commit: Option<Oid>,

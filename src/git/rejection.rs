@@ -73,7 +73,8 @@ const REJECTION_PHRASES: [(PushRejection, &str); 9] = [
         "gh001|quota|size limit|file size|exceeds|exceeded|no space left",
     ),
 ];
-/// Marks a permanent conflict between branch names, which Git reports together with a phrase for a race.
+/// Marks a permanent conflict between branch names, which Git reports together with a phrase for a
+/// race.
 const NAME_CONFLICT: &str = "exists; cannot create";
 
 /// Returns whether a push was rejected only because of a concurrent update.
@@ -84,7 +85,8 @@ pub(super) fn is_race(reason: &str, messages: &[String]) -> bool {
     !has_name_conflict && RACE_PHRASES.iter().any(|phrase| reason.contains(phrase))
 }
 
-/// Returns the category of the first row with a phrase that occurs in `text`. Phrases are separated by `|`.
+/// Returns the category of the first row with a phrase that occurs in `text`. Phrases are separated
+/// by `|`.
 pub(super) fn classify<T: Copy>(text: &str, rows: &[(T, &str)]) -> Option<T> {
     let occurs = |phrases: &str| phrases.split('|').any(|phrase| text.contains(phrase));
     rows.iter()
@@ -98,7 +100,8 @@ impl PushRejection {
         classify(&text, &REJECTION_PHRASES).unwrap_or(Self::Other)
     }
 
-    /// Returns a flag or a command that avoids the rejection, or `None` if it has to be fixed on the server.
+    /// Returns a flag or a command that avoids the rejection, or `None` if it has to be fixed on
+    /// the server.
     pub(super) fn hint(self, branch: &str) -> Option<Hint> {
         match self {
             // A direct push to a branch such as `main` failed, so suggest a pull request.

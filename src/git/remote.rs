@@ -1,6 +1,7 @@
 //! Selects the remote to push to, lists its references, and classifies connection errors.
 //!
-//! A remote URL can contain credentials. They are never displayed or passed as a command-line argument.
+//! A remote URL can contain credentials. They are never displayed or passed as a command-line
+//! argument.
 
 use std::time::Duration;
 
@@ -25,7 +26,8 @@ pub struct Remote<'repo> {
     pub(super) repository: &'repo Repository,
     pub(super) program: GitProgram,
     pub(super) name: String,
-    /// The remote name to use for pushes: `name`, or a temporary remote if the push URL differs from the fetch URL.
+    /// The remote name to use for pushes: `name`, or a temporary remote if the push URL differs
+    /// from the fetch URL.
     pub(super) push_destination: String,
     /// The push URL without credentials.
     url: String,
@@ -65,7 +67,8 @@ pub(super) struct RemoteRefs {
 }
 
 impl RemoteError {
-    /// Moves a `RemoteError` into the inner result for the caller to handle. Other errors stay in the outer one.
+    /// Moves a `RemoteError` into the inner result for the caller to handle. Other errors stay in
+    /// the outer one.
     pub(super) fn catch<T>(result: anyhow::Result<T>) -> anyhow::Result<Result<T, Self>> {
         match result {
             Ok(value) => Ok(Ok(value)),
@@ -105,8 +108,8 @@ const ERROR_PHRASES: [(RemoteErrorKind, &str); 6] = [
 ];
 
 impl Repository {
-    /// Returns the named remote. The default is the checked-out branch's remote, then `origin`, then the only one.
-    /// `timeout` limits each network call.
+    /// Returns the named remote. The default is the checked-out branch's remote, then `origin`,
+    /// then the only one. `timeout` limits each network call.
     ///
     /// # Errors
     /// Refuses an unknown name, an ambiguous default, and a remote with several push URLs.

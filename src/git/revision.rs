@@ -1,6 +1,7 @@
 //! Resolves revisions to commits, and chooses the default base and the default remote.
 //!
-//! A revision that does not exist is refused with a hint. One that cannot be read is an external failure.
+//! A revision that does not exist is refused with a hint. One that cannot be read is an external
+//! failure.
 
 use anyhow::Context as _;
 use git2::{ErrorClass, ErrorCode, ObjectType, Oid};
@@ -54,7 +55,8 @@ pub struct Base {
 impl Repository {
     /// Resolves `rev` locally, or else as a branch of the default remote.
     ///
-    /// `None` selects the remote's default branch as last fetched, or the checked-out branch if there is no remote.
+    /// `None` selects the remote's default branch as last fetched, or the checked-out branch if
+    /// there is no remote.
     ///
     /// # Errors
     /// Refuses a missing revision, and a default that cannot be determined.
@@ -182,7 +184,8 @@ impl Repository {
 
     /// Returns the remote of the checked-out branch, or else `origin`, or else the only remote.
     ///
-    /// Returns `None` for a bare clone without remote-tracking branches, whose own branches mirror the remote.
+    /// Returns `None` for a bare clone without remote-tracking branches, whose own branches mirror
+    /// the remote.
     pub(super) fn default_remote(&self) -> anyhow::Result<Option<String>> {
         let names = self.remotes()?;
         let upstream = self
@@ -245,7 +248,8 @@ impl Repository {
         }
     }
 
-    /// Returns the checked-out branch, even if it has no commit yet, or `None` if `HEAD` is detached.
+    /// Returns the checked-out branch, even if it has no commit yet, or `None` if `HEAD` is
+    /// detached.
     fn head_branch(&self) -> anyhow::Result<Option<String>> {
         let head = self
             .current()
@@ -263,7 +267,8 @@ impl Repository {
             .and_then(|head| symbolic_target(&head, &prefix)))
     }
 
-    /// Returns a remote's default branch as last fetched: its `HEAD`, or else whichever of `main` and `master` exists.
+    /// Returns a remote's default branch as last fetched: its `HEAD`, or else whichever of `main`
+    /// and `master` exists.
     pub(super) fn remote_base(&self, remote: &str) -> anyhow::Result<Base> {
         let prefix = format!("refs/remotes/{remote}/");
         if let Some(branch) = self.default_branch(remote)?
@@ -297,8 +302,8 @@ impl Repository {
 
     /// Returns the checked-out branch as the base.
     ///
-    /// Uses `main` or `master` if `HEAD` is detached or on a proposal branch. Otherwise, checking out a proposal
-    /// would make it look merged.
+    /// Uses `main` or `master` if `HEAD` is detached or on a proposal branch. Otherwise, checking
+    /// out a proposal would make it look merged.
     fn local_base(&self) -> anyhow::Result<Base> {
         let Some(branch) = self
             .head_branch()?
@@ -350,7 +355,8 @@ impl Repository {
     }
 }
 
-/// Returns the target of a symbolic reference without `prefix`, or `None` if it does not have that prefix.
+/// Returns the target of a symbolic reference without `prefix`, or `None` if it does not have that
+/// prefix.
 fn symbolic_target(reference: &git2::Reference<'_>, prefix: &str) -> Option<String> {
     let target = String::from_utf8_lossy(reference.symbolic_target_bytes()?);
     target.strip_prefix(prefix).map(str::to_owned)

@@ -1,4 +1,5 @@
-//! Signs commits with `git commit-tree -S`, so that every signing setup of the user works and leeward never sees a key.
+//! Signs commits with `git commit-tree -S`, so that every signing setup of the user works and
+//! leeward never sees a key.
 
 use anyhow::Context as _;
 use git2::{Oid, Signature};

@@ -1,4 +1,5 @@
-//! Merges one file in memory. Merge drivers and attributes are ignored, and conflicts are never resolved automatically.
+//! Merges one file in memory. Merge drivers and attributes are ignored, and conflicts are never
+//! resolved automatically.
 
 use anyhow::Context as _;
 use git2::{MergeFileInput, MergeFileOptions};
@@ -16,7 +17,8 @@ pub(super) enum FileMerge {
 }
 
 impl Repository {
-    /// Merges two versions of `path`, where `None` means that it does not exist. New content is written as a blob.
+    /// Merges two versions of `path`, where `None` means that it does not exist. New content is
+    /// written as a blob.
     pub(super) fn merge_file(
         &self,
         path: &str,

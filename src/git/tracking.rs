@@ -1,6 +1,7 @@
 //! Updates remote-tracking references and the local proposal branch after a push.
 //!
-//! Unpublished commits of leeward can be discarded in favour of published ones. Unpublished commits of users never are.
+//! Unpublished commits of leeward can be discarded in favour of published ones. Unpublished commits
+//! of users never are.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +14,8 @@ use super::history::is_unmodified_leeward_commit;
 use super::open::Repository;
 
 impl Repository {
-    /// Returns whether all commits in `tip` but not in `excluded` are unmodified commits of leeward for `incident`.
+    /// Returns whether all commits in `tip` but not in `excluded` are unmodified commits of leeward
+    /// for `incident`.
     pub(super) fn has_only_leeward_commits(
         &self,
         tip: Oid,
@@ -61,7 +63,8 @@ impl Repository {
         }
     }
 
-    /// Moves the local branch to the published commit, unless it is checked out or a user's work would be lost.
+    /// Moves the local branch to the published commit, unless it is checked out or a user's work
+    /// would be lost.
     pub(super) fn sync_local_branch(&self, branch: &str, published: Oid) -> anyhow::Result<()> {
         let Some(reference) = self.reference(&format!("refs/heads/{branch}"))? else {
             return Ok(());
@@ -81,8 +84,9 @@ impl Repository {
         Ok(())
     }
 
-    /// Returns whether the local branch is ahead of `published` because a force push removed commits
-    /// from the remote. Returns `false` if it also has a user's commit that was never published.
+    /// Returns whether the local branch is ahead of `published` because a force push removed
+    /// commits from the remote. Returns `false` if it also has a user's commit that was never
+    /// published.
     pub(super) fn has_dropped_commits(
         &self,
         branch: &str,

@@ -1,6 +1,8 @@
-//! Reads the files of a commit from the object database. Symbolic links and submodules are listed but not followed.
+//! Reads the files of a commit from the object database. Symbolic links and submodules are listed
+//! but not followed.
 //!
-//! A missing or corrupt object is an error that names the path. It is never treated as a file that does not exist.
+//! A missing or corrupt object is an error that names the path. It is never treated as a file that
+//! does not exist.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -257,7 +259,8 @@ impl Files for Tree<'_> {
     }
 }
 
-/// Finds an entry by name. A name that is not UTF-8 is matched in its lossy form, as it appears in listings.
+/// Finds an entry by name. A name that is not UTF-8 is matched in its lossy form, as it appears in
+/// listings.
 fn find_in_folder(folder: &git2::Tree<'_>, name: &str) -> Option<TreeItem> {
     if let Some(entry) = folder.get_name_bytes(name.as_bytes()) {
         return Some(TreeItem::from_entry(&entry));

@@ -1,6 +1,8 @@
-//! Preserves the changes that users committed to a proposal branch when leeward updates that branch.
+//! Preserves the changes that users committed to a proposal branch when leeward updates that
+//! branch.
 //!
-//! Each changed file is merged onto the new base in memory. A conflict is refused and left for the user to resolve.
+//! Each changed file is merged onto the new base in memory. A conflict is refused and left for the
+//! user to resolve.
 
 use super::diff::{TreePath, diff_trees, path_text, paths_overlap};
 use super::history::BranchHistory;
@@ -30,8 +32,9 @@ pub(super) struct MergeTrees {
 impl Repository {
     /// Refuses to overwrite a file that a user edited on the branch.
     ///
-    /// A file that leeward wrote is compared with its last commit, and any other file with the common ancestor.
-    /// An edit is accepted if merging it with the base gives exactly the planned file, because nothing is lost then.
+    /// A file that leeward wrote is compared with its last commit, and any other file with the
+    /// common ancestor. An edit is accepted if merging it with the base gives exactly the planned
+    /// file, because nothing is lost then.
     pub(super) fn refuse_edited(
         &self,
         trees: MergeTrees,
@@ -80,7 +83,8 @@ impl Repository {
         Ok(())
     }
 
-    /// Returns the changes of users on the branch, rebased onto the new base. `planned` holds leeward's changes.
+    /// Returns the changes of users on the branch, rebased onto the new base. `planned` holds
+    /// leeward's changes.
     ///
     /// # Errors
     /// Refuses a change that conflicts with the new base or with a planned path.
@@ -122,7 +126,8 @@ impl Repository {
         Ok(user_changes)
     }
 
-    /// Refuses a user's file that would replace a folder of the base, or whose folder is a file in the base.
+    /// Refuses a user's file that would replace a folder of the base, or whose folder is a file in
+    /// the base.
     fn refuse_path_conflicts(
         &self,
         trees: MergeTrees,

@@ -42,10 +42,12 @@ enum RemoteDeletion {
 }
 
 impl Repository {
-    /// Deletes a proposal branch locally and on `remote`. A branch that is merged into `base` is kept.
+    /// Deletes a proposal branch locally and on `remote`. A branch that is merged into `base` is
+    /// kept.
     ///
     /// # Errors
-    /// Refuses a branch that is checked out or has a user's commit. Nothing is changed in that case.
+    /// Refuses a branch that is checked out or has a user's commit. Nothing is changed in that
+    /// case.
     pub fn withdraw(
         &self,
         branch: &str,

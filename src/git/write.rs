@@ -1,6 +1,7 @@
 //! Writes changed files as blobs and trees, without updating any reference.
 //!
-//! Existing files keep their mode. Writing through a symbolic link, into a submodule or over a folder is refused.
+//! Existing files keep their mode. Writing through a symbolic link, into a submodule or over a
+//! folder is refused.
 
 use std::collections::BTreeMap;
 
@@ -123,7 +124,8 @@ fn file_type_name(item: TreeItem) -> &'static str {
     }
 }
 
-/// Applies `changes` to a folder recursively. Returns the id of the new tree, or `None` if it is empty.
+/// Applies `changes` to a folder recursively. Returns the id of the new tree, or `None` if it is
+/// empty.
 fn write_folder(
     raw: &git2::Repository,
     folder: Option<Oid>,

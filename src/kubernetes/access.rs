@@ -1,6 +1,8 @@
-//! Creates a client from `--kubeconfig`, `$KUBECONFIG`, `~/.kube/config` or the pod's service account, in that order.
+//! Creates a client from `--kubeconfig`, `$KUBECONFIG`, `~/.kube/config` or the pod's service
+//! account, in that order.
 //!
-//! A broken kubeconfig is an error. Falling back to the next source could connect to the wrong cluster.
+//! A broken kubeconfig is an error. Falling back to the next source could connect to the wrong
+//! cluster.
 
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -68,8 +70,8 @@ impl KubeOptions {
             )
     }
 
-    /// Like [`Self::to_flags`], but a cluster's context from `leeward.yaml` replaces an explicit `--context`.
-    /// If the user gave no `--context`, the result has none either.
+    /// Like [`Self::to_flags`], but a cluster's context from `leeward.yaml` replaces an explicit
+    /// `--context`. If the user gave no `--context`, the result has none either.
     pub fn to_flags_for(&self, configured_context: Option<&str>) -> Arguments {
         let context = match (&self.context, configured_context) {
             (Some(_), Some(configured)) => Some(configured.to_owned()),
@@ -252,7 +254,8 @@ fn resolve_context(
     })
 }
 
-/// Trims the token, because `kube` cannot send a trailing newline, and rejects a token that would make `kube` panic.
+/// Trims the token, because `kube` cannot send a trailing newline, and rejects a token that would
+/// make `kube` panic.
 fn normalize_token(config: &mut Config) -> anyhow::Result<()> {
     let token = match (&config.auth_info.token, &config.auth_info.token_file) {
         (Some(token), _) => token.expose_secret().to_owned(),

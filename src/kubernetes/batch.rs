@@ -1,7 +1,8 @@
 //! An optimization for `read`: fetches many objects of one kind with a single list request.
 //!
-//! A batch never shows that an object is absent. Anything that it misses, even because listing is forbidden, is then
-//! requested by name. Secrets are never batched, because that would download Secrets that were not requested.
+//! A batch never shows that an object is absent. Anything that it misses, even because listing is
+//! forbidden, is then requested by name. Secrets are never batched, because that would download
+//! Secrets that were not requested.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +20,8 @@ use crate::redact::Redactor;
 const MIN_NAMESPACE_BATCH: usize = 16;
 /// The number of remaining wanted objects from which all namespaces are listed at once.
 const MIN_CLUSTER_BATCH: usize = 48;
-/// Paging stops when it would download more than about this many items for each object still missing.
+/// Paging stops when it would download more than about this many items for each object still
+/// missing.
 const MAX_ITEMS_PER_WANTED_OBJECT: usize = 8;
 
 /// The objects that one list request should return.
@@ -46,7 +48,8 @@ impl ReadBatch<'_> {
 
 /// Groups objects into batches. Objects in groups that are too small are left out.
 pub(super) fn plan<'a>(objects: &'a [ObjectToRead<'a>]) -> Vec<ReadBatch<'a>> {
-    // Group by kind and namespace. The path that lists a kind in all namespaces identifies the kind.
+    // Group by kind and namespace. The path that lists a kind in all namespaces identifies the
+    // kind.
     let mut by_namespace: BTreeMap<(&str, &str), ReadBatch<'a>> = BTreeMap::new();
     for object in objects {
         let ObjectToRead { wanted, address } = object;

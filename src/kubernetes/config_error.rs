@@ -1,6 +1,8 @@
-//! Converts `kube`'s errors about kubeconfigs, certificates and credential plugins into failures with a hint.
+//! Converts `kube`'s errors about kubeconfigs, certificates and credential plugins into failures
+//! with a hint.
 //!
-//! Errors that could quote a file or a plugin's output are reworded, because that text may contain credentials.
+//! Errors that could quote a file or a plugin's output are reworded, because that text may contain
+//! credentials.
 
 use std::io::ErrorKind;
 use std::path::Path;

@@ -1,7 +1,8 @@
 //! API discovery: finds the resource name and scope of each kind, and fetches OpenAPI documents.
 //!
-//! Discovery costs one request per API version, so it is skipped for `known_kinds` until a response casts doubt on them.
-//! A failed request is an error. It never means that the version is not served.
+//! Discovery costs one request per API version, so it is skipped for `known_kinds` until a response
+//! casts doubt on them. A failed request is an error. It never means that the version is not
+//! served.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -73,7 +74,8 @@ impl DiscoveryCache {
         self.versions.borrow_mut().extend(fetched);
     }
 
-    /// Looks up an object's kind in the cache, then in `known_kinds`. Returns `None` if the kind is not served.
+    /// Looks up an object's kind in the cache, then in `known_kinds`. Returns `None` if the kind is
+    /// not served.
     pub(super) fn resource(&self, id: &ObjectId) -> Result<Option<ServedResource>, RequestError> {
         match (
             self.versions.borrow().get(&id.api_version()),
@@ -102,7 +104,8 @@ async fn fetch_kinds(transport: &Transport, version: &str) -> Result<ServedKinds
     match transport.get(&format!("{api_root}/{version}")).await {
         ApiResponse::Value(list) => parse_kinds(&list, version).map(Some),
         ApiResponse::Error(error) => Err(error),
-        // The API server returns a plain-text 404 here, just as a proxy would, so it needs confirmation.
+        // The API server returns a plain-text 404 here, just as a proxy would, so it needs
+        // confirmation.
         ApiResponse::NotFound(_) | ApiResponse::Bare404 => {
             confirm_not_served(transport, api_root, version)
                 .await

@@ -1,4 +1,5 @@
-//! Server-side apply with `dryRun=All`: shows an object as it would be stored, after defaults and admission webhooks.
+//! Server-side apply with `dryRun=All`: shows an object as it would be stored, after defaults and
+//! admission webhooks.
 //!
 //! The URLs of common kinds are assumed, which saves API discovery. After a 404 that a wrong URL
 //! could explain, discovery runs and the request is repeated.
@@ -23,7 +24,8 @@ use crate::redact::Redactor;
 pub struct DryRunRequest {
     pub id: ObjectId,
     pub object: Value,
-    /// The field manager, such as `kustomize-controller`. Conflicts are forced, as Flux and Argo CD do.
+    /// The field manager, such as `kustomize-controller`. Conflicts are forced, as Flux and Argo CD
+    /// do.
     pub manager: String,
 }
 
@@ -147,7 +149,8 @@ async fn apply<'a>(
     }
 }
 
-/// Returns the object with the namespace of `address` and without the metadata that the server sets.
+/// Returns the object with the namespace of `address` and without the metadata that the server
+/// sets.
 fn apply_body(request: &DryRunRequest, address: &ObjectAddress) -> Value {
     let mut object = request.object.clone();
     if let Some(Value::Object(metadata)) = object.get_mut("metadata") {

@@ -1,6 +1,7 @@
 //! Explains a 403 response and suggests the RBAC rule that is missing.
 //!
-//! Admission policies also return 403. They are reported as a rejected object, because more permissions would not help.
+//! Admission policies also return 403. They are reported as a rejected object, because more
+//! permissions would not help.
 
 use std::sync::LazyLock;
 
@@ -10,7 +11,8 @@ use regex::Regex;
 use super::response::RequestLabel;
 use crate::model::live::{ErrorReason, RequestError};
 
-/// The message of RBAC and most other authorizers. Captures the user, verb, resource, API group and namespace.
+/// The message of RBAC and most other authorizers. Captures the user, verb, resource, API group and
+/// namespace.
 static RBAC_DENIAL: LazyLock<Regex> = LazyLock::new(|| {
     let pattern = concat!(
         r#"User "(?<user>[^"\s]+)" cannot (?<verb>[a-z]+) "#,

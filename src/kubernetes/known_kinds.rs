@@ -1,7 +1,8 @@
 //! The scopes of common kinds, which save discovery requests.
 //!
-//! These entries are assumptions. After a 403 or 404 that a wrong entry could explain, callers run discovery.
-//! Do not add cluster-scoped custom resources: a response would not reveal that the installed CRD is namespaced.
+//! These entries are assumptions. After a 403 or 404 that a wrong entry could explain, callers run
+//! discovery. Do not add cluster-scoped custom resources: a response would not reveal that the
+//! installed CRD is namespaced.
 
 use kube::core::{ApiResource, GroupVersionKind};
 

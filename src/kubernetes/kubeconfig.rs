@@ -19,7 +19,8 @@ pub(super) struct LoadedKubeconfig {
     pub(super) file_names: String,
 }
 
-/// Merges the files as kubectl does: the first value wins, and missing files are skipped if several are given.
+/// Merges the files as kubectl does: the first value wins, and missing files are skipped if several
+/// are given.
 pub(super) fn read(paths: &[PathBuf]) -> anyhow::Result<LoadedKubeconfig> {
     let names = |paths: &[&PathBuf]| {
         paths
@@ -78,7 +79,8 @@ fn read_file(path: &Path) -> Result<Kubeconfig, Failure> {
     Ok(content)
 }
 
-/// Removes the Git forge tokens from the environment of credential plugins, unless the kubeconfig sets them itself.
+/// Removes the Git forge tokens from the environment of credential plugins, unless the kubeconfig
+/// sets them itself.
 fn hide_forge_tokens(user: &mut AuthInfo) {
     if let Some(exec) = &mut user.exec {
         let explicit: Vec<&String> = exec
@@ -115,7 +117,8 @@ pub(super) struct SelectedContext {
 }
 
 impl LoadedKubeconfig {
-    /// Returns the requested or else the current context, after checking that its cluster and user are defined.
+    /// Returns the requested or else the current context, after checking that its cluster and user
+    /// are defined.
     pub(super) fn context(&self, requested: Option<&str>) -> Result<SelectedContext, Failure> {
         let Kubeconfig {
             contexts,
@@ -183,8 +186,8 @@ impl LoadedKubeconfig {
         })
     }
 
-    /// Reports that context `name` is unusable, lists all contexts, and suggests the most similar other one.
-    /// `name` is empty if no context was selected.
+    /// Reports that context `name` is unusable, lists all contexts, and suggests the most similar
+    /// other one. `name` is empty if no context was selected.
     fn context_error(&self, name: &str, message: &str) -> Failure {
         let names: Vec<&str> = self
             .content

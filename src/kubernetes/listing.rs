@@ -1,6 +1,7 @@
 //! Lists the objects of a kind, following pagination.
 //!
-//! An incomplete list is an error, and a forbidden kind is never reported as not served. Secrets are never listed.
+//! An incomplete list is an error, and a forbidden kind is never reported as not served. Secrets
+//! are never listed.
 //!
 //! The URLs of common kinds are assumed. API discovery runs for them only after an error that could
 //! mean that the server does not have the kind.
@@ -253,7 +254,8 @@ pub(super) fn parse_page(
     };
 
     let is_list = value["kind"] == format!("{kind}List").as_str() && value["apiVersion"] == version;
-    // Mutable indexing would panic if the response is not an object. An empty list may have `items: null`.
+    // Mutable indexing would panic if the response is not an object. An empty list may have
+    // `items: null`.
     let items = match value.get_mut("items").map(Value::take).unwrap_or_default() {
         Value::Array(items) if is_list => items,
         Value::Null if is_list => Vec::new(),
@@ -279,7 +281,8 @@ fn not_a_list(kind: &str) -> RequestError {
     )
 }
 
-/// Adds `apiVersion` and `kind`, which list items may omit. Returns `None` if the item does not match the request.
+/// Adds `apiVersion` and `kind`, which list items may omit. Returns `None` if the item does not
+/// match the request.
 fn complete_item(mut item: Value, request: &ListRequest, version: &str) -> Option<Value> {
     if let Some(wanted) = request.namespace.as_deref()
         && let Some(found) = item["metadata"]["namespace"].as_str()

@@ -51,7 +51,8 @@ impl ObjectAddress {
 
     /// Checks that `value` has the kind, version, namespace and name of `id`.
     ///
-    /// If only metadata was requested, everything else is removed, including the values in the last-applied annotation.
+    /// If only metadata was requested, everything else is removed, including the values in the
+    /// last-applied annotation.
     pub(super) fn validate_object(
         &self,
         mut value: Value,

@@ -1,6 +1,7 @@
 //! Streams container logs, so that memory use does not depend on their size.
 //!
-//! An interrupted stream is an error, and so is a response with another media type, such as a proxy's HTML page.
+//! An interrupted stream is an error, and so is a response with another media type, such as a
+//! proxy's HTML page.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -71,7 +72,8 @@ impl LogRequest {
     }
 }
 
-/// Streams logs concurrently. `on_chunk` receives the index of the request and the next bytes of its log.
+/// Streams logs concurrently. `on_chunk` receives the index of the request and the next bytes of
+/// its log.
 pub(super) async fn stream_all(
     transport: &Transport,
     requests: &[LogRequest],

@@ -1,7 +1,9 @@
-//! The Kubernetes adapter: reads, lists and watches objects, streams logs, and runs server-side dry runs.
+//! The Kubernetes adapter: reads, lists and watches objects, streams logs, and runs server-side dry
+//! runs.
 //!
-//! Every read has one of three results: the object, a confirmed absence, or an error (see [`crate::model::live`]).
-//! A failed read is never reported as an absence. Only the `write` module changes the cluster.
+//! Every read has one of three results: the object, a confirmed absence, or an error (see
+//! [`crate::model::live`]). A failed read is never reported as an absence. Only the `write` module
+//! changes the cluster.
 //!
 //! This is the only module that uses `kube`. Its public methods block; async code stays inside.
 
@@ -117,7 +119,8 @@ impl KubeClient {
         self.description.clone()
     }
 
-    /// Returns the scope of each object's kind, or `None` if discovery failed or the kind is not served.
+    /// Returns the scope of each object's kind, or `None` if discovery failed or the kind is not
+    /// served.
     pub fn scopes(&self, ids: &[ObjectId]) -> BTreeMap<ObjectId, Option<ResourceScope>> {
         self.block_on(self.discovery.fetch_unknown(&self.transport, ids.iter()));
         self.cached_scopes(ids)
@@ -173,8 +176,9 @@ impl KubeClient {
         self.block_on(log::read_tail(&self.transport, request))
     }
 
-    /// Streams logs concurrently. `on_chunk` receives the index of the request and the next bytes of its log.
-    /// If a result is an error, the chunks already delivered are only the start of that log.
+    /// Streams logs concurrently. `on_chunk` receives the index of the request and the next bytes
+    /// of its log. If a result is an error, the chunks already delivered are only the start of that
+    /// log.
     pub fn stream_logs(
         &self,
         requests: &[LogRequest],
@@ -199,7 +203,8 @@ impl KubeClient {
         ))
     }
 
-    /// Blocks until one of the objects changes, or for `max_wait`. Without permission to watch, it waits the full time.
+    /// Blocks until one of the objects changes, or for `max_wait`. Without permission to watch, it
+    /// waits the full time.
     pub fn wait_for_change(&self, watched: &[WatchedObject], max_wait: Duration) {
         self.block_on(watch::wait_for_change(self, watched, max_wait));
     }
@@ -207,7 +212,8 @@ impl KubeClient {
     /// Creates an object unless one with its name exists.
     ///
     /// # Errors
-    /// Fails if the request does. After a broken connection, the object may have been created anyway.
+    /// Fails if the request does. After a broken connection, the object may have been created
+    /// anyway.
     pub fn create(&self, id: &ObjectId, object: &Value) -> Result<CreateOutcome, RequestError> {
         self.block_on(write::create(self, id, object))
     }

@@ -1,6 +1,8 @@
-//! Selects the proxy for an API server from `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, by the same rules as kubectl.
+//! Selects the proxy for an API server from `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, by the same
+//! rules as kubectl.
 //!
-//! `kube` matches `NO_PROXY` against the proxy instead of the server, so its own selection cannot be used.
+//! `kube` matches `NO_PROXY` against the proxy instead of the server, so its own selection cannot
+//! be used.
 
 use std::net::IpAddr;
 

@@ -1,7 +1,8 @@
-//! Reads objects by id. Each object has its own result, so one error does not hide the other objects.
+//! Reads objects by id. Each object has its own result, so one error does not hide the other
+//! objects.
 //!
-//! Large groups are read in batches and the rest by name. An object only counts as absent if the API server says so.
-//! Its namespace is then looked up, to report whether that is missing too.
+//! Large groups are read in batches and the rest by name. An object only counts as absent if the
+//! API server says so. Its namespace is then looked up, to report whether that is missing too.
 //!
 //! The URLs of common kinds are assumed, which saves API discovery. After an error that a wrong URL
 //! could explain, discovery runs, and the object is read again if its URL is different.
@@ -129,7 +130,8 @@ async fn read_by_name<'a>(
     .await
 }
 
-/// Runs discovery for the kinds of `unconfirmed`, and reads an object again if its URL turns out to be different.
+/// Runs discovery for the kinds of `unconfirmed`, and reads an object again if its URL turns out to
+/// be different.
 async fn retry_after_discovery<'a>(
     client: &KubeClient,
     unconfirmed: Vec<ReadOutcome<'a>>,
@@ -250,7 +252,8 @@ pub(super) fn classify_not_found(
     ))
 }
 
-/// Returns the namespaces of absent objects that are confirmed to be missing too. Failed lookups are ignored.
+/// Returns the namespaces of absent objects that are confirmed to be missing too. Failed lookups
+/// are ignored.
 async fn missing_namespaces(
     transport: &Transport,
     outcomes: &[ReadOutcome<'_>],

@@ -51,7 +51,8 @@ pub(super) enum ApiResponse {
     Value(Value),
     /// A 404 with a `Status` body that names the missing object.
     NotFound(Box<StatusDetails>),
-    /// A 404 without such details. Either the kind is not served, or the response is not from an API server.
+    /// A 404 without such details. Either the kind is not served, or the response is not from an
+    /// API server.
     Bare404,
     Error(RequestError),
 }
@@ -103,7 +104,8 @@ pub(super) fn classify(response: &RawResponse, label: &RequestLabel) -> ApiRespo
     }
 }
 
-/// Returns the server's message as `: MESSAGE` for appending to an error, or nothing if it must not be quoted.
+/// Returns the server's message as `: MESSAGE` for appending to an error, or nothing if it must not
+/// be quoted.
 pub(super) fn message_suffix(status: &Status, label: &RequestLabel) -> String {
     let line = label
         .redactor

@@ -1,4 +1,5 @@
-//! Errors for requests that got no complete response. They never quote a credential plugin, whose output is secret.
+//! Errors for requests that got no complete response. They never quote a credential plugin, whose
+//! output is secret.
 
 use kube::Error;
 

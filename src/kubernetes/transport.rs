@@ -1,4 +1,5 @@
-//! Sends requests to the API server, with time limits, retries, a response size limit and bounded concurrency.
+//! Sends requests to the API server, with time limits, retries, a response size limit and bounded
+//! concurrency.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
@@ -356,8 +357,9 @@ pub(super) async fn run_concurrently<T>(
 
 /// Queues requests briefly so that they reuse connections.
 ///
-/// Opening a connection takes about as many round trips as three requests on an open one. A request leaves the queue
-/// after [`MAX_QUEUE_TIME`] at the latest, so one that hangs cannot block the others.
+/// Opening a connection takes about as many round trips as three requests on an open one. A request
+/// leaves the queue after [`MAX_QUEUE_TIME`] at the latest, so one that hangs cannot block the
+/// others.
 pub(super) struct ConnectionLimiter(Semaphore);
 
 impl ConnectionLimiter {

@@ -1,7 +1,7 @@
 //! Waits for objects to change, with one watch per object.
 //!
-//! An event only ends the wait, and the caller then reads the objects again. A forbidden or broken watch does not end
-//! it, because the caller would then poll in a tight loop.
+//! An event only ends the wait, and the caller then reads the objects again. A forbidden or broken
+//! watch does not end it, because the caller would then poll in a tight loop.
 
 use std::future::pending;
 use std::time::Duration;
@@ -52,7 +52,8 @@ pub(super) async fn wait_for_change(
         // Round up, so that the server does not end the watch before `max_wait`.
         let seconds = max_wait.as_secs() + 1;
 
-        // No `resourceVersion` is sent, because that of an object that rarely changes may have expired.
+        // No `resourceVersion` is sent, because that of an object that rarely changes may have
+        // expired.
         let query =
             format!("watch=true&fieldSelector=metadata.name%3D{name}&timeoutSeconds={seconds}");
         let path = format!("{}?{query}", address.collection_path());
@@ -101,7 +102,8 @@ async fn wait_for_event(transport: &Transport, request: ApiRequest, version: &st
     pending::<()>().await;
 }
 
-/// Ignores `ERROR` events and versions that were already seen, such as that in the first event of every watch.
+/// Ignores `ERROR` events and versions that were already seen, such as that in the first event of
+/// every watch.
 fn is_change(event: &Value, version: &str) -> bool {
     let number = |version: &str| version.parse::<u64>().ok();
     let event_version = event

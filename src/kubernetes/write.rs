@@ -1,6 +1,8 @@
-//! The only two ways in which leeward changes a cluster: creating an object and setting an annotation.
+//! The only two ways in which leeward changes a cluster: creating an object and setting an
+//! annotation.
 //!
-//! Existing objects are never replaced. Writes are never retried, because a failed request may have been applied.
+//! Existing objects are never replaced. Writes are never retried, because a failed request may have
+//! been applied.
 
 use serde_json::{Value, json};
 

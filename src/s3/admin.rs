@@ -1,7 +1,7 @@
 //! A client for MinIO's admin API, which creates and disables access keys.
 //!
-//! The server must identify itself as MinIO first. Another S3 server would treat the admin paths as object keys and
-//! might store the requests. Secret keys are only sent in encrypted bodies.
+//! The server must identify itself as MinIO first. Another S3 server would treat the admin paths as
+//! object keys and might store the requests. Secret keys are only sent in encrypted bodies.
 //!
 //! A key belongs to one of three kinds of account: the root user, a regular user whose name is the
 //! access key, or a *service account*, which is an additional key that a user owns.
@@ -93,7 +93,8 @@ impl<'a> MinioAdmin<'a> {
     /// Creates an access key with an inline policy.
     ///
     /// # Errors
-    /// After [`ErrorReason::Rejected`] or [`ErrorReason::Forbidden`], the key was not created. After other errors, it may exist.
+    /// After [`ErrorReason::Rejected`] or [`ErrorReason::Forbidden`], the key was not created.
+    /// After other errors, it may exist.
     pub fn create_key(
         &self,
         keys: &S3Credentials,
@@ -232,7 +233,8 @@ impl<'a> MinioAdmin<'a> {
         };
 
         let mut change = json!({"newStatus": "off"});
-        // MinIO drops the policy unless it is sent again. The key would have more rights if it were re-enabled.
+        // MinIO drops the policy unless it is sent again. The key would have more rights if it were
+        // re-enabled.
         if let Some(policy) = policy {
             change["newPolicy"] = policy.clone();
         }
@@ -407,7 +409,8 @@ impl AdminResponse {
 
 /// Returns whether the server rejects an access key. The secret key is not needed.
 ///
-/// The request is signed with a wrong secret. The server only complains about the signature if the key is active.
+/// The request is signed with a wrong secret. The server only complains about the signature if the
+/// key is active.
 ///
 /// # Errors
 /// Fails if the response is missing or inconclusive.
@@ -477,8 +480,8 @@ fn inline_policy(account: &Value) -> Option<Value> {
     serde_json::from_str(account["policy"].as_str()?).ok()
 }
 
-/// Returns the keys of a listing that are neither disabled nor expired. Older servers list only names.
-/// Returns `None` if the listing is malformed.
+/// Returns the keys of a listing that are neither disabled nor expired. Older servers list only
+/// names. Returns `None` if the listing is malformed.
 fn read_active_keys(listing: &Value, now: Timestamp) -> Option<Vec<SecretString>> {
     let accounts = listing.get("accounts")?;
     if accounts.is_null() {

@@ -1,7 +1,7 @@
 //! Encrypts and decrypts the bodies of MinIO's admin API.
 //!
-//! Both sides derive the key from the caller's secret key. A body is a header (salt, algorithm byte, nonce) followed by
-//! blocks that each end with an authentication tag.
+//! Both sides derive the key from the caller's secret key. A body is a header (salt, algorithm
+//! byte, nonce) followed by blocks that each end with an authentication tag.
 
 use argon2::{Algorithm, Argon2, Block, Params, Version};
 use aws_lc_rs::aead::{AES_256_GCM, Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};

@@ -99,7 +99,8 @@ impl CertificateInfo {
         )
     }
 
-    /// Checks the validity period and the host name. Problems are worded like TLS errors, which `diagnose` recognizes.
+    /// Checks the validity period and the host name. Problems are worded like TLS errors, which
+    /// `diagnose` recognizes.
     pub(super) fn problems(&self, host: &str, now: Timestamp) -> Vec<String> {
         let mut problems = Vec::new();
         if now > self.until {

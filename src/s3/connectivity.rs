@@ -1,4 +1,5 @@
-//! The first steps of a storage probe: DNS resolution and a plain TCP connection, both limited by the deadline.
+//! The first steps of a storage probe: DNS resolution and a plain TCP connection, both limited by
+//! the deadline.
 
 use std::io::{Error, ErrorKind};
 use std::net::SocketAddr;
@@ -123,7 +124,8 @@ async fn connect(
     false
 }
 
-/// Connects to all addresses concurrently. Returns the first that accepts, or else the error for each.
+/// Connects to all addresses concurrently. Returns the first that accepts, or else the error for
+/// each.
 async fn connect_to_any(
     addresses: &[SocketAddr],
     deadline: Instant,

@@ -1,4 +1,5 @@
-//! S3 credentials from the environment, a file, or a Kubernetes Secret. Errors never contain their values.
+//! S3 credentials from the environment, a file, or a Kubernetes Secret. Errors never contain their
+//! values.
 
 use base64::Engine as _;
 use secrecy::{ExposeSecret as _, SecretString};
@@ -27,7 +28,8 @@ pub struct S3Credentials {
 }
 
 impl S3Credentials {
-    /// Looks up each `AWS_*` variable with `value`. Returns `None` if the access key or the secret key is missing.
+    /// Looks up each `AWS_*` variable with `value`. Returns `None` if the access key or the secret
+    /// key is missing.
     pub fn from_variables(
         mut value: impl FnMut(&str) -> Option<String>,
         origin: impl Into<String>,
@@ -72,7 +74,8 @@ impl S3Credentials {
     /// Reads the Secret that a storage's `credentialsSecret` names.
     ///
     /// # Errors
-    /// Names the missing key, in the words of the event that Kubernetes would record for the backup pod.
+    /// Names the missing key, in the words of the event that Kubernetes would record for the backup
+    /// pod.
     pub fn from_secret(secret: &Value, description: impl Into<String>) -> Result<Self, String> {
         let description = description.into();
         let value = |name: &str| decode_base64(secret["data"][name].as_str()?);

@@ -1,7 +1,8 @@
 //! Finds S3 credentials in a file written by a user or by a tool such as `aws`, `mc` or `kubectl`.
 //!
-//! JSON, YAML, CSV, INI and shell syntax are all reduced to profiles of names and values. [`KEY_NAMES`] then picks the
-//! keys. Commands and variables are rejected instead of evaluated, and errors never contain a key.
+//! JSON, YAML, CSV, INI and shell syntax are all reduced to profiles of names and values.
+//! [`KEY_NAMES`] then picks the keys. Commands and variables are rejected instead of evaluated, and
+//! errors never contain a key.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -88,7 +89,8 @@ impl Profile {
 /// If the file has several profiles, `wanted_name` selects one. It defaults to `default`.
 ///
 /// # Errors
-/// Fails if the file has no keys, if no single profile is selected, or if a key is not a literal value.
+/// Fails if the file has no keys, if no single profile is selected, or if a key is not a literal
+/// value.
 pub(super) fn parse(text: &str, wanted_name: Option<&str>) -> Result<[String; 3], Failure> {
     // Use the first format in which the file has keys.
     let mut profiles = Vec::new();
@@ -191,7 +193,8 @@ fn require_literals(keys: &[String; 3]) -> Result<(), Failure> {
     }
 }
 
-/// Returns one profile per object. It is named after the enclosing Kubernetes object, or else after its map key.
+/// Returns one profile per object. It is named after the enclosing Kubernetes object, or else after
+/// its map key.
 fn parse_json_or_yaml(text: &str) -> Vec<Profile> {
     let mut profiles = Vec::new();
     // `mc` writes one JSON object per line, which is not valid YAML.
@@ -256,7 +259,8 @@ fn parse_csv(text: &str) -> Vec<Profile> {
     profiles
 }
 
-/// Returns one profile per INI section. Assignments before the first section form the profile `default`.
+/// Returns one profile per INI section. Assignments before the first section form the profile
+/// `default`.
 fn parse_shell_or_ini(text: &str) -> Vec<Profile> {
     let mut profiles = vec![Profile::new("default")];
     for line in text
@@ -305,7 +309,8 @@ fn parse_shell_or_ini(text: &str) -> Vec<Profile> {
     profiles
 }
 
-/// Adds the `NAME=value` words of a command. `NAME=a b` is ambiguous without quotes, so it is marked as not literal.
+/// Adds the `NAME=value` words of a command. `NAME=a b` is ambiguous without quotes, so it is
+/// marked as not literal.
 fn add_assignments(words: &[String], profile: &mut Profile) {
     let mut last = None;
     for word in words {
@@ -337,7 +342,8 @@ fn ini_value(value: &str) -> &str {
     value[..comment_start.unwrap_or(value.len())].trim_end()
 }
 
-/// Splits a shell line into commands and their words. Expansions and escapes become [`NOT_LITERAL`].
+/// Splits a shell line into commands and their words. Expansions and escapes become
+/// [`NOT_LITERAL`].
 fn split_shell_commands(line: &str) -> Vec<Vec<String>> {
     let mut commands = vec![Vec::new()];
     // The current word, or `None` between words.

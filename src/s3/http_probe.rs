@@ -1,7 +1,7 @@
 //! The HTTP part of a storage probe.
 //!
-//! The health checks, `HeadBucket`, a listing and the certificate check run concurrently. The optional write test
-//! follows, but only if the server responded.
+//! The health checks, `HeadBucket`, a listing and the certificate check run concurrently. The
+//! optional write test follows, but only if the server responded.
 
 use std::time::Instant;
 
@@ -73,7 +73,8 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// Sends the read-only requests concurrently, then interprets each response in the light of the others.
+/// Sends the read-only requests concurrently, then interprets each response in the light of the
+/// others.
 async fn send_reads(client: &Client, signer: &RequestSigner, deadline: Instant) -> Vec<Exchange> {
     let reads = signer
         .read_only_requests()
@@ -109,7 +110,8 @@ fn is_safe_to_write(reads: &[Exchange]) -> bool {
             .any(|read| read.is_not_s3 || read.is_not_found())
 }
 
-/// Returns the credentials, unless the server cannot be authenticated because its CA bundle was not read.
+/// Returns the credentials, unless the server cannot be authenticated because its CA bundle was not
+/// read.
 fn signing_keys(request: &StorageProbe) -> Option<&S3Credentials> {
     if request.location.uses_tls()
         && matches!(request.location.trust, TlsTrust::UnreadBundle { .. })
@@ -119,7 +121,8 @@ fn signing_keys(request: &StorageProbe) -> Option<&S3Credentials> {
     request.keys.as_ref().ok()
 }
 
-/// Records the certificate. Without the CA bundle the TLS client checks nothing, so name and dates are checked here.
+/// Records the certificate. Without the CA bundle the TLS client checks nothing, so name and dates
+/// are checked here.
 fn record_certificate(
     location: &S3Location,
     certificate: Option<&CertificateInfo>,
@@ -149,7 +152,8 @@ fn record_certificate(
     recorder.add_summary(format!("certificate until {}", certificate.expiry_date()));
 }
 
-/// Records the read-only requests. If all of them failed with the same transport error, it is logged once.
+/// Records the read-only requests. If all of them failed with the same transport error, it is
+/// logged once.
 fn record_reads(location: &S3Location, exchanges: &[Exchange], recorder: &mut ProbeRecorder) {
     let first = &exchanges[0];
     let has_unanswered = exchanges.iter().any(|exchange| exchange.response.is_err());
@@ -209,7 +213,8 @@ fn minio_health_summary(exchanges: &[Exchange]) -> String {
     }
 }
 
-/// Records the clock skew from the `Date` header. It only counts as a problem if no signature was accepted.
+/// Records the clock skew from the `Date` header. It only counts as a problem if no signature was
+/// accepted.
 fn record_clock_skew(
     location: &S3Location,
     exchanges: &[Exchange],

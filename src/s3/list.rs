@@ -1,6 +1,7 @@
 //! Lists the objects under a prefix with `ListObjectsV2`.
 //!
-//! An incomplete listing is always an error, because callers conclude from it that a backup is missing.
+//! An incomplete listing is always an error, because callers conclude from it that a backup is
+//! missing.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,5 @@
-//! An S3 endpoint, bucket and prefix, parsed from a URL or from a storage in a cluster's `spec.backup.storages`.
+//! An S3 endpoint, bucket and prefix, parsed from a URL or from a storage in a cluster's
+//! `spec.backup.storages`.
 //!
 //! A location holds no credentials, and errors never show the user information of a URL.
 
@@ -42,7 +43,8 @@ pub enum TlsTrust {
     Bundle(Vec<u8>),
     /// Not at all (`verifyTLS: false`).
     Any,
-    /// The CA bundle in this Secret was not read. The server cannot be authenticated, so it must not get credentials.
+    /// The CA bundle in this Secret was not read. The server cannot be authenticated, so it must
+    /// not get credentials.
     UnreadBundle { secret: String, key: String },
 }
 

@@ -1,8 +1,9 @@
-//! The S3 adapter: probes storages, lists objects, tests permissions, and manages MinIO access keys.
+//! The S3 adapter: probes storages, lists objects, tests permissions, and manages MinIO access
+//! keys.
 //!
-//! A probe sends the requests that a backup would send and returns a log for `diagnose`. It only reads, unless a write
-//! test is requested. Credentials go only to the configured endpoint and are redacted from its responses.
-//! All public functions block; async code stays inside this module.
+//! A probe sends the requests that a backup would send and returns a log for `diagnose`. It only
+//! reads, unless a write test is requested. Credentials go only to the configured endpoint and are
+//! redacted from its responses. All public functions block; async code stays inside this module.
 
 mod admin;
 mod admin_encryption;
@@ -42,18 +43,22 @@ use response::Exchange;
 #[derive(Debug, Clone)]
 pub struct StorageProbe {
     pub location: S3Location,
-    /// The credentials, or the reason why there are none. Permissions are only tested with credentials.
+    /// The credentials, or the reason why there are none. Permissions are only tested with
+    /// credentials.
     pub keys: Result<S3Credentials, String>,
-    /// The name of a test object to write, read and delete under the prefix. With `None`, nothing is written.
+    /// The name of a test object to write, read and delete under the prefix. With `None`, nothing
+    /// is written.
     pub test_object: Option<String>,
-    /// Whether the location is a candidate for a new storage. Adds `ListObjects` (v1) and a multipart upload.
+    /// Whether the location is a candidate for a new storage. Adds `ListObjects` (v1) and a
+    /// multipart upload.
     pub is_new_target: bool,
 }
 
 /// Probes all locations in parallel and returns one log for each, within `timeout`.
 ///
 /// # Errors
-/// An entry is an error only if no request could be made, for example because the CA bundle is invalid.
+/// An entry is an error only if no request could be made, for example because the CA bundle is
+/// invalid.
 pub fn probe(
     requests: &[StorageProbe],
     timeout: Duration,

@@ -1,4 +1,5 @@
-//! Extra checks for a new storage. A server that accepts plain uploads may still lack these operations.
+//! Extra checks for a new storage. A server that accepts plain uploads may still lack these
+//! operations.
 //!
 //! The backup tool needs `ListObjects` (v1), and the binlog collector needs multipart uploads.
 

@@ -1,7 +1,7 @@
 //! Tests whether a key has the permissions that backups need, and whether it has more.
 //!
-//! Every operation is really sent, so a permission is only reported as missing after the server denied it.
-//! The test objects are small and are deleted immediately.
+//! Every operation is really sent, so a permission is only reported as missing after the server
+//! denied it. The test objects are small and are deleted immediately.
 
 use std::time::{Duration, Instant};
 
@@ -24,7 +24,8 @@ const BODY: &[u8] =
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OperationTest {
     pub operation: &'static str,
-    /// `Ok(Ok(()))` if it was allowed, `Ok(Err(code))` if it was denied, and `Err(reason)` if the test was inconclusive.
+    /// `Ok(Ok(()))` if it was allowed, `Ok(Err(code))` if it was denied, and `Err(reason)` if the
+    /// test was inconclusive.
     pub result: Result<Result<(), String>, String>,
 }
 
@@ -44,7 +45,8 @@ impl OperationTest {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PermissionReport {
     pub operations: Vec<OperationTest>,
-    /// Whether the key can also list objects outside the location. `None` if the test was inconclusive.
+    /// Whether the key can also list objects outside the location. `None` if the test was
+    /// inconclusive.
     pub has_wider_access: Option<bool>,
     /// The key of a test object that may not have been deleted.
     pub leftover_key: Option<String>,

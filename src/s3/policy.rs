@@ -1,6 +1,7 @@
 //! Builds the least-privilege IAM policy for a backup key.
 //!
-//! It allows the operations of the operator, its Jobs and the binlog collector, only under the storages' prefixes.
+//! It allows the operations of the operator, its Jobs and the binlog collector, only under the
+//! storages' prefixes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,8 +19,8 @@ const OBJECT_ACTIONS: [&str; 4] = [
 
 /// Returns the policy for locations on one server.
 ///
-/// MinIO releases up to July 2025 only allow `HeadBucket` to keys that may list the bucket without a prefix.
-/// `is_old_minio` grants that too, although backups do not need it otherwise.
+/// MinIO releases up to July 2025 only allow `HeadBucket` to keys that may list the bucket without
+/// a prefix. `is_old_minio` grants that too, although backups do not need it otherwise.
 pub fn backup_policy(locations: &[S3Location], is_old_minio: bool) -> Value {
     let mut buckets: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for location in locations {

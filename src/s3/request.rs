@@ -17,7 +17,8 @@ pub(super) struct S3Request {
     pub(super) url: Url,
     pub(super) headers: HeaderMap,
     pub(super) body: Vec<u8>,
-    /// Removes this request's credentials from the response, because servers and proxies may echo them.
+    /// Removes this request's credentials from the response, because servers and proxies may echo
+    /// them.
     pub(super) redactor: Redactor,
 }
 
@@ -109,7 +110,8 @@ impl RequestSigner {
         format!("{}{name}", self.prefix)
     }
 
-    /// Returns MinIO's health checks and an anonymous `HeadBucket`. With credentials, adds a signed one and a listing.
+    /// Returns MinIO's health checks and an anonymous `HeadBucket`. With credentials, adds a signed
+    /// one and a listing.
     pub(super) fn read_only_requests(&self) -> Vec<S3Request> {
         let health = |kind, path: &str| {
             S3Request::unsigned(
@@ -157,7 +159,8 @@ impl RequestSigner {
         ))
     }
 
-    /// Lists the keys that start with `prefix`. `token` is the continuation token of the previous page.
+    /// Lists the keys that start with `prefix`. `token` is the continuation token of the previous
+    /// page.
     pub(super) fn list(&self, prefix: &str, token: Option<&str>) -> S3Request {
         let mut fields = vec![("list-type", "2"), ("prefix", prefix)];
         fields.extend(token.map(|token| ("continuation-token", token)));

@@ -1,7 +1,7 @@
 //! Parses and classifies the response to an S3 request.
 //!
-//! Responses are untrusted. Echoed credentials are redacted, and error codes are validated so that a server cannot
-//! forge lines in the probe's log.
+//! Responses are untrusted. Echoed credentials are redacted, and error codes are validated so that
+//! a server cannot forge lines in the probe's log.
 
 use std::error::Error as _;
 use std::time::Duration;
@@ -133,7 +133,8 @@ pub(super) struct S3Response {
 }
 
 impl Exchange {
-    /// Parses a response. MinIO's error headers take precedence over the body, which a HEAD response lacks.
+    /// Parses a response. MinIO's error headers take precedence over the body, which a HEAD
+    /// response lacks.
     pub(super) fn from_response(
         kind: RequestKind,
         status: u16,
@@ -260,7 +261,8 @@ impl Exchange {
         !self.kind.is_health() && self.kind != RequestKind::AnonymousHead
     }
 
-    /// Returns whether a healthy storage would respond like this. Unsigned requests are expected to be denied.
+    /// Returns whether a healthy storage would respond like this. Unsigned requests are expected to
+    /// be denied.
     pub(super) fn is_ok(&self) -> bool {
         let is_good = |response: &S3Response| {
             if self.is_signed() {
@@ -276,7 +278,8 @@ impl Exchange {
     pub(super) fn to_result<'a>(&'a self, location: &'a S3Location) -> RequestResult<'a> {
         let outcome = match &self.response {
             Ok(response) => self.classify(response),
-            // OpenSSL, which the backup tools use, accepts a trusted CA certificate as a server certificate. rustls does not.
+            // OpenSSL, which the backup tools use, accepts a trusted CA certificate as a server
+            // certificate. rustls does not.
             Err(error)
                 if matches!(location.trust, TlsTrust::Bundle(_))
                     && error.contains("CaUsedAsEndEntity") =>
@@ -346,7 +349,8 @@ impl Exchange {
     }
 }
 
-/// Gives a failed `HeadBucket` the error of a listing that failed with the same status. HEAD responses have no body.
+/// Gives a failed `HeadBucket` the error of a listing that failed with the same status. HEAD
+/// responses have no body.
 pub(super) fn copy_list_error_to_head(exchanges: &mut [Exchange]) {
     let find_failed = |kind: RequestKind| {
         exchanges
@@ -373,7 +377,8 @@ pub(super) fn copy_list_error_to_head(exchanges: &mut [Exchange]) {
     }
 }
 
-/// Distinguishes S3 from a load balancer, web console or login page. Returns `None` if the response is inconclusive.
+/// Distinguishes S3 from a load balancer, web console or login page. Returns `None` if the response
+/// is inconclusive.
 fn is_s3(status: u16, headers: &HeaderMap, body: &str) -> Option<bool> {
     let has_header = headers.keys().any(|name| {
         S3_HEADER_PREFIXES

@@ -1,7 +1,7 @@
 //! AWS Signature Version 4.
 //!
-//! Like the backup tools, leeward signs in headers. A presigned URL would put credentials where servers and proxies log
-//! them, and could expire sooner than a backup's signature.
+//! Like the backup tools, leeward signs in headers. A presigned URL would put credentials where
+//! servers and proxies log them, and could expire sooner than a backup's signature.
 
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use jiff::Timestamp;

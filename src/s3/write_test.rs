@@ -90,7 +90,8 @@ pub(super) async fn run(
     exchanges
 }
 
-/// Turns a successful `GetObject` into an error if the content differs. Backups would be corrupted too.
+/// Turns a successful `GetObject` into an error if the content differs. Backups would be corrupted
+/// too.
 fn check_content(mut get: Exchange, read: &[u8], written: &[u8]) -> Exchange {
     let matching_bytes = read
         .iter()
@@ -116,9 +117,11 @@ fn check_content(mut get: Exchange, read: &[u8], written: &[u8]) -> Exchange {
     get
 }
 
-/// Deletes the marker. Returns the exchange and, in a versioned bucket, the version that could not be deleted.
+/// Deletes the marker. Returns the exchange and, in a versioned bucket, the version that could not
+/// be deleted.
 ///
-/// Backups do not need permission to delete versions, so a refusal falls back to a plain delete and is not an error.
+/// Backups do not need permission to delete versions, so a refusal falls back to a plain delete and
+/// is not an error.
 async fn delete_marker<'a>(
     client: &Client,
     signer: &RequestSigner,

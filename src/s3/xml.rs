@@ -1,7 +1,8 @@
 //! Reads the XML in S3 responses.
 //!
-//! An error body may be truncated, or may be an HTML page from a proxy. The reader therefore streams events and uses
-//! whatever precedes the first syntax error, instead of requiring a well-formed document.
+//! An error body may be truncated, or may be an HTML page from a proxy. The reader therefore
+//! streams events and uses whatever precedes the first syntax error, instead of requiring a
+//! well-formed document.
 
 use quick_xml::Reader;
 use quick_xml::escape::resolve_xml_entity;
@@ -72,7 +73,8 @@ impl<'a> XmlReader<'a> {
         }
     }
 
-    /// Reads up to the end tag called `name`, resolving entities and CDATA. Returns `None` if the element is not closed.
+    /// Reads up to the end tag called `name`, resolving entities and CDATA. Returns `None` if the
+    /// element is not closed.
     pub(super) fn read_text(&mut self, name: &str) -> Option<String> {
         let mut text = String::new();
         loop {

@@ -17,7 +17,8 @@ use crate::model::path::RepoPath;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
 pub(crate) struct BuildRequest<'a> {
-    /// The folder to build: a path in the repository if `repository.base` is set, and otherwise on the file system.
+    /// The folder to build: a path in the repository if `repository.base` is set, and otherwise on
+    /// the file system.
     pub(crate) folder: &'a Path,
     pub(crate) repository: RepositoryOptions,
     pub(crate) restrictor: Restrictor,
@@ -78,7 +79,8 @@ fn error_context(dir: &Path) -> String {
     format!("failed to build `{}`", dir.display())
 }
 
-/// Returns the canonical path of `dir` relative to `/`, which the builder treats as the top of a repository.
+/// Returns the canonical path of `dir` relative to `/`, which the builder treats as the top of a
+/// repository.
 fn resolve_folder(dir: &Path) -> anyhow::Result<RepoPath> {
     let list_parent = || SuggestedCommand::program("ls").operand(existing_parent(dir).display());
     let canonical = dir.canonicalize().map_err(|error| match error.kind() {
@@ -135,7 +137,8 @@ fn with_absolute_paths(error: &anyhow::Error, root: &RepoPath) -> anyhow::Error 
         .fold(failure.into(), anyhow::Error::context)
 }
 
-/// Makes the paths in a builder's message absolute. A word counts as a path if it starts with the same folders as `root`.
+/// Makes the paths in a builder's message absolute. A word counts as a path if it starts with the
+/// same folders as `root`.
 fn restore_leading_slashes(text: &str, root: &RepoPath) -> String {
     let segments: Vec<&str> = root.as_str().split('/').collect();
     // Compare at most two leading folders, and stop above the root where possible, so that the

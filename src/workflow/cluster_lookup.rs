@@ -16,11 +16,12 @@ pub(crate) struct NamespacedName {
     pub(crate) name: String,
 }
 
-/// Resolves a `[ROOT:][NAMESPACE/]NAME` selector. Without a selector, the API server has to have exactly one cluster.
-/// `ROOT` names a folder in Git, so it is ignored here.
+/// Resolves a `[ROOT:][NAMESPACE/]NAME` selector. Without a selector, the API server has to have
+/// exactly one cluster. `ROOT` names a folder in Git, so it is ignored here.
 ///
 /// # Errors
-/// Refuses several selectors, and a selector without a namespace that does not match exactly one cluster.
+/// Refuses several selectors, and a selector without a namespace that does not match exactly one
+/// cluster.
 pub(crate) fn find(client: &KubeClient, selectors: &[String]) -> anyhow::Result<NamespacedName> {
     let selector = match selectors {
         [] => None,
@@ -98,7 +99,8 @@ pub(crate) fn read(
     Ok(Some((state, backups)))
 }
 
-/// Returns the error for a cluster that does not exist. It names the existing clusters, if they can be listed.
+/// Returns the error for a cluster that does not exist. It names the existing clusters, if they can
+/// be listed.
 pub(crate) fn not_found_error(client: &KubeClient, namespace: &str, name: &str) -> Failure {
     let clusters = list_clusters(client).unwrap_or_default();
     refused(format!(

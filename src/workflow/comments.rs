@@ -1,4 +1,5 @@
-//! Posts a report as comments on a pull request, or updates those of an earlier run. Other comments are not touched.
+//! Posts a report as comments on a pull request, or updates those of an earlier run. Other comments
+//! are not touched.
 
 use std::time::Duration;
 
@@ -20,7 +21,8 @@ pub(crate) struct CommentRequest<'a> {
     /// The default is the pull request that the CI job runs for, or else that of `branch`.
     pub(crate) pull_request: Option<u64>,
     pub(crate) branch: &'a str,
-    /// The base branch and the marker that identify a merged or closed pull request. `None` requires an open one.
+    /// The base branch and the marker that identify a merged or closed pull request. `None`
+    /// requires an open one.
     pub(crate) closed_pull: Option<(&'a str, &'a Marker)>,
 }
 

@@ -1,4 +1,5 @@
-//! Reads the clusters, targets and open incidents that Git declares, for workflows that may have no live cluster.
+//! Reads the clusters, targets and open incidents that Git declares, for workflows that may have no
+//! live cluster.
 
 use std::cell::OnceCell;
 use std::path::Path;
@@ -18,7 +19,8 @@ use crate::workflow::BuildOptions;
 use crate::workflow::recovery::{read_committed_config, select_one_cluster};
 use crate::workflow::roots::load_root_clusters;
 
-/// A repository that is read on first use, because building its clusters is slow and often unnecessary.
+/// A repository that is read on first use, because building its clusters is slow and often
+/// unnecessary.
 pub(crate) struct LazyRepository<'a> {
     repo: &'a Path,
     base: Option<&'a str>,
@@ -94,7 +96,8 @@ impl DeclaredClusters {
         })
     }
 
-    /// Returns the named cluster, or the only cluster if `names` is empty. Refuses anything but exactly one match.
+    /// Returns the named cluster, or the only cluster if `names` is empty. Refuses anything but
+    /// exactly one match.
     pub(crate) fn select_one(&self, names: &[String]) -> Result<&Cluster, Failure> {
         match names {
             [] | [_] => select_one_cluster(&self.clusters, names.first().map(String::as_str)),
@@ -127,8 +130,8 @@ impl DeclaredClusters {
         }
     }
 
-    /// Returns the targets of a cluster in `leeward.yaml`: its own, then the global ones that it does not override.
-    /// A target is a named destination that backups can be moved to.
+    /// Returns the targets of a cluster in `leeward.yaml`: its own, then the global ones that it
+    /// does not override. A target is a named destination that backups can be moved to.
     pub(crate) fn targets(&self, cluster: &Cluster) -> Vec<(&str, &TargetEntry)> {
         let cluster_targets = self
             .config

@@ -3,7 +3,8 @@
 use crate::failure::{self, Failure};
 use crate::redact;
 
-/// Returns the redacted messages of an error and its causes, outermost first. Skips a cause that its parent quotes.
+/// Returns the redacted messages of an error and its causes, outermost first. Skips a cause that
+/// its parent quotes.
 pub fn error_messages(error: &anyhow::Error) -> Vec<String> {
     let mut messages: Vec<String> = Vec::new();
     for cause in error.chain().map(ToString::to_string) {
@@ -18,7 +19,8 @@ pub fn error_messages(error: &anyhow::Error) -> Vec<String> {
     messages
 }
 
-/// Converts the error of an optional step, such as posting a comment, into a failure to show beside the report.
+/// Converts the error of an optional step, such as posting a comment, into a failure to show beside
+/// the report.
 pub(crate) fn to_external_failure(error: &anyhow::Error) -> Failure {
     Failure {
         hint: failure::hint_of(error).cloned(),

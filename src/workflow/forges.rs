@@ -1,7 +1,7 @@
 //! Connects workflows to the forge (such as GitHub or GitLab) that hosts a Git remote.
 //!
-//! The forge is detected from the remote's URL, and the token comes from the environment. If either fails, no other
-//! forge or token is tried.
+//! The forge is detected from the remote's URL, and the token comes from the environment. If either
+//! fails, no other forge or token is tried.
 
 use std::path::Path;
 use std::time::Duration;

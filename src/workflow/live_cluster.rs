@@ -1,8 +1,8 @@
 //! Connects `diagnose` and `backups` to the one live cluster that the user selects.
 //!
-//! Both also work outside a repository. Inside one, Git supplies the kubeconfig context and distinguishes clusters that
-//! have the same name on different sites (API servers). In Git, such clusters differ in their root,
-//! the folder that deploys them.
+//! Both also work outside a repository. Inside one, Git supplies the kubeconfig context and
+//! distinguishes clusters that have the same name on different sites (API servers). In Git, such
+//! clusters differ in their root, the folder that deploys them.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -128,7 +128,8 @@ impl ClusterSelector<'_> {
         )
     }
 
-    /// Returns the refusal of a mistyped or unbuildable root, which must not fall back to the current context.
+    /// Returns the refusal of a mistyped or unbuildable root, which must not fall back to the
+    /// current context.
     fn unknown_cluster(&self, fleet: &Fleet) -> Failure {
         let name = &self.names[0];
         let known: Vec<String> = fleet.clusters().map(ToString::to_string).collect();
@@ -143,7 +144,8 @@ impl ClusterSelector<'_> {
         .hint(Hint::flag("--cluster", suggestion))
     }
 
-    /// Chooses the API server: the requested context if a candidate may run there, or else the configured one.
+    /// Chooses the API server: the requested context if a candidate may run there, or else the
+    /// configured one.
     fn choose_access(
         &self,
         fleet: &Fleet,

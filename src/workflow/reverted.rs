@@ -1,4 +1,5 @@
-//! The warnings of `status` and `preview` about a stage of an incident that is reverted in Git by hand.
+//! The warnings of `status` and `preview` about a stage of an incident that is reverted in Git by
+//! hand.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! Lists the S3 objects in a cluster's storage, to check that a backup exists and to measure its size.
+//! Lists the S3 objects in a cluster's storage, to check that a backup exists and to measure its
+//! size.
 //!
 //! The access keys come from a file, the storage's own Secret or the environment, in that order.
 
@@ -90,7 +91,8 @@ impl ObjectLister<'_> {
         list_objects(&location, &keys, path, LIST_TIMEOUT, self.now)
     }
 
-    /// Reads the Secrets with the keys and the CA of a storage, if that is allowed. Returns them by name.
+    /// Reads the Secrets with the keys and the CA of a storage, if that is allowed. Returns them by
+    /// name.
     fn read_secrets(&self, storage: &Storage) -> BTreeMap<String, Result<Value, RequestError>> {
         let mut secrets = BTreeMap::new();
         if !self.reads_secrets {
@@ -126,7 +128,8 @@ impl ObjectLister<'_> {
     }
 }
 
-/// Counts the objects of the backup at `path`: the parts in `PATH/` and `PATH.sst_info/`, and the file `PATH.md5`.
+/// Counts the objects of the backup at `path`: the parts in `PATH/` and `PATH.sst_info/`, and the
+/// file `PATH.md5`.
 pub(crate) fn count_backup_objects(objects: &[StoredObject], path: &str) -> BackupFileTotals {
     let part_folders = [format!("{path}/"), format!("{path}.sst_info/")];
     let md5_key = format!("{path}.md5");

@@ -45,7 +45,8 @@ pub(crate) fn withdraw(request: &WithdrawRequest) -> anyhow::Result<WithdrawOutc
     let remote = fetch_remote(&repository, request)?;
     let base = repository.base(request.repository.base.as_deref())?;
 
-    // An unreadable branch is no error here, because deleting it fails later and names the commit that broke it.
+    // An unreadable branch is no error here, because deleting it fails later and names the commit
+    // that broke it.
     let branches = read_branches(&repository, &base, None)?;
     let stages = IncidentStages::read(&repository, &base, &branches, request.incident.as_str())?;
 
@@ -118,7 +119,8 @@ impl Withdrawal<'_> {
             return Err(self.already_merged_error(merged.stage).into());
         }
 
-        // Either the id is mistyped or the proposal is already gone. Listing the open incidents helps in both cases.
+        // Either the id is mistyped or the proposal is already gone. Listing the open incidents
+        // helps in both cases.
         let found_nothing = !was_withdrawn && deleted.failure.is_none() && forge_failure.is_none();
         let open_ids = if found_nothing {
             self.open_incident_ids()
@@ -270,7 +272,8 @@ impl Withdrawal<'_> {
         })
     }
 
-    /// Returns the incidents that have an unmerged branch, starting with the id most similar to the requested one.
+    /// Returns the incidents that have an unmerged branch, starting with the id most similar to the
+    /// requested one.
     fn open_incident_ids(&self) -> Vec<String> {
         let mut ids: Vec<&str> = self.branches.open_incident_ids().into_iter().collect();
         let most_similar = closest_name(self.request.incident.as_str(), ids.iter().copied());

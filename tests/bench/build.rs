@@ -29,7 +29,8 @@ use crate::kustomize_input::{CorpusRoot, DiskTree};
 
 const CORPUS_SAMPLE: usize = 400;
 
-/// Builds and prints one root. The benchmark starts itself with `child` to measure this as a whole process.
+/// Builds and prints one root. The benchmark starts itself with `child` to measure this as a whole
+/// process.
 fn run_as_child(folder: &str, root: &str, restrictor: Restrictor) {
     let options = Options {
         restrictor,
@@ -307,7 +308,8 @@ fn peak_memory_kib() -> u64 {
         .unwrap_or(0)
 }
 
-/// Measures how the build time grows with the number of objects. Separate processes run only up to 1,000 objects.
+/// Measures how the build time grows with the number of objects. Separate processes run only up to
+/// 1,000 objects.
 fn bench_growth(builders: &[BuildProgram]) {
     println!("one root with a growing number of objects:");
     for count in [10, 100, 1000, 10_000] {
@@ -352,11 +354,13 @@ fn bench_growth(builders: &[BuildProgram]) {
     }
 }
 
-/// Returns a root with `count` objects, to which it applies a namespace, a prefix, labels, an image tag and a patch.
+/// Returns a root with `count` objects, to which it applies a namespace, a prefix, labels, an image
+/// tag and a patch.
 fn generate_root(count: usize) -> std::collections::BTreeMap<String, Vec<u8>> {
     let mut objects = String::new();
     let mut generators = String::new();
-    // Of every five objects, two are Deployments, two are Services and one is a generated ConfigMap.
+    // Of every five objects, two are Deployments, two are Services and one is a generated
+    // ConfigMap.
     for index in 0..count / 5 * 2 {
         objects.extend([
             format!("apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: app{index}}}\nspec:\n  template:\n    spec:\n"),

@@ -1,5 +1,6 @@
-//! Benchmarks an outage that affects many clusters: `plan --all` for 200 to 5,000 clusters, and `status` for 20 to 500
-//! merged incidents. Each cluster has its own root (deployed folder), and all roots share one base.
+//! Benchmarks an outage that affects many clusters: `plan --all` for 200 to 5,000 clusters, and
+//! `status` for 20 to 500 merged incidents. Each cluster has its own root (deployed folder), and
+//! all roots share one base.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -123,7 +124,8 @@ fn generate_repo(clusters: usize) -> (TempDir, PathBuf) {
     (temp_dir, repo)
 }
 
-/// Returns the path and text of each recovery file for the first cluster. The other incidents are copies of these.
+/// Returns the path and text of each recovery file for the first cluster. The other incidents are
+/// copies of these.
 fn render_template(repo: &Path, program: &str) -> Vec<(String, String)> {
     let out = repo.with_file_name("out");
     let mut command = Command::new(program);
@@ -160,7 +162,8 @@ fn render_template(repo: &Path, program: &str) -> Vec<(String, String)> {
         .collect()
 }
 
-/// Commits one incident for each of `clusters`, followed by unrelated commits. Uses `git fast-import` for speed.
+/// Commits one incident for each of `clusters`, followed by unrelated commits. Uses
+/// `git fast-import` for speed.
 fn commit_incidents(repo: &Path, template: &[(String, String)], clusters: std::ops::Range<usize>) {
     let mut commits = String::new();
     let mut add_commit = |second: usize, message: &str, files: &[(String, String)]| {

@@ -1,4 +1,5 @@
-//! Benchmarks the leeward binary on large generated repositories, with `kubectl kustomize` as the baseline.
+//! Benchmarks the leeward binary on large generated repositories, with `kubectl kustomize` as the
+//! baseline.
 //!
 //! Run `cargo bench --bench main_job`. Add `-- NAME` for a single part:
 //!
@@ -212,7 +213,8 @@ fn commit_all(repo: &Path) {
     git::run(repo, &["repack", "-q", "-a", "-d"]);
 }
 
-/// Writes one root with its manifests and the Flux object that deploys it; every hundredth has a cluster.
+/// Writes one root with its manifests and the Flux object that deploys it; every hundredth has a
+/// cluster.
 fn write_root(repo: &Path, number: usize) {
     let path = format!("apps/team{}/app{number}", number % 50);
     let mut resources = String::new();

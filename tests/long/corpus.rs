@@ -1,8 +1,8 @@
-//! Compares the built-in builder with the recorded output of kustomize, for public repositories and for kustomize's own
-//! test cases.
+//! Compares the built-in builder with the recorded output of kustomize, for public repositories and
+//! for kustomize's own test cases.
 //!
-//! `cargo test --release --test long corpus:: -- --nocapture` prints the totals. If `LEEWARD_CORPUS_DIFF` names a folder,
-//! both outputs of each differing build are saved there.
+//! `cargo test --release --test long corpus:: -- --nocapture` prints the totals. If
+//! `LEEWARD_CORPUS_DIFF` names a folder, both outputs of each differing build are saved there.
 
 #![expect(clippy::print_stdout, reason = "the tests print their totals")]
 
@@ -178,7 +178,8 @@ fn builds_the_cases_of_kustomize_itself() {
         let text = std::fs::read_to_string(case.join("case.json")).expect("a case is readable");
         let metadata: serde_json::Value = serde_json::from_str(&text).expect("a case is JSON");
 
-        // A case is a valid reference only if `kubectl kustomize` reproduced its expectation when it was extracted.
+        // A case is a valid reference only if `kubectl kustomize` reproduced its expectation when
+        // it was extracted.
         let check = metadata["kubectl_check"].as_str().unwrap_or_default();
         if !matches!(
             check,

@@ -1,4 +1,5 @@
-//! Inserts leeward's `components` or `patches` entry into every kustomization of the corpus of public repositories.
+//! Inserts leeward's `components` or `patches` entry into every kustomization of the corpus of
+//! public repositories.
 //!
 //! The edit must add only that entry, and removing the entry must restore the file byte for byte.
 
@@ -82,7 +83,8 @@ fn two_entries_can_be_removed_in_either_order() {
     }
 }
 
-/// Asserts that the edit only inserts lines, adds nothing but `item` to the parsed value, and can be undone.
+/// Asserts that the edit only inserts lines, adds nothing but `item` to the parsed value, and can
+/// be undone.
 fn assert_correct_edit(path: &Path, before: &[u8], after: &[u8], item: &KustomizationItem) {
     let path = path.display();
     let changes = TextDiff::from_lines(

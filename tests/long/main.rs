@@ -1,6 +1,8 @@
-//! Tests with many inputs: generated repositories, fuzzed files, public corpora and every operator version.
+//! Tests with many inputs: generated repositories, fuzzed files, public corpora and every operator
+//! version.
 //!
-//! By default each test runs a few fixed seeds. Each module names the environment variables for a longer run.
+//! By default each test runs a few fixed seeds. Each module names the environment variables for a
+//! longer run.
 
 #![expect(
     clippy::unwrap_used,
@@ -22,7 +24,8 @@ use std::process::Command;
 
 use crate::support::repo::Run;
 
-/// Returns the number in an environment variable, or `None` if it is not set. Panics on any other text.
+/// Returns the number in an environment variable, or `None` if it is not set. Panics on any other
+/// text.
 fn env_number(name: &str) -> Option<u64> {
     let text = support::repo::env_var(name)?.into_string().unwrap();
     Some(
@@ -31,7 +34,8 @@ fn env_number(name: &str) -> Option<u64> {
     )
 }
 
-/// Runs leeward without also running the commands that it suggests. Use it when another run has already checked them.
+/// Runs leeward without also running the commands that it suggests. Use it when another run has
+/// already checked them.
 fn run_without_suggestion_check(command: &mut Command) -> Run {
     Run::from_output(command.output().unwrap())
 }

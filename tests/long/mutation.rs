@@ -1,6 +1,8 @@
-//! Feeds damaged and oversized input to the built-in builder. It must not panic, hang or exhaust the memory.
+//! Feeds damaged and oversized input to the built-in builder. It must not panic, hang or exhaust
+//! the memory.
 //!
-//! For a long run: `LEEWARD_MUTATIONS=200000 cargo test --release --test long mutation:: -- --nocapture`.
+//! For a long run:
+//! `LEEWARD_MUTATIONS=200000 cargo test --release --test long mutation:: -- --nocapture`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -68,7 +70,8 @@ fn load_fixtures() -> Vec<BTreeMap<String, Vec<u8>>> {
         .collect()
 }
 
-/// Makes one or two random edits: changes a byte, deletes or repeats a range, truncates, or inserts a fragment.
+/// Makes one or two random edits: changes a byte, deletes or repeats a range, truncates, or inserts
+/// a fragment.
 fn mutate(random: &mut Random, bytes: &mut Vec<u8>) {
     for _ in 0..=random.below(2) {
         let offset = random.below(bytes.len() + 1);
@@ -136,7 +139,8 @@ fn arbitrary_bytes_give_a_result_or_an_error() {
     assert!(peak_kilobytes() < 1_000_000, "memory is not bounded");
 }
 
-/// Returns the CPU time of this thread, which does not depend on the machine's load. Uses wall time without `/proc`.
+/// Returns the CPU time of this thread, which does not depend on the machine's load. Uses wall time
+/// without `/proc`.
 fn cpu_time() -> Duration {
     static START: LazyLock<Instant> = LazyLock::new(Instant::now);
     let clock = START.elapsed();
@@ -157,7 +161,8 @@ fn peak_kilobytes() -> u64 {
 
 const OBJECT: &str = "apiVersion: v1\nkind: A\nmetadata: {name: a}\nspec: {b: 1}\n";
 
-/// Returns a "billion laughs" document: each of the `levels` lists has nine aliases of the previous one.
+/// Returns a "billion laughs" document: each of the `levels` lists has nine aliases of the previous
+/// one.
 fn alias_bomb(levels: usize) -> String {
     (1..=levels).fold(
         "a0: &a0 [x, x, x, x, x, x, x, x, x]\n".to_owned(),
@@ -183,7 +188,8 @@ fn many_alias_bombs(count: usize) -> String {
 
 /// Builds a kustomization, and returns the error or the number of objects.
 ///
-/// The kustomization can load `file` directly as `f`, or through each of the overlays `b0` to `b199`.
+/// The kustomization can load `file` directly as `f`, or through each of the overlays `b0` to
+/// `b199`.
 fn build_outcome(kustomization: &str, file: &str) -> String {
     let mut files = BTreeMap::from([
         (

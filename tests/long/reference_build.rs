@@ -1,4 +1,5 @@
-//! Builds a Git revision with the real `kustomize` or `kubectl`, so that no test trusts leeward's own builder.
+//! Builds a Git revision with the real `kustomize` or `kubectl`, so that no test trusts leeward's
+//! own builder.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;

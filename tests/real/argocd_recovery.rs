@@ -1,4 +1,5 @@
-//! Runs a failover with Argo CD instead of Flux: stage `protect`, a test backup, stage `resume`, and a restore.
+//! Runs a failover with Argo CD instead of Flux: stage `protect`, a test backup, stage `resume`,
+//! and a restore.
 //!
 //! `protect` moves the schedules to the new storage, `minio-b`. `resume` enables point-in-time
 //! recovery there. The test backups of `verify` are numbered from 1.
@@ -15,7 +16,8 @@ use crate::verify_failures::recovery::{
     FailoverEnv, GitOpsController, INCIDENT, TARGET_SECRET, test_backup_name,
 };
 
-/// Flags of `verify` that create a test backup, check its objects, and request a refresh from the controller.
+/// Flags of `verify` that create a test backup, check its objects, and request a refresh from the
+/// controller.
 const TEST_BACKUP: [&str; 5] = [
     "--test-backup",
     "--secrets",
@@ -73,7 +75,8 @@ pub(crate) fn completes_a_failover_with_argo_cd(testbed: &Testbed) {
     );
 }
 
-/// Applies the Restore that `verify` writes, and checks that the operator creates a Job that reads the new storage.
+/// Applies the Restore that `verify` writes, and checks that the operator creates a Job that reads
+/// the new storage.
 fn assert_restore_starts(env: &FailoverEnv<'_>) {
     let file = env
         .repository

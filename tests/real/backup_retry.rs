@@ -1,4 +1,5 @@
-//! Checks how the real operator handles failed backup pods. `diagnose` and `verify` rely on this behaviour.
+//! Checks how the real operator handles failed backup pods. `diagnose` and `verify` rely on this
+//! behaviour.
 
 use serde_json::{Value, json};
 

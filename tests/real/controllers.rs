@@ -1,4 +1,5 @@
-//! Checks the behaviour of Flux and Argo CD that other tests rely on: applying commits, and undoing manual edits.
+//! Checks the behaviour of Flux and Argo CD that other tests rely on: applying commits, and undoing
+//! manual edits.
 
 use std::time::Duration;
 
@@ -10,7 +11,8 @@ use crate::testbed::gitea::FileTree;
 use crate::testbed::pxc_objects;
 use crate::testbed::wait::wait_until;
 
-/// Returns the files of a kustomization with the `ConfigMap` `from-git`, whose entry `key` holds `value`.
+/// Returns the files of a kustomization with the `ConfigMap` `from-git`, whose entry `key` holds
+/// `value`.
 pub(crate) fn config_map(folder: &str, namespace: &str, value: &str) -> FileTree {
     let map = json!({
         "apiVersion": "v1",

@@ -1,5 +1,6 @@
-//! Runs the script of `leeward backups --copy-to` with the real rclone and kubectl, from MinIO (with a private CA) to
-//! `VersityGW`. The `.md5` object marks a backup as complete, so an incomplete copy must not have one.
+//! Runs the script of `leeward backups --copy-to` with the real rclone and kubectl, from MinIO
+//! (with a private CA) to `VersityGW`. The `.md5` object marks a backup as complete, so an
+//! incomplete copy must not have one.
 //!
 //! There are three backups, named after their day. Day 20 can be copied, day 21 has a chunk that
 //! is unreadable at first, and day 22 is being deleted.
@@ -72,7 +73,8 @@ pub(crate) fn storage(server: &S3Server, bucket: &str, secret: &str) -> Value {
     json!({"type": "s3", "verifyTLS": true, "s3": s3})
 }
 
-/// Uploads three backups in xbcloud's layout, and some binlogs. One chunk is streamed, so the server has no MD5 for it.
+/// Uploads three backups in xbcloud's layout, and some binlogs. One chunk is streamed, so the
+/// server has no MD5 for it.
 fn upload_backups(old: &S3Server) {
     let chunk = |text: &str| text.repeat(4000).into_bytes();
     let folder = old.folder("filled");
@@ -214,7 +216,8 @@ fn list_copies(new: &S3Server, copies: &str, prefix: &str) -> Vec<String> {
         .collect()
 }
 
-/// Compares the objects of a backup with their copies byte for byte, and returns how many there are.
+/// Compares the objects of a backup with their copies byte for byte, and returns how many there
+/// are.
 fn assert_copies_match(old: &S3Server, new: &S3Server, copies: &str, name: &str) -> usize {
     let originals = old.objects("pxc-a", &format!("c1/{name}")).unwrap();
     let keys = originals
@@ -304,7 +307,8 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
     let copies = format!("c1/copies/copied/c1/{uid}/old");
     write_copy_script(testbed, &folder);
 
-    // The backup of day 21 has an unreadable chunk, and that of day 22 is being deleted. Neither may get its `.md5`.
+    // The backup of day 21 has an unreadable chunk, and that of day 22 is being deleted. Neither
+    // may get its `.md5`.
     cluster
         .kubectl(&[
             "delete",

@@ -1,4 +1,5 @@
-//! Copies the backups of two sites to one storage. Their clusters and backups have the same names, and must not mix.
+//! Copies the backups of two sites to one storage. Their clusters and backups have the same names,
+//! and must not mix.
 //!
 //! A site (`eu` or `us`) is a Kubernetes cluster. Here one API server plays both in turn.
 
@@ -32,7 +33,8 @@ fn write_backup(minio: &S3Server, folder: &str, site: &str) {
     }
 }
 
-/// Creates a key that may access objects below the folders, but no object with the name of a folder.
+/// Creates a key that may access objects below the folders, but no object with the name of a
+/// folder.
 fn create_prefix_key(testbed: &Testbed, minio: &S3Server) {
     let folders = ["eu", "us", "new"].map(|folder| format!("arn:aws:s3:::pxc/{folder}/*"));
     let statements = json!([
@@ -51,7 +53,8 @@ fn create_prefix_key(testbed: &Testbed, minio: &S3Server) {
     testbed.kubernetes().apply(&secret.to_string()).unwrap();
 }
 
-/// Creates the cluster of a site, copies its backups, and deletes it. Returns the folder with its restore manifests.
+/// Creates the cluster of a site, copies its backups, and deletes it. Returns the folder with its
+/// restore manifests.
 fn copy_site(testbed: &Testbed, minio: &S3Server, site: &str, folder: &Path) -> PathBuf {
     let kubernetes = testbed.kubernetes();
     let mut cluster = pxc_objects::sample_cluster(NAMESPACE);

@@ -1,6 +1,8 @@
-//! Runs the script of `plan --direct`, which suspends the GitOps controller and patches the live cluster.
+//! Runs the script of `plan --direct`, which suspends the GitOps controller and patches the live
+//! cluster.
 //!
-//! Here a parent `Kustomization` or `Application` deploys the suspended object, and must not undo the suspension.
+//! Here a parent `Kustomization` or `Application` deploys the suspended object, and must not undo
+//! the suspension.
 //!
 //! A cluster starts with 3 nodes, and the merged proposal sets 5. So its size shows whether the
 //! controller has resumed.
@@ -44,7 +46,8 @@ fn run_successfully(testbed: &Testbed, repository: &GiteaRepo<'_>, script: &str)
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// Runs the script's commented-out commands that start with `program`. They are the steps for after the outage.
+/// Runs the script's commented-out commands that start with `program`. They are the steps for after
+/// the outage.
 fn run_later_steps(testbed: &Testbed, repository: &GiteaRepo<'_>, script: &str, program: &str) {
     let comments = script.lines().filter_map(|line| line.strip_prefix("# "));
     let commands: Vec<_> = comments.filter(|line| line.starts_with(program)).collect();
@@ -53,7 +56,8 @@ fn run_later_steps(testbed: &Testbed, repository: &GiteaRepo<'_>, script: &str, 
     run_successfully(testbed, repository, &commands.join(" && "));
 }
 
-/// Proposes the change as the script says, merges it with a new cluster size, and returns the revision.
+/// Proposes the change as the script says, merges it with a new cluster size, and returns the
+/// revision.
 fn merge_proposal(
     testbed: &Testbed,
     repository: &GiteaRepo<'_>,
@@ -141,7 +145,8 @@ pub(crate) fn a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it(t
     let kubernetes = testbed.kubernetes();
     pxc_objects::install_crds(kubernetes);
 
-    // Git leaves `suspend` unset for the first, sets it to false for the second, and has no Kustomization for the third.
+    // Git leaves `suspend` unset for the first, sets it to false for the second, and has no
+    // Kustomization for the third.
     let namespaces = ["direct-unset", "direct-false", "direct-unknown"];
     let repository = testbed.gitea().create_repository("direct").unwrap();
     let [unset, mut explicit, unknown] =

@@ -1,7 +1,8 @@
 //! Runs the tests with `libtest-mimic`, which provides the flags and the output of `cargo test`.
 //!
-//! The built-in harness cannot ignore a test at run time, or stop shared servers after the last test.
-//! A test with a missing requirement is ignored. With `--include-ignored`, which CI passes, it fails instead.
+//! The built-in harness cannot ignore a test at run time, or stop shared servers after the last
+//! test. A test with a missing requirement is ignored. With `--include-ignored`, which CI passes,
+//! it fails instead.
 
 #![expect(
     clippy::print_stdout,
@@ -20,7 +21,8 @@ use crate::parallel::StartQueue;
 use crate::requirement::{Requirement, network_mode};
 use crate::testbed::{Testbed, operator};
 
-/// Tests with the operator mostly wait for cron schedules, so this many run in addition to the other tests.
+/// Tests with the operator mostly wait for cron schedules, so this many run in addition to the
+/// other tests.
 const PARALLEL_OPERATOR_TESTS: usize = 4;
 const SLOW_TEST: Duration = Duration::from_mins(1);
 

@@ -1,5 +1,6 @@
-//! Runs the commands that `leeward key` prints for putting a new key into a Secret, with the real `sops`, `kubeseal` and
-//! `kubectl`. Flux and the Sealed Secrets controller then deliver the key to the cluster.
+//! Runs the commands that `leeward key` prints for putting a new key into a Secret, with the real
+//! `sops`, `kubeseal` and `kubectl`. Flux and the Sealed Secrets controller then deliver the key to
+//! the cluster.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -103,7 +104,8 @@ fn start_sealed_secrets(
     Ok((controller, certificate))
 }
 
-/// Runs a shell command with the testbed's programs in `PATH`, asserts success, and returns stdout and stderr.
+/// Runs a shell command with the testbed's programs in `PATH`, asserts success, and returns stdout
+/// and stderr.
 fn run_shell(testbed: &Testbed, folder: &Path, line: &str) -> String {
     let programs = ["kubectl", "sops", "age-keygen", "kubeseal"].map(program::path);
     let folders = programs
@@ -129,7 +131,8 @@ fn run_shell(testbed: &Testbed, folder: &Path, line: &str) -> String {
     printed
 }
 
-/// Creates the namespaces. Returns a folder with a cluster for each, the SOPS rules and the sealing certificate.
+/// Creates the namespaces. Returns a folder with a cluster for each, the SOPS rules and the sealing
+/// certificate.
 fn prepare_repository(
     testbed: &Testbed,
     endpoint: &str,

@@ -1,4 +1,5 @@
-//! Tests `leeward key` on a real MinIO: creating a key, checking it, and revoking the old one once no Secret has it.
+//! Tests `leeward key` on a real MinIO: creating a key, checking it, and revoking the old one once
+//! no Secret has it.
 //!
 //! Every run also checks that leeward prints no secret key.
 //! In the arguments of MinIO's client `mc`, `it` is the alias of the server.
@@ -24,7 +25,8 @@ const OLD_KEY: [&str; 2] = [OLD_ACCESS_KEY, OLD_SECRET_KEY];
 const OLD_ACCESS_KEY: &str = "old-backups";
 const OLD_SECRET_KEY: &str = "sesame-only-on-loopback";
 
-/// A MinIO server, a repository with one cluster that backs up to it, and a file with the administrator's credentials.
+/// A MinIO server, a repository with one cluster that backs up to it, and a file with the
+/// administrator's credentials.
 struct KeyEnv {
     minio: S3Server,
     folder: PathBuf,
@@ -86,7 +88,8 @@ impl KeyEnv {
         git::run(&self.folder, &["commit", "-q", "-m", "update"]);
     }
 
-    /// Runs `leeward key`, asserts that it prints no secret key, and returns its exit code and all its output.
+    /// Runs `leeward key`, asserts that it prints no secret key, and returns its exit code and all
+    /// its output.
     fn run_key(
         &self,
         mut command: Command,
@@ -180,7 +183,8 @@ fn files_containing(folder: &Path, text: &str) -> Vec<PathBuf> {
     found
 }
 
-/// Asserts that a key can upload, read and delete a backup in its own folder, and cannot access another folder.
+/// Asserts that a key can upload, read and delete a backup in its own folder, and cannot access
+/// another folder.
 fn assert_key_can_back_up(minio: &S3Server, access: &str, secret: &str) {
     let succeeds = |args: &str| {
         let mut client = minio.client(access, secret).unwrap();

@@ -1,8 +1,9 @@
-//! Tests leeward against real components that run as plain processes: Kubernetes, Flux, Argo CD, Gitea, S3 servers and
-//! the PXC operator.
+//! Tests leeward against real components that run as plain processes: Kubernetes, Flux, Argo CD,
+//! Gitea, S3 servers and the PXC operator.
 //!
-//! Run them with `tests/real/run`, which installs the programs and isolates the network. A plain `cargo test` ignores
-//! them. To add a test, write a function that takes a `&Testbed` and list it in [`TESTS`].
+//! Run them with `tests/real/run`, which installs the programs and isolates the network. A plain
+//! `cargo test` ignores them. To add a test, write a function that takes a `&Testbed` and list it
+//! in [`TESTS`].
 
 #![expect(
     clippy::unwrap_used,

@@ -1,6 +1,7 @@
 //! Moves an object from one Flux `Kustomization` to another in a single commit.
 //!
-//! Depending on their order, Flux keeps the object or deletes and recreates it. `preview` must predict which.
+//! Depending on their order, Flux keeps the object or deletes and recreates it. `preview` must
+//! predict which.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -40,7 +41,8 @@ fn namespace(case: &str) -> String {
     format!("moved-{case}")
 }
 
-/// Returns a folder with one object that stays. If `moved` has a value, the folder also contains the moving object.
+/// Returns a folder with one object that stays. If `moved` has a value, the folder also contains
+/// the moving object.
 fn folder_files(case: &str, side: &str, moved: Option<&str>) -> FileTree {
     let config_map = |name: &str, value: &str| {
         json!({
@@ -98,7 +100,8 @@ fn tree(repository: &GiteaRepo<'_>, phase: Phase) -> FileTree {
     tree
 }
 
-/// Runs `preview` and returns for each case the actions for the moving object, in the order of the folders.
+/// Runs `preview` and returns for each case the actions for the moving object, in the order of the
+/// folders.
 fn predicted_actions(
     testbed: &Testbed,
     repository: &GiteaRepo<'_>,
@@ -143,7 +146,8 @@ fn read_moved_object(testbed: &Testbed, case: &str) -> (String, String) {
     )
 }
 
-/// Reconciles until all `Kustomizations` have applied `revision`. One with `dependsOn` may need a second request.
+/// Reconciles until all `Kustomizations` have applied `revision`. One with `dependsOn` may need a
+/// second request.
 fn reconcile_all(testbed: &Testbed, repository: &GiteaRepo<'_>, revision: &str) {
     let result = wait_until(Duration::from_mins(3), || {
         let applied = testbed.flux().reconcile(repository, revision)?;

@@ -10,7 +10,8 @@ use crate::testbed::program;
 pub(crate) enum Requirement {
     /// Programs, by their names in `tools/install.sh`.
     Programs(&'static [&'static str]),
-    /// Programs that always listen on all interfaces, and so may run only in a private network namespace.
+    /// Programs that always listen on all interfaces, and so may run only in a private network
+    /// namespace.
     IsolatedPrograms(&'static [&'static str]),
     /// An API server of this minor version, such as `1.34`.
     KubernetesVersion(&'static str),
@@ -58,7 +59,8 @@ impl Requirement {
     }
 }
 
-/// Returns `private` or `shared`, as set by `tests/real/run`. Returns `None` under a plain `cargo test`.
+/// Returns `private` or `shared`, as set by `tests/real/run`. Returns `None` under a plain
+/// `cargo test`.
 #[expect(
     clippy::disallowed_methods,
     reason = "the script passes this through the environment"

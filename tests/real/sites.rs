@@ -1,8 +1,9 @@
-//! A whole incident on two API servers that each run Flux and a cluster `shop/db`. No operator runs: the test writes the
-//! status of each Backup.
+//! A whole incident on two API servers that each run Flux and a cluster `shop/db`. No operator
+//! runs: the test writes the status of each Backup.
 //!
 //! Each API server is a site, `eu` or `us`, with a folder and a kubeconfig context of that name.
-//! `us:shop/db` is the cluster in the folder `us`. Backups move from storage `old` to `new` and back.
+//! `us:shop/db` is the cluster in the folder `us`. Backups move from storage `old` to `new` and
+//! back.
 
 use std::path::PathBuf;
 use std::sync::Arc;

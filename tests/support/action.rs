@@ -3,7 +3,8 @@
 use std::path::Path;
 use std::process::Command;
 
-/// Configures `bash` to run the only step of an action, with the inputs substituted into the step's `env`.
+/// Configures `bash` to run the only step of an action, with the inputs substituted into the step's
+/// `env`.
 pub(crate) fn action_command(action: &str, inputs: &[(&str, &str)], mut bash: Command) -> Command {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join(".github/actions")
@@ -43,7 +44,8 @@ pub(crate) fn action_command(action: &str, inputs: &[(&str, &str)], mut bash: Co
     bash
 }
 
-/// Returns one value from the content of a `GITHUB_OUTPUT` file, whose entries start with `NAME<<DELIMITER`.
+/// Returns one value from the content of a `GITHUB_OUTPUT` file, whose entries start with
+/// `NAME<<DELIMITER`.
 pub(crate) fn action_output(text: &str, name: &str) -> Option<String> {
     let mut lines = text.lines();
     let delimiter = lines.find_map(|line| line.strip_prefix(&format!("{name}<<")))?;

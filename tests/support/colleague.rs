@@ -2,8 +2,8 @@
 
 use crate::support::repo::TestRepo;
 
-/// Commits one file on top of a branch of `origin` and pushes it, as another person would. Moves no local branch,
-/// switches back to `main` and returns the commit id.
+/// Commits one file on top of a branch of `origin` and pushes it, as another person would. Moves no
+/// local branch, switches back to `main` and returns the commit id.
 pub(crate) fn commit_and_push(repo: &TestRepo, branch: &str, path: &str, text: &str) -> String {
     repo.git(&["fetch", "-q", "origin"]);
     repo.git(&["switch", "-q", "--detach", &format!("origin/{branch}")]);

@@ -1,8 +1,8 @@
 //! Paths of the third-party test data, which is not part of this repository.
 //!
 //! The data is in `../shared/data`. A test that needs it has an attribute such as
-//! `#[test_with::path(../shared/data/pxc-operator)]`, and is ignored if that folder is missing at compile time.
-//! To use another folder, set `LEEWARD_DATA` and pass `--include-ignored`.
+//! `#[test_with::path(../shared/data/pxc-operator)]`, and is ignored if that folder is missing at
+//! compile time. To use another folder, set `LEEWARD_DATA` and pass `--include-ignored`.
 
 use std::path::{Path, PathBuf};
 
@@ -23,7 +23,8 @@ pub(crate) fn folder(name: &str) -> PathBuf {
     folder
 }
 
-/// Returns the folder with the CRDs and sample manifests of each operator version. Panics if it is missing.
+/// Returns the folder with the CRDs and sample manifests of each operator version. Panics if it is
+/// missing.
 pub(crate) fn operator_files() -> PathBuf {
     folder("pxc-operator")
 }
@@ -33,7 +34,8 @@ pub(crate) fn corpus_root() -> PathBuf {
     path_from_env("LEEWARD_CORPUS").unwrap_or_else(|| root().join("kustomize-corpus"))
 }
 
-/// Returns the corpus `real` (public repositories) or `krusty` (kustomize's own tests). Panics if it is missing.
+/// Returns the corpus `real` (public repositories) or `krusty` (kustomize's own tests). Panics if
+/// it is missing.
 pub(crate) fn kustomize_corpus(name: &str) -> PathBuf {
     let folder = corpus_root().join(name);
     assert!(

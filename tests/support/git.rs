@@ -1,4 +1,5 @@
-//! Runs the `git` program with a fixed author and date, and without the machine's Git configuration.
+//! Runs the `git` program with a fixed author and date, and without the machine's Git
+//! configuration.
 
 use std::io::Write as _;
 use std::path::Path;
@@ -25,7 +26,8 @@ pub(crate) fn try_run(dir: &Path, args: &[&str]) -> Output {
         .expect("the tests need git in PATH")
 }
 
-/// Returns a `git` command for `dir`. It inherits only `PATH`, so a variable such as `GIT_DIR` cannot redirect it.
+/// Returns a `git` command for `dir`. It inherits only `PATH`, so a variable such as `GIT_DIR`
+/// cannot redirect it.
 #[expect(
     clippy::disallowed_methods,
     reason = "tests find programs through the environment"
@@ -40,7 +42,8 @@ pub(crate) fn command(dir: &Path) -> Command {
     command
 }
 
-/// Sets the variables that make git reproducible. Also use it for programs that start git, such as leeward.
+/// Sets the variables that make git reproducible. Also use it for programs that start git, such as
+/// leeward.
 pub(crate) fn pin_environment(command: &mut Command) -> &mut Command {
     command.envs([
         ("LC_ALL", "C"),
@@ -55,7 +58,8 @@ pub(crate) fn pin_environment(command: &mut Command) -> &mut Command {
     ])
 }
 
-/// Removes the author and committer that [`pin_environment`] sets, so that Git's configuration decides.
+/// Removes the author and committer that [`pin_environment`] sets, so that Git's configuration
+/// decides.
 pub(crate) fn remove_identity(command: &mut Command) {
     for name in [
         "GIT_AUTHOR_NAME",

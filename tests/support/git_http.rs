@@ -1,4 +1,5 @@
-//! Serves bare repositories over Git's smart HTTP protocol by running `git http-backend` as a CGI program.
+//! Serves bare repositories over Git's smart HTTP protocol by running `git http-backend` as a CGI
+//! program.
 
 use std::path::Path;
 
@@ -59,7 +60,8 @@ pub(crate) fn serve(root: &Path, request: &Request) -> Response {
         }
     }
 
-    // Git silently repeats a request that fails on a reused connection, which would hide an injected failure.
+    // Git silently repeats a request that fails on a reused connection, which would hide an
+    // injected failure.
     Response::Complete {
         status,
         headers,
@@ -78,7 +80,8 @@ pub(crate) fn error(status: u16) -> Response {
     }
 }
 
-/// Rejects the push of a single branch with the given reason, as described in `gitprotocol-pack(5)`.
+/// Rejects the push of a single branch with the given reason, as described in
+/// `gitprotocol-pack(5)`.
 pub(crate) fn reject_push(request: &Request, reason: &str) -> Response {
     // A packet starts with its length as four hex digits, which count towards that length.
     let packet = |text: &str| format!("{:04x}{text}", text.len() + 4);

@@ -1,8 +1,8 @@
 //! Commands and queries for the example repository that [`TestRepo::gitops`] creates.
 //!
-//! Flux deploys `pxc-a/cluster1` and `pxc-b/cluster1` from `clusters/prod-{a,b}/pxc`, which both include `base/pxc`. The
-//! clusters have the storages `minio-a`, `minio-a-binlogs` and `archive`. `leeward.yaml` defines the S3 target `minio-b`
-//! and the volume target `nas`.
+//! Flux deploys `pxc-a/cluster1` and `pxc-b/cluster1` from `clusters/prod-{a,b}/pxc`, which both
+//! include `base/pxc`. The clusters have the storages `minio-a`, `minio-a-binlogs` and `archive`.
+//! `leeward.yaml` defines the S3 target `minio-b` and the volume target `nas`.
 
 use serde_json::Value;
 

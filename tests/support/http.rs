@@ -1,7 +1,8 @@
 //! The HTTP/1.1 server under every fake: Kubernetes, S3, the forges and Git remotes.
 //!
-//! A [`Server`] listens on a free loopback port, records each request and passes it to a handler. It uses plain sockets
-//! because tests need responses that HTTP libraries refuse to send, such as truncated or malformed ones.
+//! A [`Server`] listens on a free loopback port, records each request and passes it to a handler.
+//! It uses plain sockets because tests need responses that HTTP libraries refuse to send, such as
+//! truncated or malformed ones.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Read, Write};
@@ -76,7 +77,8 @@ pub(crate) enum Response {
     Disconnect,
     /// Sends nothing and keeps the connection open until the client gives up.
     Stall,
-    /// Sends the parts with a pause after each, and closes the connection. The first part includes the headers.
+    /// Sends the parts with a pause after each, and closes the connection. The first part includes
+    /// the headers.
     Streamed {
         parts: Vec<Vec<u8>>,
         pause: Duration,
@@ -190,7 +192,8 @@ impl Response {
 
 type Handler = dyn Fn(&Request) -> Response + Send + Sync;
 
-/// A handle to a server. The server runs until the test process exits, even if the handle is dropped.
+/// A handle to a server. The server runs until the test process exits, even if the handle is
+/// dropped.
 #[derive(Clone)]
 pub(crate) struct Server {
     pub(crate) port: u16,
@@ -305,8 +308,8 @@ impl Server {
 
 /// Returns a loopback port that refuses connections.
 pub(crate) fn closed_port() -> u16 {
-    // An open connection keeps the port reserved after the listener is gone. A port that was merely free could be
-    // given to the server of another test.
+    // An open connection keeps the port reserved after the listener is gone. A port that was merely
+    // free could be given to the server of another test.
     static CONNECTIONS: Mutex<Vec<TcpStream>> = Mutex::new(Vec::new());
 
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();

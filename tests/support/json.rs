@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-/// Merges objects recursively. Any other value in `patch`, including `null`, replaces the existing one.
+/// Merges objects recursively. Any other value in `patch`, including `null`, replaces the existing
+/// one.
 pub(crate) fn merge_json(value: &mut Value, patch: &Value) {
     match (value, patch) {
         (Value::Object(fields), Value::Object(patch)) => {

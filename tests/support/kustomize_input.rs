@@ -1,4 +1,5 @@
-//! Input for the built-in kustomize builder: files in memory, folders on disk, and the corpus of public repositories.
+//! Input for the built-in kustomize builder: files in memory, folders on disk, and the corpus of
+//! public repositories.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -79,7 +80,8 @@ fn read_entry(path: &Path) -> io::Result<Entry> {
         });
     }
 
-    // The builder caches parsed files by id. The files do not change, so a hash of the path is enough.
+    // The builder caches parsed files by id. The files do not change, so a hash of the path is
+    // enough.
     let hash = Sha256::digest(path.as_os_str().as_encoded_bytes());
     Ok(Entry::File {
         id: hash.first_chunk().copied(),

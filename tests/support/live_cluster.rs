@@ -1,7 +1,8 @@
-//! The Kubernetes objects and pod logs of the database cluster `pxc/cluster1` during a storage outage.
+//! The Kubernetes objects and pod logs of the database cluster `pxc/cluster1` during a storage
+//! outage.
 //!
-//! A test starts from [`LiveCluster::during_outage`], edits the fields that it cares about, and serves the result
-//! with [`LiveCluster::start_api`].
+//! A test starts from [`LiveCluster::during_outage`], edits the fields that it cares about, and
+//! serves the result with [`LiveCluster::start_api`].
 
 use serde_json::{Value, json};
 
@@ -130,7 +131,8 @@ fn storage(host: &str, bucket: &str) -> Value {
     })
 }
 
-/// Returns a Backup of the schedule `daily`. A successful one that starts on the hour takes seven minutes.
+/// Returns a Backup of the schedule `daily`. A successful one that starts on the hour takes seven
+/// minutes.
 pub(crate) fn scheduled_backup(name: &str, storage: &str, created: &str, state: &str) -> Value {
     let mut status = json!({
         "state": state,
@@ -244,8 +246,8 @@ pub(crate) fn backup_lease(holder: &str) -> Value {
 }
 
 impl LiveCluster {
-    /// The storage `minio-a` is unreachable. Last night's backup has failed, the binlog collector is crashing, and an
-    /// old Backup is stuck in deletion.
+    /// The storage `minio-a` is unreachable. Last night's backup has failed, the binlog collector
+    /// is crashing, and an old Backup is stuck in deletion.
     pub(crate) fn during_outage() -> Self {
         let pod_names = ["aaaaa", "bbbbb"].map(|suffix| format!("xb-{FAILED_BACKUP}-{suffix}"));
         let crashing = json!({

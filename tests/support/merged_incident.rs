@@ -1,7 +1,8 @@
-//! A failover of the example cluster `pxc-a/cluster1` from `minio-a` to `minio-b`, in Git and on a fake API server.
+//! A failover of the example cluster `pxc-a/cluster1` from `minio-a` to `minio-b`, in Git and on a
+//! fake API server.
 //!
-//! [`IncidentFixture`] proposes and merges the failover, and then creates the objects that Flux and the Percona operator
-//! would create. The incident's id is `minio-a-1122`.
+//! [`IncidentFixture`] proposes and merges the failover, and then creates the objects that Flux and
+//! the Percona operator would create. The incident's id is `minio-a-1122`.
 
 use serde_json::{Value, json};
 
@@ -73,7 +74,8 @@ impl IncidentFixture {
         self.repo.rev_parse("main")
     }
 
-    /// Revises the failover to use another Secret for the new storage, and merges and applies that revision.
+    /// Revises the failover to use another Secret for the new storage, and merges and applies that
+    /// revision.
     pub(crate) fn change_target_secret(&self) {
         self.repo
             .replace("leeward.yaml", "minio-b-credentials", "minio-b-keys-2");
@@ -100,7 +102,8 @@ impl IncidentFixture {
         self.api.put(applied_cluster(&self.repo, revision));
     }
 
-    /// Runs `leeward verify` against the fake API server, whose address becomes `SERVER` in the output.
+    /// Runs `leeward verify` against the fake API server, whose address becomes `SERVER` in the
+    /// output.
     pub(crate) fn verify(&self, flags: &[&str]) -> Run {
         self.verify_at(NOW, flags)
     }
@@ -124,7 +127,8 @@ impl IncidentFixture {
         }
     }
 
-    /// Replaces short commit ids with `MERGE` (the merge), `OURS` (the proposal) and `BASE` (`main` before the merge).
+    /// Replaces short commit ids with `MERGE` (the merge), `OURS` (the proposal) and `BASE` (`main`
+    /// before the merge).
     pub(crate) fn mask_commit_ids(&self, text: &str) -> String {
         let mut text = text.to_owned();
         for (name, revision) in [
@@ -139,7 +143,8 @@ impl IncidentFixture {
     }
 }
 
-/// Builds the cluster at a revision, and adds the metadata and status that it would have once it is ready.
+/// Builds the cluster at a revision, and adds the metadata and status that it would have once it is
+/// ready.
 pub(crate) fn applied_cluster(repo: &TestRepo, revision: &str) -> Value {
     let built = repo.leeward(&["build", "clusters/prod-a/pxc", "--base", revision]);
     assert_eq!(built.code, 0, "{}", built.stderr);
@@ -209,7 +214,8 @@ pub(crate) fn flux_source(revision: &str) -> Value {
     })
 }
 
-/// Returns the Deployment of the binlog collector, which uploads to the storage with these `s3` settings.
+/// Returns the Deployment of the binlog collector, which uploads to the storage with these `s3`
+/// settings.
 pub(crate) fn collector_deployment(s3: &Value, available_replicas: u32) -> Value {
     let env = json!([
         {"name": "ACCESS_KEY_ID", "valueFrom": {"secretKeyRef": {"name": s3["credentialsSecret"]}}},

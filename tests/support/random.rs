@@ -1,6 +1,7 @@
 //! Random choices for generated tests. The same seed gives the same choices on every machine.
 //!
-//! An update of `fastrand` may change the sequence, so a regression test must not depend on a particular seed.
+//! An update of `fastrand` may change the sequence, so a regression test must not depend on a
+//! particular seed.
 
 /// A seeded random number generator.
 pub(crate) struct Random(fastrand::Rng);

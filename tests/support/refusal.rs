@@ -3,8 +3,9 @@
 use crate::support::repo::{Run, TestRepo};
 
 impl TestRepo {
-    /// Asserts the exit code and all of stderr, in which `@` replaces the temporary directory. Also asserts that stdout
-    /// is empty, that `--format json` reports the same error, and that the repository is unchanged.
+    /// Asserts the exit code and all of stderr, in which `@` replaces the temporary directory. Also
+    /// asserts that stdout is empty, that `--format json` reports the same error, and that the
+    /// repository is unchanged.
     #[track_caller]
     pub(crate) fn assert_refuses(&self, args: &[&str], code: i32, stderr: &str) {
         self.assert_refuses_through(&[], args, code, stderr);

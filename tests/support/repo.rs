@@ -1,5 +1,6 @@
-//! [`TestRepo`] is a Git repository in a temporary directory. It runs `git` and the `leeward` binary with a fixed clock
-//! and none of the machine's settings, so commit ids and output are the same everywhere.
+//! [`TestRepo`] is a Git repository in a temporary directory. It runs `git` and the `leeward`
+//! binary with a fixed clock and none of the machine's settings, so commit ids and output are the
+//! same everywhere.
 
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
@@ -112,7 +113,8 @@ impl TestRepo {
         repo
     }
 
-    /// Creates a repository with one commit that holds `overlays/gitops`, the input of the examples and the demo.
+    /// Creates a repository with one commit that holds `overlays/gitops`, the input of the examples
+    /// and the demo.
     pub(crate) fn gitops() -> Self {
         let repo = Self::empty();
         copy_dir(
@@ -148,7 +150,8 @@ impl TestRepo {
         clone
     }
 
-    /// Creates the bare sibling `NAME.git`, adds it as a remote, pushes `main` to it and returns it.
+    /// Creates the bare sibling `NAME.git`, adds it as a remote, pushes `main` to it and returns
+    /// it.
     pub(crate) fn add_remote(&self, name: &str) -> Self {
         let remote = self.sibling(&format!("{name}.git"));
         let path = remote.path.to_str().unwrap();
@@ -287,7 +290,8 @@ impl TestRepo {
         )
     }
 
-    /// Prepares a leeward command, for tests that pipe input, send signals or skip the check of suggestions.
+    /// Prepares a leeward command, for tests that pipe input, send signals or skip the check of
+    /// suggestions.
     pub(crate) fn leeward_command(&self, args: &[&str]) -> Command {
         let mut command = self.command_in_repo(LEEWARD);
         command.args(args);
@@ -313,14 +317,16 @@ impl TestRepo {
         command
     }
 
-    /// Prepares a command with the test environment. Sets neither the working directory nor the time.
+    /// Prepares a command with the test environment. Sets neither the working directory nor the
+    /// time.
     pub(crate) fn command(&self, program: &str) -> Command {
         let mut command = isolated_command(program, self.home.path());
         command.envs(&self.extra_env);
         command
     }
 
-    /// Returns all files of the work tree and of `.git` except the objects, to check that a run changed nothing.
+    /// Returns all files of the work tree and of `.git` except the objects, to check that a run
+    /// changed nothing.
     pub(crate) fn snapshot(&self) -> BTreeMap<PathBuf, Vec<u8>> {
         let mut files = BTreeMap::new();
         collect_files(&self.path, &mut files);
@@ -359,7 +365,8 @@ fn is_installed(program: &str) -> bool {
     std::env::split_paths(&search_path()).any(|directory| directory.join(program).is_file())
 }
 
-/// Builds a kustomization with the installed `kustomize` or `kubectl`, independently of leeward's builder.
+/// Builds a kustomization with the installed `kustomize` or `kubectl`, independently of leeward's
+/// builder.
 pub(crate) fn kustomize_build(folder: &Path) -> String {
     let (program, subcommand) = if is_installed("kustomize") {
         ("kustomize", "build")

@@ -1,6 +1,7 @@
 //! A fake S3 server on a loopback port, and repositories whose cluster backs up to it.
 //!
-//! [`FakeS3`] behaves like a healthy MinIO server that accepts every key. Tests add rules to simulate faults:
+//! [`FakeS3`] behaves like a healthy MinIO server that accepts every key. Tests add rules to
+//! simulate faults:
 //!
 //! ```ignore
 //! let storage = FakeS3::start().on(starts_with("PUT"), s3_error(403, "AccessDenied"));
@@ -13,7 +14,8 @@ use serde_json::{Value, json};
 use crate::support::http::{Request, Response, Server, closed_port};
 use crate::support::repo::TestRepo;
 
-/// Credentials as environment variables. Every secret contains `sesame`, so that tests can search output for leaks.
+/// Credentials as environment variables. Every secret contains `sesame`, so that tests can search
+/// output for leaks.
 pub(crate) const KEY_VARIABLES: [(&str, &str); 2] = [
     ("AWS_ACCESS_KEY_ID", "sesame-key"),
     ("AWS_SECRET_ACCESS_KEY", "sesame-secret"),
@@ -210,7 +212,8 @@ pub(crate) fn storage_spec(endpoint: &str, secret_name: &str) -> Value {
     })
 }
 
-/// Creates a repository with the cluster `pxc/db`. Its daily backup goes to the storage whose name sorts first.
+/// Creates a repository with the cluster `pxc/db`. Its daily backup goes to the storage whose name
+/// sorts first.
 pub(crate) fn repo_with_storages(storages: &Value) -> TestRepo {
     let first_storage = storages.as_object().unwrap().keys().next().unwrap();
     let cluster = json!({

@@ -1,10 +1,12 @@
-//! Compares two OpenAPI schemas node by node, to check the schemas that are embedded in leeward against their source.
+//! Compares two OpenAPI schemas node by node, to check the schemas that are embedded in leeward
+//! against their source.
 
 use leeward::preview::schema::SchemaNode;
 
 /// Describes the first difference between two schema trees, or returns `None` if they are equal.
 ///
-/// `path` names the two nodes in that description. `node_count` is increased by the number of nodes compared.
+/// `path` names the two nodes in that description. `node_count` is increased by the number of nodes
+/// compared.
 pub(crate) fn first_schema_difference(
     path: &str,
     left: &SchemaNode,

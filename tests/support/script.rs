@@ -5,8 +5,8 @@ use std::process::Command;
 
 /// Writes an executable shell script.
 ///
-/// A child process writes the file. If this process opened it for writing, a fork in another test thread could briefly
-/// inherit the descriptor, and running the script would fail with `ETXTBSY`.
+/// A child process writes the file. If this process opened it for writing, a fork in another test
+/// thread could briefly inherit the descriptor, and running the script would fail with `ETXTBSY`.
 pub(crate) fn write_script(path: &Path, lines: &str) {
     let write = r#"printf '#!/bin/sh\n%s\n' "$2" > "$1" && chmod 755 "$1""#;
     let status = Command::new("/bin/sh")

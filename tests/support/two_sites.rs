@@ -113,13 +113,15 @@ impl TwoSites {
         }
     }
 
-    /// Proposes a change for the cluster of `eu` and merges it. Returns the output with all findings.
+    /// Proposes a change for the cluster of `eu` and merges it. Returns the output with all
+    /// findings.
     #[track_caller]
     pub(crate) fn propose_and_merge(&self, flags: &str) -> String {
         self.run_and_merge(&format!("leeward propose --cluster eu:db {flags}"))
     }
 
-    /// Runs a line that starts with `leeward` and merges the branch that it creates. Returns the output with all findings.
+    /// Runs a line that starts with `leeward` and merges the branch that it creates. Returns the
+    /// output with all findings.
     #[track_caller]
     pub(crate) fn run_and_merge(&self, line: &str) -> String {
         let args: Vec<&str> = line.split_whitespace().skip(1).collect();
@@ -202,7 +204,8 @@ pub(crate) fn succeeded_backup(cluster: &Value, storage: &str) -> Value {
     })
 }
 
-/// Merges one kubeconfig for each of [`SITES`] into one with a context for each site. The current context is `eu`.
+/// Merges one kubeconfig for each of [`SITES`] into one with a context for each site. The current
+/// context is `eu`.
 pub(crate) fn merge_kubeconfigs(texts: [String; 2]) -> String {
     let configs = texts.map(|text| serde_yaml::from_str::<Value>(&text).unwrap());
     // Takes the first entry of `list` from each kubeconfig, and names it after the site.

@@ -1,7 +1,7 @@
 //! Predicts how long each Backup of a cluster is retained, by the operator's rules.
 //!
-//! A storage and its Secrets are needed as long as a Backup refers to them. Deletion times are estimates, because they
-//! assume that all future backups succeed.
+//! A storage and its Secrets are needed as long as a Backup refers to them. Deletion times are
+//! estimates, because they assume that all future backups succeed.
 
 use jiff::Timestamp;
 
@@ -19,13 +19,15 @@ const MAX_ESTIMATED_RUNS: usize = 10_000;
 pub struct RetainedBackup {
     pub backup: BackupObject,
     pub reason: RetentionReason,
-    /// The number of successful runs of its schedule until retention deletes it. 0 means that it is due now.
+    /// The number of successful runs of its schedule until retention deletes it. 0 means that it is
+    /// due now.
     pub runs_left: Option<u64>,
     /// The time of that deletion, if every run succeeds.
     pub estimated_deletion: Option<Timestamp>,
     /// Whether its data stays in the storage when the object is deleted.
     pub leaves_data: bool,
-    /// The Secrets that are needed to restore or delete it. Other clusters in the namespace can use them too.
+    /// The Secrets that are needed to restore or delete it. Other clusters in the namespace can use
+    /// them too.
     pub secrets: Vec<String>,
 }
 
@@ -46,7 +48,8 @@ pub enum RetentionReason {
     ScheduleGone,
     /// Its schedule has no retention limit.
     NoLimit,
-    /// It has the labels of crVersion 1.15 or older, which the retention of newer operators does not select.
+    /// It has the labels of crVersion 1.15 or older, which the retention of newer operators does
+    /// not select.
     LegacyLabels,
 }
 
@@ -71,7 +74,8 @@ impl RetainedBackup {
     }
 }
 
-/// Returns the Backups of a cluster, oldest first. If the `operator` version is unknown, `crVersion` is used instead.
+/// Returns the Backups of a cluster, oldest first. If the `operator` version is unknown,
+/// `crVersion` is used instead.
 ///
 /// # Errors
 /// Refuses a `spec.backup` that the operator rejects too.
@@ -89,8 +93,8 @@ pub fn list_retained(
     } else {
         None
     };
-    // If the version is unknown, assume that retention also deletes Backups with legacy labels, so as
-    // never to promise that a backup stays.
+    // If the version is unknown, assume that retention also deletes Backups with legacy labels, so
+    // as never to promise that a backup stays.
     let prunes_legacy = rules.is_none_or(|rules| rules.has(Quirk::PrunesByLegacyLabels));
 
     let belongs_to_cluster = |backup: &&BackupObject| {
@@ -127,7 +131,8 @@ pub fn list_retained(
     Ok(retained)
 }
 
-/// Returns the storage of a Backup with the settings in its status. The cluster's entry may have changed since.
+/// Returns the storage of a Backup with the settings in its status. The cluster's entry may have
+/// changed since.
 pub fn recorded_storage(backup: &BackupObject, spec: &BackupSpec) -> Storage {
     let mut storage = match spec.storages.get(&backup.storage) {
         Some(storage) => storage.clone(),

@@ -1,8 +1,10 @@
-//! The decisions of leeward, as pure functions. This crate does not use the network, files, Git or a clock.
+//! The decisions of leeward, as pure functions. This crate does not use the network, files, Git or
+//! a clock.
 //!
 //! The modules follow an incident from start to end:
 //!
-//! 1. [`discovery`] finds the database clusters in a Git tree, and [`fleet`] matches them with live objects.
+//! 1. [`discovery`] finds the database clusters in a Git tree, and [`fleet`] matches them with live
+//!    objects.
 //! 2. [`diagnose`] finds the cause of failed backups.
 //! 3. [`plan`] computes the change and checks that it is safe.
 //! 4. [`render`] turns the plan into a Kustomize overlay.
@@ -10,7 +12,8 @@
 //! 6. [`verify`] decides whether backups work again.
 //! 7. [`lifecycle`] picks the next step.
 //!
-//! [`model`] has the shared types, [`report`] formats the results, and [`redact`] removes secrets from them.
+//! [`model`] has the shared types, [`report`] formats the results, and [`redact`] removes secrets
+//! from them.
 
 /// Implements `as_str` for an enum, from the name that reports use for each variant.
 #[macro_export]

@@ -1,8 +1,9 @@
-//! Generates the shell commands that store a new S3 key in a Secret, for the tool that manages that Secret: SOPS, Sealed
-//! Secrets, External Secrets or plain `kubectl`. The result for one Secret is called a delivery.
+//! Generates the shell commands that store a new S3 key in a Secret, for the tool that manages that
+//! Secret: SOPS, Sealed Secrets, External Secrets or plain `kubectl`. The result for one Secret is
+//! called a delivery.
 //!
-//! The commands read the key from its file, so it never appears in arguments. If the destination is uncertain, a delivery
-//! has only a note. `Err(String)` carries that note throughout this module.
+//! The commands read the key from its file, so it never appears in arguments. If the destination is
+//! uncertain, a delivery has only a note. `Err(String)` carries that note throughout this module.
 //!
 //! A *site* is a Kubernetes cluster that the repository is deployed to.
 
@@ -129,7 +130,8 @@ pub struct DeliveryRequest<'a> {
     pub root: &'a RepoPath,
     pub namespace: Option<&'a str>,
     pub secret: &'a str,
-    /// The key file. It has exactly one line `NAME=VALUE` for each field, and no value needs escaping.
+    /// The key file. It has exactly one line `NAME=VALUE` for each field, and no value needs
+    /// escaping.
     pub key_file: &'a str,
     /// Whether the key has a session token.
     pub has_token: bool,
@@ -240,15 +242,16 @@ impl DeliveryRequest<'_> {
         self.to_delivery(kept_by, Some(&source.file), steps)
     }
 
-    /// Returns how to add an encrypted file for the Secret, if the cluster has one for another Secret.
+    /// Returns how to add an encrypted file for the Secret, if the cluster has one for another
+    /// Secret.
     fn create_file(&self) -> Option<Delivery> {
         let model = self.model_source?;
         let SecretForm::Manifest { written, .. } = &model.form else {
             return None;
         };
 
-        // Put the file next to the other Secret, unless that is outside this cluster's folder, where
-        // other sites may include it too.
+        // Put the file next to the other Secret, unless that is outside this cluster's folder,
+        // where other sites may include it too.
         let folder = if model.file.is_in(self.root) {
             model.file.parent()
         } else {
@@ -366,13 +369,15 @@ impl DeliveryRequest<'_> {
         )
     }
 
-    /// Returns the command that fails if the key file is gone or empty. A pipeline would go on and store an empty key.
+    /// Returns the command that fails if the key file is gone or empty. A pipeline would go on and
+    /// store an empty key.
     fn check_key_file(&self) -> String {
         format!("grep -q {SECRET_KEY} {}", quoted(self.key_file))
     }
 }
 
-/// Identifies where a source stores the secret key. Secrets with the same identifier always get the same key.
+/// Identifies where a source stores the secret key. Secrets with the same identifier always get the
+/// same key.
 pub fn source_id(source: &SecretSource) -> String {
     match &source.form {
         SecretForm::External(store) => {

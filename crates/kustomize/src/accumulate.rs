@@ -1,7 +1,8 @@
-//! Runs a kustomization: loads its resources, then runs generators, components and transformers, in kustomize's order.
+//! Runs a kustomization: loads its resources, then runs generators, components and transformers, in
+//! kustomize's order.
 //!
-//! Included folders are processed depth first. A base builds its own collection of objects, while a component changes
-//! the collection of its parent.
+//! Included folders are processed depth first. A base builds its own collection of objects, while a
+//! component changes the collection of its parent.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -117,7 +118,8 @@ impl Accumulator<'_> {
                 .filter(|resolved| matches!(resolved.entry, Entry::File { .. }));
             match resolved.map(|resolved| self.loader.load_resolved(root, resolved)) {
                 Some(Ok(loaded)) => found.push(loaded),
-                // As in kustomize, a link that `--load-restrictor` forbids counts as a missing file.
+                // As in kustomize, a link that `--load-restrictor` forbids counts as a missing
+                // file.
                 None | Some(Err(BuildError::Invalid { .. })) => {}
                 Some(Err(error)) => return Err(error),
             }
@@ -207,8 +209,9 @@ impl Accumulator<'_> {
         path: &str,
         accumulated: &mut Accumulated,
     ) -> Result<()> {
-        // An entry that looks remote may still be a local file, so it is looked up too. But if it leaves
-        // the tree, the lookup would fail with a path error. Let `add_folder` handle that entry.
+        // An entry that looks remote may still be a local file, so it is looked up too. But if it
+        // leaves the tree, the lookup would fail with a path error. Let `add_folder` handle that
+        // entry.
         let leaves_tree = join(&target.root, path).is_none();
         let resolved = if is_remote(path) && leaves_tree {
             None
@@ -313,8 +316,9 @@ impl Accumulator<'_> {
         }
 
         run(accumulated)?;
-        // kustomize now merges the component's result into an empty accumulator. That has two effects:
-        // overlapping field specs are dropped from the configuration, and duplicate ids are an error.
+        // kustomize now merges the component's result into an empty accumulator. That has two
+        // effects: overlapping field specs are dropped from the configuration, and duplicate ids
+        // are an error.
         if let Some(configuration) = accumulated.configuration.take() {
             accumulated.merge_configuration(&configuration, &self.budget)?;
         }

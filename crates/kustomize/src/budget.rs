@@ -1,7 +1,7 @@
 //! Limits the total number of YAML nodes that one build creates, to bound its memory.
 //!
-//! A limit per document is not enough, because a kustomization can include a small file any number of times.
-//! A long string counts as several nodes, because each alias repeats it in the output.
+//! A limit per document is not enough, because a kustomization can include a small file any number
+//! of times. A long string counts as several nodes, because each alias repeats it in the output.
 
 use std::cell::Cell;
 

@@ -1,4 +1,5 @@
-//! Caches parsed files across builds, so that a base that many kustomizations include is parsed once.
+//! Caches parsed files across builds, so that a base that many kustomizations include is parsed
+//! once.
 //!
 //! The key is the Git blob id, so entries never become stale. Files without an id are not cached.
 
@@ -55,8 +56,8 @@ impl Cache {
     }
 }
 
-/// Returns the cached result for a file, or parses it. A cache hit takes the same budget as parsing, so whether a build
-/// exceeds its limit does not depend on earlier builds.
+/// Returns the cached result for a file, or parses it. A cache hit takes the same budget as
+/// parsing, so whether a build exceeds its limit does not depend on earlier builds.
 fn get_or_parse<T>(
     table: &CacheTable<T>,
     loaded: &LoadedFile,

@@ -1,4 +1,5 @@
-//! The objects of a build in load order, like kustomize's `ResMap`. No two of them may have the same id.
+//! The objects of a build in load order, like kustomize's `ResMap`. No two of them may have the
+//! same id.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -61,7 +62,8 @@ impl ObjectCollection {
         self.names.get(name).into_iter().flatten().copied()
     }
 
-    /// Returns the indices of the objects with this current or previous id. Requires a valid name index.
+    /// Returns the indices of the objects with this current or previous id. Requires a valid name
+    /// index.
     pub(super) fn find_indexed_by_id(&self, id: &Id) -> Vec<usize> {
         self.find_by_name(&id.name)
             .filter(|index| {

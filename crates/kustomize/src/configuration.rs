@@ -1,7 +1,9 @@
-//! Transformer configuration: the fields that each transformer writes, and the fields that refer to other objects.
+//! Transformer configuration: the fields that each transformer writes, and the fields that refer to
+//! other objects.
 //!
-//! The defaults are in `tables/configuration.json`. Files in `configurations` add to them, also for the kustomizations
-//! that include this one. The merge order follows kustomize, because the later of two overlapping specs is dropped.
+//! The defaults are in `tables/configuration.json`. Files in `configurations` add to them, also for
+//! the kustomizations that include this one. The merge order follows kustomize, because the later
+//! of two overlapping specs is dropped.
 
 use std::sync::{Arc, LazyLock};
 
@@ -60,7 +62,8 @@ static DEFAULTS: LazyLock<Arc<TransformerConfig>> = LazyLock::new(|| {
     let mut defaults: TransformerConfig =
         serde_json::from_str(table).expect("the table is a configuration");
     defaults.sort();
-    // Merging into an empty configuration drops overlapping specs, as it does for all later configurations.
+    // Merging into an empty configuration drops overlapping specs, as it does for all later
+    // configurations.
     let merged =
         TransformerConfig::default().merged(&defaults, &NodeBudget::new(&Limits::default()));
     Arc::new(merged.expect("the table has no conflicts"))
@@ -116,8 +119,9 @@ impl TransformerConfig {
             .flat_map(|reference| &reference.field_specs)
         {
             spec.check()?;
-            // References are resolved with an index of object ids, so updating one must not change an id.
-            // A top-level field could be `kind` or `metadata`. Only `subjects` is known to be safe.
+            // References are resolved with an index of object ids, so updating one must not change
+            // an id. A top-level field could be `kind` or `metadata`. Only `subjects` is known to
+            // be safe.
             let path: Vec<&str> = spec.path.iter().map(String::as_str).collect();
             let is_id_field = matches!(path[..], ["metadata", "name" | "namespace"]);
             let is_unsafe_top_level_field = path.len() == 1 && path != ["subjects"];
@@ -179,7 +183,8 @@ impl TransformerConfig {
         Ok(merged)
     }
 
-    /// Sorts all lists by kind. If a field can refer to two kinds, this order decides which is tried first.
+    /// Sorts all lists by kind. If a field can refer to two kinds, this order decides which is
+    /// tried first.
     fn sort(&mut self) {
         for list in self.spec_lists_mut() {
             list.sort_by_cached_key(|spec| default_sort_key(spec.gvk_parts()));

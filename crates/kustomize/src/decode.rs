@@ -1,9 +1,10 @@
 //! A serde deserializer that decodes kustomization fields by the rules of Go's `encoding/json`.
 //!
-//! Field names are case-insensitive, a null field counts as absent, and an unknown field is an error.
-//! Values may be secret, so error messages never include them.
+//! Field names are case-insensitive, a null field counts as absent, and an unknown field is an
+//! error. Values may be secret, so error messages never include them.
 //!
-//! An error is `invalid` if kustomize fails too, and `unsupported` if kustomize may accept the input.
+//! An error is `invalid` if kustomize fails too, and `unsupported` if kustomize may accept the
+//! input.
 
 use serde::de::value::{MapDeserializer, SeqDeserializer};
 use serde::de::{DeserializeOwned, Deserializer, Expected, IntoDeserializer, Visitor};

@@ -1,6 +1,7 @@
 //! Decodes a file and splits it into YAML documents, as kustomize does before parsing.
 //!
-//! Input that kustomize's parser (go-yaml) and ours (saphyr) would read differently is rejected, never repaired.
+//! Input that kustomize's parser (go-yaml) and ours (saphyr) would read differently is rejected,
+//! never repaired.
 
 use super::encoding;
 use super::error::{Result, invalid, unsupported};
@@ -80,7 +81,8 @@ pub(super) fn split(text: &str) -> Result<Vec<&str>> {
             return Err(invalid(format!("invalid document separator `---{rest}`")));
         }
 
-        // The line break before the separator belongs to the document, because it may end a block scalar.
+        // The line break before the separator belongs to the document, because it may end a block
+        // scalar.
         documents.push(&text[start..=separator_start]);
         start = line_end + 1;
     }

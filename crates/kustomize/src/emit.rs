@@ -1,6 +1,8 @@
-//! Writes the YAML output of a build. The bytes match go-yaml v2, whose emitter is a port of libyaml's.
+//! Writes the YAML output of a build. The bytes match go-yaml v2, whose emitter is a port of
+//! libyaml's.
 //!
-//! Keys are sorted in natural order, sequences are not indented under their key, and long lines are folded.
+//! Keys are sorted in natural order, sequences are not indented under their key, and long lines are
+//! folded.
 
 use super::error::{Result, unsupported};
 use super::json::{self, RoundTrip, key_text};
@@ -48,8 +50,8 @@ pub(super) fn emit_document(node: &Node) -> Result<String> {
 impl Emitter {
     /// Writes a node; `in_mapping` says whether it is the value of a key.
     ///
-    /// kustomize converts each object to YAML and then to JSON before it prints it, which can change
-    /// scalars. `round_trip` is the style of that intermediate YAML.
+    /// kustomize converts each object to YAML and then to JSON before it prints it, which can
+    /// change scalars. `round_trip` is the style of that intermediate YAML.
     fn write_node(&mut self, node: &Node, round_trip: RoundTrip, in_mapping: bool) -> Result<()> {
         match node {
             Node::Scalar(scalar) => match json::from_scalar(scalar, round_trip)? {
@@ -127,7 +129,8 @@ impl Emitter {
         self.indent = outer;
     }
 
-    /// Writes a string between `quote`s, which is empty for plain style. `may_fold` allows line breaks at spaces.
+    /// Writes a string between `quote`s, which is empty for plain style. `may_fold` allows line
+    /// breaks at spaces.
     fn write_inline(&mut self, text: &str, quote: &str, may_fold: bool) {
         self.write_token(quote);
         let has_nothing_to_fold = self.column + text.len() < FOLD_COLUMN || !text.contains(' ');
@@ -136,8 +139,8 @@ impl Emitter {
         }
 
         let is_double_quoted = quote == "\"";
-        // go-yaml means to escape byte order marks, but tests the start of the string instead of the
-        // current character. So a leading mark makes it escape every character.
+        // go-yaml means to escape byte order marks, but tests the start of the string instead of
+        // the current character. So a leading mark makes it escape every character.
         let escapes_all = text.starts_with('\u{FEFF}');
 
         let mut after_space = true;
@@ -236,7 +239,8 @@ impl Emitter {
         self.in_indentation = false;
     }
 
-    /// Writes the dash of a list item. It counts as indentation, so the item starts on the same line.
+    /// Writes the dash of a list item. It counts as indentation, so the item starts on the same
+    /// line.
     fn write_list_dash(&mut self) {
         self.put("-");
         self.after_whitespace = false;
@@ -253,7 +257,8 @@ impl Emitter {
     }
 }
 
-/// Characters with a short escape sequence. The same position in `ESCAPE_LETTERS` has the letter after the backslash.
+/// Characters with a short escape sequence. The same position in `ESCAPE_LETTERS` has the letter
+/// after the backslash.
 const ESCAPED_CHARS: &str = "\0\u{7}\u{8}\t\n\u{B}\u{C}\r\u{1B}\"\\\u{85}\u{A0}\u{2028}\u{2029}";
 const ESCAPE_LETTERS: &str = "0abtnvfre\"\\N_LP";
 

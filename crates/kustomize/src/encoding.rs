@@ -1,4 +1,5 @@
-//! Decodes the encodings that kustomize accepts: UTF-8 with or without a byte order mark, and UTF-16 with one.
+//! Decodes the encodings that kustomize accepts: UTF-8 with or without a byte order mark, and
+//! UTF-16 with one.
 //!
 //! The module is public so that callers who inspect files decode them in the same way as a build.
 
@@ -31,7 +32,8 @@ pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, &'static str> {
     }
 }
 
-/// Decodes a file on a best-effort basis, even if kustomize would reject it. Use it only to search for text.
+/// Decodes a file on a best-effort basis, even if kustomize would reject it. Use it only to search
+/// for text.
 pub fn likely_text(bytes: &[u8]) -> Cow<'_, str> {
     let decoded = detect_utf16(bytes).and_then(|(order, has_mark)| {
         let start = if has_mark { UTF16_MARK_BYTES } else { 0 };
@@ -69,8 +71,8 @@ pub fn is_utf16(bytes: &[u8]) -> bool {
     detect_utf16(bytes).is_some()
 }
 
-/// Returns the byte order of a UTF-16 file and whether it has a byte order mark. Without a mark, this assumes that the
-/// first character is ASCII.
+/// Returns the byte order of a UTF-16 file and whether it has a byte order mark. Without a mark,
+/// this assumes that the first character is ASCII.
 fn detect_utf16(bytes: &[u8]) -> Option<(ByteOrder, bool)> {
     match bytes {
         [0xFF, 0xFE, ..] => Some((ByteOrder::Little, true)),

@@ -1,6 +1,7 @@
 //! The errors of a build.
 //!
-//! Code that works on parsed nodes leaves the file name empty. A caller that knows it adds it with `in_file`.
+//! Code that works on parsed nodes leaves the file name empty. A caller that knows it adds it with
+//! `in_file`.
 
 use super::files::ReadError;
 
@@ -43,7 +44,8 @@ pub enum BuildError {
 
 pub(super) type Result<T, E = BuildError> = std::result::Result<T, E>;
 
-/// Puts a field name in backticks. A description of several words is left alone, since it may contain backticks.
+/// Puts a field name in backticks. A description of several words is left alone, since it may
+/// contain backticks.
 fn quote_field(field: &str) -> String {
     if field.contains(char::is_whitespace) {
         field.to_owned()

@@ -1,6 +1,7 @@
 //! Finds all nodes that the target path of a replacement matches, like kustomize's `PathMatcher`.
 //!
-//! `*` matches every list element, and `[name=value]` matches by regular expression. Missing fields can be created.
+//! `*` matches every list element, and `[name=value]` matches by regular expression. Missing fields
+//! can be created.
 
 use regex::Regex;
 
@@ -85,7 +86,8 @@ impl PathMatcher {
         self.visit_field(node, part, rest)
     }
 
-    /// Returns the node to create for a missing part. The rest of the path decides whether it is a list or a map.
+    /// Returns the node to create for a missing part. The rest of the path decides whether it is a
+    /// list or a map.
     fn new_node(&self, rest: &[String]) -> Option<Node> {
         let default_value = self.default_value.clone()?;
         Some(match rest.first().filter(|part| !part.is_empty()) {
@@ -184,7 +186,8 @@ impl PathMatcher {
     }
 }
 
-/// Whether the YAML text of the field `name` matches a pattern. An empty name means the element itself.
+/// Whether the YAML text of the field `name` matches a pattern. An empty name means the element
+/// itself.
 fn element_matches(item: &Node, name: &str, wanted: &Regex) -> Result<bool> {
     let Some(field) = (if name.is_empty() {
         Some(item)
@@ -200,7 +203,8 @@ fn element_matches(item: &Node, name: &str, wanted: &Regex) -> Result<bool> {
             return Ok(wanted.is_match(text));
         }
 
-        // We do not know how kustomize would quote the value, so all three ways must give the same result.
+        // We do not know how kustomize would quote the value, so all three ways must give the same
+        // result.
         let forms = [
             text.trim().to_owned(),
             format!("\"{text}\""),

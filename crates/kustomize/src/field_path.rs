@@ -1,6 +1,8 @@
-//! Field paths with dots, as replacements and variables write them: `spec.containers.[name=a].image`.
+//! Field paths with dots, as replacements and variables write them:
+//! `spec.containers.[name=a].image`.
 //!
-//! [`lookup`] finds a single node and compares list elements by equality. `field_match` finds many, by pattern.
+//! [`lookup`] finds a single node and compares list elements by equality. `field_match` finds many,
+//! by pattern.
 
 use super::error::{Result, invalid};
 use super::field_spec::split_unescaped;

@@ -1,7 +1,8 @@
-//! Field specs tell a transformer which fields to write, such as `spec/template/metadata/labels` of a `Deployment`.
+//! Field specs tell a transformer which fields to write, such as `spec/template/metadata/labels` of
+//! a `Deployment`.
 //!
-//! This module walks to those fields and creates them if the spec allows it. The transformer supplies the write.
-//! The default specs are in `tables/configuration.json`.
+//! This module walks to those fields and creates them if the spec allows it. The transformer
+//! supplies the write. The default specs are in `tables/configuration.json`.
 
 use std::sync::Arc;
 
@@ -58,7 +59,8 @@ pub(super) fn split_unescaped(path: &str, separator: char) -> Vec<String> {
     parts
 }
 
-/// Adds each incoming spec, unless `specs` has one with the same path for the same kinds or a subset of them.
+/// Adds each incoming spec, unless `specs` has one with the same path for the same kinds or a
+/// subset of them.
 pub(super) fn merge(specs: &mut Vec<FieldSpec>, incoming: &[FieldSpec]) -> Result<()> {
     for spec in incoming {
         let overlaps = |existing: &&FieldSpec| {
@@ -87,7 +89,8 @@ impl FieldSpec {
 
     /// Refuses paths with parts that kustomize would take for indices or wildcards.
     pub(super) fn check(&self) -> Result<()> {
-        // A leading slash is refused too: kustomize ignores it when it follows a path, but not when it merges specs.
+        // A leading slash is refused too: kustomize ignores it when it follows a path, but not when
+        // it merges specs.
         let is_unsupported = |part: &String| {
             let name = part.strip_suffix("[]").unwrap_or(part);
             name.parse::<i64>().is_ok()

@@ -1,7 +1,7 @@
 //! The basic writes to YAML nodes that the transformers use.
 //!
-//! Each reproduces the side effects of the same write in kustomize, such as keeping the old quoting style, because
-//! they can change the type of a value in the output.
+//! Each reproduces the side effects of the same write in kustomize, such as keeping the old quoting
+//! style, because they can change the type of a value in the output.
 //!
 //! A scalar is *shared* if kustomize has one node in several fields, such as a common label in both
 //! `metadata` and a selector. Here those are copies with the same non-zero `Scalar::shared_id`.
@@ -87,7 +87,8 @@ pub(super) fn set_annotation(node: &mut Node, key: &str, value: &str) -> Result<
     Ok(())
 }
 
-/// Sets a string field. An existing scalar keeps its style and stays shared. A new one is quoted if it is ambiguous.
+/// Sets a string field. An existing scalar keeps its style and stays shared. A new one is quoted if
+/// it is ambiguous.
 pub(super) fn set_text(map: &mut Map, key: &str, value: &str) {
     let mut new = Node::Scalar(Scalar::untagged(value));
     match map.get_mut(key) {
@@ -119,7 +120,8 @@ pub(super) fn string_node(text: &str) -> Node {
     node
 }
 
-/// Quotes a plain string that YAML 1.1 would not read as one, as kustomize does with every node it sets in a map.
+/// Quotes a plain string that YAML 1.1 would not read as one, as kustomize does with every node it
+/// sets in a map.
 pub(super) fn quote_if_ambiguous(node: &mut Node) {
     if let Node::Scalar(scalar) = node
         && scalar.style == Style::Plain
@@ -170,7 +172,8 @@ fn is_ambiguous(text: &str) -> bool {
     }
 }
 
-/// Writes to shared scalars that still have to be copied to the other scalars with the same `Scalar::shared_id`.
+/// Writes to shared scalars that still have to be copied to the other scalars with the same
+/// `Scalar::shared_id`.
 #[derive(Debug, Default)]
 pub(super) struct SharedWrites {
     pending: Vec<Scalar>,
@@ -184,7 +187,8 @@ impl SharedWrites {
         }
     }
 
-    /// Writes the content of `new` over the node at a field, as kustomize does: in place, with the old style.
+    /// Writes the content of `new` over the node at a field, as kustomize does: in place, with the
+    /// old style.
     pub(super) fn overwrite(&mut self, field: &mut Node, new: Node) {
         match (field, new) {
             (Node::Scalar(old), Node::Scalar(new)) => {

@@ -1,7 +1,7 @@
 //! The file system interface of a build, which can be backed by a Git tree, a folder or memory.
 //!
-//! An implementation of [`Files`] does not follow links or cache, and never reports a failed read as a missing file.
-//! [`follow`] resolves symbolic links and keeps them inside the tree.
+//! An implementation of [`Files`] does not follow links or cache, and never reports a failed read
+//! as a missing file. [`follow`] resolves symbolic links and keeps them inside the tree.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -46,7 +46,8 @@ pub trait Files {
     fn read(&self, path: &str) -> Result<Arc<[u8]>, ReadError>;
     /// Returns the names in a folder, sorted.
     fn list(&self, path: &str) -> Result<Vec<(String, Entry)>, ReadError>;
-    /// Returns the size of a file if it is known without reading, so that an oversized file is never read.
+    /// Returns the size of a file if it is known without reading, so that an oversized file is
+    /// never read.
     fn size(&self, _path: &str) -> Result<Option<u64>, ReadError> {
         Ok(None)
     }
@@ -210,7 +211,8 @@ impl Files for Patched<'_> {
             if new_content.is_some() {
                 names.insert(name, entry);
             } else if matches!(entry, Entry::File { .. }) {
-                // Only a direct child disappears. A subfolder stays listed when its files are removed.
+                // Only a direct child disappears. A subfolder stays listed when its files are
+                // removed.
                 names.remove(&name);
             }
         }

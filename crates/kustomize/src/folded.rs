@@ -1,7 +1,9 @@
-//! Reproduces a go-yaml v3 bug that changes a folded block scalar (`>`) when kustomize writes it and reads it back.
+//! Reproduces a go-yaml v3 bug that changes a folded block scalar (`>`) when kustomize writes it
+//! and reads it back.
 //!
-//! To decide whether to double a line break, the emitter checks the indentation of the first line instead of the next
-//! line (`yaml_emitter_write_folded_scalar` in `emitterc.go`). So a block with indented lines gains or loses line breaks.
+//! To decide whether to double a line break, the emitter checks the indentation of the first line
+//! instead of the next line (`yaml_emitter_write_folded_scalar` in `emitterc.go`). So a block with
+//! indented lines gains or loses line breaks.
 
 use super::scalar_form::allows_block;
 

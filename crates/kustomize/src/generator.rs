@@ -53,7 +53,8 @@ pub(super) struct Generator {
 }
 
 impl GeneratorOptions {
-    /// Merges in the kustomization's `generatorOptions`. Own labels and annotations win. A flag is on if either sets it.
+    /// Merges in the kustomization's `generatorOptions`. Own labels and annotations win. A flag is
+    /// on if either sets it.
     pub(super) fn add(&mut self, shared: &Self) {
         for (entries, shared) in [
             (&mut self.labels, &shared.labels),
@@ -102,7 +103,8 @@ impl Accumulator<'_> {
 }
 
 impl Generator {
-    /// Returns `merge`, `replace` or `create`. Like kustomize, it treats unknown values as `create`.
+    /// Returns `merge`, `replace` or `create`. Like kustomize, it treats unknown values as
+    /// `create`.
     fn behavior(&self) -> &str {
         if matches!(self.behavior.as_str(), "merge" | "replace") {
             &self.behavior
@@ -111,7 +113,8 @@ impl Generator {
         }
     }
 
-    /// Builds the object. Internal annotations record its behavior and whether it gets a hash suffix.
+    /// Builds the object. Internal annotations record its behavior and whether it gets a hash
+    /// suffix.
     fn build_object(&self, kind: &str, pairs: &[DataPair], file: &str) -> Result<Object> {
         let mut map = Map::default();
         map.push("apiVersion", string_node("v1"));

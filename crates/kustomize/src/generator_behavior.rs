@@ -1,4 +1,5 @@
-//! Applies the `behavior` of a generator: adds the generated object, or merges with or replaces an existing one.
+//! Applies the `behavior` of a generator: adds the generated object, or merges with or replaces an
+//! existing one.
 //!
 //! Generated values may be secret, so error messages never include them.
 
@@ -40,7 +41,8 @@ pub(super) fn add_generated(
                     StringMap::default()
                 };
 
-                // Newer versions move the old Secret's `stringData` into `data`. Older ones drop it.
+                // Newer versions move the old Secret's `stringData` into `data`. Older ones drop
+                // it.
                 if !string_data.is_empty()
                     && versions.supports(Version::V5_8_3, "`stringData` of a Secret that is merged")
                 {

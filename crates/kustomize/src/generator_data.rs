@@ -1,6 +1,7 @@
 //! Reads the data of a generator from env files, literals and files, in that order.
 //!
-//! Error messages include neither values nor keys, because a malformed entry can put a secret in the key.
+//! Error messages include neither values nor keys, because a malformed entry can put a secret in
+//! the key.
 
 use super::accumulate::BuildTarget;
 use super::error::{Result, invalid, unsupported};
@@ -8,7 +9,8 @@ use super::generator::Generator;
 use super::load::Loader;
 use super::resolve::{Dialect, ResolvedScalar, resolve};
 
-/// The longest supported line of an env file. kustomize silently drops the rest of the file at a line of 64 KiB.
+/// The longest supported line of an env file. kustomize silently drops the rest of the file at a
+/// line of 64 KiB.
 const MAX_LINE_BYTES: usize = 60_000;
 
 /// A key and its value.

@@ -1,4 +1,5 @@
-//! Appends a hash of the content to the names of generated objects, using the same algorithm as kustomize.
+//! Appends a hash of the content to the names of generated objects, using the same algorithm as
+//! kustomize.
 //!
 //! This runs once for the top-level kustomization, before name references are updated.
 
@@ -14,7 +15,8 @@ use super::object::{ENABLED, NEEDS_HASH, Object};
 
 const SUFFIX_LENGTH: usize = 10;
 
-/// Hexadecimal digits with `0`, `1`, `3`, `a` and `e` replaced, so that a suffix is unlikely to spell a word.
+/// Hexadecimal digits with `0`, `1`, `3`, `a` and `e` replaced, so that a suffix is unlikely to
+/// spell a word.
 const ALPHABET: &[u8; 16] = b"gh2k456789mbcdtf";
 
 /// Adds the suffix to every object that its generator marked for one.
@@ -71,8 +73,9 @@ fn hashed_value(node: Option<&Node>) -> Result<Value> {
                 .into_iter()
                 .flat_map(serde_json::Map::values_mut)
             {
-                // Go decodes every JSON number as a float, and writes a whole one back as an integer.
-                // `from_float` does the same, so a value that is still a float is not a plain integer.
+                // Go decodes every JSON number as a float, and writes a whole one back as an
+                // integer. `from_float` does the same, so a value that is still a float is not a
+                // plain integer.
                 if let Some(number) = value.as_f64() {
                     *value = number::from_float(number).into();
                 }

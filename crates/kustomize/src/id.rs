@@ -3,7 +3,8 @@
 use std::collections::HashSet;
 use std::sync::{Arc, LazyLock};
 
-/// The `apiVersion` and kind of each type that kustomize knows to be cluster-scoped. See `tables/SOURCE.md`.
+/// The `apiVersion` and kind of each type that kustomize knows to be cluster-scoped. See
+/// `tables/SOURCE.md`.
 static CLUSTER_SCOPED: LazyLock<HashSet<(&str, &str)>> = LazyLock::new(|| {
     include_str!("tables/cluster_scoped.txt")
         .lines()
@@ -72,7 +73,8 @@ pub struct Id {
     pub name: Arc<str>,
     /// The namespace as written, "" for none.
     pub namespace: Arc<str>,
-    /// Whether the kind is certainly cluster-scoped; earlier ids of an object count as namespaced, as in kustomize.
+    /// Whether the kind is certainly cluster-scoped; earlier ids of an object count as namespaced,
+    /// as in kustomize.
     pub(super) is_cluster_scoped: bool,
 }
 

@@ -1,6 +1,7 @@
 //! Sets image names, tags and digests.
 //!
-//! Like kustomize, it makes two passes: over every `containers` and `initContainers` list, then over the field specs.
+//! Like kustomize, it makes two passes: over every `containers` and `initContainers` list, then
+//! over the field specs.
 
 use serde::Deserialize;
 

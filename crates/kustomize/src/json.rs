@@ -1,7 +1,8 @@
 //! Converts between YAML nodes and JSON values.
 //!
-//! kustomize usually converts a node by writing it as YAML and parsing that again. This round trip can change values:
-//! an untagged scalar gets a type, and a folded block gains line breaks (see `folded`). These effects are reproduced here.
+//! kustomize usually converts a node by writing it as YAML and parsing that again. This round trip
+//! can change values: an untagged scalar gets a type, and a folded block gains line breaks (see
+//! `folded`). These effects are reproduced here.
 
 use std::sync::Arc;
 
@@ -22,7 +23,8 @@ use super::scalar_form::{ScalarForm, allows_block, choose_form, preferred_form};
 pub(super) enum RoundTrip {
     /// go-yaml v3 decodes the node directly.
     Skipped,
-    /// go-yaml v2 decodes the node directly. This applies to kustomization files and to JSON patches written in YAML.
+    /// go-yaml v2 decodes the node directly. This applies to kustomization files and to JSON
+    /// patches written in YAML.
     SkippedV2,
     /// The node is written in block style.
     Block,
@@ -177,7 +179,8 @@ pub(super) fn from_scalar(scalar: &Scalar, round_trip: RoundTrip) -> Result<Valu
     })
 }
 
-/// Fails if a scalar was overwritten with text that does not fit its tag, such as `abc` in an integer field.
+/// Fails if a scalar was overwritten with text that does not fit its tag, such as `abc` in an
+/// integer field.
 fn check_tag(scalar: &Scalar, tag: Tag) -> Result<()> {
     match (scalar.tag, tag) {
         (Tag::None | Tag::Str | Tag::Merge, _) => Ok(()),
@@ -229,13 +232,14 @@ fn check_characters(text: &str) -> Result<()> {
     Ok(())
 }
 
-/// Converts a value as if it were parsed from JSON text. kustomize reads the items of a `List` this way.
+/// Converts a value as if it were parsed from JSON text. kustomize reads the items of a `List` this
+/// way.
 pub(super) fn to_node(value: &Value) -> Node {
     value_to_node(value, Syntax::Json)
 }
 
-/// Converts the result of a JSON patch. kustomize decodes it into a Go map, where every number is a float, and then
-/// writes it with go-yaml v3.
+/// Converts the result of a JSON patch. kustomize decodes it into a Go map, where every number is a
+/// float, and then writes it with go-yaml v3.
 pub(super) fn to_patched_node(value: &Value) -> Node {
     value_to_node(value, Syntax::Yaml)
 }

@@ -1,7 +1,7 @@
 //! JSON patches (RFC 6902) with the semantics of evanphx/json-patch v4.
 //!
-//! Negative indices count from the end, `replace` on a map may add, and the part of a path before its first slash is
-//! ignored.
+//! Negative indices count from the end, `replace` on a map may add, and the part of a path before
+//! its first slash is ignored.
 
 use serde_json::Value;
 
@@ -15,8 +15,9 @@ use super::node::Node;
 pub(super) struct JsonPatch {
     /// The operations: maps, or null.
     operations: Vec<Value>,
-    /// Whether the patch was written as JSON instead of YAML. kustomize's `test` then compares values
-    /// by their spelling, so `1.0` differs from `1`. We refuse values for which that could matter.
+    /// Whether the patch was written as JSON instead of YAML. kustomize's `test` then compares
+    /// values by their spelling, so `1.0` differs from `1`. We refuse values for which that could
+    /// matter.
     is_raw_json: bool,
 }
 
@@ -27,7 +28,8 @@ impl JsonPatch {
         let value = match text {
             "" => return Err(invalid("empty JSON patch operations")),
             text if is_raw_json => {
-                // Every value but the first follows one of these characters, so this bounds the nodes before parsing.
+                // Every value but the first follows one of these characters, so this bounds the
+                // nodes before parsing.
                 budget.take(text.bytes().filter(|byte| b"[{,:".contains(byte)).count())?;
                 check_depth(text, budget.limits.depth)?;
                 serde_json::from_str(text).map_err(|error| {
@@ -87,7 +89,8 @@ impl JsonPatch {
         let mut document = json::from_node(node, RoundTrip::Block)?;
         for operation in &self.operations {
             self.apply_operation(&mut document, operation)?;
-            // Repeated copies can grow exponentially. Other operations add no more than their own size.
+            // Repeated copies can grow exponentially. Other operations add no more than their own
+            // size.
             if operation["op"] == "copy" {
                 to_bounded_node(&document)?;
             }

@@ -1,6 +1,7 @@
 //! The order of keys in the output: go-yaml v2's natural order.
 //!
-//! Letters sort after all other characters, and runs of digits compare as numbers. See `goyaml.v2/sorter.go`.
+//! Letters sort after all other characters, and runs of digits compare as numbers. See
+//! `goyaml.v2/sorter.go`.
 
 use std::cmp::Ordering;
 use std::sync::LazyLock;
@@ -33,9 +34,9 @@ pub(super) fn compare(left: &str, right: &str) -> Ordering {
 
 /// Compares at the first difference, where neither side has a letter.
 fn compare_numbers(left: &[char], right: &[char], index: usize) -> Ordering {
-    // The numbers are read from the first difference on. For `105` and `12` that gives `05` and `2`,
-    // where the zero looks like a leading zero. go-yaml keeps it significant by putting a 1 in front
-    // of both numbers.
+    // The numbers are read from the first difference on. For `105` and `12` that gives `05` and
+    // `2`, where the zero looks like a leading zero. go-yaml keeps it significant by putting a 1 in
+    // front of both numbers.
     let has_zero = left[index] == '0' || right[index] == '0';
     let mut preceding_digits = left[..index]
         .iter()

@@ -1,6 +1,7 @@
 //! Parses and validates `kustomization.yaml`.
 //!
-//! A field that kustomize does not know is `Invalid`. A field that only this builder lacks is `Unsupported` unless empty.
+//! A field that kustomize does not know is `Invalid`. A field that only this builder lacks is
+//! `Unsupported` unless empty.
 
 use std::collections::BTreeMap;
 
@@ -155,8 +156,8 @@ pub(super) fn read(bytes: &[u8], budget: &NodeBudget<'_>) -> Result<Kustomizatio
 fn counts_as_content(name: &str, value: &Value) -> bool {
     match (name, value) {
         ("apiVersion" | "kind", _) | (_, Value::Null) => false,
-        // kustomize first moves these deprecated lists into their successors, so an empty one leaves no
-        // trace. Any other empty list, such as `resources: []`, counts as content.
+        // kustomize first moves these deprecated lists into their successors, so an empty one
+        // leaves no trace. Any other empty list, such as `resources: []`, counts as content.
         ("bases" | "imageTags" | "helmChartInflationGenerator", Value::Array(items)) => {
             !items.is_empty()
         }

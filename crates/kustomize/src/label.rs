@@ -29,7 +29,8 @@ pub(super) struct LabelEntry {
 }
 
 impl LabelEntry {
-    /// Returns the fields that get the labels. `has_claims` is whether any `StatefulSet` has volume claim templates.
+    /// Returns the fields that get the labels. `has_claims` is whether any `StatefulSet` has volume
+    /// claim templates.
     pub(super) fn specs(
         &self,
         configuration: &TransformerConfig,
@@ -58,8 +59,8 @@ impl LabelEntry {
                 merge(&mut specs, &pod_specs)?;
             }
 
-            // `includeTemplates` used to cover volume claim templates too. Those are immutable, so newer
-            // versions label them only with `includeVolumeClaimTemplates`.
+            // `includeTemplates` used to cover volume claim templates too. Those are immutable, so
+            // newer versions label them only with `includeVolumeClaimTemplates`.
             let skips_claims = has_claims
                 && versions.supports(Version::V5_8_3, "`includeTemplates` for claim templates");
             if self.include_volume_claim_templates || (self.include_templates && !skips_claims) {
@@ -91,8 +92,9 @@ pub(super) fn add_entries(
     for object in &mut collection.objects {
         for (key, value) in pairs {
             let gvk = object.gvk();
-            // kustomize puts the same node into all these maps, so a later write to one of them changes all.
-            // To imitate that, our copies get a common id, and `SharedWrites` repeats a write on all copies.
+            // kustomize puts the same node into all these maps, so a later write to one of them
+            // changes all. To imitate that, our copies get a common id, and `SharedWrites` repeats
+            // a write on all copies.
             last_shared_id.set(last_shared_id.get().wrapping_add(1));
             let entry = Scalar {
                 shared_id: last_shared_id.get(),
@@ -104,7 +106,8 @@ pub(super) fn add_entries(
                 let is_metadata = spec.path.first().is_some_and(|part| part == "metadata");
                 let mut set = |node: &mut Node| {
                     if node.is_null() && is_metadata {
-                        // kustomize attaches the entry to the null node, and it reappears after a later write to the metadata.
+                        // kustomize attaches the entry to the null node, and it reappears after a
+                        // later write to the metadata.
                         return Err(unsupported(
                             "an entry added to a field of `metadata` that is null",
                         ));

@@ -1,6 +1,7 @@
 //! Label selectors as Kubernetes writes them: `a=b, c in (d,e), !f`.
 //!
-//! Used for patch targets and replacements, over labels and over annotations. A selector Kubernetes rejects is an error.
+//! Used for patch targets and replacements, over labels and over annotations. A selector Kubernetes
+//! rejects is an error.
 
 use std::sync::LazyLock;
 

@@ -1,8 +1,10 @@
-//! An in-memory implementation of a subset of `kustomize build` (v5.5 to v5.8) with byte-identical output.
+//! An in-memory implementation of a subset of `kustomize build` (v5.5 to v5.8) with byte-identical
+//! output.
 //!
-//! [`build`] reads a tree of files and returns the objects and their YAML text. It prints and writes nothing.
-//! Input outside the subset fails with [`BuildError::Unsupported`], which names the file and the field. Any other
-//! difference from kustomize is a bug, so this crate reproduces kustomize's quirks on purpose.
+//! [`build`] reads a tree of files and returns the objects and their YAML text. It prints and
+//! writes nothing. Input outside the subset fails with [`BuildError::Unsupported`], which names the
+//! file and the field. Any other difference from kustomize is a bug, so this crate reproduces
+//! kustomize's quirks on purpose.
 //!
 //! A build has these steps:
 //! 1. `load` reads files, and `resource_file` parses them into objects.
@@ -23,7 +25,8 @@
 //! # Ok::<(), leeward_kustomize::BuildError>(())
 //! ```
 //!
-//! Implement [`Files`] to read from a folder or a Git tree. Share one [`Cache`] between builds to parse each file once.
+//! Implement [`Files`] to read from a folder or a Git tree. Share one [`Cache`] between builds to
+//! parse each file once.
 
 mod accumulate;
 mod affix;

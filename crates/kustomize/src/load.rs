@@ -1,6 +1,7 @@
 //! Reads the files of a build and records their paths.
 //!
-//! All reads go through [`Loader`], which resolves links, applies the load restrictor and enforces the size limits.
+//! All reads go through [`Loader`], which resolves links, applies the load restrictor and enforces
+//! the size limits.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -120,7 +121,8 @@ fn outside_tree_error(root: &str, path: &str) -> BuildError {
     invalid(format!("the path `{path}` leaves the tree")).in_file(root)
 }
 
-/// Joins paths and resolves `..` without following links, as kustomize does. Returns `None` if the result leaves the tree.
+/// Joins paths and resolves `..` without following links, as kustomize does. Returns `None` if the
+/// result leaves the tree.
 pub(super) fn join(folder: &str, path: &str) -> Option<String> {
     if path.starts_with('/') {
         return None;

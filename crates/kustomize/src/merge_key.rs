@@ -1,4 +1,5 @@
-//! Expands the YAML merge key `<<`, which copies the fields of other mappings. go-yaml v2 and v3 differ in precedence.
+//! Expands the YAML merge key `<<`, which copies the fields of other mappings. go-yaml v2 and v3
+//! differ in precedence.
 
 use super::error::{Result, invalid, unsupported};
 use super::node::{Map, Node, Scalar, Tag};
@@ -17,7 +18,8 @@ pub(super) fn expand(mut map: Map, dialect: Dialect) -> Result<Map> {
         _ => {}
     }
 
-    // In v2, later entries override earlier ones. In v3, the mapping's own keys always override merged ones.
+    // In v2, later entries override earlier ones. In v3, the mapping's own keys always override
+    // merged ones.
     if dialect == Dialect::V3 {
         // Move the merge key to the front (`false` sorts first), so that all own keys come later.
         map.entries.sort_by_key(|(key, _)| !is_merge(key));

@@ -1,7 +1,9 @@
-//! The strategic merge of lists. Elements are matched by their merge keys, such as `name` for containers.
+//! The strategic merge of lists. Elements are matched by their merge keys, such as `name` for
+//! containers.
 //!
-//! The patch's elements come first, followed by the target's. A list can have several keys of which an element omits
-//! some, such as `containerPort` and `protocol`. The rules for that case follow kustomize, including its bugs.
+//! The patch's elements come first, followed by the target's. A list can have several keys of which
+//! an element omits some, such as `containerPort` and `protocol`. The rules for that case follow
+//! kustomize, including its bugs.
 //!
 //! Throughout, `keys` are the names of the merge keys, and `values` are what one element has for
 //! them, such as `["80", "TCP"]`. An empty string stands for a key that the element omits.
@@ -56,7 +58,8 @@ pub(super) fn merge(
     Ok(items)
 }
 
-/// Returns the union of two lists of scalars, such as `finalizers`. A value in both keeps the target's style.
+/// Returns the union of two lists of scalars, such as `finalizers`. A value in both keeps the
+/// target's style.
 fn merge_scalars(target: &mut Vec<Node>, patch: PatchSource<'_, Vec<Node>>) -> Result<Vec<Node>> {
     let mut added = if let PatchSource::Present(patch_items) = patch {
         std::mem::take(patch_items)
@@ -162,7 +165,8 @@ fn add_missing_keys(node: &mut Node, keys: &[&str], values: &[String]) -> Result
     Ok(())
 }
 
-/// Returns the distinct key values of all elements, the patch's first. A missing key has an empty value.
+/// Returns the distinct key values of all elements, the patch's first. A missing key has an empty
+/// value.
 fn collect_key_values(
     target: &[Node],
     patch: &PatchSource<'_, Vec<Node>>,
@@ -198,7 +202,8 @@ fn collect_key_values(
     Ok(all)
 }
 
-/// Fills in missing key values from a compatible element: `[80, ""]` next to `[80, TCP]` becomes `[80, TCP]`.
+/// Fills in missing key values from a compatible element: `[80, ""]` next to `[80, TCP]` becomes
+/// `[80, TCP]`.
 fn fill_missing_values(all: &mut [Vec<String>]) {
     for left in 0..all.len() {
         for right in 0..all.len() {
@@ -222,7 +227,8 @@ fn unify_key_values(left: &[String], right: &[String]) -> Option<Vec<String>> {
     })
 }
 
-/// Returns the keys that at least one element sets, with their `values`. Returns all keys if none is set.
+/// Returns the keys that at least one element sets, with their `values`. Returns all keys if none
+/// is set.
 fn select_used_keys<'k>(
     all: &[Vec<String>],
     values: &[String],
@@ -280,7 +286,8 @@ fn set_element(items: &mut Vec<Node>, element: Option<&Node>, keys: &[&str], val
     }
 }
 
-/// Whether an element has the given key values. An empty value matches any, and keys beyond `values` are ignored.
+/// Whether an element has the given key values. An empty value matches any, and keys beyond
+/// `values` are ignored.
 fn matches_keys(item: &Node, keys: &[&str], values: &[String]) -> bool {
     let has_value = |(key, value): (&&str, &String)| {
         item.get(key)

@@ -1,7 +1,9 @@
-//! Updates references to renamed objects, such as a `secretRef` to a Secret that got a prefix or a hash suffix.
+//! Updates references to renamed objects, such as a `secretRef` to a Secret that got a prefix or a
+//! hash suffix.
 //!
-//! This runs once for the top-level kustomization. `configuration` lists the fields that hold references. If several
-//! objects had the old name, they are narrowed down by kind, namespace, prefixes and suffixes. A tie is an error.
+//! This runs once for the top-level kustomization. `configuration` lists the fields that hold
+//! references. If several objects had the old name, they are narrowed down by kind, namespace,
+//! prefixes and suffixes. A tie is an error.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -241,7 +243,8 @@ impl ReferenceResolver<'_> {
 
         let mut candidates = self.find_by_previous_name(&name);
         if let Some(namespace) = map.get("namespace").map(Node::text) {
-            // Match by original namespace. If no object started in this namespace, match by current namespace.
+            // Match by original namespace. If no object started in this namespace, match by current
+            // namespace.
             let mut origins = self
                 .index
                 .by_original_namespace
@@ -276,7 +279,8 @@ impl ReferenceResolver<'_> {
         Ok(())
     }
 
-    /// Picks the object that `name` refers to. Several matches are fine if `is_equivalent` holds for them.
+    /// Picks the object that `name` refers to. Several matches are fine if `is_equivalent` holds
+    /// for them.
     fn select<'c>(
         &self,
         name: &str,
@@ -308,7 +312,8 @@ impl ReferenceResolver<'_> {
         }
     }
 
-    /// Whether an object previously had the name, has the right kind, and is visible to the referrer.
+    /// Whether an object previously had the name, has the right kind, and is visible to the
+    /// referrer.
     fn is_candidate(&self, candidate: &ReferenceCandidate, name: &str) -> bool {
         let referrer = &self.referrer.id;
         let id = &candidate.id;
@@ -317,8 +322,8 @@ impl ReferenceResolver<'_> {
 
         let had_name = had_id(&|previous| *previous.name == *name);
         let fits_role_ref = self.role.is_none_or(|role| had_kind(role.parts()));
-        // `can_reach` admits every object in the namespace of a subject. Of those, only service accounts
-        // can be referred to from another namespace.
+        // `can_reach` admits every object in the namespace of a subject. Of those, only service
+        // accounts can be referred to from another namespace.
         let is_visible = referrer.is_cluster_scoped
             || id.is_cluster_scoped
             || &*id.gvk.kind == "ServiceAccount"

@@ -1,4 +1,5 @@
-//! The transformer for `namespace`. It sets the namespace of every object, and the fields that refer to a namespace.
+//! The transformer for `namespace`. It sets the namespace of every object, and the fields that
+//! refer to a namespace.
 
 use super::collection::ObjectCollection;
 use super::error::Result;

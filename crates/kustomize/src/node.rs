@@ -1,6 +1,7 @@
 //! The YAML tree of an object during a build.
 //!
-//! Unlike a JSON value, a node keeps its tag and style, because they decide the type of a scalar after it is overwritten.
+//! Unlike a JSON value, a node keeps its tag and style, because they decide the type of a scalar
+//! after it is overwritten.
 
 use std::sync::Arc;
 
@@ -49,7 +50,8 @@ pub struct Scalar {
     pub tag: Tag,
     /// How it was written.
     pub style: Style,
-    /// Scalars with the same non-zero id are a single node in kustomize, so a write to one must change all of them.
+    /// Scalars with the same non-zero id are a single node in kustomize, so a write to one must
+    /// change all of them.
     pub(super) shared_id: u32,
 }
 

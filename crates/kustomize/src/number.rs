@@ -2,7 +2,8 @@
 
 use serde_json::Number;
 
-/// Parses an integer with an optional base prefix, like `strconv.ParseInt(s, 0, 64)` with a fallback to `ParseUint`.
+/// Parses an integer with an optional base prefix, like `strconv.ParseInt(s, 0, 64)` with a
+/// fallback to `ParseUint`.
 pub(super) fn parse_int(text: &str) -> Option<i128> {
     let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
     let (digits, radix) = match unsigned.as_bytes() {
@@ -34,7 +35,8 @@ pub(super) fn parse_int(text: &str) -> Option<i128> {
     is_in_range.then_some(value)
 }
 
-/// Converts a float as a JSON round trip does: a whole number becomes an integer. Returns `None` unless it is finite.
+/// Converts a float as a JSON round trip does: a whole number becomes an integer. Returns `None`
+/// unless it is finite.
 pub(super) fn from_float(value: f64) -> Option<Number> {
     // Negative zero stays a float, because an integer would lose the sign.
     if value == 0.0 && value.is_sign_negative() {

@@ -1,7 +1,8 @@
 //! A Kubernetes object during a build, with access to its identity and metadata.
 //!
-//! kustomize tracks state such as previous names in internal *build annotations*. They are real annotations here too,
-//! because patches can see and delete them. They are removed before the output is written.
+//! kustomize tracks state such as previous names in internal *build annotations*. They are real
+//! annotations here too, because patches can see and delete them. They are removed before the
+//! output is written.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -55,7 +56,8 @@ pub struct Object {
     pub node: Node,
     /// The path of the file the object came from.
     pub origin: String,
-    /// Whether its file has a comment that kustomize may read as an inline schema for strategic merges.
+    /// Whether its file has a comment that kustomize may read as an inline schema for strategic
+    /// merges.
     pub(super) has_schema_comment: bool,
     /// The names of the `vars` entries that take their value from this object.
     pub(super) variables: Vec<String>,
@@ -172,7 +174,8 @@ impl Object {
             .unwrap_or_default()
     }
 
-    /// Replaces a map in `metadata`; every value becomes a string, and an empty set removes the field.
+    /// Replaces a map in `metadata`; every value becomes a string, and an empty set removes the
+    /// field.
     pub(super) fn set_metadata_map(&mut self, field: &str, texts: &StringMap) -> Result<()> {
         let metadata = lookup_or_create_map(&mut self.node, "metadata")?;
         metadata.remove(field);
@@ -230,7 +233,8 @@ impl Object {
             .iter()
             .any(|part| part.is_empty() || part.contains(','))
         {
-            // kustomize stores these in parallel comma-separated lists, which would get different lengths.
+            // kustomize stores these in parallel comma-separated lists, which would get different
+            // lengths.
             return Err(unsupported(
                 "an object whose name or kind is empty or has a comma",
             ));

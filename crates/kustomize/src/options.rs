@@ -1,4 +1,5 @@
-//! The options of a build, including the limits that keep a hostile repository from exhausting memory or time.
+//! The options of a build, including the limits that keep a hostile repository from exhausting
+//! memory or time.
 
 use super::restrict::Restrictor;
 
@@ -11,8 +12,9 @@ pub enum Extent {
     /// A complete build.
     #[default]
     Whole,
-    /// Only the root's resources, generators and components, in load order. The root's transformers do not run, name
-    /// references are not updated, and local configuration objects are not dropped.
+    /// Only the root's resources, generators and components, in load order. The root's transformers
+    /// do not run, name references are not updated, and local configuration objects are not
+    /// dropped.
     Accumulated,
     /// As `Accumulated`, with the root's own `patchesStrategicMerge` and `patches`.
     Patched,
@@ -40,7 +42,8 @@ pub struct Limits {
     pub depth: usize,
     /// Nodes that aliases may add to one file.
     pub alias_nodes: usize,
-    /// Nodes in one build: read, copied for aliases and added by transformers, each counted as often as it is used.
+    /// Nodes in one build: read, copied for aliases and added by transformers, each counted as
+    /// often as it is used.
     pub nodes: usize,
     /// Objects in one build.
     pub objects: usize,

@@ -1,7 +1,8 @@
 //! Sorts the objects of the output.
 //!
-//! By default, kinds that others depend on come first and admission webhooks last. Ties are broken by group, version,
-//! kind, namespace and name. Empty parts sort last, through placeholders such as `~G`, as in kustomize.
+//! By default, kinds that others depend on come first and admission webhooks last. Ties are broken
+//! by group, version, kind, namespace and name. Empty parts sort last, through placeholders such as
+//! `~G`, as in kustomize.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;

@@ -1,7 +1,8 @@
-//! Parses one YAML document into nodes. It uses saphyr, and corrects or refuses the cases in which go-yaml differs.
+//! Parses one YAML document into nodes. It uses saphyr, and corrects or refuses the cases in which
+//! go-yaml differs.
 //!
-//! Aliases and merge keys are expanded during parsing. The parser is not recursive, and it limits both the nesting
-//! depth and the growth through aliases.
+//! Aliases and merge keys are expanded during parsing. The parser is not recursive, and it limits
+//! both the nesting depth and the growth through aliases.
 
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
@@ -14,7 +15,8 @@ use super::merge_key;
 use super::node::{List, Map, Node, Scalar, Style, Tag};
 use super::resolve::{Dialect, resolve};
 
-/// The maximum number of quoted strings that [`indent_quoted`] fixes in a document. Each costs another parse.
+/// The maximum number of quoted strings that [`indent_quoted`] fixes in a document. Each costs
+/// another parse.
 const MAX_REINDENTED: usize = 16;
 
 /// The anchor id that saphyr reports for a node without an anchor.
@@ -46,8 +48,8 @@ struct TreeBuilder<'a> {
 
 /// Returns the first document of `text`, if any.
 ///
-/// saphyr rejects a quoted string whose continuation lines are not indented, but go-yaml accepts it.
-/// So after a syntax error at such a string, this indents the string and parses again.
+/// saphyr rejects a quoted string whose continuation lines are not indented, but go-yaml accepts
+/// it. So after a syntax error at such a string, this indents the string and parses again.
 pub(super) fn document(
     text: &str,
     dialect: Dialect,
@@ -80,7 +82,8 @@ pub(super) fn document(
     )))
 }
 
-/// Indents the continuation lines of the quoted string at character `index`. Returns `None` if there are none.
+/// Indents the continuation lines of the quoted string at character `index`. Returns `None` if
+/// there are none.
 ///
 /// saphyr requires this indentation and go-yaml does not. It does not change the string's value.
 fn indent_quoted(text: &str, index: usize) -> Option<String> {
@@ -113,7 +116,8 @@ fn indent_quoted(text: &str, index: usize) -> Option<String> {
     (out.len() > text.len()).then_some(out)
 }
 
-/// Parses the first document. The inner error is a syntax error, which the caller may be able to fix.
+/// Parses the first document. The inner error is a syntax error, which the caller may be able to
+/// fix.
 fn try_parse(
     text: &str,
     dialect: Dialect,
@@ -155,7 +159,8 @@ fn try_parse(
                     ));
                 }
 
-                // saphyr adds a line break to a block scalar at the end of a file that lacks one. go-yaml does not.
+                // saphyr adds a line break to a block scalar at the end of a file that lacks one.
+                // go-yaml does not.
                 let is_block = matches!(style, ScalarStyle::Literal | ScalarStyle::Folded);
                 if is_block && end >= chars.len() && !text.ends_with('\n') {
                     value = value.strip_suffix('\n').unwrap_or(&value).to_owned().into();

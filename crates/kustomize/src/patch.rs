@@ -1,6 +1,7 @@
 //! Loads and applies `patches`, `patchesStrategicMerge` and `patchesJson6902`.
 //!
-//! In kustomize, the three fields have slightly different side effects on the patched objects. All are reproduced here.
+//! In kustomize, the three fields have slightly different side effects on the patched objects. All
+//! are reproduced here.
 //!
 //! *Build annotations* are the internal annotations in which kustomize keeps state during a build.
 
@@ -45,7 +46,8 @@ pub(super) struct PatchEntry {
     options: BTreeMap<String, bool>,
 }
 
-/// A patch that is ready to apply. All patches of a kustomization are loaded before the first is applied.
+/// A patch that is ready to apply. All patches of a kustomization are loaded before the first is
+/// applied.
 pub(super) type LoadedPatch<'a> = Box<dyn Fn(&mut ObjectCollection) -> Result<()> + 'a>;
 
 impl PatchEntry {
@@ -83,8 +85,9 @@ impl Accumulator<'_> {
         let text =
             documents::decode_text(&loaded.bytes).map_err(|error| error.in_file(&loaded.path))?;
 
-        // Decoding removed any byte order mark. Put it back, because it makes kustomize parse even a JSON
-        // patch as YAML. The marks start with 0xEF in UTF-8, and with 0xFE or 0xFF in UTF-16.
+        // Decoding removed any byte order mark. Put it back, because it makes kustomize parse even
+        // a JSON patch as YAML. The marks start with 0xEF in UTF-8, and with 0xFE or 0xFF in
+        // UTF-16.
         let has_mark = loaded.bytes.first().is_some_and(|byte| *byte >= 0xEF);
         Ok((
             if has_mark {
@@ -181,7 +184,8 @@ impl Accumulator<'_> {
         }
     }
 
-    /// Parses a patch both as a strategic merge patch and as a JSON patch. Exactly one must succeed.
+    /// Parses a patch both as a strategic merge patch and as a JSON patch. Exactly one must
+    /// succeed.
     fn parse_patch<'a>(
         &'a self,
         text: &str,
@@ -192,8 +196,8 @@ impl Accumulator<'_> {
             .and_then(|text| parse_resource_text(&text, &self.budget));
         let as_json_patch = JsonPatch::read(text, &self.budget);
 
-        // `Invalid` only shows that the text is not that type of patch. Other errors, such as unsupported
-        // syntax or an exceeded limit, leave the type open and so stop the build.
+        // `Invalid` only shows that the text is not that type of patch. Other errors, such as
+        // unsupported syntax or an exceeded limit, leave the type open and so stop the build.
         let is_fatal = |error: &BuildError| !matches!(error, BuildError::Invalid { .. });
         let is_json_array = text.starts_with('[');
         match (as_merge_patch, as_json_patch) {
@@ -265,8 +269,9 @@ impl Accumulator<'_> {
         }
 
         patches.iter().try_for_each(|patch| {
-            // A deleted object stays in the collection as an empty node until the whole entry is applied.
-            // Older versions of kustomize crash on that node when they apply the next patch.
+            // A deleted object stays in the collection as an empty node until the whole entry is
+            // applied. Older versions of kustomize crash on that node when they apply the next
+            // patch.
             let has_deleted = collection
                 .objects
                 .iter()
@@ -305,7 +310,8 @@ pub(super) fn into_objects(resources: ParsedResources, origin: &str) -> Vec<Obje
         .collect()
 }
 
-/// Records the enabled options as build annotations. As a side effect, all annotations of the patch become strings.
+/// Records the enabled options as build annotations. As a side effect, all annotations of the patch
+/// become strings.
 fn annotate_options(patch: &mut Object, options: &BTreeMap<String, bool>) -> Result<()> {
     for (_, annotation) in OPTIONS
         .iter()
@@ -318,7 +324,8 @@ fn annotate_options(patch: &mut Object, options: &BTreeMap<String, bool>) -> Res
     Ok(())
 }
 
-/// Merges a copy of the patch into each selected object, then checks that all identities are still different.
+/// Merges a copy of the patch into each selected object, then checks that all identities are still
+/// different.
 fn merge_into(
     collection: &mut ObjectCollection,
     selected: &[usize],
@@ -337,7 +344,8 @@ fn merge_into(
     collection.check_unique()
 }
 
-/// Merges a patch into an object. The namespace never changes, and name and kind only if the patch's options allow it.
+/// Merges a patch into an object. The namespace never changes, and name and kind only if the
+/// patch's options allow it.
 fn merge(object: &mut Object, patch: &mut Object, budget: &NodeBudget<'_>) -> Result<()> {
     if object.has_schema_comment || patch.has_schema_comment {
         return Err(unsupported(
@@ -374,7 +382,8 @@ fn merge(object: &mut Object, patch: &mut Object, budget: &NodeBudget<'_>) -> Re
     object.set_namespace(&namespace)
 }
 
-/// Rewrites a patch's metadata as kustomize does: labels and annotations become strings, and `apiVersion` is the target's.
+/// Rewrites a patch's metadata as kustomize does: labels and annotations become strings, and
+/// `apiVersion` is the target's.
 fn adapt_to_target(patch: &mut Object, target: &Object) -> Result<()> {
     for field in ["labels", "annotations"] {
         patch.set_metadata_map(field, &patch.metadata_map(field))?;
@@ -394,7 +403,8 @@ fn adapt_to_target(patch: &mut Object, target: &Object) -> Result<()> {
     Ok(())
 }
 
-/// Applies a JSON patch. The build annotations are restored afterwards, and every annotation becomes a string.
+/// Applies a JSON patch. The build annotations are restored afterwards, and every annotation
+/// becomes a string.
 fn apply_json(object: &mut Object, json: &JsonPatch, budget: &NodeBudget<'_>) -> Result<()> {
     let build_annotations = object.build_annotations();
     object.node = json.apply(&object.node, budget)?;

@@ -11,11 +11,13 @@ use super::error::{Result, unsupported};
 const MAX_COMPILED_BYTES: usize = 1 << 20;
 const MAX_NESTING: u32 = 50;
 
-/// Matches portable patterns: no counted repetition, no nested classes, and only `\d`, `\w` and punctuation as escapes.
+/// Matches portable patterns: no counted repetition, no nested classes, and only `\d`, `\w` and
+/// punctuation as escapes.
 static PORTABLE_SYNTAX: LazyLock<Regex> = LazyLock::new(|| {
     // A backslash and any ASCII punctuation other than a backslash, such as `\.`.
     let escaped_punctuation = r"\\[!-/:-@\[\]-`{-~]";
-    // A class such as `[^a-z_-]`. It must not contain `&&`, `~~` or `--`, which are operators in Rust.
+    // A class such as `[^a-z_-]`. It must not contain `&&`, `~~` or `--`, which are operators in
+    // Rust.
     let class_member = format!(r"(?:{escaped_punctuation}|[^\\\[\]&~-])");
     let class = format!(r"\[\^?-?(?:{class_member}-?)+\]");
     // Anything but a backslash, a square bracket or a brace.
@@ -26,7 +28,8 @@ static PORTABLE_SYNTAX: LazyLock<Regex> = LazyLock::new(|| {
     .expect("the pattern is constant")
 });
 
-/// Compiles a Go pattern with a size limit. `before` and `after` are trusted Rust patterns that surround it.
+/// Compiles a Go pattern with a size limit. `before` and `after` are trusted Rust patterns that
+/// surround it.
 pub(super) fn compile(before: &str, pattern: &str, after: &str) -> Result<Regex> {
     let unsupported_error = || unsupported(format!("the regular expression `{pattern}`"));
     let has_flags_or_special_group = pattern.contains("(?");
@@ -46,9 +49,11 @@ pub(super) fn compile(before: &str, pattern: &str, after: &str) -> Result<Regex>
         .map_err(|_| unsupported_error())
 }
 
-/// Returns a predicate that tests whether a Go pattern matches a whole string. An empty pattern matches any single line.
+/// Returns a predicate that tests whether a Go pattern matches a whole string. An empty pattern
+/// matches any single line.
 pub(super) fn full_matcher(pattern: &str) -> Result<impl Fn(&str) -> bool + '_> {
-    // Most patterns are plain names with dots. Compiling those would take longer than the rest of a small build.
+    // Most patterns are plain names with dots. Compiling those would take longer than the rest of a
+    // small build.
     let is_plain = pattern
         .bytes()
         .all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte));

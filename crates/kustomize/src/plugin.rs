@@ -1,7 +1,8 @@
-//! Runs the built-in plugins, such as `PatchTransformer`, that a kustomization lists in `generators` or `transformers`.
+//! Runs the built-in plugins, such as `PatchTransformer`, that a kustomization lists in
+//! `generators` or `transformers`.
 //!
-//! Each plugin is converted into the equivalent kustomization field. Other plugins are external programs, which this
-//! builder does not run.
+//! Each plugin is converted into the equivalent kustomization field. Other plugins are external
+//! programs, which this builder does not run.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,7 +41,8 @@ struct TransformerFields {
 }
 
 impl Accumulator<'_> {
-    /// Loads the configuration objects of plugins. Inline entries come before those from files and folders.
+    /// Loads the configuration objects of plugins. Inline entries come before those from files and
+    /// folders.
     fn load_plugins(&self, target: &BuildTarget, entries: &[String]) -> Result<Vec<Object>> {
         let mut found = Accumulated::default();
         let mut paths = Vec::new();
@@ -118,7 +120,8 @@ fn read_settings(plugin: &Object) -> Result<serde_json::Value> {
     Ok(data)
 }
 
-/// Converts a transformer into an equivalent kustomization, and a configuration with its field specs.
+/// Converts a transformer into an equivalent kustomization, and a configuration with its field
+/// specs.
 fn convert_transformer(plugin: &Object) -> Result<(KustomizationFile, TransformerConfig)> {
     let mut data = read_settings(plugin)?;
     let mut kustomization = KustomizationFile::default();

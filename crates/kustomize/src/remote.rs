@@ -1,6 +1,7 @@
 //! Detects whether an entry of a kustomization is a remote base or a local path.
 
-/// Returns whether an entry is a URL or a Git shorthand, which kustomize fetches if no such local path exists.
+/// Returns whether an entry is a URL or a Git shorthand, which kustomize fetches if no such local
+/// path exists.
 pub fn is_remote(entry: &str) -> bool {
     // Inline YAML or JSON may contain a URL, but is not one.
     if entry.contains(|c: char| c.is_whitespace() || c == '{') {

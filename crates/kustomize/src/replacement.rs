@@ -1,6 +1,8 @@
-//! The transformer for `replacements`, which copies a field of one object into fields of other objects.
+//! The transformer for `replacements`, which copies a field of one object into fields of other
+//! objects.
 //!
-//! The source is read again for each write, because kustomize holds a pointer to it and an earlier write may change it.
+//! The source is read again for each write, because kustomize holds a pointer to it and an earlier
+//! write may change it.
 
 use std::sync::Arc;
 
@@ -254,7 +256,8 @@ impl ReplacementTarget {
             .filter(|reject| reject.has_id())
     }
 
-    /// Whether an object is selected and not rejected. Newer versions compare ids as patterns, older ones literally.
+    /// Whether an object is selected and not rejected. Newer versions compare ids as patterns,
+    /// older ones literally.
     fn selects(
         &self,
         select: &ObjectSelector,
@@ -303,7 +306,8 @@ impl ReplacementTarget {
             &self.field_paths
         };
         for path in paths {
-            // With `create`, a missing field starts as an empty node of the same type as the source.
+            // With `create`, a missing field starts as an empty node of the same type as the
+            // source.
             let empty_node = match source_value.value(collection)? {
                 Node::Scalar(_) => Node::Scalar(Scalar::untagged("")),
                 Node::Map(_) => Node::empty_map(),
@@ -391,13 +395,15 @@ impl ReplacementTarget {
             && source_address.len() > address.len()
             && source_address.starts_with(address)
         {
-            // kustomize would keep reading the old source node, which is no longer part of the object.
+            // kustomize would keep reading the old source node, which is no longer part of the
+            // object.
             return Err(unsupported(
                 "a replacement of a list or map that holds its source",
             ));
         }
 
-        // Unlink the copied scalars from their originals, so that a later write changes only one of them.
+        // Unlink the copied scalars from their originals, so that a later write changes only one of
+        // them.
         value.each_scalar(&mut |scalar| scalar.shared_id = 0);
         if let Some(target) = node_at_mut(&mut collection.objects[object_index].node, address) {
             *target = value;
@@ -418,7 +424,8 @@ fn overwrite(object: &mut Object, address: &NodeAddress, text: &str) {
     shared_writes.propagate(&mut object.node);
 }
 
-/// A string field that contains JSON or YAML, and the rest of a field path that continues inside it.
+/// A string field that contains JSON or YAML, and the rest of a field path that continues inside
+/// it.
 struct EmbeddedDocument {
     address: NodeAddress,
     text: Arc<str>,
@@ -453,7 +460,8 @@ impl EmbeddedDocument {
         Ok(None)
     }
 
-    /// Returns the document's text with `value` written to it. Only JSON is supported, because YAML would be reformatted.
+    /// Returns the document's text with `value` written to it. Only JSON is supported, because YAML
+    /// would be reformatted.
     fn replace_value(
         &self,
         value: &Node,
@@ -502,7 +510,8 @@ impl EmbeddedDocument {
 }
 
 impl FieldOptions {
-    /// Replaces the part at `index` of `old`. A negative index prepends, and an index past the end appends.
+    /// Replaces the part at `index` of `old`. A negative index prepends, and an index past the end
+    /// appends.
     fn replace_part(&self, old: &str, part: &str) -> String {
         let mut parts: Vec<&str> = old.split(self.delimiter.as_str()).collect();
         match usize::try_from(self.index) {

@@ -1,7 +1,7 @@
 //! Infers the type and value of an unquoted scalar by the rules of go-yaml.
 //!
-//! kustomize uses two versions of that library. v3 reads resources. v2 reads kustomization files and decides which
-//! strings are quoted in the output.
+//! kustomize uses two versions of that library. v3 reads resources. v2 reads kustomization files
+//! and decides which strings are quoted in the output.
 
 use std::sync::LazyLock;
 
@@ -138,7 +138,8 @@ fn parse_time(text: &str) -> Option<String> {
     )
     .ok()?;
 
-    // go-yaml requires a zone in the form with `T`. The other forms must not have one, and mean UTC.
+    // go-yaml requires a zone in the form with `T`. The other forms must not have one, and mean
+    // UTC.
     let requires_zone = text.contains(['T', 't']);
     let zone = match group("zone") {
         None if requires_zone => return None,

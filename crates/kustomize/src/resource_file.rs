@@ -1,6 +1,7 @@
 //! Parses a resource file into one YAML tree for each Kubernetes object.
 //!
-//! As in kustomize, the items of `List` kinds come after all other documents, and each object needs a kind and a name.
+//! As in kustomize, the items of `List` kinds come after all other documents, and each object needs
+//! a kind and a name.
 
 use std::collections::VecDeque;
 
@@ -18,7 +19,8 @@ use super::resolve::Dialect;
 pub(super) struct ParsedResources {
     /// The trees, in kustomize's order.
     pub(super) nodes: Vec<Node>,
-    /// Whether the file has a comment that kustomize may read as an inline schema for strategic merges.
+    /// Whether the file has a comment that kustomize may read as an inline schema for strategic
+    /// merges.
     pub(super) has_schema_comment: bool,
 }
 
@@ -57,7 +59,8 @@ fn has_schema_comment(text: &str) -> bool {
     })
 }
 
-/// Adds a document to `nodes` unless it is empty. If the only document of a file is a `List`, adds its items instead.
+/// Adds a document to `nodes` unless it is empty. If the only document of a file is a `List`, adds
+/// its items instead.
 fn add_document(mut node: Node, is_only_document: bool, nodes: &mut Vec<Node>) -> Result<()> {
     let should_unwrap =
         is_only_document && (node.get("items").is_some() || node.get("functionConfig").is_some());

@@ -1,6 +1,7 @@
 //! Chooses how a string is quoted in the output.
 //!
-//! go-yaml first picks a preferred form. Its emitter then falls back to a safer one if the content requires that.
+//! go-yaml first picks a preferred form. Its emitter then falls back to a safer one if the content
+//! requires that.
 
 use std::sync::LazyLock;
 
@@ -18,7 +19,8 @@ pub(super) enum ScalarForm {
     Literal,
 }
 
-/// Returns go-yaml's preferred form for a single-line string: plain, unless a parser could read it as another type.
+/// Returns go-yaml's preferred form for a single-line string: plain, unless a parser could read it
+/// as another type.
 pub(super) fn preferred_form(text: &str, dialect: Dialect) -> ScalarForm {
     // YAML 1.1 reads `1:30` as a number in base 60.
     static BASE_60: LazyLock<Regex> = LazyLock::new(|| {

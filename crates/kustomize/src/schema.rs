@@ -1,7 +1,10 @@
-//! Looks up which lists of built-in Kubernetes kinds a strategic merge patch merges, and by which keys.
+//! Looks up which lists of built-in Kubernetes kinds a strategic merge patch merges, and by which
+//! keys.
 //!
-//! The data is in the generated file `tables/merge_schema.txt` (see `tables/SOURCE.md`). It has three types of line:
-//! - `D NUMBER` starts a type definition. An optional `{SCHEMA` applies to all fields that are not listed.
+//! The data is in the generated file `tables/merge_schema.txt` (see `tables/SOURCE.md`). It has
+//! three types of line:
+//! - `D NUMBER` starts a type definition. An optional `{SCHEMA` applies to all fields that are not
+//!   listed.
 //! - `K API_VERSION KIND` names a kind that has this definition.
 //! - `FIELD SCHEMA` describes a field of this definition.
 
@@ -81,7 +84,8 @@ impl MergeSchema {
         self.0.strip_prefix('[')?.split(' ').next().map(Self)
     }
 
-    /// Returns the merge keys, which are empty for a list of scalars. Returns `None` if a patch replaces the list.
+    /// Returns the merge keys, which are empty for a list of scalars. Returns `None` if a patch
+    /// replaces the list.
     pub(super) fn merge_keys(self) -> Option<Vec<&'static str>> {
         let mut words = self.0.strip_prefix('[')?.split(' ');
         let _element_schema = words.next()?;

@@ -64,8 +64,9 @@ impl ObjectSelector {
         }
     }
 
-    /// Returns the indices of the objects that a patch target selects. All parts are anchored regular expressions.
-    /// The name and the namespace may match either the original or the current value.
+    /// Returns the indices of the objects that a patch target selects. All parts are anchored
+    /// regular expressions. The name and the namespace may match either the original or the current
+    /// value.
     pub(super) fn select(&self, collection: &ObjectCollection) -> Result<Vec<usize>> {
         let patterns = self.patterns()?;
         let matches_name = &patterns.name;

@@ -1,4 +1,5 @@
-//! Applies a strategic merge patch. Mappings are merged by field, and `schema` decides whether a list is merged or replaced.
+//! Applies a strategic merge patch. Mappings are merged by field, and `schema` decides whether a
+//! list is merged or replaced.
 //!
 //! The target is changed in place, and `$patch` directives are removed from the patch. Like
 //! kustomize, this walks the whole target, so it also drops empty fields that the patch does not
@@ -15,8 +16,8 @@ use super::schema::MergeSchema;
 pub(super) enum PatchSource<'a, T> {
     /// The patch does not mention the node.
     Absent,
-    /// The node was taken from the patch because it is new or replaces the target's. It is walked as
-    /// its own patch, to process the directives and nulls inside it.
+    /// The node was taken from the patch because it is new or replaces the target's. It is walked
+    /// as its own patch, to process the directives and nulls inside it.
     SameNode,
     /// The patch has this value for the node.
     Present(&'a mut T),
@@ -71,8 +72,8 @@ impl Merger {
 
         match (target, patch) {
             (None, PatchSource::Absent | PatchSource::SameNode) => Ok(MergeOutcome::Removed),
-            // The target is null and the patch does not mention it. `key: null` survives, but a bare `key:`,
-            // whose text is empty, is removed by the next arm.
+            // The target is null and the patch does not mention it. `key: null` survives, but a
+            // bare `key:`, whose text is empty, is removed by the next arm.
             (Some(target), PatchSource::Absent)
                 if !target_has_value && !target.text().is_empty() =>
             {
@@ -89,8 +90,8 @@ impl Merger {
             (Some(target), PatchSource::Present(patch_node)) if target_has_value => {
                 self.walk_both(target, patch_node, schema)
             }
-            // From here on, only the patch has a value. kustomize does not process a `$patch` element in a
-            // list that the target lacks.
+            // From here on, only the patch has a value. kustomize does not process a `$patch`
+            // element in a list that the target lacks.
             (_, PatchSource::Present(Node::List(list))) => {
                 self.merge_lists(list, PatchSource::SameNode, schema)
             }
@@ -201,7 +202,8 @@ impl Merger {
         }
     }
 
-    /// Returns the merged list, or a copy of `target` if the schema does not mark the list for merging.
+    /// Returns the merged list, or a copy of `target` if the schema does not mark the list for
+    /// merging.
     fn merge_lists(
         &mut self,
         target: &mut List,
@@ -269,7 +271,8 @@ impl Merger {
                 schema.and_then(|schema| schema.field(&name)),
             )?;
             match (outcome, target.get_mut(&name)) {
-                // kustomize sets even an unchanged field again, which quotes a string such as `yes`.
+                // kustomize sets even an unchanged field again, which quotes a string such as
+                // `yes`.
                 (MergeOutcome::Kept, Some(field)) => quote_if_ambiguous(field),
                 (MergeOutcome::Kept, None) => {}
                 (MergeOutcome::Replaced(node), Some(field)) => {

@@ -153,7 +153,8 @@ fn apply_patches(patches: &[LoadedPatch<'_>], collection: &mut ObjectCollection)
     Ok(())
 }
 
-/// Returns a lower bound of the nodes that a kustomization's labels, annotations and names add to each object.
+/// Returns a lower bound of the nodes that a kustomization's labels, annotations and names add to
+/// each object.
 fn count_added_nodes(kustomization: &KustomizationFile) -> usize {
     let names = [
         &kustomization.namespace,

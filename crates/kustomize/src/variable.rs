@@ -1,7 +1,7 @@
 //! Implements `vars`, which replace `$(NAME)` with the value of a field of some object.
 //!
-//! Variables are collected from all kustomizations and expanded once, after name references are updated. Only the
-//! fields in the `varReference` configuration are expanded.
+//! Variables are collected from all kustomizations and expanded once, after name references are
+//! updated. Only the fields in the `varReference` configuration are expanded.
 
 use std::sync::LazyLock;
 
@@ -134,7 +134,8 @@ pub(super) fn resolve(
         .try_for_each(|object| expander.expand_object(object, specs))
 }
 
-/// The text and type of a variable's value. `None` for a list or a map, which leaves `$(NAME)` unexpanded.
+/// The text and type of a variable's value. `None` for a list or a map, which leaves `$(NAME)`
+/// unexpanded.
 type VariableValue = Option<(String, Tag)>;
 
 impl VarEntry {
@@ -219,7 +220,8 @@ impl Expander<'_> {
     fn expand_object(&self, object: &mut Object, specs: &[FieldSpec]) -> Result<()> {
         let gvk = object.gvk();
         for spec in specs.iter().filter(|spec| spec.applies_to(&gvk)) {
-            // A common label is one node in several fields in kustomize, so all its copies must change.
+            // A common label is one node in several fields in kustomize, so all its copies must
+            // change.
             let mut shared_writes = SharedWrites::default();
             descend(
                 &mut object.node,
@@ -273,7 +275,8 @@ impl Expander<'_> {
         Ok(())
     }
 
-    /// Returns the expanded text and its type. Text that is exactly one reference gets the type of that variable.
+    /// Returns the expanded text and its type. Text that is exactly one reference gets the type of
+    /// that variable.
     fn expand_text(&self, text: &str) -> Result<(String, Tag)> {
         // Matches `$(NAME)`, or `$` and any one character. `$$` is an escaped dollar sign.
         static REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
@@ -304,7 +307,8 @@ impl Expander<'_> {
                 None if after_dollar == "$" => out.push('$'),
                 // Keep `$x`, and a `$(NAME)` without a value, for which `after_dollar` is empty.
                 None if after_dollar.is_ascii() => out.push_str(whole.as_str()),
-                // kustomize would corrupt the character by treating its first byte as a whole character.
+                // kustomize would corrupt the character by treating its first byte as a whole
+                // character.
                 None => {
                     return Err(unsupported(
                         "`$` in front of a letter beyond ASCII where variables may stand",

@@ -1,4 +1,5 @@
-//! The versions of kustomize that a build can imitate, and a record of the features on which they differ.
+//! The versions of kustomize that a build can imitate, and a record of the features on which they
+//! differ.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -64,7 +65,8 @@ impl VersionTracker {
         }
     }
 
-    /// Returns whether the version is at least `since`, and records `feature`. Call it only if the output depends on it.
+    /// Returns whether the version is at least `since`, and records `feature`. Call it only if the
+    /// output depends on it.
     pub(super) fn supports(&self, since: Version, feature: &'static str) -> bool {
         self.differences.borrow_mut().insert(feature);
         self.version >= since

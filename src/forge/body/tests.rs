@@ -1,4 +1,5 @@
-//! Tests that updates of a description keep the text of users and happen only when the generated content changes.
+//! Tests that updates of a description keep the text of users and happen only when the generated
+//! content changes.
 
 use super::*;
 use crate::model::incident::Stage;

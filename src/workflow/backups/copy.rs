@@ -1,7 +1,8 @@
-//! Plans the copying of backups and binlogs to another S3 storage. The plan is rendered as an rclone script.
+//! Plans the copying of backups and binlogs to another S3 storage. The plan is rendered as an
+//! rclone script.
 //!
-//! Each source storage gets its own folder on the target, which neither the operator nor the binlog collector reads.
-//! Anything that cannot be copied is listed with the reason.
+//! Each source storage gets its own folder on the target, which neither the operator nor the binlog
+//! collector reads. Anything that cannot be copied is listed with the reason.
 
 use super::{BackupsRequest, target};
 use crate::backups::{RetainedBackup, recorded_storage};
@@ -32,7 +33,8 @@ struct CopyPlanner<'a> {
     script: CopyScript,
 }
 
-/// Plans the copies of the `retained` backups, and of the binlogs, to the storage or target `target_name`.
+/// Plans the copies of the `retained` backups, and of the binlogs, to the storage or target
+/// `target_name`.
 ///
 /// # Errors
 /// Refuses a target that cannot take copies, and a run that would copy nothing.
@@ -142,10 +144,12 @@ pub(super) fn plan_copies(
     Ok(planner.script)
 }
 
-/// Returns a folder name that distinguishes a cluster from those with the same name on other API servers.
+/// Returns a folder name that distinguishes a cluster from those with the same name on other API
+/// servers.
 ///
 /// This is the UID of the cluster object, because context names differ between machines, and
-/// in-cluster addresses are the same everywhere. Without a valid UID, it is a checksum of those two.
+/// in-cluster addresses are the same everywhere. Without a valid UID, it is a checksum of those
+/// two.
 fn instance_id(live: &LiveCluster, state: &ClusterState) -> String {
     parse_object_name("UID", &state.meta.uid)
         .unwrap_or_else(|_| format!("{:08x}", crc32fast::hash(live.client.describe().as_bytes())))
@@ -182,7 +186,8 @@ fn split_destination(destination: &str) -> Result<(String, String), String> {
 }
 
 impl CopyPlanner<'_> {
-    /// Returns whether to copy from a storage. Without `requested` names, all storages on other servers are copied.
+    /// Returns whether to copy from a storage. Without `requested` names, all storages on other
+    /// servers are copied.
     fn is_source(&self, requested: &[String], storage: &Storage) -> bool {
         if storage.name == self.target.name {
             false
@@ -295,7 +300,8 @@ impl CopyPlanner<'_> {
         Ok(name)
     }
 
-    /// Returns the folders for the copies of a storage, each with the manifest that `render` makes for it.
+    /// Returns the folders for the copies of a storage, each with the manifest that `render` makes
+    /// for it.
     fn destinations(
         &self,
         storage: &str,

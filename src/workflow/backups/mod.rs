@@ -1,6 +1,8 @@
-//! Lists the Backups of a live cluster and how long each is retained, or generates a script that copies them.
+//! Lists the Backups of a live cluster and how long each is retained, or generates a script that
+//! copies them.
 //!
-//! This workflow only reads: the cluster and, if it may use the keys in the cluster's Secrets, the storages.
+//! This workflow only reads: the cluster and, if it may use the keys in the cluster's Secrets, the
+//! storages.
 
 mod copy;
 mod target;
@@ -248,7 +250,8 @@ fn suggest_copy(
         .filter_map(|schedule| spec.storages.get(&schedule.storage))
         .find(|storage| storage.kind() == "s3");
 
-    // Repeat the user's flags if they chose an API server. Otherwise name the context that was used.
+    // Repeat the user's flags if they chose an API server. Otherwise name the context that was
+    // used.
     let access = &request.access;
     let context = if access.is_explicit() {
         access.context.as_deref()

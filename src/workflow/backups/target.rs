@@ -1,4 +1,5 @@
-//! Resolves the destination of `--copy-to`: a storage of the cluster, or else a target in `leeward.yaml`.
+//! Resolves the destination of `--copy-to`: a storage of the cluster, or else a target in
+//! `leeward.yaml`.
 
 use super::copy::join_bucket;
 use crate::failure::{Failure, refused};

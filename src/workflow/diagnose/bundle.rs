@@ -1,7 +1,8 @@
-//! Saves evidence to a folder, called a bundle, and reads it again, so that others can reproduce a diagnosis.
+//! Saves evidence to a folder, called a bundle, and reads it again, so that others can reproduce a
+//! diagnosis.
 //!
-//! A bundle holds an index, the masked logs and the masked Kubernetes objects. It is untrusted input, so no path or
-//! link in it may lead out of its folder.
+//! A bundle holds an index, the masked logs and the masked Kubernetes objects. It is untrusted
+//! input, so no path or link in it may lead out of its folder.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -154,7 +155,8 @@ fn save_error_context(folder: &Path) -> String {
     format!("failed to save the evidence to `{}`", folder.display())
 }
 
-/// Returns the logs and Kubernetes objects of a bundle, and fills the gaps in `subject` from its index.
+/// Returns the logs and Kubernetes objects of a bundle, and fills the gaps in `subject` from its
+/// index.
 pub(super) fn open(
     folder: &Path,
     subject: &mut DiagnosisSubject,

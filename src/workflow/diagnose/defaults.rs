@@ -1,6 +1,8 @@
-//! Fills in the cluster, the failing storage and the recovery target from Git, if the user has not named them.
+//! Fills in the cluster, the failing storage and the recovery target from Git, if the user has not
+//! named them.
 //!
-//! A name is filled in only if there is exactly one candidate. Several possible targets are listed in a note.
+//! A name is filled in only if there is exactly one candidate. Several possible targets are listed
+//! in a note.
 
 use jiff::Timestamp;
 
@@ -75,7 +77,8 @@ pub(super) fn complete_subject(
     advice
 }
 
-/// Returns the storage that failed: the only one in use on the endpoint of the diagnosis, or the only S3 storage in use.
+/// Returns the storage that failed: the only one in use on the endpoint of the diagnosis, or the
+/// only S3 storage in use.
 fn find_failing_storage(clusters: &[&Cluster], diagnosis: &Diagnosis) -> Option<String> {
     let is_failed = |storage: &Storage| match diagnosis.leading.endpoint.as_deref() {
         Some(failed_endpoint) => storage.endpoint() == failed_endpoint,
@@ -92,7 +95,8 @@ fn find_failing_storage(clusters: &[&Cluster], diagnosis: &Diagnosis) -> Option<
     if names.len() == 1 { names.pop() } else { None }
 }
 
-/// Lists the usable S3 targets on other endpoints: those in `leeward.yaml`, or else the cluster's own storages.
+/// Lists the usable S3 targets on other endpoints: those in `leeward.yaml`, or else the cluster's
+/// own storages.
 fn list_s3_targets<'a>(
     cluster: &'a Cluster,
     subject: &DiagnosisSubject,
@@ -173,7 +177,8 @@ fn list_volume_targets<'a>(cluster: &'a Cluster, declared: &'a DeclaredClusters)
     volumes.map(|storage| storage.name.as_str()).collect()
 }
 
-/// Returns the only candidate, preferring S3 to volumes. Otherwise adds a note that asks the user to choose.
+/// Returns the only candidate, preferring S3 to volumes. Otherwise adds a note that asks the user
+/// to choose.
 fn choose_target(
     s3_targets: &[&str],
     volumes: &[&str],
@@ -200,7 +205,8 @@ fn choose_target(
     None
 }
 
-/// The open incidents in Git, with the probes and Backups that can show that their storage works again.
+/// The open incidents in Git, with the probes and Backups that can show that their storage works
+/// again.
 struct OutageHistory<'a> {
     diagnosis: &'a Diagnosis,
     observed: Option<&'a Observed>,
@@ -208,8 +214,8 @@ struct OutageHistory<'a> {
 }
 
 impl OutageHistory<'_> {
-    /// Returns the open incident that moved backups away from a bucket, unless a write there has succeeded since.
-    /// Without a `bucket`, any bucket at `endpoint` counts.
+    /// Returns the open incident that moved backups away from a bucket, unless a write there has
+    /// succeeded since. Without a `bucket`, any bucket at `endpoint` counts.
     fn find_ongoing_outage(&self, endpoint: &str, bucket: Option<&str>) -> Option<&Incident> {
         self.declared.incidents.iter().find(|incident| {
             incident.action.is_outage()

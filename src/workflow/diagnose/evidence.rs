@@ -1,4 +1,5 @@
-//! Collects the evidence for a diagnosis: saved bundles, log files, the live cluster and S3 probes, in that order.
+//! Collects the evidence for a diagnosis: saved bundles, log files, the live cluster and S3 probes,
+//! in that order.
 
 use std::time::{Duration, Instant};
 

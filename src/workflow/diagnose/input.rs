@@ -1,4 +1,5 @@
-//! Reads logs from files, stdin and probes. Logs are streamed, so memory use does not depend on their size.
+//! Reads logs from files, stdin and probes. Logs are streamed, so memory use does not depend on
+//! their size.
 
 use std::fs::File;
 use std::io::{Read, Write as _};

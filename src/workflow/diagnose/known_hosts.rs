@@ -1,11 +1,13 @@
-//! Uses the storage endpoints in Git to keep errors about unrelated hosts from becoming the leading cause.
+//! Uses the storage endpoints in Git to keep errors about unrelated hosts from becoming the leading
+//! cause.
 
 use super::{DiagnoseRequest, DiagnosisSubject};
 use crate::diagnose::{Diagnosis, Evidence, Side, diagnose};
 use crate::model::backup::Storage;
 use crate::workflow::declared_clusters::LazyRepository;
 
-/// Diagnoses the evidence. Git is consulted only if log files blame a storage and the live storages are unknown.
+/// Diagnoses the evidence. Git is consulted only if log files blame a storage and the live storages
+/// are unknown.
 pub(super) fn diagnose_with_git(
     request: &DiagnoseRequest,
     git: &LazyRepository<'_>,

@@ -1,6 +1,7 @@
 //! Scans a streamed log for errors, and optionally saves a copy with its secrets masked.
 //!
-//! If the log is saved, the scanner receives the masked bytes, so that the copy leads to the same diagnosis.
+//! If the log is saved, the scanner receives the masked bytes, so that the copy leads to the same
+//! diagnosis.
 
 use std::fs::File;
 use std::io::Write as _;

@@ -1,8 +1,9 @@
 //! Finds out why backups fail, and suggests the next command.
 //!
-//! This workflow collects evidence from log files, the live cluster and S3 probes, and [`crate::diagnose`] determines
-//! the cause. Git supplies the names that the user left out. The evidence can be saved to a folder, called a bundle.
-//! A bundle has to give the same report on every machine, so Git does not contribute to that report.
+//! This workflow collects evidence from log files, the live cluster and S3 probes, and
+//! [`crate::diagnose`] determines the cause. Git supplies the names that the user left out. The
+//! evidence can be saved to a folder, called a bundle. A bundle has to give the same report on
+//! every machine, so Git does not contribute to that report.
 //!
 //! The *subject* is what the diagnosis is about: the names of the clusters, of the failing storage
 //! and of the recovery target. It starts with the user's flags, and each step fills in more.

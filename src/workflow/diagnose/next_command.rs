@@ -1,4 +1,5 @@
-//! Chooses the command to run after a diagnosis: `leeward plan` if a recovery helps, or else another diagnosis.
+//! Chooses the command to run after a diagnosis: `leeward plan` if a recovery helps, or else
+//! another diagnosis.
 
 use super::subject_checks::CLUSTER_PLACEHOLDER;
 use super::{DiagnoseRequest, DiagnosisSubject, ProbeScope};
@@ -102,7 +103,8 @@ impl FollowUps {
         self.live.as_ref().unwrap_or(&self.logs).clone()
     }
 
-    /// Returns the command that shows whether `cause` is fixed. A probe can show that only for the storage's side.
+    /// Returns the command that shows whether `cause` is fixed. A probe can show that only for the
+    /// storage's side.
     fn check_fix(&self, cause: Cause) -> SuggestedCommand {
         match &self.probe {
             Some(probe) if self.live.is_none() && cause.side() == Side::Storage => probe.clone(),
@@ -138,7 +140,8 @@ pub(super) fn choose(
         };
     }
 
-    // The logs blame a storage that has just passed the probe. Check a newer backup before leaving that storage.
+    // The logs blame a storage that has just passed the probe. Check a newer backup before leaving
+    // that storage.
     if diagnosis
         .contradiction
         .is_some_and(|contradiction| contradiction.kind == Mismatch::OnlyTheLogs)
@@ -146,7 +149,8 @@ pub(super) fn choose(
         return Some(follow_ups.more_evidence());
     }
 
-    // If a server responds without errors and the result is still open, the probe had no keys to test permissions with.
+    // If a server responds without errors and the result is still open, the probe had no keys to
+    // test permissions with.
     let lacks_keys = |probe: &ProbeSummary| {
         probe.cause == Cause::CannotTell && probe.answers && !probe.has_errors
     };
@@ -213,7 +217,8 @@ fn cluster_argument(name: &str) -> ArgumentValue {
     }
 }
 
-/// Returns the command that prints the logs of all backup pods, if the cluster's namespace is known.
+/// Returns the command that prints the logs of all backup pods, if the cluster's namespace is
+/// known.
 fn kubectl_backup_logs(cluster: &Cluster) -> Option<SuggestedCommand> {
     let command = SuggestedCommand::kubectl("logs")
         .flag("-n", cluster.id.namespace.as_ref()?)

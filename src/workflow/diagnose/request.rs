@@ -45,13 +45,15 @@ impl DiagnoseRequest {
         !self.logs.is_empty() || !self.bundles.is_empty()
     }
 
-    /// Returns whether the user chose a repository or a revision, instead of leaving it to the working directory.
+    /// Returns whether the user chose a repository or a revision, instead of leaving it to the
+    /// working directory.
     pub(super) fn has_explicit_repository(&self) -> bool {
         self.repository.path.as_os_str() != "." || self.repository.base.is_some()
     }
 }
 
-/// The names that the report and the suggested command use. Missing ones are filled in from the evidence and from Git.
+/// The names that the report and the suggested command use. Missing ones are filled in from the
+/// evidence and from Git.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct DiagnosisSubject {

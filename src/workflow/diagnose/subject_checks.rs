@@ -1,6 +1,7 @@
 //! Checks the cluster and storage names that the user gave against Git and the evidence.
 //!
-//! A wrong name does not prevent the diagnosis of a log. It produces a note and is left out of the suggested command.
+//! A wrong name does not prevent the diagnosis of a log. It produces a note and is left out of the
+//! suggested command.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +10,8 @@ use crate::diagnose::{Diagnosis, Evidence};
 use crate::model::backup::Storage;
 use crate::workflow::declared_clusters::{DeclaredClusters, LazyRepository};
 
-/// Replaces the name of an unknown cluster in the subject, and so in saved evidence and the suggested command.
+/// Replaces the name of an unknown cluster in the subject, and so in saved evidence and the
+/// suggested command.
 pub(super) const CLUSTER_PLACEHOLDER: &str = "NAMESPACE/NAME";
 
 /// Removes the names that Git does not declare from the subject, and returns notes about them.
@@ -89,7 +91,8 @@ fn drop_unknown_names(declared: &DeclaredClusters, subject: &mut DiagnosisSubjec
     notes
 }
 
-/// Removes the storage from the subject if the evidence is about another one, and returns a note about that.
+/// Removes the storage from the subject if the evidence is about another one, and returns a note
+/// about that.
 pub(super) fn drop_mismatched_storage(
     request: &DiagnoseRequest,
     git: &LazyRepository<'_>,

@@ -2,8 +2,8 @@
 //!
 //! The branches are merged into the base, the branch that Flux or Argo CD deploys.
 //!
-//! Anybody can push such a branch, so an unreadable one does not block other incidents. A merged branch never counts
-//! as open again, even if its incident was later removed from the base.
+//! Anybody can push such a branch, so an unreadable one does not block other incidents. A merged
+//! branch never counts as open again, even if its incident was later removed from the base.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,8 +37,8 @@ pub(crate) struct IncidentBranches {
     pub open_tips: BTreeMap<String, Commit>,
     /// The newest commit of each merged or squashed branch.
     pub merged_tips: BTreeMap<String, Commit>,
-    /// The incident ids of all branches. A new incident must not reuse one, because it would get the schedule names of
-    /// existing backups (docs/operator.md, section 5).
+    /// The incident ids of all branches. A new incident must not reuse one, because it would get
+    /// the schedule names of existing backups (docs/operator.md, section 5).
     pub used_ids: BTreeSet<String>,
     /// A warning for each unreadable branch.
     pub findings: Vec<Finding>,
@@ -64,7 +64,8 @@ fn valid_incident_ids(tips: &BTreeMap<String, Commit>) -> BTreeSet<&str> {
 /// Reads leeward's branches.
 ///
 /// # Errors
-/// Fails if a branch of the incident `required_id` is unreadable. Other unreadable branches become findings.
+/// Fails if a branch of the incident `required_id` is unreadable. Other unreadable branches become
+/// findings.
 pub(crate) fn read_branches(
     repository: &Repository,
     base: &Base,
@@ -143,7 +144,8 @@ fn read_branch(
     Ok(BranchContent::Open(incidents))
 }
 
-/// Returns whether the base ever received the stages of a branch without its commits, as in a squash or rebase merge.
+/// Returns whether the base ever received the stages of a branch without its commits, as in a
+/// squash or rebase merge.
 fn was_squashed(
     repository: &Repository,
     base: &Base,
@@ -177,7 +179,8 @@ fn was_squashed(
     Ok(false)
 }
 
-/// Returns whether each incident file has reached its stage. `None` stands for a file that a cleanup removes.
+/// Returns whether each incident file has reached its stage. `None` stands for a file that a
+/// cleanup removes.
 fn has_stages(tree: &Tree<'_>, stages: &BTreeMap<String, Option<Stage>>) -> anyhow::Result<bool> {
     for (path, expected) in stages {
         let has_stage = match (read_stage(tree, path)?, *expected) {

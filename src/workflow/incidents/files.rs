@@ -1,4 +1,5 @@
-//! Reads the `incident.yaml` files of one commit, and checks whether a kustomization includes their overlays.
+//! Reads the `incident.yaml` files of one commit, and checks whether a kustomization includes their
+//! overlays.
 //!
 //! An overlay is the folder `<root>/recovery/<incident id>/` with the patch for one cluster. It
 //! takes effect only if the kustomization of `<root>`, the deployed folder, refers to it.
@@ -18,7 +19,8 @@ pub(super) fn is_in_overlay_of(path: &str, incident_id: &str) -> bool {
     format!("/{path}").contains(&format!("/recovery/{incident_id}/"))
 }
 
-/// Returns the incidents of a tree. Skips unreadable files, and files outside the folders that leeward writes to.
+/// Returns the incidents of a tree. Skips unreadable files, and files outside the folders that
+/// leeward writes to.
 pub(super) fn read_valid_incidents(tree: &Tree<'_>) -> anyhow::Result<Vec<FoundIncident>> {
     let mut incidents = Vec::new();
     for file in discovery::find_incident_files(tree, &tree.walk()?)? {
@@ -33,7 +35,8 @@ pub(super) fn read_valid_incidents(tree: &Tree<'_>) -> anyhow::Result<Vec<FoundI
     Ok(incidents)
 }
 
-/// Fails if an incident file is unreadable. With an `incident_id`, only the files of that incident count.
+/// Fails if an incident file is unreadable. With an `incident_id`, only the files of that incident
+/// count.
 pub(super) fn ensure_readable(tree: &Tree<'_>, incident_id: Option<&str>) -> anyhow::Result<()> {
     for file in discovery::find_incident_files(tree, &tree.walk()?)? {
         let path = file.path.as_str();

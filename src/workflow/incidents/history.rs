@@ -1,4 +1,5 @@
-//! Searches the history of the base branch for the commits that merged, edited or reverted an incident's overlay.
+//! Searches the history of the base branch for the commits that merged, edited or reverted an
+//! incident's overlay.
 //!
 //! The overlay consists of a patch for the cluster and of `incident.yaml`, which records the stage
 //! that the recovery has reached.
@@ -101,8 +102,8 @@ impl OverlayHistory<'_> {
         Ok(None)
     }
 
-    /// Returns whether a commit comes from leeward. A squash merge can drop leeward's trailer, so a commit that changes
-    /// all overlay files together counts too.
+    /// Returns whether a commit comes from leeward. A squash merge can drop leeward's trailer, so a
+    /// commit that changes all overlay files together counts too.
     fn is_generated_commit(&self, commit: &Commit) -> anyhow::Result<bool> {
         if self
             .repository
@@ -120,7 +121,8 @@ impl OverlayHistory<'_> {
         Ok(true)
     }
 
-    /// Returns whether a file has the content that leeward last wrote, as it does after a manual edit was reverted.
+    /// Returns whether a file has the content that leeward last wrote, as it does after a manual
+    /// edit was reverted.
     fn has_generated_content(&self, file: &RepoPath, content: &[u8]) -> anyhow::Result<bool> {
         let stage_merge = merging_commit(self.trace_stage(self.incident.stage)?);
         let newest_with_trailer = self

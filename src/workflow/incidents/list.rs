@@ -27,7 +27,8 @@ pub(crate) struct IncidentList {
     pub(crate) merged: IncidentsByCluster,
 }
 
-/// Lists all incidents. An unreadable branch is an error only if it belongs to the incident `required_id`.
+/// Lists all incidents. An unreadable branch is an error only if it belongs to the incident
+/// `required_id`.
 pub(crate) fn list_incidents(
     repository: &Repository,
     base: &Base,
@@ -40,7 +41,8 @@ pub(crate) fn list_incidents(
     let (mut records, mut findings) = search.find_merged()?;
     findings.extend(branches.findings.iter().cloned());
 
-    // An incident with an unreadable file is still merged, so it must not also be listed as proposed or removed.
+    // An incident with an unreadable file is still merged, so it must not also be listed as
+    // proposed or removed.
     let unreadable = records.iter().filter(|record| record.incident.is_none());
     let unreadable_folders: Vec<_> = unreadable.map(|record| record.folder.clone()).collect();
     let is_outside_unreadable_folders = |record: &IncidentRecord| {

@@ -1,7 +1,8 @@
 //! Finds incidents in Git. This module builds no kustomization and contacts no server.
 //!
-//! An incident has one overlay per cluster, in `<root>/recovery/<id>/`, whose `incident.yaml` records its stage. Each
-//! stage is proposed on a branch of its own and then merged into the base, the branch that the clusters deploy.
+//! An incident has one overlay per cluster, in `<root>/recovery/<id>/`, whose `incident.yaml`
+//! records its stage. Each stage is proposed on a branch of its own and then merged into the base,
+//! the branch that the clusters deploy.
 //!
 //! - [`list_incidents`] returns all incidents, for `status`.
 //! - [`Proposal::find`] selects one stage of one incident, for `verify`.

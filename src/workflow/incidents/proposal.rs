@@ -1,4 +1,5 @@
-//! Finds a proposal, which is one stage of one incident for one cluster, and determines whether it is merged.
+//! Finds a proposal, which is one stage of one incident for one cluster, and determines whether it
+//! is merged.
 //!
 //! A proposal adds or updates an overlay, the folder with the incident's patch, in the base branch.
 //! Merged files are not enough: the cluster's kustomization also has to include the overlay.
@@ -28,16 +29,19 @@ pub(crate) struct Proposal {
     pub(crate) merge: ProposalMerge,
     /// The storages that this stage sends backups to.
     pub(crate) target_storages: Vec<String>,
-    /// The storages that backups were moved away from, each with the id of the incident that moved them.
+    /// The storages that backups were moved away from, each with the id of the incident that moved
+    /// them.
     pub(crate) original_storages: BTreeMap<String, String>,
-    /// The first incident in a chain of failovers. Its failback returns the backups to the original storage.
+    /// The first incident in a chain of failovers. Its failback returns the backups to the original
+    /// storage.
     pub(crate) first_incident_id: String,
     /// Tells backups of this version of the change from older ones.
     pub(crate) bounds: BackupBounds,
 }
 
 impl Proposal {
-    /// Finds the proposal that `query` describes. The kubeconfig `context` helps to select the cluster.
+    /// Finds the proposal that `query` describes. The kubeconfig `context` helps to select the
+    /// cluster.
     ///
     /// # Errors
     /// Fails unless exactly one proposal matches.
@@ -222,7 +226,8 @@ impl ProposalSearch<'_> {
         for stage in [Stage::Protect, Stage::Resume, Stage::Failback] {
             let branch = branch_name(self.id, stage);
             let mut tip = self.branches.open_tips.get(&branch);
-            // A merged branch can hold an incident that was removed since, so it counts only if the user names it.
+            // A merged branch can hold an incident that was removed since, so it counts only if the
+            // user names it.
             if self.query.incident.is_some() {
                 tip = tip.or(self.branches.merged_tips.get(&branch));
             }
@@ -358,7 +363,8 @@ fn find_original_storages(
     storages
 }
 
-/// Follows a chain of outages, in which each starts at the target of the one before, back to the first.
+/// Follows a chain of outages, in which each starts at the target of the one before, back to the
+/// first.
 fn first_in_chain<'a>(
     redirecting_incidents: &[&'a Incident],
     incident: &'a Incident,

@@ -1,5 +1,5 @@
-//! Selects one incident and one of its clusters. The user can leave out a name if there is only one candidate.
-//! Several candidates are an error: leeward does not guess.
+//! Selects one incident and one of its clusters. The user can leave out a name if there is only one
+//! candidate. Several candidates are an error: leeward does not guess.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +32,8 @@ impl ProposalQuery {
             .append(&self.build_flags)
     }
 
-    /// Returns the id of the named incident, or else of the only one that is open and not superseded.
+    /// Returns the id of the named incident, or else of the only one that is open and not
+    /// superseded.
     pub(super) fn select_incident(
         &self,
         repository: &Repository,
@@ -181,7 +182,8 @@ impl ProposalQuery {
     }
 }
 
-/// Maps the id of each incident that is superseded in all of its clusters to the id of the later incident.
+/// Maps the id of each incident that is superseded in all of its clusters to the id of the later
+/// incident.
 fn find_successors(merged: &[FoundIncident]) -> BTreeMap<&str, &str> {
     let mut successors = BTreeMap::new();
     let mut still_current = BTreeSet::new();

@@ -1,5 +1,5 @@
-//! The state of one incident for one cluster. The search in Git creates the record, and `status` refines it with the
-//! results of builds and with pull requests.
+//! The state of one incident for one cluster. The search in Git creates the record, and `status`
+//! refines it with the results of builds and with pull requests.
 
 use jiff::{SignedDuration, Timestamp};
 
@@ -49,7 +49,8 @@ impl IncidentRecord {
         }
     }
 
-    /// Creates the record of an unreadable incident file. The id comes from its folder, `<root>/recovery/<id>`.
+    /// Creates the record of an unreadable incident file. The id comes from its folder,
+    /// `<root>/recovery/<id>`.
     pub(super) fn unreadable(folder: &RepoPath, root: &RepoPath, message: String) -> Self {
         let relative_path = folder.relative_to(root).unwrap_or_default();
 

@@ -1,5 +1,5 @@
-//! Creates incident records from three sources: the base branch, leeward's unmerged branches, and the history of
-//! incidents that were merged and removed again.
+//! Creates incident records from three sources: the base branch, leeward's unmerged branches, and
+//! the history of incidents that were merged and removed again.
 //!
 //! There is one record for each incident and cluster. An incident goes through stages (protect,
 //! resume, failback, cleanup), and each stage is proposed on a branch of its own.
@@ -63,7 +63,8 @@ impl<'a> IncidentSearch<'a> {
         }
     }
 
-    /// Returns the incidents of the base, and a finding for each incident file in an unexpected folder.
+    /// Returns the incidents of the base, and a finding for each incident file in an unexpected
+    /// folder.
     pub(super) fn find_merged(&self) -> anyhow::Result<(Vec<IncidentRecord>, Vec<Finding>)> {
         let tree = self.repository.tree(&self.base.commit)?;
         let mut records = Vec::new();
@@ -147,7 +148,8 @@ impl<'a> IncidentSearch<'a> {
         Ok(record)
     }
 
-    /// Finds a branch that proposes the merged stage again: it starts after the merge and changes the cluster's root.
+    /// Finds a branch that proposes the merged stage again: it starts after the merge and changes
+    /// the cluster's root.
     fn find_repair_branch(
         &self,
         history: &OverlayHistory<'_>,
@@ -226,7 +228,8 @@ impl<'a> IncidentSearch<'a> {
         Ok(records)
     }
 
-    /// Returns the incidents that were merged and removed again, except the `known` ones, each at its latest stage.
+    /// Returns the incidents that were merged and removed again, except the `known` ones, each at
+    /// its latest stage.
     pub(super) fn find_removed(
         &self,
         known: &BTreeSet<RecordKey>,

@@ -1,4 +1,5 @@
-//! Summarizes which stages of one incident are proposed and which are merged, across all of its clusters.
+//! Summarizes which stages of one incident are proposed and which are merged, across all of its
+//! clusters.
 
 use anyhow::Context as _;
 

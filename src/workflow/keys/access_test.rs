@@ -1,4 +1,5 @@
-//! Tests a key in every S3 folder that it needs, and repairs the policy of a key that leeward generated.
+//! Tests a key in every S3 folder that it needs, and repairs the policy of a key that leeward
+//! generated.
 
 use super::extra_folders::{FolderPurpose, RequiredFolder};
 use super::{KeyAction, KeyContext};
@@ -40,7 +41,8 @@ impl FolderTest {
             .any(|call| call.denial_code().is_some())
     }
 
-    /// Returns whether nothing but `HeadBucket` is refused. An older MinIO needs a wider policy for that call.
+    /// Returns whether nothing but `HeadBucket` is refused. An older MinIO needs a wider policy for
+    /// that call.
     fn lacks_only_head(&self) -> bool {
         self.is_refused()
             && self
@@ -72,7 +74,8 @@ impl KeyContext<'_> {
         Ok(tests)
     }
 
-    /// Grants a generated key the permissions that it lacks, and updates `tests`. Returns notes for the user.
+    /// Grants a generated key the permissions that it lacks, and updates `tests`. Returns notes for
+    /// the user.
     pub(super) fn repair_policy(
         &self,
         keys: &S3Credentials,

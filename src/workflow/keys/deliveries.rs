@@ -1,7 +1,8 @@
 //! Plans the deliveries of a new key: the shell commands that store it in each Secret.
 //!
-//! A Secret from Git gets one delivery for each source file. Any other Secret gets one for each site.
-//! A *site* is a Kubernetes API server, and a *root* is a folder in Git that is deployed to one.
+//! A Secret from Git gets one delivery for each source file. Any other Secret gets one for each
+//! site. A *site* is a Kubernetes API server, and a *root* is a folder in Git that is deployed to
+//! one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -103,7 +104,8 @@ impl KeyContext<'_> {
     }
 
     /// Returns the kubeconfig context for a cluster's commands, or `Unknown` if a guess could send
-    /// the key to the wrong site. `has_several_roots` is whether several roots have no configured context.
+    /// the key to the wrong site. `has_several_roots` is whether several roots have no configured
+    /// context.
     fn choose_context<'a>(
         &'a self,
         git: &'a GitState,
@@ -145,7 +147,8 @@ impl KeyContext<'_> {
     }
 }
 
-/// Withholds commands that would seal one Secret of one file in different ways: only the last site could decrypt it.
+/// Withholds commands that would seal one Secret of one file in different ways: only the last site
+/// could decrypt it.
 fn withhold_competing_seals(deliveries: &mut [Delivery]) {
     let mut by_file: BTreeMap<_, Vec<&mut Delivery>> = BTreeMap::new();
     for delivery in deliveries

@@ -1,7 +1,8 @@
 //! Finds the S3 folders that a key needs in addition to those of the storages in Git.
 //!
-//! The operator restores and deletes a Backup at the location in its status, but with the current Secret. So the key needs
-//! the folders of earlier Backups. It also needs those to which `leeward backups --copy-to` writes.
+//! The operator restores and deletes a Backup at the location in its status, but with the current
+//! Secret. So the key needs the folders of earlier Backups. It also needs those to which
+//! `leeward backups --copy-to` writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,7 +49,8 @@ pub(super) struct ExtraFolders {
 }
 
 impl ExtraFolders {
-    /// Collects the folders. A Secret that holds one of `access_keys` counts like those that get the new key.
+    /// Collects the folders. A Secret that holds one of `access_keys` counts like those that get
+    /// the new key.
     pub(super) fn find(
         git: &GitState,
         scope: &KeyScope,

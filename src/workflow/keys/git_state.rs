@@ -1,4 +1,5 @@
-//! Reads everything that the key workflow needs from Git: the clusters, their sites and the sources of their Secrets.
+//! Reads everything that the key workflow needs from Git: the clusters, their sites and the sources
+//! of their Secrets.
 //!
 //! A *site* is a Kubernetes API server, and a *root* is a kustomization that is deployed to one.
 

@@ -1,5 +1,5 @@
-//! Reads and writes the key file (`--credentials`): `NAME=VALUE` lines with the new key, its expiry date and the old
-//! access keys that it replaces.
+//! Reads and writes the key file (`--credentials`): `NAME=VALUE` lines with the new key, its expiry
+//! date and the old access keys that it replaces.
 //!
 //! The file is created with mode 0600, and never in a location where Git could commit it.
 
@@ -132,7 +132,8 @@ fn parse_old_key(line: &str) -> Option<SecretString> {
     (!value.is_empty()).then(|| value.into())
 }
 
-/// Generates a random key and writes it to a new file, together with the old access keys and the expiry date.
+/// Generates a random key and writes it to a new file, together with the old access keys and the
+/// expiry date.
 ///
 /// # Errors
 /// Refuses a path that Git could commit.
@@ -183,7 +184,8 @@ pub(super) fn generate(
         .map_err(Into::into)
 }
 
-/// Creates a file that only its owner can read. Replaces only an empty file, and leaves no partial one after an error.
+/// Creates a file that only its owner can read. Replaces only an empty file, and leaves no partial
+/// one after an error.
 fn create_private_file(path: &Path, text: &str) -> std::io::Result<()> {
     if path
         .symlink_metadata()

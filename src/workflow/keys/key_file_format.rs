@@ -1,7 +1,7 @@
 //! Checks the format of a key file before leeward prints shell commands that read it.
 //!
-//! Those commands use `grep` and `sed`, which understand only plain `NAME=VALUE` lines. leeward accepts more formats, so
-//! the commands could otherwise store a different key than the tested one.
+//! Those commands use `grep` and `sed`, which understand only plain `NAME=VALUE` lines. leeward
+//! accepts more formats, so the commands could otherwise store a different key than the tested one.
 
 use std::path::Path;
 
@@ -10,7 +10,8 @@ use secrecy::ExposeSecret as _;
 use crate::publish::KEY_FIELDS;
 use crate::s3::S3Credentials;
 
-/// Checks that the printed commands would store exactly `keys`. The error says what to change in the file.
+/// Checks that the printed commands would store exactly `keys`. The error says what to change in
+/// the file.
 pub(super) fn check(file: &Path, keys: &S3Credentials) -> Result<(), String> {
     // A pipe is empty when it is read again, and `/dev/stdin` is another file for each process.
     let can_be_read_again = file.canonicalize().is_ok_and(|path| {

@@ -1,4 +1,5 @@
-//! Reads the clusters that use a key, each from its own API server. Secrets are read by name, and only on request.
+//! Reads the clusters that use a key, each from its own API server. Secrets are read by name, and
+//! only on request.
 //!
 //! One cluster in Git can be deployed to several API servers, called sites. It counts as read only
 //! if all its deployments were found, because a missed one may still use the old key.
@@ -31,7 +32,8 @@ pub(super) struct DeployedCluster {
     pub(super) client: Rc<KubeClient>,
     pub(super) state: ClusterState,
     pub(super) spec: BackupSpec,
-    /// All Backups of the namespace: those of other and of deleted clusters can name the same Secret.
+    /// All Backups of the namespace: those of other and of deleted clusters can name the same
+    /// Secret.
     pub(super) backups: Vec<BackupObject>,
     /// The names of the Secrets that get the new key.
     pub(super) rotated_secrets: BTreeSet<String>,
@@ -106,13 +108,15 @@ struct ClusterReader<'a> {
     git: &'a GitState,
     endpoint: &'a str,
     clients: BTreeMap<Option<String>, Rc<KubeClient>>,
-    /// The UIDs of the cluster objects that were counted already. Two contexts can lead to one API server.
+    /// The UIDs of the cluster objects that were counted already. Two contexts can lead to one API
+    /// server.
     seen_uids: BTreeSet<String>,
     live: LiveClusters,
 }
 
 impl ClusterReader<'_> {
-    /// Looks for a cluster on each API server that may run it, and records the result in `self.live`.
+    /// Looks for a cluster on each API server that may run it, and records the result in
+    /// `self.live`.
     fn read_cluster(
         &mut self,
         id: &ClusterId,
@@ -181,7 +185,8 @@ impl ClusterReader<'_> {
         if let Err(reason) = completeness {
             self.live.unread.insert(id.clone(), reason);
         } else {
-            // Unidentified clusters were not counted, but may be further deployments that Git does not show.
+            // Unidentified clusters were not counted, but may be further deployments that Git does
+            // not show.
             found.append(&mut unidentified);
         }
 
@@ -215,7 +220,8 @@ impl ClusterReader<'_> {
         }))
     }
 
-    /// Returns the API servers that may run a cluster. The current context counts only with `--kubeconfig`.
+    /// Returns the API servers that may run a cluster. The current context counts only with
+    /// `--kubeconfig`.
     fn candidate_servers(&self, id: &ClusterId) -> Vec<KubeOptions> {
         let contexts = if self.request.contexts.is_empty() {
             vec![None]

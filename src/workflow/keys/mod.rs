@@ -1,7 +1,7 @@
 //! Replaces the S3 access key of a backup storage. This takes two runs:
 //!
-//! 1. [`KeyAction::Provide`] creates a key on MinIO or takes the user's, tests it in every folder that backups need, and
-//!    reports the commands that store it in the clusters' Secrets.
+//! 1. [`KeyAction::Provide`] creates a key on MinIO or takes the user's, tests it in every folder
+//!    that backups need, and reports the commands that store it in the clusters' Secrets.
 //! 2. [`KeyAction::Revoke`] disables the old key, once no cluster uses it.
 //!
 //! The key file connects the two runs: it holds the new key and names the old ones.

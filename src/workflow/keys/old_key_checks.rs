@@ -1,4 +1,5 @@
-//! Checks that no Secret, running Backup or binlog collector still uses an old key, before that key is revoked.
+//! Checks that no Secret, running Backup or binlog collector still uses an old key, before that key
+//! is revoked.
 //!
 //! A cluster or Secret that could not be read may use any key, so it fails the check.
 
@@ -25,10 +26,12 @@ use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
 const COLLECTOR_CONTAINER: &str = "pitr";
 
 impl KeyContext<'_> {
-    /// Checks that no cluster uses an old key. Returns `NAMESPACE/NAME` of each Secret that was read.
+    /// Checks that no cluster uses an old key. Returns `NAMESPACE/NAME` of each Secret that was
+    /// read.
     ///
     /// # Errors
-    /// Refuses if a Secret, an unfinished Backup or the binlog collector has the old key, or may have it.
+    /// Refuses if a Secret, an unfinished Backup or the binlog collector has the old key, or may
+    /// have it.
     pub(super) fn check_clusters(
         &self,
         old_keys: &[SecretString],
@@ -98,7 +101,8 @@ impl KeyContext<'_> {
         Ok(())
     }
 
-    /// Refuses a live Secret that is unreadable, has an old key, or has a damaged copy of the new one.
+    /// Refuses a live Secret that is unreadable, has an old key, or has a damaged copy of the new
+    /// one.
     fn check_secrets(
         &self,
         cluster: &DeployedCluster,
@@ -160,7 +164,8 @@ impl KeyContext<'_> {
         Err(refused(message).hint(hint))
     }
 
-    /// Refuses while the binlog collector is older than its Secret, which it reads only at its start.
+    /// Refuses while the binlog collector is older than its Secret, which it reads only at its
+    /// start.
     fn check_collector(&self, cluster: &DeployedCluster) -> Result<(), Failure> {
         let secret_name = cluster
             .spec

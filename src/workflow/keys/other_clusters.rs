@@ -16,14 +16,16 @@ pub(super) struct OtherCluster {
     pub(super) description: String,
     /// The backup settings, if they can be read.
     pub(super) backup: Option<BackupSpec>,
-    /// Whether an input that leeward cannot read, such as Helm values in a Secret, may change `backup`.
+    /// Whether an input that leeward cannot read, such as Helm values in a Secret, may change
+    /// `backup`.
     pub(super) has_unread_input: bool,
     pub(super) reach: SecretReach,
 }
 
 /// The selectable clusters with which an [`OtherCluster`] may share a Secret.
 pub(super) enum SecretReach {
-    /// The clusters of the root of which it is a further installation. `--revoke` can find it through them.
+    /// The clusters of the root of which it is a further installation. `--revoke` can find it
+    /// through them.
     Root(RepoPath),
     /// The clusters in this namespace, or all clusters if the namespace is unknown.
     Namespace(Option<String>),

@@ -1,7 +1,7 @@
 //! Creates a key if the key file has none, tests it, and reports how to store it in the Secrets.
 //!
-//! A new key is written to the file before the server gets it, so running the same command again completes an
-//! interrupted run.
+//! A new key is written to the file before the server gets it, so running the same command again
+//! completes an interrupted run.
 
 use jiff::SignedDuration;
 use jiff::tz::TimeZone;
@@ -100,7 +100,8 @@ impl KeyContext<'_> {
         Ok(KeyOutcome { report, notes })
     }
 
-    /// Adds the access keys that `--read-secrets` found to the key file. The error is a note for the user.
+    /// Adds the access keys that `--read-secrets` found to the key file. The error is a note for
+    /// the user.
     fn record_old_keys(&self, new_key: &S3Credentials) -> Result<(), String> {
         let path = &self.request.key_file;
         let recorded = key_file::recorded_old_keys(path);
@@ -193,7 +194,8 @@ impl KeyContext<'_> {
             .and_then(|day| day.to_zoned(TimeZone::UTC).ok())
             .map(|start| start.timestamp());
 
-        // Start with the narrow policy. `repair_policy` widens it if the server turns out to be old.
+        // Start with the narrow policy. `repair_policy` widens it if the server turns out to be
+        // old.
         let is_old_server = false;
         self.connect_admin()?.create_key(
             keys,

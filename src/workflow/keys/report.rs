@@ -35,10 +35,11 @@ impl KeyContext<'_> {
         }
     }
 
-    /// Returns the command that moves backups to the target, or that rotates the key of an existing storage.
+    /// Returns the command that moves backups to the target, or that rotates the key of an existing
+    /// storage.
     ///
-    /// Each backup pod reads the Secret anew. So a rotation is needed only to restart a binlog collector, or to record
-    /// the key's expiry date in Git.
+    /// Each backup pod reads the Secret anew. So a rotation is needed only to restart a binlog
+    /// collector, or to record the key's expiry date in Git.
     fn propose_command(&self) -> Option<SuggestedCommand> {
         let request = self.request;
         let expiry = key_file::read_expiry(&request.key_file);

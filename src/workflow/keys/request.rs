@@ -13,7 +13,8 @@ pub(crate) struct KeyRequest {
     pub(crate) clusters: Vec<String>,
     /// The file that holds the new key, or receives it.
     pub(crate) key_file: PathBuf,
-    /// The file with the keys of a MinIO administrator. Without it, they are taken from the environment.
+    /// The file with the keys of a MinIO administrator. Without it, they are taken from the
+    /// environment.
     pub(crate) admin_key_file: Option<PathBuf>,
     /// The days until a created key expires.
     pub(crate) lifetime_days: Option<u16>,
@@ -25,10 +26,12 @@ pub(crate) struct KeyRequest {
     /// The kubeconfig contexts in which to look for clusters that have none in `leeward.yaml`.
     pub(crate) contexts: Vec<String>,
     pub(crate) kubeconfig: Option<PathBuf>,
-    /// Whether to read the current access keys from the live Secrets, so that they can be revoked later.
+    /// Whether to read the current access keys from the live Secrets, so that they can be revoked
+    /// later.
     pub(crate) reads_current_keys: bool,
     pub(crate) repository: RepositoryOptions,
-    /// The flags of a suggested `leeward key` that repeats this request with [`KeyAction::Provide`].
+    /// The flags of a suggested `leeward key` that repeats this request with
+    /// [`KeyAction::Provide`].
     pub(crate) provide_flags: Arguments,
     /// The flags that pass the repository and the target on to a suggested `leeward propose`.
     pub(crate) propose_flags: Arguments,
@@ -59,7 +62,8 @@ pub(crate) enum KeyStorage {
     Existing(Option<String>),
     /// A target in `leeward.yaml`.
     ConfiguredTarget(String),
-    /// A bucket that Git does not mention yet. `url` has the form `https://HOST[:PORT]/BUCKET[/PREFIX]`.
+    /// A bucket that Git does not mention yet. `url` has the form
+    /// `https://HOST[:PORT]/BUCKET[/PREFIX]`.
     NewTarget {
         name: String,
         url: String,

@@ -1,5 +1,5 @@
-//! Disables an old key once the new one works and nothing depends on the old one. A key counts as disabled only after the
-//! storage has refused it.
+//! Disables an old key once the new one works and nothing depends on the old one. A key counts as
+//! disabled only after the storage has refused it.
 
 use secrecy::SecretString;
 
@@ -37,8 +37,8 @@ impl KeyContext<'_> {
             .into());
         }
 
-        // The clusters are checked first, because testing the key could use up the deadline of their
-        // connections. Their error is raised second, because a broken new key matters more.
+        // The clusters are checked first, because testing the key could use up the deadline of
+        // their connections. Their error is raised second, because a broken new key matters more.
         let checked_secrets = self.check_clusters(&old_keys, &new_key);
         let mut report = self.require_working(&new_key)?;
         report.secrets = checked_secrets?;
@@ -107,7 +107,8 @@ impl KeyContext<'_> {
         })
     }
 
-    /// Returns the accounts of the old keys that still work. All are checked before the first one is disabled.
+    /// Returns the accounts of the old keys that still work. All are checked before the first one
+    /// is disabled.
     fn find_accounts<'k>(
         &self,
         old_keys: &'k [SecretString],

@@ -1,7 +1,8 @@
 //! The scope of a key: the clusters that will use it and the S3 folders in which it has to work.
 //!
-//! A folder that is missing here is missing in the key's policy, which would break its backups. So the scope covers
-//! every storage that shares a Secret with a selected one, and records each cluster that could not be checked.
+//! A folder that is missing here is missing in the key's policy, which would break its backups. So
+//! the scope covers every storage that shares a Secret with a selected one, and records each
+//! cluster that could not be checked.
 
 use std::collections::BTreeMap;
 
@@ -65,7 +66,8 @@ impl KeyScope {
         )
     }
 
-    /// Adds the storages that share a Secret with the selected ones. If one is on another server, the Secret has a conflict.
+    /// Adds the storages that share a Secret with the selected ones. If one is on another server,
+    /// the Secret has a conflict.
     pub(super) fn add_sharing_storages(&mut self, git: &GitState) -> Result<(), Failure> {
         let selected = self.clusters.clone();
         // The index of each cluster in `self.clusters`.
@@ -122,7 +124,8 @@ impl KeyScope {
     }
 
     /// Takes account of a cluster that `--cluster` cannot select, such as one from Helm. Adds its
-    /// folders if it may share a Secret, and adds it to `unchecked` if it may use the key unnoticed.
+    /// folders if it may share a Secret, and adds it to `unchecked` if it may use the key
+    /// unnoticed.
     pub(super) fn add_other_cluster(&mut self, other: &OtherCluster) {
         let name = &other.description;
         let Some(backup) = &other.backup else {
@@ -182,8 +185,8 @@ impl KeyScope {
     }
 }
 
-/// Returns the folders to which a storage writes. There can be two, because the binlog collector ignores `s3.prefix`
-/// (docs/operator.md 12.1).
+/// Returns the folders to which a storage writes. There can be two, because the binlog collector
+/// ignores `s3.prefix` (docs/operator.md 12.1).
 pub(super) fn storage_locations(
     storage: &Storage,
     backup: &BackupSpec,

@@ -20,7 +20,8 @@ use crate::workflow::declared_clusters::DeclaredClusters;
 use crate::workflow::files::read_ca_file;
 use crate::workflow::recovery::{select_one_cluster, storages_in_use};
 
-/// Returns the scope of the key, and the state of Git. A [`KeyStorage::NewTarget`] needs no repository.
+/// Returns the scope of the key, and the state of Git. A [`KeyStorage::NewTarget`] needs no
+/// repository.
 ///
 /// # Errors
 /// Refuses a storage that is unknown or not on S3.
@@ -177,8 +178,9 @@ fn scope_of_storage(
     Ok(scope)
 }
 
-/// Returns the storages on `endpoint` that have the same Secret as the storage `name`. If the cluster has no such
-/// storage, the first one on that endpoint takes its role, preferably one in use.
+/// Returns the storages on `endpoint` that have the same Secret as the storage `name`. If the
+/// cluster has no such storage, the first one on that endpoint takes its role, preferably one in
+/// use.
 fn storages_sharing_key(spec: &BackupSpec, name: &str, endpoint: &str) -> Vec<Storage> {
     let on_endpoint = || {
         spec.storages

@@ -1,4 +1,5 @@
-//! Finds every storage that gets the new key because it shares a Secret, or the Secret's source, with a selected one.
+//! Finds every storage that gets the new key because it shares a Secret, or the Secret's source,
+//! with a selected one.
 //!
 //! The *source* is what defines the Secret in Git, such as a sealed Secret. One source can supply
 //! the Secrets of several clusters.
@@ -28,7 +29,8 @@ pub(super) struct SecretReader<'a> {
     source: Option<String>,
 }
 
-/// Returns groups of storages that always have the same key. Each group has at least one of the selected storages.
+/// Returns groups of storages that always have the same key. Each group has at least one of the
+/// selected storages.
 pub(super) fn find_groups<'a>(
     git: &'a GitState,
     selected: &'a [ScopedCluster],

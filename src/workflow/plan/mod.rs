@@ -1,4 +1,5 @@
-//! Reports the changes, risks and files of a recovery without committing it. Only the optional output folder is written.
+//! Reports the changes, risks and files of a recovery without committing it. Only the optional
+//! output folder is written.
 
 use std::path::{Path, PathBuf};
 
@@ -49,7 +50,8 @@ pub fn run(
             .insert(0, Finding::note("config-uncommitted", message));
     }
 
-    // `proven` holds the files that were built and found to match the plan. A refused plan has none.
+    // `proven` holds the files that were built and found to match the plan. A refused plan has
+    // none.
     let Some(proven) = &recovery.proven else {
         return Ok(RecoveryOutcome::new(
             report,
@@ -93,7 +95,8 @@ pub fn run(
     ))
 }
 
-/// Reads the work tree's `leeward.yaml` if it is not committed, so that users can try a configuration first.
+/// Reads the work tree's `leeward.yaml` if it is not committed, so that users can try a
+/// configuration first.
 fn read_uncommitted_config(repository: &Repository) -> anyhow::Result<Option<ConfigFile>> {
     let base = repository.base(None)?;
     let Some(path) = uncommitted_config(repository, &repository.tree(&base.commit)?)? else {

@@ -2,8 +2,8 @@
 //!
 //! A root is a deployed folder, and its owner is the Flux or Argo CD object that deploys it.
 //!
-//! A root that fails to build in either revision is left out with a warning. Otherwise it would look as if all of
-//! its objects were created or deleted.
+//! A root that fails to build in either revision is left out with a warning. Otherwise it would
+//! look as if all of its objects were created or deleted.
 
 use std::collections::BTreeSet;
 use std::panic::resume_unwind;
@@ -101,8 +101,8 @@ impl<'a> DiscoveredChanges<'a> {
         })
     }
 
-    /// Returns the reads that can start before the roots are built: their Flux or Argo CD objects, and the operator's
-    /// schemas if a root may contain a database cluster.
+    /// Returns the reads that can start before the roots are built: their Flux or Argo CD objects,
+    /// and the operator's schemas if a root may contain a database cluster.
     pub(super) fn prefetch(&self, previews_all_roots: bool) -> Prefetch {
         let mut prefetch = Prefetch::default();
         if previews_all_roots {
@@ -229,7 +229,8 @@ impl BuiltChanges {
     }
 }
 
-/// Runs `background` on a new thread with its own handle to the repository, and `foreground` on this thread.
+/// Runs `background` on a new thread with its own handle to the repository, and `foreground` on
+/// this thread.
 fn run_in_parallel<T: Send, U>(
     repository: &Repository,
     background: impl FnOnce(&Repository) -> T + Send,
@@ -286,8 +287,8 @@ fn check_newer_base(
 fn update_branch_hint(repository: &Repository, head: &Base, tip: &Base) -> Hint {
     let segments: Vec<&str> = head.name.split('/').collect();
     if let [.., "leeward", incident, "protect"] = segments[..] {
-        // leeward's own branch is updated by proposing again. `git merge` would conflict if the base
-        // has opened another incident in the same root.
+        // leeward's own branch is updated by proposing again. `git merge` would conflict if the
+        // base has opened another incident in the same root.
         return SuggestedCommand::leeward(Subcommand::Propose)
             .flag("--incident", incident)
             .into();

@@ -1,4 +1,5 @@
-//! Reads live objects from saved `kubectl get` output: YAML or JSON, as one object, a `List` or a stream.
+//! Reads live objects from saved `kubectl get` output: YAML or JSON, as one object, a `List` or a
+//! stream.
 //!
 //! An object that is missing from the files counts as not read. It may still exist in the cluster.
 
@@ -21,7 +22,8 @@ const MAX_FILE_MIB: u64 = 256;
 const MAX_FILE_BYTES: u64 = MAX_FILE_MIB * 1024 * 1024;
 
 pub(super) struct LiveFiles {
-    /// The key has no API version, because `kubectl` may print any version that the API server serves.
+    /// The key has no API version, because `kubectl` may print any version that the API server
+    /// serves.
     objects: BTreeMap<UnversionedKey<String>, Value>,
     /// The name of this source in the report.
     pub(super) name: String,
@@ -54,7 +56,8 @@ impl LiveFiles {
             return ReadResult::Unread(not_in_files_error(id));
         };
         let mut found = found.clone();
-        // All API versions of the operator's kinds are equivalent, and `kubectl` prints the preferred one.
+        // All API versions of the operator's kinds are equivalent, and `kubectl` prints the
+        // preferred one.
         if id.group == PXC_GROUP {
             found["apiVersion"] = id.api_version().into();
         }
@@ -175,7 +178,8 @@ fn without_resource_version(object: &Value) -> Value {
     object
 }
 
-/// Parses JSON or YAML. JSON is valid YAML, but is tried first to avoid the size limits of the YAML parser.
+/// Parses JSON or YAML. JSON is valid YAML, but is tried first to avoid the size limits of the YAML
+/// parser.
 fn parse_documents(text: &str) -> Result<Vec<Value>, Failure> {
     if text.trim_start().starts_with(['{', '[']) {
         let json = serde_json::Deserializer::from_str(text)

@@ -1,8 +1,9 @@
 //! Reads the live state that a preview needs from one site (API server), and predicts what will
 //! happen there to the objects of each changed root (deployed folder).
 //!
-//! The first batch of requests covers the roots' objects, their schemas, and the Flux and Argo CD objects declared in
-//! Git. Later batches follow references in the responses. Server-side dry runs come last.
+//! The first batch of requests covers the roots' objects, their schemas, and the Flux and Argo CD
+//! objects declared in Git. Later batches follow references in the responses. Server-side dry runs
+//! come last.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::resume_unwind;
@@ -62,7 +63,8 @@ impl LiveReader {
     /// Returns a preview of each root, and the findings about the whole site.
     ///
     /// # Errors
-    /// Fails if all roots belong to other sites, or if no random key for the digests of Secrets can be generated.
+    /// Fails if all roots belong to other sites, or if no random key for the digests of Secrets can
+    /// be generated.
     pub(super) fn preview_roots(
         &mut self,
         mut changed: Vec<ChangedRoot>,
@@ -70,7 +72,8 @@ impl LiveReader {
     ) -> anyhow::Result<(Vec<RootPreview>, Vec<Finding>)> {
         self.source.restart_timeout();
         self.read_root_objects(&mut changed);
-        // The labels and annotations of the live objects can point to controllers that Git does not declare.
+        // The labels and annotations of the live objects can point to controllers that Git does not
+        // declare.
         self.read_missing(
             changed
                 .iter()
@@ -120,13 +123,15 @@ impl LiveReader {
             preview_among(built, controller, &live, &options, &shared)
         });
 
-        // The process exits soon, and freeing all these JSON values would take a tenth of its run time.
+        // The process exits soon, and freeing all these JSON values would take a tenth of its run
+        // time.
         std::mem::forget(shared);
         std::mem::forget((changed, controllers, live));
         Ok((roots, findings))
     }
 
-    /// Resolves the namespaces of the roots' objects, and reads them with their controllers and schemas.
+    /// Resolves the namespaces of the roots' objects, and reads them with their controllers and
+    /// schemas.
     fn read_root_objects(&mut self, changed: &mut [ChangedRoot]) {
         let ids: BTreeSet<ObjectId> = changed
             .iter()
@@ -182,7 +187,8 @@ impl LiveReader {
         self.documents.extend(documents);
     }
 
-    /// Adds the schemas that the roots need to the live state. Returns a note for each one that could not be read.
+    /// Adds the schemas that the roots need to the live state. Returns a note for each one that
+    /// could not be read.
     fn store_schemas(&mut self, changed: &[ChangedRoot]) -> Vec<Finding> {
         let mut findings = Vec::new();
         for version in api_versions_to_read(changed) {

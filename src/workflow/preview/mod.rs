@@ -1,7 +1,8 @@
 //! Predicts how merging a change will affect the live cluster, without writing anything.
 //!
-//! The workflow finds the roots (deployed folders) that differ between the base and head revisions, builds both
-//! versions, and reads the live objects. [`crate::preview`] then computes the prediction.
+//! The workflow finds the roots (deployed folders) that differ between the base and head revisions,
+//! builds both versions, and reads the live objects. [`crate::preview`] then computes the
+//! prediction.
 
 mod changes;
 mod live_files;
@@ -30,7 +31,8 @@ use sites::SitePreviewer;
 
 pub struct PreviewOutcome {
     pub report: PreviewReport,
-    /// The reason why the report is partial: a site could not be read, or a root could not be built.
+    /// The reason why the report is partial: a site could not be read, or a root could not be
+    /// built.
     pub failure: Option<Failure>,
     /// Notes about the kustomize implementation that built the roots.
     pub notes: Vec<String>,
@@ -57,8 +59,8 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     let builder = request.build.create_builder();
     let discovered = DiscoveredChanges::discover(repository, &revisions, request.restrictor)?;
 
-    // Contexts come from the base branch, so that a pull request cannot redirect its own preview. An invalid
-    // `leeward.yaml` must not block the pull request that repairs it.
+    // Contexts come from the base branch, so that a pull request cannot redirect its own preview.
+    // An invalid `leeward.yaml` must not block the pull request that repairs it.
     let base_tip = revisions.newer_base.as_ref().unwrap_or(&revisions.base);
     let base_tree = repository.tree(&base_tip.commit)?;
     let reads_server = request.live.files.is_empty();

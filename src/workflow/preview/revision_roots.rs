@@ -58,7 +58,8 @@ impl RevisionRoots {
 
     /// Makes the plain folders of this revision comparable with the roots of the other one.
     ///
-    /// Adding or removing a kustomization changes which folders are roots. That must not look like objects that come or go.
+    /// Adding or removing a kustomization changes which folders are roots. That must not look like
+    /// objects that come or go.
     pub(super) fn align_plain_roots(
         &mut self,
         other: &Self,
@@ -117,7 +118,8 @@ impl RevisionRoots {
         }
     }
 
-    /// Adds the plain folders without a known controller that only the other revision takes for roots.
+    /// Adds the plain folders without a known controller that only the other revision takes for
+    /// roots.
     fn add_unowned_plain_roots(&mut self, other: &Self, tree: &Tree<'_>) -> anyhow::Result<()> {
         let is_missing = |root: &&Root| {
             root.owner.is_none()
@@ -187,7 +189,8 @@ impl RevisionRoots {
             .any(mentions_kind)
     }
 
-    /// Returns one build result for each path. A root that is missing from this revision has no objects.
+    /// Returns one build result for each path. A root that is missing from this revision has no
+    /// objects.
     ///
     /// # Errors
     /// Fails when the revision cannot be read any more.
@@ -221,7 +224,8 @@ impl RevisionRoots {
     }
 }
 
-/// Returns the files that the root's build reads, and those that declare its Flux or Argo CD objects.
+/// Returns the files that the root's build reads, and those that declare its Flux or Argo CD
+/// objects.
 fn find_inputs(tree: &Tree<'_>, root: &Root) -> RootInputs {
     let owners = root.owners().map(|owner| owner.file.clone());
     let files = match &root.kustomization {

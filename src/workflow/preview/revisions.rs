@@ -15,7 +15,8 @@ pub(super) struct Revisions {
 }
 
 /// # Errors
-/// Fails if a revision is missing. Without an explicit base, also fails if there is nothing to merge.
+/// Fails if a revision is missing. Without an explicit base, also fails if there is nothing to
+/// merge.
 pub(super) fn resolve_revisions(
     repository: &Repository,
     request: &PreviewRequest,
@@ -27,7 +28,8 @@ pub(super) fn resolve_revisions(
         .as_ref()
         .is_none_or(|commit| *commit == head.commit);
     if request.repository.base.is_some() && has_nothing_to_merge {
-        // Nothing can be merged into the base that the user chose, so compare the revisions directly.
+        // Nothing can be merged into the base that the user chose, so compare the revisions
+        // directly.
         return Ok(Revisions {
             base: tip,
             head,

@@ -121,7 +121,8 @@ impl LiveSource {
     }
 }
 
-/// An object is cluster-scoped if its kind is known to be, or if the files have it without a namespace.
+/// An object is cluster-scoped if its kind is known to be, or if the files have it without a
+/// namespace.
 fn scope_in_files(files: &LiveFiles, id: &ObjectId) -> ResourceScope {
     let is_cluster_scoped = Gvk::new(&id.api_version(), &id.kind).is_cluster_scoped()
         || matches!(

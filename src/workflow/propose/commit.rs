@@ -40,10 +40,12 @@ pub(super) fn proposal_branch(recovery: &Recovery) -> String {
     branch_name(recovery.plan.incident.as_str(), recovery.plan.stage)
 }
 
-/// Commits a recovery, unless it is already proposed or merged. Returns `None` if its plan is refused.
+/// Commits a recovery, unless it is already proposed or merged. Returns `None` if its plan is
+/// refused.
 ///
 /// # Errors
-/// Refuses to change a branch that another proposal builds on, and to commit a tree that differs from the plan.
+/// Refuses to change a branch that another proposal builds on, and to commit a tree that differs
+/// from the plan.
 pub(super) fn commit_recovery(
     repository: &Repository,
     recovery: &Recovery,
@@ -120,8 +122,9 @@ pub(super) fn commit_recovery(
     }
 }
 
-/// Refuses to merge `base` into a branch whose open pull request targets another base, because the pull request would
-/// then contain all of `base`. Errors of the forge are ignored here; updating the pull request reports them later.
+/// Refuses to merge `base` into a branch whose open pull request targets another base, because the
+/// pull request would then contain all of `base`. Errors of the forge are ignored here; updating
+/// the pull request reports them later.
 fn check_pull_request_base(
     remote: &Remote<'_>,
     push: &PushOptions,

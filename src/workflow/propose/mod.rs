@@ -54,7 +54,8 @@ fn commit_locally(
         now,
     )?;
 
-    // Build the report last: it lists every builder that was used, and committing may run more builds.
+    // Build the report last: it lists every builder that was used, and committing may run more
+    // builds.
     let mut report = build_report(&recovery, request);
     report.proposal = committed.map(|committed| committed.proposal);
     report.next = match report
@@ -90,7 +91,8 @@ fn publish(
 ) -> anyhow::Result<RecoveryOutcome> {
     let remote = repository.open_remote(push.remote.as_deref(), push.timeout)?;
 
-    // The plan starts from the remote's state, but the commands in the report repeat the user's own `--base`.
+    // The plan starts from the remote's state, but the commands in the report repeat the user's own
+    // `--base`.
     let requested_base = request.repository.base.take();
     request.repository.base = Some(resolve_remote_base(
         &remote,

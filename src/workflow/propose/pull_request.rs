@@ -1,6 +1,7 @@
 //! Opens or updates the pull request of a pushed proposal.
 //!
-//! A closed pull request stays closed unless the user asks to reopen it. If the forge fails, the branch stays pushed.
+//! A closed pull request stays closed unless the user asks to reopen it. If the forge fails, the
+//! branch stays pushed.
 
 use super::commit::proposal_branch;
 use super::{PullRequestOptions, PushOptions};
@@ -30,9 +31,11 @@ pub(super) struct PullRequestUpdate<'a> {
 }
 
 impl PullRequestUpdate<'_> {
-    /// Opens or updates the pull request and returns its state. If the base already has the change, only looks it up.
+    /// Opens or updates the pull request and returns its state. If the base already has the change,
+    /// only looks it up.
     ///
-    /// Records the pull request in `proposal`, or after an error the URL at which the user can open it.
+    /// Records the pull request in `proposal`, or after an error the URL at which the user can open
+    /// it.
     pub(super) fn apply(
         &self,
         proposal: &mut ProposalLine,
@@ -64,7 +67,8 @@ impl PullRequestUpdate<'_> {
             return Ok(pull.map(|pull| pull.state));
         }
 
-        // After a merge, another pull request is needed if there is a new commit or if the merge was reverted.
+        // After a merge, another pull request is needed if there is a new commit or if the merge
+        // was reverted.
         let content = self.build_content(&forge, base, notes);
         let reopen = self.options.reopen;
         let mut updated = forge.open_or_update(

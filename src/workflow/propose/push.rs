@@ -1,4 +1,5 @@
-//! Pushes a proposal. If the remote's base moves in the meantime, the recovery is planned and proven again on it.
+//! Pushes a proposal. If the remote's base moves in the meantime, the recovery is planned and
+//! proven again on it.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +26,8 @@ pub(super) struct PushResult {
     pub failure: Option<Failure>,
 }
 
-/// Returns the revision to plan on. A direct push starts from its destination, unless a base is requested.
+/// Returns the revision to plan on. A direct push starts from its destination, unless a base is
+/// requested.
 pub(super) fn resolve_remote_base(
     remote: &Remote<'_>,
     requested: Option<&str>,
@@ -38,7 +40,8 @@ pub(super) fn resolve_remote_base(
     remote.fetch_proposal_base(requested.or(destination.as_deref()))
 }
 
-/// Plans, commits and pushes a recovery. A refused plan or a failed push is returned in [`PushResult::failure`].
+/// Plans, commits and pushes a recovery. A refused plan or a failed push is returned in
+/// [`PushResult::failure`].
 pub(super) fn push_recovery(
     repository: &Repository,
     remote: &Remote<'_>,
@@ -132,7 +135,8 @@ fn branch_on_remote<'a>(remote: &Remote<'_>, revision: &'a str) -> Option<&'a st
     (branch != revision).then_some(branch)
 }
 
-/// Returns the inputs that must not change between attempts, because the result would be a different plan.
+/// Returns the inputs that must not change between attempts, because the result would be a
+/// different plan.
 fn plan_inputs(
     repository: &Repository,
     recovery: &Recovery,

@@ -42,7 +42,8 @@ impl ConfigFile {
     }
 }
 
-/// Returns the request's configuration, else that of the base, else an empty one. Warns if uncommitted edits are ignored.
+/// Returns the request's configuration, else that of the base, else an empty one. Warns if
+/// uncommitted edits are ignored.
 pub(crate) fn load_config(
     repository: &Repository,
     tree: &Tree<'_>,
@@ -69,7 +70,8 @@ pub fn read_committed_config(tree: &Tree<'_>) -> anyhow::Result<Option<Config>> 
     })?))
 }
 
-/// Returns `leeward.yaml` for a command that only shows live state. An invalid file is ignored, with a warning.
+/// Returns `leeward.yaml` for a command that only shows live state. An invalid file is ignored,
+/// with a warning.
 pub fn config_or_warning(tree: &Tree<'_>) -> (Config, Option<Finding>) {
     match read_committed_config(tree) {
         Ok(config) => (config.unwrap_or_default(), None),
@@ -118,7 +120,8 @@ pub fn config_text(tree: &Tree<'_>) -> anyhow::Result<Option<(&'static str, Stri
     )))
 }
 
-/// Returns the path of the work tree's `leeward.yaml` if it has uncommitted changes or is missing from the base.
+/// Returns the path of the work tree's `leeward.yaml` if it has uncommitted changes or is missing
+/// from the base.
 pub fn uncommitted_config(
     repository: &Repository,
     base: &Tree<'_>,
@@ -140,7 +143,8 @@ pub(crate) fn work_tree_config_with_target(
     config.targets.contains_key(target).then_some(path)
 }
 
-/// Returns the name and path of the work tree's `leeward.yaml`. The path is relative if it is in the current directory.
+/// Returns the name and path of the work tree's `leeward.yaml`. The path is relative if it is in
+/// the current directory.
 fn find_work_tree_config(repository: &Repository) -> Option<(&'static str, PathBuf)> {
     let work_tree = repository.work_tree()?;
     let name = config::CONFIG_FILE_NAMES

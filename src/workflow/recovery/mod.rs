@@ -5,7 +5,8 @@
 //! 1. `base` builds the roots (the deployed kustomizations) of the Git revision to start from.
 //! 2. `selection` decides on the clusters, the failed storage, the target and the incident.
 //! 3. `inputs` and `evidence` collect the data for the planner, [`crate::plan`].
-//! 4. `overlay` or `cleanup` renders the files and *proves* them: it builds the result and compares it with the plan.
+//! 4. `overlay` or `cleanup` renders the files and *proves* them: it builds the result and compares
+//!    it with the plan.
 //! 5. `checks` looks for effects on other clusters.
 //!
 //! Nothing is written. Kubernetes is read only if a context is given or configured.
@@ -125,7 +126,8 @@ pub struct Proven {
 
 /// Plans, renders and proves a recovery.
 ///
-/// If the planner refuses a cluster, the result is still `Ok`, so that the report can show the findings.
+/// If the planner refuses a cluster, the result is still `Ok`, so that the report can show the
+/// findings.
 pub fn recover(
     repository: &Repository,
     request: &RecoveryRequest,

@@ -1,4 +1,5 @@
-//! Spreads work on roots over the CPU cores. Each thread has its own repository handle and builder, with shared caches.
+//! Spreads work on roots over the CPU cores. Each thread has its own repository handle and builder,
+//! with shared caches.
 
 use std::num::NonZero;
 use std::panic::resume_unwind;
@@ -7,7 +8,8 @@ use std::thread;
 use crate::builder::Builder;
 use crate::git::{Base, Repository, Tree};
 
-/// Calls `work` with the tree of `base` for one chunk of `items` per core. Returns the results in the order of `items`.
+/// Calls `work` with the tree of `base` for one chunk of `items` per core. Returns the results in
+/// the order of `items`.
 pub(crate) fn map_in_parallel<T: Sync, R: Send>(
     repository: &Repository,
     base: &Base,

@@ -227,7 +227,8 @@ fn describe_files(proven: &Proven) -> Vec<FileLine> {
     proven.changes.iter().map(describe_file).collect()
 }
 
-/// Returns the failure for a refused plan. If only some clusters are refused, the hint proposes the others.
+/// Returns the failure for a refused plan. If only some clusters are refused, the hint proposes the
+/// others.
 pub fn plan_refusal(recovery: &Recovery, request: &RecoveryRequest) -> Option<Failure> {
     let plans = &recovery.plan.clusters;
     let first_refused = plans.iter().find(|plan| plan.is_refused())?;

@@ -2,7 +2,8 @@
 
 use crate::redact::redact_lines;
 
-/// Returns `text` on one line with secrets redacted. Control, zero-width and bidirectional characters become spaces.
+/// Returns `text` on one line with secrets redacted. Control, zero-width and bidirectional
+/// characters become spaces.
 pub(crate) fn sanitize_line(text: &str) -> String {
     redact_lines(text)
         .replace(is_invisible, " ")

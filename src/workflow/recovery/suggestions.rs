@@ -1,4 +1,5 @@
-//! The commands that a recovery suggests: variations of the current run, and the step after the merge.
+//! The commands that a recovery suggests: variations of the current run, and the step after the
+//! merge.
 
 use std::path::Path;
 
@@ -13,7 +14,8 @@ use crate::report::{ClusterFollowUp, FollowUp};
 use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::RepositoryOptions;
 
-/// The flags that repeat a request, except for `--repo`, `--base` and `--config`, which workflows may change.
+/// The flags that repeat a request, except for `--repo`, `--base` and `--config`, which workflows
+/// may change.
 #[derive(Default)]
 pub struct RecoveryFlags {
     /// The builder, the failed storage, the target and the incident.
@@ -82,7 +84,8 @@ impl RecoveryRequest {
     }
 }
 
-/// Returns the command to run once the stage is merged. A cluster that waits for a test backup comes first.
+/// Returns the command to run once the stage is merged. A cluster that waits for a test backup
+/// comes first.
 pub fn command_after_merge(recovery: &Recovery, request: &RecoveryRequest) -> Option<Hint> {
     let clusters = &recovery.plan.clusters;
     let waiting = clusters

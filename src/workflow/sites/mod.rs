@@ -1,7 +1,7 @@
 //! Finds the site, that is, the Kubernetes API server, that runs a cluster of the repository.
 //!
-//! Several sites can have a cluster with the same namespace and name. [`Fleet`] has the rules that tell them apart, and
-//! this module reads the objects that the rules need.
+//! Several sites can have a cluster with the same namespace and name. [`Fleet`] has the rules that
+//! tell them apart, and this module reads the objects that the rules need.
 
 mod observe;
 
@@ -13,7 +13,8 @@ use crate::model::config::Config;
 use crate::model::observed::ClusterState;
 pub use observe::{Observation, Observations, Unobserved, observe};
 
-/// Returns the access to a cluster's API server: its configured context, or else the one that the flags select.
+/// Returns the access to a cluster's API server: its configured context, or else the one that the
+/// flags select.
 pub fn access_for(config: &Config, id: &ClusterId, flags: &KubeOptions) -> KubeOptions {
     let context = config
         .context(id)
@@ -42,7 +43,8 @@ pub fn access_for_single(
     Ok(access_for(fleet.config(), id, flags))
 }
 
-/// Checks that `live`, which was read through `client`, is the cluster `id` and not one with the same name.
+/// Checks that `live`, which was read through `client`, is the cluster `id` and not one with the
+/// same name.
 pub fn check_identity(
     fleet: &Fleet,
     id: &ClusterId,
@@ -69,7 +71,8 @@ pub fn check_identity(
     )
 }
 
-/// Reads a cluster object. Returns `None` if it is absent or unreadable, which the caller's own reads then report.
+/// Reads a cluster object. Returns `None` if it is absent or unreadable, which the caller's own
+/// reads then report.
 pub fn find_live(client: &KubeClient, namespace: &str, name: &str) -> Option<ClusterState> {
     let wanted = observe::cluster_request(namespace, name);
     let (_, reading) = client.read(&[wanted]).pop_first()?;

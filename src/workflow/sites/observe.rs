@@ -1,4 +1,5 @@
-//! Reads clusters and their Backups, each from its own API server. A cluster that was not read is unknown, not empty.
+//! Reads clusters and their Backups, each from its own API server. A cluster that was not read is
+//! unknown, not empty.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -203,7 +204,8 @@ impl SiteReader<'_> {
         }
 
         let backups = match (&state, backup_list) {
-            // Without an identified cluster object, the Backups could belong to another cluster with the same name.
+            // Without an identified cluster object, the Backups could belong to another cluster
+            // with the same name.
             (Err(reason), _) if self.fleet.has_name_clash(id) => Err(reason.clone()),
             (_, Err(error)) => Err(self.request_failed(error)),
             (_, Ok(objects)) => {

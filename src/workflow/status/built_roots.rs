@@ -1,5 +1,6 @@
-//! Builds roots (the kustomizations that are deployed) from the base branch, to get the effective settings of their
-//! clusters. A build error is stored with its root, so that `status` can still show the incidents.
+//! Builds roots (the kustomizations that are deployed) from the base branch, to get the effective
+//! settings of their clusters. A build error is stored with its root, so that `status` can still
+//! show the incidents.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -135,13 +136,15 @@ impl BuiltRoots {
             .find(|cluster| incident.cluster.matches_id(&cluster.id))
     }
 
-    /// Returns the id of an incident's cluster as the base builds it, or else as the incident recorded it.
+    /// Returns the id of an incident's cluster as the base builds it, or else as the incident
+    /// recorded it.
     pub(super) fn cluster_id(&self, incident: &Incident) -> ClusterId {
         self.cluster(incident)
             .map_or_else(|| incident.cluster.id(), |cluster| cluster.id.clone())
     }
 
-    /// Returns the short name of an incident's cluster, or its full name if another root uses the same short name.
+    /// Returns the short name of an incident's cluster, or its full name if another root uses the
+    /// same short name.
     pub(super) fn cluster_display_name(&self, incident: &Incident) -> String {
         let id = self.cluster_id(incident);
         let roots_with_name = self

@@ -10,7 +10,8 @@ use crate::report::IncidentGitState;
 use crate::workflow::RepositoryOptions;
 use crate::workflow::incidents::{IncidentRecord, IncidentsByCluster};
 
-/// Returns the warnings for `records`. `merged` has all incidents of the base, including filtered ones.
+/// Returns the warnings for `records`. `merged` has all incidents of the base, including filtered
+/// ones.
 pub(super) fn check_additions(
     records: &[IncidentRecord],
     merged: &IncidentsByCluster,

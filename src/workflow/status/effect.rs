@@ -1,6 +1,6 @@
-//! Compares incident records with the clusters that the base branch builds. The files alone do not show whether a
-//! merged overlay (an incident's patch) is overridden or left out, or whether removing it broke the
-//! backups.
+//! Compares incident records with the clusters that the base branch builds. The files alone do not
+//! show whether a merged overlay (an incident's patch) is overridden or left out, or whether
+//! removing it broke the backups.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,8 @@ use crate::verify;
 use crate::workflow::incidents::IncidentRecord;
 use crate::workflow::reverted::{self, HarmfulRevert};
 
-/// Marks the merged incidents whose overlay has no effect, whose cluster is gone, or whose root does not build.
+/// Marks the merged incidents whose overlay has no effect, whose cluster is gone, or whose root
+/// does not build.
 pub(super) fn mark_ineffective(records: &mut [IncidentRecord], roots: &BuiltRoots) {
     for record in records.iter_mut().filter(|record| record.is_active()) {
         let Some(incident) = &record.incident else {
@@ -69,7 +70,8 @@ pub(super) fn drop_ended_by_failback(records: &mut Vec<IncidentRecord>) {
     records.retain(|record| !was_ended_by_failback(record));
 }
 
-/// Returns a warning for each revert that broke the backups, and clears `before_revert` for the other reverts.
+/// Returns a warning for each revert that broke the backups, and clears `before_revert` for the
+/// other reverts.
 pub(super) fn warn_and_mark_harmful_reverts(
     records: &mut [IncidentRecord],
     roots: &BuiltRoots,
@@ -112,8 +114,8 @@ pub(super) fn warn_and_mark_harmful_reverts(
         .collect()
 }
 
-/// Returns whether an incident was removed without breaking its cluster. [`warn_and_mark_harmful_reverts`]
-/// has to run first.
+/// Returns whether an incident was removed without breaking its cluster.
+/// [`warn_and_mark_harmful_reverts`] has to run first.
 pub(super) fn was_removed_safely(record: &IncidentRecord, roots: &BuiltRoots) -> bool {
     record.state == IncidentGitState::TakenOut
         && record.before_revert.is_none()

@@ -83,7 +83,8 @@ fn has_incident(records: &[IncidentRecord], cluster_name: &str) -> bool {
         .any(|incident| incident.cluster.matches_selector(cluster_name))
 }
 
-/// Returns whether a record can be about this cluster. An unreadable file can be about any cluster of its root.
+/// Returns whether a record can be about this cluster. An unreadable file can be about any cluster
+/// of its root.
 fn may_belong_to(record: &IncidentRecord, cluster_name: &str, roots: &BuiltRoots) -> bool {
     if let Some(incident) = &record.incident {
         return incident.cluster.matches_selector(cluster_name);

@@ -1,4 +1,5 @@
-//! Combines the data from Git, the builds, the forge and the cluster into one entry of the status report.
+//! Combines the data from Git, the builds, the forge and the cluster into one entry of the status
+//! report.
 
 use std::collections::BTreeSet;
 
@@ -155,8 +156,8 @@ impl StatusSources<'_> {
         })
     }
 
-    /// Computes the time left until backups or binlogs are lost. Live settings take precedence over those in Git.
-    /// Returns `None` if the base does not have the cluster.
+    /// Computes the time left until backups or binlogs are lost. Live settings take precedence over
+    /// those in Git. Returns `None` if the base does not have the cluster.
     fn risk_clock(&self, record: &IncidentRecord) -> Option<ClockReport> {
         let incident = record.incident.as_ref()?;
         let cluster = self.roots.cluster(incident)?;

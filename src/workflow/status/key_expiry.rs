@@ -1,4 +1,5 @@
-//! Warns about access keys that expire soon. `propose --key-expires` records the date as an annotation of the storage.
+//! Warns about access keys that expire soon. `propose --key-expires` records the date as an
+//! annotation of the storage.
 
 use std::collections::BTreeMap;
 

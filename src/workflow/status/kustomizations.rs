@@ -1,7 +1,8 @@
-//! Warns about manifests that are missing from a kustomization that leeward created, in the base or in a proposal.
+//! Warns about manifests that are missing from a kustomization that leeward created, in the base or
+//! in a proposal.
 //!
-//! leeward adds a `kustomization.yaml` to a folder of plain manifests so that it can include an overlay. From then on,
-//! a new manifest in that folder is deployed only if it is listed there.
+//! leeward adds a `kustomization.yaml` to a folder of plain manifests so that it can include an
+//! overlay. From then on, a new manifest in that folder is deployed only if it is listed there.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,6 @@
-//! Reads the live `PerconaXtraDBCluster` and the Backup objects of each incident. Read errors are kept per cluster.
-//! A cluster on another API server is not an error, because one repository can deploy to many.
+//! Reads the live `PerconaXtraDBCluster` and the Backup objects of each incident. Read errors are
+//! kept per cluster. A cluster on another API server is not an error, because one repository can
+//! deploy to many.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -82,8 +83,9 @@ impl LiveClusters {
         })
     }
 
-    /// Returns `--context` and `--kubeconfig` for a suggested command about an incident's cluster. A context from
-    /// `leeward.yaml` replaces the given one, and a context that led to another site becomes a placeholder.
+    /// Returns `--context` and `--kubeconfig` for a suggested command about an incident's cluster.
+    /// A context from `leeward.yaml` replaces the given one, and a context that led to another site
+    /// becomes a placeholder.
     pub(super) fn access_flags(&self, incident: &Incident, roots: &BuiltRoots) -> Arguments {
         let id = roots.cluster_id(incident);
         let is_other_site = self

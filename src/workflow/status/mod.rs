@@ -1,9 +1,11 @@
 //! Reports the open incidents (backup recoveries in progress) of a repository. Writes nothing.
 //!
 //! The report starts from one record for each incident and database cluster in Git. The records are
-//! compared with what the base branch deploys and, on request, with pull requests and live clusters.
+//! compared with what the base branch deploys and, on request, with pull requests and live
+//! clusters.
 //!
-//! If one part cannot be read, the report still has the others, and a failure is returned beside it.
+//! If one part cannot be read, the report still has the others, and a failure is returned beside
+//! it.
 
 mod built_roots;
 mod drift;

@@ -19,8 +19,8 @@ pub(super) struct CommandContext<'a> {
 }
 
 impl CommandContext<'_> {
-    /// Returns the next command, if there is something to do. `confirmed_backup` names a Backup that
-    /// has succeeded since the incident's current stage was merged.
+    /// Returns the next command, if there is something to do. `confirmed_backup` names a Backup
+    /// that has succeeded since the incident's current stage was merged.
     pub(super) fn suggest_next(
         &self,
         record: &IncidentRecord,

@@ -1,5 +1,5 @@
-//! The overview that `leeward` prints without a subcommand: the open incidents, or else a summary of the repository.
-//! It reads only Git and never fails. Read errors become part of the output.
+//! The overview that `leeward` prints without a subcommand: the open incidents, or else a summary
+//! of the repository. It reads only Git and never fails. Read errors become part of the output.
 
 use jiff::Timestamp;
 
@@ -28,7 +28,8 @@ pub(crate) enum OverviewOutcome {
 }
 
 pub(crate) fn read_overview(mut request: StatusRequest, now: Timestamp) -> OverviewOutcome {
-    // Environment variables can enable these lookups, but the overview must not wait for the network.
+    // Environment variables can enable these lookups, but the overview must not wait for the
+    // network.
     request.access = None;
     request.pull_requests.is_enabled = false;
 

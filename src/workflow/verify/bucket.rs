@@ -1,5 +1,5 @@
-//! Lists objects in the backup storage for `verify`. The access keys come from a file, from the storage's Secret or
-//! from the environment, in that order.
+//! Lists objects in the backup storage for `verify`. The access keys come from a file, from the
+//! storage's Secret or from the environment, in that order.
 
 use jiff::Timestamp;
 

@@ -1,5 +1,6 @@
-//! Reads the newest pod of the binlog collector, the Deployment that uploads binlogs for point-in-time recovery.
-//! Terminating pods are ignored, and so are earlier crashes of a container that has been running for a while.
+//! Reads the newest pod of the binlog collector, the Deployment that uploads binlogs for
+//! point-in-time recovery. Terminating pods are ignored, and so are earlier crashes of a container
+//! that has been running for a while.
 
 use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;

@@ -1,4 +1,5 @@
-//! Reads the Flux or Argo CD objects that deploy the cluster, and asks them to sync for `verify --reconcile`.
+//! Reads the Flux or Argo CD objects that deploy the cluster, and asks them to sync for
+//! `verify --reconcile`.
 
 use jiff::Timestamp;
 
@@ -9,7 +10,8 @@ use crate::model::observed::ClusterState;
 use crate::preview;
 use crate::verify::{DesiredCluster, flux_source_ids, is_controller_object};
 
-/// Loads the controller's objects and the cluster into the reader's cache. Returns the cluster if it was found.
+/// Loads the controller's objects and the cluster into the reader's cache. Returns the cluster if
+/// it was found.
 pub(super) fn read_controller_and_cluster(
     reader: &mut PollReader<'_>,
     desired: &DesiredCluster,
@@ -51,7 +53,8 @@ pub(super) fn read_controller_and_cluster(
     cluster.found().map(ClusterState::from_value)
 }
 
-/// Annotates the cached Flux and Argo CD objects so that they sync now. Returns a note for each of them.
+/// Annotates the cached Flux and Argo CD objects so that they sync now. Returns a note for each of
+/// them.
 pub(super) fn request_sync(reader: &PollReader<'_>, now: Timestamp) -> Vec<String> {
     let existing = reader
         .cache

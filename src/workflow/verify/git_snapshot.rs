@@ -261,7 +261,8 @@ fn build_desired_cluster(
     })
 }
 
-/// Finds a cluster by name among built objects. Prefers one in the namespace that the incident recorded.
+/// Finds a cluster by name among built objects. Prefers one in the namespace that the incident
+/// recorded.
 fn find_cluster_object(
     objects: impl Iterator<Item = Object>,
     root: &Root,

@@ -1,5 +1,5 @@
-//! Reads the Lease with which the operator allows one backup at a time, and the state of the Backup that holds it.
-//! A holder that is stuck or gone blocks all new backups.
+//! Reads the Lease with which the operator allows one backup at a time, and the state of the Backup
+//! that holds it. A holder that is stuck or gone blocks all new backups.
 
 use std::cell::Cell;
 
@@ -39,8 +39,8 @@ fn lease_id(reader: &PollReader<'_>, desired: &DesiredCluster) -> ObjectId {
     )
 }
 
-/// Checks whether a new backup can start. `backups` has to be listed after `lock` was read. `own_backup` is the Backup
-/// that this run waits for, which may hold the lock.
+/// Checks whether a new backup can start. `backups` has to be listed after `lock` was read.
+/// `own_backup` is the Backup that this run waits for, which may hold the lock.
 pub(super) fn check_lock(
     reader: &mut PollReader<'_>,
     change: &ExpectedChange<'_>,
@@ -70,8 +70,8 @@ pub(super) fn check_lock(
     check
 }
 
-/// Reads the Lease again, because a holder that is missing from the list may have released it in the meantime.
-/// If the Lease still names that holder, its Backup is gone, which counts as idle.
+/// Reads the Lease again, because a holder that is missing from the list may have released it in
+/// the meantime. If the Lease still names that holder, its Backup is gone, which counts as idle.
 fn read_unlisted_holder(
     reader: &PollReader<'_>,
     desired: &DesiredCluster,

@@ -1,9 +1,10 @@
 //! Follows a merged change until a backup has succeeded on the new storage.
 //!
-//! The workflow polls. Each poll reads the cluster and passes the results to the checks in `leeward_core::verify`.
-//! Polling ends when the verdict is final or the time is up.
+//! The workflow polls. Each poll reads the cluster and passes the results to the checks in
+//! `leeward_core::verify`. Polling ends when the verdict is final or the time is up.
 //!
-//! Nothing is written unless the request asks for it: a test Backup, an annotation that triggers a sync, output files.
+//! Nothing is written unless the request asks for it: a test Backup, an annotation that triggers a
+//! sync, output files.
 
 mod backup;
 mod bucket;
@@ -48,7 +49,8 @@ pub(crate) struct VerifyOutcome {
     pub(crate) write_errors: Vec<anyhow::Error>,
 }
 
-/// Verifies a proposal. Between polls, `on_progress` receives a description of the check that is still waiting.
+/// Verifies a proposal. Between polls, `on_progress` receives a description of the check that is
+/// still waiting.
 pub(crate) fn verify_proposal(
     request: &VerifyRequest,
     now: Timestamp,

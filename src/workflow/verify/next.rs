@@ -1,4 +1,5 @@
-//! Suggests the command to run after `verify`: either `verify` again, or `propose` for the next stage.
+//! Suggests the command to run after `verify`: either `verify` again, or `propose` for the next
+//! stage.
 
 use super::git_snapshot::GitSnapshot;
 use super::poll::PollResult;
@@ -18,7 +19,8 @@ enum Rerun<'a> {
     WaitForBackup(&'a str),
 }
 
-/// Returns the next command, or `None` if nothing is left to do or the user has to fix something first.
+/// Returns the next command, or `None` if nothing is left to do or the user has to fix something
+/// first.
 pub(super) fn suggest_next(
     request: &VerifyRequest,
     git: &GitSnapshot<'_>,
@@ -146,7 +148,8 @@ fn propose_next_stage(
 /// Adapts the hint of a check to this run. Returns `None` if it would not help.
 pub(super) fn adapt_hint(hint: Hint, request: &VerifyRequest) -> Option<Hint> {
     if let Hint::Flags(flags) = &hint {
-        // In `verify`, `--timeout` limits the whole wait, so it does not help with one slow request.
+        // In `verify`, `--timeout` limits the whole wait, so it does not help with one slow
+        // request.
         if flags.has_flag("--timeout") || (flags.has_flag("--reconcile") && request.reconcile) {
             return None;
         }

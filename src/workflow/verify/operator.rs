@@ -1,4 +1,5 @@
-//! Reads the operator's schemas, and two things that can block a backup: running restores and the storages' Secrets.
+//! Reads the operator's schemas, and two things that can block a backup: running restores and the
+//! storages' Secrets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +11,8 @@ use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::PXC_GROUP;
 use crate::verify::{ExpectedChange, ObservedSecret, SecretState};
 
-/// Reads the schemas of the operator's kinds. Errors are ignored, because the preview has built-in tables too.
+/// Reads the schemas of the operator's kinds. Errors are ignored, because the preview has built-in
+/// tables too.
 pub(super) fn read_schemas(client: &KubeClient) -> BTreeMap<String, Value> {
     let documents = client.openapi_documents(&[format!("{PXC_GROUP}/v1")]);
     documents
@@ -38,7 +40,8 @@ pub(super) fn read_unfinished_restores(
     Ok(unfinished)
 }
 
-/// Returns the state of each Secret that the new storages use. Without a `mode`, none of them is read.
+/// Returns the state of each Secret that the new storages use. Without a `mode`, none of them is
+/// read.
 pub(super) fn read_secrets(
     reader: &mut PollReader<'_>,
     change: &ExpectedChange<'_>,

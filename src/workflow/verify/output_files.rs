@@ -102,7 +102,8 @@ fn create_replacement(file: &Path, kind: OutputKind) -> anyhow::Result<NamedTemp
         .parent()
         .filter(|folder| !folder.as_os_str().is_empty())
         .unwrap_or(Path::new("."));
-    // Temporary files are private by default. With this mode the umask decides, as for any other file.
+    // Temporary files are private by default. With this mode the umask decides, as for any other
+    // file.
     let permissions = Permissions::from_mode(0o666);
     let created = tempfile::Builder::new()
         .prefix(".leeward-")

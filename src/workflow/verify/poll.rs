@@ -1,7 +1,9 @@
-//! One poll of `verify`. This file sets the order of the checks: Git, the GitOps controller, the operator, the backup.
+//! One poll of `verify`. This file sets the order of the checks: Git, the GitOps controller, the
+//! operator, the backup.
 //!
-//! The sibling modules read the data for each check, and `leeward_core::verify` judges it. The cluster is not read all
-//! at once, because later steps, above all creating a test backup, must not run while a check fails or is waiting.
+//! The sibling modules read the data for each check, and `leeward_core::verify` judges it. The
+//! cluster is not read all at once, because later steps, above all creating a test backup, must not
+//! run while a check fails or is waiting.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +32,8 @@ use crate::workflow::sites::check_identity;
 pub(super) struct PollHistory {
     /// The schemas of the operator's kinds, which are read only once.
     schemas: Option<BTreeMap<String, Value>>,
-    /// The first sync time that the controller reported. Later syncs must not restart the collector's grace period.
+    /// The first sync time that the controller reported. Later syncs must not restart the
+    /// collector's grace period.
     applied_at: Option<Timestamp>,
     collector_run: Option<ObservedRun>,
     pub(super) collector_created_at: Option<Timestamp>,
@@ -66,7 +69,8 @@ pub(super) struct Poll<'a> {
 
 impl Poll<'_> {
     /// # Errors
-    /// Fails if Git is unreadable, or if the live cluster is another site's cluster with the same name.
+    /// Fails if Git is unreadable, or if the live cluster is another site's cluster with the same
+    /// name.
     pub(super) fn run(
         &self,
         client: &KubeClient,
@@ -105,7 +109,8 @@ impl Poll<'_> {
         Ok(result)
     }
 
-    /// Checks that Flux or Argo CD has applied the change and that the live cluster has it. Returns the sync time.
+    /// Checks that Flux or Argo CD has applied the change and that the live cluster has it. Returns
+    /// the sync time.
     fn check_rollout(
         &self,
         reader: &PollReader<'_>,
@@ -172,7 +177,8 @@ impl Poll<'_> {
         Ok(controller.applied_at())
     }
 
-    /// Checks the cluster's status, the Secrets, the backup lock, the binlog collector and finally the backup.
+    /// Checks the cluster's status, the Secrets, the backup lock, the binlog collector and finally
+    /// the backup.
     fn check_operator(
         &self,
         reader: &mut PollReader<'_>,
@@ -252,7 +258,8 @@ impl Poll<'_> {
         }
     }
 
-    /// Checks that the binlog collector runs if point-in-time recovery is on, and that it is gone otherwise.
+    /// Checks that the binlog collector runs if point-in-time recovery is on, and that it is gone
+    /// otherwise.
     fn check_collector(
         &self,
         reader: &mut PollReader<'_>,
@@ -338,7 +345,8 @@ impl Poll<'_> {
         }
     }
 
-    /// Checks two things that `Succeeded` does not prove: the backup is at the location in Git, and its objects exist.
+    /// Checks two things that `Succeeded` does not prove: the backup is at the location in Git, and
+    /// its objects exist.
     fn check_stored_data(
         &self,
         reader: &PollReader<'_>,

@@ -1,5 +1,6 @@
-//! Reads the Kubernetes API during one poll of `verify`. Each read has its own result, so one missing permission does
-//! not hide the other objects. The reader also collects the objects to watch and the errors that call for a retry.
+//! Reads the Kubernetes API during one poll of `verify`. Each read has its own result, so one
+//! missing permission does not hide the other objects. The reader also collects the objects to
+//! watch and the errors that call for a retry.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -147,7 +148,8 @@ impl<'a> PollReader<'a> {
         }
     }
 
-    /// Keeps the first transient error, so that the poll is repeated. Errors of cached reads count automatically.
+    /// Keeps the first transient error, so that the poll is repeated. Errors of cached reads count
+    /// automatically.
     pub(super) fn record_error(&mut self, error: &RequestError) {
         if is_transient(error) && self.recorded_error.is_none() {
             self.recorded_error = Some(error.clone());

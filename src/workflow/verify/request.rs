@@ -43,7 +43,8 @@ pub(crate) struct VerifyRequest {
 
     /// The flags that give a suggested command the same `access`.
     pub(crate) access_flags: Arguments,
-    /// The flags that make another run of `verify` read and write the same things, except `proposal` and `backup`.
+    /// The flags that make another run of `verify` read and write the same things, except
+    /// `proposal` and `backup`.
     pub(crate) rerun_flags: Arguments,
 }
 

@@ -1,5 +1,5 @@
-//! Decides whether and when `verify` polls again. Pauses grow exponentially, and a change of a watched object ends a
-//! pause early. A short outage of the API server does not end the wait.
+//! Decides whether and when `verify` polls again. Pauses grow exponentially, and a change of a
+//! watched object ends a pause early. A short outage of the API server does not end the wait.
 
 use std::time::{Duration, Instant};
 
@@ -19,7 +19,8 @@ const MAX_REFETCH_TIMEOUT: Duration = Duration::from_secs(15);
 const MIN_REFETCH_TIMEOUT: Duration = Duration::from_secs(1);
 
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
-/// Changes of objects that are not watched, such as pods and Flux sources, are noticed within this time.
+/// Changes of objects that are not watched, such as pods and Flux sources, are noticed within this
+/// time.
 const MAX_PAUSE: Duration = Duration::from_secs(15);
 /// Limits the polling rate if a watched object changes constantly.
 const MIN_PAUSE: Duration = Duration::from_millis(250);
@@ -33,7 +34,8 @@ pub(super) struct PollTimer {
     started_at: Timestamp,
     timeout: Duration,
     backoff: Duration,
-    /// The time of the last poll without transient errors, or else of the API server's first response.
+    /// The time of the last poll without transient errors, or else of the API server's first
+    /// response.
     last_contact: Option<Instant>,
 }
 
@@ -112,7 +114,8 @@ impl PollTimer {
     }
 }
 
-/// Waits until a watched object changes or the pause is over. Without permission to watch, it waits the whole pause.
+/// Waits until a watched object changes or the pause is over. Without permission to watch, it waits
+/// the whole pause.
 pub(super) fn wait_for_change(client: &KubeClient, result: &PollResult, pause: Duration) {
     // Sleep for the minimum pause by watching nothing, then watch for the rest of the pause.
     let minimum = MIN_PAUSE.min(pause);

@@ -1,5 +1,6 @@
-//! `backups` lists the Backups that still depend on a storage, and `--copy-to` prints a script that copies them.
-//! These tests run the script with stubs for kubectl and rclone. `tests/real` uses the real programs.
+//! `backups` lists the Backups that still depend on a storage, and `--copy-to` prints a script that
+//! copies them. These tests run the script with stubs for kubectl and rclone. `tests/real` uses the
+//! real programs.
 
 use serde_json::{Value, json};
 
@@ -10,7 +11,8 @@ use crate::support::repo::{Run, TestRepo, env_var};
 use crate::support::s3::FakeS3;
 use crate::support::script::write_script;
 
-/// A stub for kubectl and rclone. It logs its arguments and prints a fixed checksum, Secret value or UID.
+/// A stub for kubectl and rclone. It logs its arguments and prints a fixed checksum, Secret value
+/// or UID.
 ///
 /// For an `.md5` file, only `copyto` succeeds, so no backup appears to be copied already.
 const STUB_PROGRAM: &str = r#"echo "$(basename "$0") $*" >>"$CALLS"
@@ -22,7 +24,8 @@ case "$*" in
 esac
 "#;
 
-/// Returns a Backup that succeeded on the storage `old` on this day of November. Without a schedule it is on-demand.
+/// Returns a Backup that succeeded on the storage `old` on this day of November. Without a schedule
+/// it is on-demand.
 fn backup(name: &str, day: u8, schedule: Option<&str>) -> Value {
     let labels = schedule.map_or(
         json!({}),
@@ -208,7 +211,8 @@ fn the_script_copies_the_md5_file_last_and_resists_shell_injection() {
         );
     }
 
-    // In the second case, kubectl prints a deletion timestamp after the UID, so the copy must stay incomplete.
+    // In the second case, kubectl prints a deletion timestamp after the UID, so the copy must stay
+    // incomplete.
     for (uid, is_complete) in [("u-d1", true), ("u-d12026-11-22T10:00:00Z", false)] {
         let folder = tempfile::TempDir::new().unwrap();
         let file = |name: &str| folder.path().join(name);

@@ -1,7 +1,8 @@
 //! Tests each feature of the built-in builder against recorded output of kustomize 5.6.0.
 //!
-//! A fixture is a folder with `input/` and either `expected.yaml` or, if kustomize fails, `expected-failure`. The root
-//! is `input/over` if that exists, otherwise `input`. `tests/fixtures/kustomize/regenerate.sh` records the output again.
+//! A fixture is a folder with `input/` and either `expected.yaml` or, if kustomize fails,
+//! `expected-failure`. The root is `input/over` if that exists, otherwise `input`.
+//! `tests/fixtures/kustomize/regenerate.sh` records the output again.
 
 use std::path::{Path, PathBuf};
 

@@ -1,4 +1,5 @@
-//! Tests `leeward build` and `--builder`: which builder runs, how that is reported, and the paths in error messages.
+//! Tests `leeward build` and `--builder`: which builder runs, how that is reported, and the paths
+//! in error messages.
 //!
 //! A shell script acts as `kustomize`, so that a test can choose its version and output.
 
@@ -11,7 +12,8 @@ use crate::support::repo::{Run, TestRepo, search_path};
 /// The output of the fake kustomize.
 const OBJECT: &str = "apiVersion: v1\nkind: A\nmetadata:\n  name: x\n";
 
-/// Writes a fake `kustomize` into `../bin`. It reports `version`, and runs `script` for any other command.
+/// Writes a fake `kustomize` into `../bin`. It reports `version`, and runs `script` for any other
+/// command.
 fn install_fake_kustomize(repo: &TestRepo, version: &str, script: &str) {
     let bin = repo.temp_dir().join("bin");
     fs::create_dir_all(&bin).unwrap();
@@ -37,7 +39,8 @@ fn find_kubectl() -> String {
         .to_string()
 }
 
-/// Returns a repository with the roots `plain`, which the built-in builder supports, and `rare`, which it does not.
+/// Returns a repository with the roots `plain`, which the built-in builder supports, and `rare`,
+/// which it does not.
 fn repo_with_two_roots() -> TestRepo {
     let repo = TestRepo::empty();
     repo.write("plain/kustomization.yaml", "resources: [x.yaml]\n");
@@ -240,7 +243,8 @@ fn a_branch_with_manual_commits_costs_only_one_more_build() {
     let plan_builds = count_builds("plan", &[]);
     assert_eq!(count_builds("propose", &[]), plan_builds);
 
-    // A manual commit on the branch has to be merged with the new proposal. Only the merge result needs another build.
+    // A manual commit on the branch has to be merged with the new proposal. Only the merge result
+    // needs another build.
     repo.git(&["switch", "-q", "leeward/minio-a-1122/protect"]);
     repo.write("NOTES.md", "by hand\n");
     repo.commit("notes");

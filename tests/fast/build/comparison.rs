@@ -1,4 +1,5 @@
-//! Tests `--builder verify`, which runs both the built-in builder and kustomize, and fails if they disagree.
+//! Tests `--builder verify`, which runs both the built-in builder and kustomize, and fails if they
+//! disagree.
 
 use leeward::builder::{Builder, BuilderChoice, Extent};
 use leeward::failure::{FailureKind, kind_of};

@@ -1,5 +1,6 @@
-//! leeward gives an external kustomize only the files that a root refers to. This test builds roots of public
-//! repositories that way, and compares the output with a recorded build of the whole checkout.
+//! leeward gives an external kustomize only the files that a root refers to. This test builds roots
+//! of public repositories that way, and compares the output with a recorded build of the whole
+//! checkout.
 //!
 //! `LEEWARD_CORPUS_EVERY=N` builds every Nth root of the corpus.
 

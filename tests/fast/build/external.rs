@@ -1,4 +1,5 @@
-//! Tests builds by an external `kustomize` or `kubectl`: partial builds, errors, limits and isolation.
+//! Tests builds by an external `kustomize` or `kubectl`: partial builds, errors, limits and
+//! isolation.
 
 use std::time::{Duration, Instant};
 
@@ -15,7 +16,8 @@ fn path(text: &str) -> RepoPath {
     RepoPath::parse(text).expect("a path")
 }
 
-/// Returns the root `prod`, which has a component, a generator, a patch, a namespace and a name prefix.
+/// Returns the root `prod`, which has a component, a generator, a patch, a namespace and a name
+/// prefix.
 fn layered_tree() -> Memory {
     memory_tree(&[
         (

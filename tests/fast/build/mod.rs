@@ -1,4 +1,5 @@
-//! Tests of the two ways to build a kustomization: the built-in builder, and an external `kustomize` or `kubectl`.
+//! Tests of the two ways to build a kustomization: the built-in builder, and an external
+//! `kustomize` or `kubectl`.
 
 mod builtin;
 mod command;

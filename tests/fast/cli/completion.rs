@@ -1,4 +1,5 @@
-//! Shell completion, run in a real bash. It offers the clusters, storages, targets and incidents of the repository.
+//! Shell completion, run in a real bash. It offers the clusters, storages, targets and incidents of
+//! the repository.
 
 use crate::support::repo::{LEEWARD, TestRepo};
 

@@ -1,4 +1,5 @@
-//! The output without `--details`: snapshots of one incident, and a limit on the length for many clusters.
+//! The output without `--details`: snapshots of one incident, and a limit on the length for many
+//! clusters.
 
 use std::collections::BTreeSet;
 

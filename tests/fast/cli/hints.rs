@@ -1,6 +1,7 @@
 //! Hints suggest the most likely correction, and never a flag that cannot help.
 //!
-//! These tests check the text of hints. `support::suggestions` also follows each hint to check that it works.
+//! These tests check the text of hints. `support::suggestions` also follows each hint to check that
+//! it works.
 
 use crate::support::exit_code::{EXTERNAL, REFUSED, USAGE};
 use crate::support::repo::{Run, TestRepo};

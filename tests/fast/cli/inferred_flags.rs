@@ -1,4 +1,5 @@
-//! leeward infers omitted flags from the repository. If several values are possible, it prompts or lists them in an error.
+//! leeward infers omitted flags from the repository. If several values are possible, it prompts or
+//! lists them in an error.
 //!
 //! The example clusters back up to the storages `minio-a` and `archive`. `leeward.yaml` has two
 //! targets: `minio-b` on S3, and `nas`, a buffer on volumes.

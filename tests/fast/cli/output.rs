@@ -1,4 +1,5 @@
-//! Output is safe in every format: it has no secrets or control characters, and JSON and Markdown stay well-formed.
+//! Output is safe in every format: it has no secrets or control characters, and JSON and Markdown
+//! stay well-formed.
 //!
 //! `FAILOVER` is a `propose` command line. `FAILOVER[1..]` reuses its flags for another command.
 
@@ -11,7 +12,8 @@ use crate::support::repo::{Run, TestRepo};
 /// The manifest that both clusters share.
 const MANIFEST: &str = "base/pxc/cluster.yaml";
 
-/// Returns the example repository with plain-text secrets in the manifest. Each secret contains `sesame`.
+/// Returns the example repository with plain-text secrets in the manifest. Each secret contains
+/// `sesame`.
 fn repo_with_secrets() -> TestRepo {
     let repo = TestRepo::gitops();
     let options = "        nodeSelector:\n          workload: backup\n";

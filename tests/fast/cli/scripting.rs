@@ -1,4 +1,5 @@
-//! Behaviour that scripts and pipelines rely on: errors as JSON, and environment variables combined with flags.
+//! Behaviour that scripts and pipelines rely on: errors as JSON, and environment variables combined
+//! with flags.
 
 use serde_json::Value;
 

@@ -103,7 +103,8 @@ fn format_matrix(matrix: &ConfusionMatrix) -> String {
 struct Accuracy {
     total: usize,
     correct: usize,
-    /// Excerpts that were wrongly blamed on the database, or wrongly blamed on something else than the database.
+    /// Excerpts that were wrongly blamed on the database, or wrongly blamed on something else than
+    /// the database.
     wrong_side: usize,
 }
 

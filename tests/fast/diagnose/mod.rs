@@ -1,4 +1,5 @@
-//! Tests of `leeward diagnose`, which finds the cause of failing backups from logs, storage probes and cluster objects.
+//! Tests of `leeward diagnose`, which finds the cause of failing backups from logs, storage probes
+//! and cluster objects.
 
 mod corpus;
 mod live;

@@ -1,5 +1,5 @@
-//! The next command that `diagnose` suggests repeats the user's URL, credentials and repository, but not a name that
-//! turned out to be wrong.
+//! The next command that `diagnose` suggests repeats the user's URL, credentials and repository,
+//! but not a name that turned out to be wrong.
 
 use serde_json::{Value, json};
 

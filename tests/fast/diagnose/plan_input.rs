@@ -1,4 +1,5 @@
-//! `plan` and `propose` take a JSON diagnosis with `--diagnosis`. They record its cause and check that the action fits.
+//! `plan` and `propose` take a JSON diagnosis with `--diagnosis`. They record its cause and check
+//! that the action fits.
 
 use serde_json::Value;
 

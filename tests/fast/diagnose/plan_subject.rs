@@ -1,5 +1,6 @@
-//! A diagnosis records its subject: the cluster, storage and endpoint that it is about. `plan --diagnosis` warns if the
-//! plan is for another subject. Two storages on the same endpoint count as one subject.
+//! A diagnosis records its subject: the cluster, storage and endpoint that it is about.
+//! `plan --diagnosis` warns if the plan is for another subject. Two storages on the same endpoint
+//! count as one subject.
 
 use serde_json::{Value, json};
 
@@ -32,7 +33,8 @@ fn save_diagnosis(repo: &TestRepo, log: &str, flags: &[&str]) -> Value {
     run.json()["subject"].take()
 }
 
-/// Runs `plan` with the saved diagnosis. Returns the level, message and hint of each finding about its subject.
+/// Runs `plan` with the saved diagnosis. Returns the level, message and hint of each finding about
+/// its subject.
 fn subject_warnings(repo: &TestRepo, flags: &[&str]) -> Vec<[String; 3]> {
     let run = repo.leeward(&[&PLAN[..], flags].concat());
     assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");

@@ -1,5 +1,6 @@
-//! A probe runs on the user's machine, often with other keys than the cluster has, and it only reads by default.
-//! These tests check that the report claims no more than such a probe can show, and that the probe leaks nothing.
+//! A probe runs on the user's machine, often with other keys than the cluster has, and it only
+//! reads by default. These tests check that the report claims no more than such a probe can show,
+//! and that the probe leaks nothing.
 //!
 //! `repo_with_storages` defines the cluster `pxc/db`. The last argument of `spec` names the
 //! storage's Secret. All keys contain `sesame`. The marker is the test object of `--write-probe`.
@@ -136,7 +137,8 @@ fn rejected_keys_from_the_environment_do_not_justify_a_rotation() {
         "{run:?}"
     );
 
-    // A session token from the environment is not sent over plain HTTP to an endpoint that came from Git.
+    // A session token from the environment is not sent over plain HTTP to an endpoint that came
+    // from Git.
     storage.server.clear_requests();
     let variables = [
         KEY_VARIABLES[0],

@@ -1,5 +1,5 @@
-//! `diagnose --log` in a GitOps repository, without access to the cluster. Git supplies the name of the failed storage,
-//! the possible failover targets and the backup schedules.
+//! `diagnose --log` in a GitOps repository, without access to the cluster. Git supplies the name of
+//! the failed storage, the possible failover targets and the backup schedules.
 
 use serde_json::Value;
 
@@ -83,7 +83,8 @@ fn several_targets_are_listed_and_none_is_chosen() {
     );
 }
 
-/// Returns a repository with one cluster that backs up to the failed storage `a`. `storages` appends YAML entries.
+/// Returns a repository with one cluster that backs up to the failed storage `a`. `storages`
+/// appends YAML entries.
 fn minimal_repo(storages: &str) -> TestRepo {
     let repo = TestRepo::empty();
     std::fs::write(repo.temp_dir().join("pod.log"), UNREACHABLE_LOG).unwrap();

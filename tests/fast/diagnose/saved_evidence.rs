@@ -1,4 +1,5 @@
-//! `diagnose --save DIR` writes redacted evidence to a folder, and `--evidence DIR` diagnoses it again.
+//! `diagnose --save DIR` writes redacted evidence to a folder, and `--evidence DIR` diagnoses it
+//! again.
 
 use serde_json::Value;
 

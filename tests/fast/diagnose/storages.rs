@@ -121,7 +121,8 @@ fn keys_without_a_storage_name_are_used_only_for_the_selected_storage() {
         (2, 0)
     );
 
-    // Without `--storage`, leeward cannot know where the keys belong, so it sends no further signed request.
+    // Without `--storage`, leeward cannot know where the keys belong, so it sends no further signed
+    // request.
     let run = repo.leeward_with_env(&["diagnose", "--cluster", "pxc/db"], &KEY_VARIABLES);
     assert_eq!(
         (run.code, storage_a.count_requests(is_signed)),

@@ -49,7 +49,8 @@ const CASES: [Algorithms; 5] = [
     },
 ];
 
-/// Writes `server.pem`, its issuer `ca.pem`, and `other.pem`, a CA with the same name and another key.
+/// Writes `server.pem`, its issuer `ca.pem`, and `other.pem`, a CA with the same name and another
+/// key.
 fn create_certificates(repo: &TestRepo, algorithms: &Algorithms) {
     let Algorithms {
         ca_curve,

@@ -1,5 +1,6 @@
-//! Probes of endpoints that do not behave like S3: dropped connections, web pages, other protocols and corrupted data.
-//! leeward must neither call them healthy nor mistake their responses for S3 errors.
+//! Probes of endpoints that do not behave like S3: dropped connections, web pages, other protocols
+//! and corrupted data. leeward must neither call them healthy nor mistake their responses for S3
+//! errors.
 //!
 //! In the JSON report, `calls_for` is the recommended action, `others` lists further causes, and
 //! `places` has the result for each storage.

@@ -1,4 +1,5 @@
-//! Runs the GitLab jobs from `docs/pipelines.md` and the scripts of the GitHub Actions against a fake forge.
+//! Runs the GitLab jobs from `docs/pipelines.md` and the scripts of the GitHub Actions against a
+//! fake forge.
 //!
 //! A forge is GitHub, GitLab or Gitea. `CANARY` is its token. Most jobs run twice: the first run
 //! reports the operation `created`, and the second reports `none`.
@@ -24,7 +25,8 @@ fn author_and_committer(repo: &HostedRepo) -> String {
         .git(&["log", "-1", "--format=%an <%ae> %cn <%ce>", BRANCH])
 }
 
-/// Prepares a shell like that of a fresh CI runner, which has no Git identity and no credential helper.
+/// Prepares a shell like that of a fresh CI runner, which has no Git identity and no credential
+/// helper.
 fn runner_shell(repo: &HostedRepo, program: &str) -> Command {
     let mut shell = repo.local.command_in_repo(program);
     shell

@@ -1,4 +1,5 @@
-//! Tests `--comment` of `leeward preview` and `leeward verify`, which posts the report on the pull request.
+//! Tests `--comment` of `leeward preview` and `leeward verify`, which posts the report on the pull
+//! request.
 
 use leeward::forge::ForgeKind;
 
@@ -54,7 +55,8 @@ fn preview_keeps_one_comment_up_to_date() {
         );
         repo.forge.assert_no_writes();
 
-        // In CI, the number comes from variables. Stale parts are updated or deleted, and other comments are kept.
+        // In CI, the number comes from variables. Stale parts are updated or deleted, and other
+        // comments are kept.
         repo.forge.edit(|state| {
             state.comments[0].body = format!("{}\nold", state.comments[0].body);
             state.add_comment(

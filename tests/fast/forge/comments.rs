@@ -1,5 +1,6 @@
-//! Tests how the client maintains its comments on a pull request. A long report is split into parts, one per comment.
-//! A hidden marker on the first line lets a later run update or delete them without touching other comments.
+//! Tests how the client maintains its comments on a pull request. A long report is split into
+//! parts, one per comment. A hidden marker on the first line lets a later run update or delete them
+//! without touching other comments.
 //!
 //! The client is the user `bot`, and works on pull request 5.
 

@@ -1,4 +1,5 @@
-//! Tests the requests that the client sends to Gitea, which takes labels by id and marks drafts in the title.
+//! Tests the requests that the client sends to Gitea, which takes labels by id and marks drafts in
+//! the title.
 
 use leeward::forge::{ForgeKind, PullRequestSpec, ReopenPolicy};
 use serde_json::json;

@@ -1,4 +1,5 @@
-//! Tests the requests that the client sends to GitHub Enterprise, and how it finds the pull request of a CI job.
+//! Tests the requests that the client sends to GitHub Enterprise, and how it finds the pull request
+//! of a CI job.
 
 use leeward::forge::{ForgeEnvironment, ForgeKind, Project, PullRequestSpec, ReopenPolicy, Token};
 use serde_json::json;

@@ -1,4 +1,5 @@
-//! Tests the requests that the client sends to GitLab, which takes reviewers by id and marks drafts in the title.
+//! Tests the requests that the client sends to GitLab, which takes reviewers by id and marks drafts
+//! in the title.
 
 use leeward::forge::{ForgeKind, PullRequestSpec, ReopenPolicy};
 use serde_json::json;

@@ -32,7 +32,8 @@ pub(crate) const LIVE_OBJECTS_FILE: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/overlays/live/prod-a.yaml");
 
 pub(crate) struct HostedRepo {
-    /// The clone that leeward runs in. Its environment has the token, and a credential helper that passes it to git.
+    /// The clone that leeward runs in. Its environment has the token, and a credential helper that
+    /// passes it to git.
     pub(crate) local: TestRepo,
     /// The bare repository that the forge serves over HTTP. Pushing requires the token.
     pub(crate) origin: TestRepo,
@@ -153,7 +154,8 @@ pub(crate) fn run_without_leak(command: &mut Command) -> Run {
     run
 }
 
-/// Returns whether `text` contains the token, either plain or encoded for HTTP basic authentication.
+/// Returns whether `text` contains the token, either plain or encoded for HTTP basic
+/// authentication.
 pub(crate) fn contains_token(text: &str) -> bool {
     text.contains(CANARY)
         || basic_credentials()

@@ -1,5 +1,5 @@
-//! Checks that the leeward binary avoids bugs that were reported in other tools that open pull requests.
-//! Each test names the tool and, where known, the number in its issue tracker.
+//! Checks that the leeward binary avoids bugs that were reported in other tools that open pull
+//! requests. Each test names the tool and, where known, the number in its issue tracker.
 
 use leeward::forge::ForgeKind;
 
@@ -13,7 +13,8 @@ use crate::support::exit_code::EXTERNAL;
 use crate::support::http::Response;
 use crate::support::repo::Run;
 
-/// Asserts that a run succeeded, what it did to the pull request, and the pull request's state afterwards.
+/// Asserts that a run succeeded, what it did to the pull request, and the pull request's state
+/// afterwards.
 #[track_caller]
 fn assert_pull(run: &Run, operation: &str, state: &str) {
     assert_eq!(run.code, 0, "{}", run.stderr);
@@ -41,7 +42,8 @@ fn merge_proposal(repo: &HostedRepo) {
     repo.forge.merge_latest_pull(&repo.local.rev_parse("HEAD"));
 }
 
-/// Flux's image-automation-controller (329) replaced a whole history with one commit, and force-pushes by default.
+/// Flux's image-automation-controller (329) replaced a whole history with one commit, and
+/// force-pushes by default.
 #[test]
 fn an_update_keeps_all_commits_and_moves_no_other_branch() {
     let repo = HostedRepo::new(ForgeKind::GitHub);
@@ -82,7 +84,8 @@ fn an_update_keeps_all_commits_and_moves_no_other_branch() {
     assert!(changed_paths.lines().all(is_expected), "{changed_paths}");
 }
 
-/// flux2 (3384) committed the same change repeatedly. See also image-automation-controller 205 and 450.
+/// flux2 (3384) committed the same change repeatedly. See also image-automation-controller 205
+/// and 450.
 #[test]
 fn the_same_change_is_committed_only_once() {
     let repo = HostedRepo::new(ForgeKind::GitLab);
@@ -122,7 +125,8 @@ fn a_fresh_clone_reuses_the_branch_and_the_pull_request() {
     repo.forge.assert_one_pull();
 }
 
-/// Kargo treats a merged pull request as success even if it was reverted. leeward checks the base instead.
+/// Kargo treats a merged pull request as success even if it was reverted. leeward checks the base
+/// instead.
 #[test]
 fn a_reverted_merge_is_proposed_again() {
     for repo in HostedRepo::on_each_forge() {
@@ -177,8 +181,8 @@ fn a_reverted_squash_is_proposed_again() {
     }
 }
 
-/// gitops-promoter (1104, 1106) retried a merge forever after losing the response. leeward asks the forge whether
-/// the request took effect.
+/// gitops-promoter (1104, 1106) retried a merge forever after losing the response. leeward asks the
+/// forge whether the request took effect.
 #[test]
 fn a_request_whose_response_was_lost_is_not_repeated() {
     for repo in HostedRepo::on_each_forge() {
@@ -199,8 +203,8 @@ fn a_request_whose_response_was_lost_is_not_repeated() {
     }
 }
 
-/// A rebase in Kargo (6062) restored a commit that had been removed by a force push. leeward builds on the remote
-/// branch instead of the local one.
+/// A rebase in Kargo (6062) restored a commit that had been removed by a force push. leeward builds
+/// on the remote branch instead of the local one.
 #[test]
 fn a_commit_removed_from_the_remote_does_not_come_back() {
     let repo = HostedRepo::new(ForgeKind::GitHub);

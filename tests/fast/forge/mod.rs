@@ -1,5 +1,5 @@
-//! Tests of the forge adapter, `leeward::forge`, and of the commands that use it. A forge is GitHub, GitLab or Gitea.
-//! All tests run against fake servers on loopback.
+//! Tests of the forge adapter, `leeward::forge`, and of the commands that use it. A forge is
+//! GitHub, GitLab or Gitea. All tests run against fake servers on loopback.
 
 mod ci_jobs;
 mod comment_flag;

@@ -1,4 +1,5 @@
-//! Runs `leeward propose --pr` against each fake forge and checks the pull request, the output and the exit code.
+//! Runs `leeward propose --pr` against each fake forge and checks the pull request, the output and
+//! the exit code.
 
 use leeward::forge::ForgeKind;
 use serde_json::{Value, json};

@@ -1,4 +1,5 @@
-//! Tests how the client maintains one pull request for each stage of an incident, on all three forges.
+//! Tests how the client maintains one pull request for each stage of an incident, on all three
+//! forges.
 //!
 //! The client is the user `bot`. It recognizes its pull request by the author and by the marker, a
 //! hidden HTML comment in the body.

@@ -1,4 +1,5 @@
-//! Tests concurrent runs and lost responses. Neither may lead to a duplicate pull request or comment.
+//! Tests concurrent runs and lost responses. Neither may lead to a duplicate pull request or
+//! comment.
 //!
 //! With `moved_branch: false`, a run is a follower: it found the branch already pushed, so another
 //! run is probably about to open the pull request.
@@ -130,7 +131,8 @@ fn a_run_that_finds_the_pull_request_before_its_labels_writes_nothing() {
 
     fake.assert_no_writes();
 
-    // The run adds the labels if they never appear, because a person removed them or the first run crashed.
+    // The run adds the labels if they never appear, because a person removed them or the first run
+    // crashed.
     fake.edit(|state| state.pulls[0].labels.clear());
     assert_eq!(
         fake.open_or_update(&follower_spec).unwrap().action,
@@ -158,7 +160,8 @@ fn forbidden_labels_are_neither_an_error_nor_an_update() {
     ] {
         let fake = FakeForge::new(kind);
 
-        // On Gitea, a run tries to create the label both before and after it opens the pull request.
+        // On Gitea, a run tries to create the label both before and after it opens the pull
+        // request.
         let deny_twice = || {
             fake.fail_next(line, error_response(403, "no rights"));
             fake.fail_next(line, error_response(403, "no rights"));

@@ -1,4 +1,5 @@
-//! Tests rate limits. The client waits as long as the forge asks, or fails at once if that would exceed its timeout.
+//! Tests rate limits. The client waits as long as the forge asks, or fails at once if that would
+//! exceed its timeout.
 
 use std::time::{Duration, Instant};
 
@@ -14,7 +15,8 @@ const SECONDARY_LIMIT: &str =
     "You have exceeded a secondary rate limit. Please wait a few minutes before you try again.";
 const CREATE_PULL: &str = "POST /api/v3/repos/o/r/pulls";
 
-/// Returns GitHub's response for an exhausted quota that resets `seconds` after the response's date.
+/// Returns GitHub's response for an exhausted quota that resets `seconds` after the response's
+/// date.
 fn primary_limit(seconds: u64) -> Response {
     let date_as_unix_time = 1_795_402_800;
     error_response(403, PRIMARY_LIMIT)

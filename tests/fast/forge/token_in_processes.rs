@@ -1,7 +1,7 @@
 //! Checks which child processes of `leeward propose --pr` can see the forge token.
 //!
-//! Git and its helpers may inherit the token's variable. The token must not appear in any argument, in any other
-//! variable, in the environment of other programs, or in a file.
+//! Git and its helpers may inherit the token's variable. The token must not appear in any argument,
+//! in any other variable, in the environment of other programs, or in a file.
 
 use std::fs;
 use std::path::Path;
@@ -16,7 +16,8 @@ use crate::support::kube_api::kubeconfig_for;
 use crate::support::repo::{LEEWARD, search_path_with_leeward};
 use crate::support::script::write_script;
 
-/// Writes stand-ins for the programs that leeward starts. Each appends its arguments and environment to `log`.
+/// Writes stand-ins for the programs that leeward starts. Each appends its arguments and
+/// environment to `log`.
 fn install_recording_programs(repo: &HostedRepo, bin: &Path, log: &Path) {
     let install = |name: &str, behaviour: &str| {
         let log = log.display();

@@ -1,4 +1,5 @@
-//! Checks that the client sends the token only in one header and only to the forge, and never prints it.
+//! Checks that the client sends the token only in one header and only to the forge, and never
+//! prints it.
 //!
 //! `CANARY` is the token.
 

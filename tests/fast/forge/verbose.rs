@@ -1,4 +1,5 @@
-//! Tests the verbose log of `leeward propose --pr`. Each external call logs `[N] CALL` and later `[N] took TIME`.
+//! Tests the verbose log of `leeward propose --pr`. Each external call logs `[N] CALL` and later
+//! `[N] took TIME`.
 
 use crate::forge::fake::endpoints;
 use crate::forge::fixture::CANARY;

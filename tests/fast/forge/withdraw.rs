@@ -1,5 +1,5 @@
-//! Runs `leeward withdraw` against each fake forge. It closes the pull request and deletes the proposal branch,
-//! unless that would lose another person's commit.
+//! Runs `leeward withdraw` against each fake forge. It closes the pull request and deletes the
+//! proposal branch, unless that would lose another person's commit.
 
 use leeward::forge::ForgeKind;
 
@@ -26,7 +26,8 @@ fn closes_the_pull_request_and_writes_nothing_the_second_time() {
         repo.propose(&[]).success();
         let number = repo.forge.only_pull().number;
 
-        // Every pull request from the deleted branch is closed, whoever opened it. Those from other branches stay open.
+        // Every pull request from the deleted branch is closed, whoever opened it. Those from other
+        // branches stay open.
         repo.forge.edit(|state| {
             state
                 .pulls

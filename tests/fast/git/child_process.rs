@@ -1,7 +1,9 @@
-//! Runs the Git adapter in a child process, so that a test can set its environment, limit it, trace it or kill it.
+//! Runs the Git adapter in a child process, so that a test can set its environment, limit it, trace
+//! it or kill it.
 //!
-//! The child is this test binary, started with the name of one of the two tests below. With [`REPO_VARIABLE`] set,
-//! that test calls the adapter and prints the result. Without it, the test starts a child and checks the result.
+//! The child is this test binary, started with the name of one of the two tests below. With
+//! [`REPO_VARIABLE`] set, that test calls the adapter and prints the result. Without it, the test
+//! starts a child and checks the result.
 
 use std::path::Path;
 use std::process::Command;
@@ -51,7 +53,8 @@ impl ChildRun {
     }
 }
 
-/// Prepares a child that commits the sample proposal. `wrapper` is a command such as `strace`, or empty.
+/// Prepares a child that commits the sample proposal. `wrapper` is a command such as `strace`, or
+/// empty.
 pub(crate) fn propose_command(wrapper: &[&str], repo: &Path) -> Command {
     child_command(
         wrapper,

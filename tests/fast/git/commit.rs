@@ -1,4 +1,5 @@
-//! Tests the step that moves the proposal branch: concurrent updates, lock files, work trees and the committer.
+//! Tests the step that moves the proposal branch: concurrent updates, lock files, work trees and
+//! the committer.
 //!
 //! `propose` commits changes to `BRANCH`, on top of a base revision. The sample changes add the
 //! file `OVERLAY` and edit the kustomization. `assert_fails` takes the kind of error, its hint, and
@@ -98,7 +99,8 @@ fn reports_a_lock_file_and_leaves_it_in_place() {
     std::fs::write(&lock, "").unwrap();
     let hint = format!("rm {}", lock.display());
 
-    // Signing would fail with another error. The lock must be noticed before the user is asked for a passphrase.
+    // Signing would fail with another error. The lock must be noticed before the user is asked for
+    // a passphrase.
     repo.git(&["config", "commit.gpgsign", "true"]);
     repo.git(&[
         "config",

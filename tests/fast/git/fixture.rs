@@ -1,7 +1,8 @@
 //! A small repository and a sample proposal for the tests of the Git adapter.
 //!
-//! A proposal is a commit on a `leeward/...` branch. It adds overlay files and edits the user's kustomization to
-//! include them. The adapter does not parse these files, so their content here is only a placeholder.
+//! A proposal is a commit on a `leeward/...` branch. It adds overlay files and edits the user's
+//! kustomization to include them. The adapter does not parse these files, so their content here is
+//! only a placeholder.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -28,8 +29,9 @@ pub(crate) type Changes = BTreeMap<RepoPath, Option<Vec<u8>>>;
 
 /// Methods of [`TestRepo`] that only the adapter's tests need.
 pub(crate) trait TestRepoExt {
-    /// Sets an identity and turns off signing and credential helpers in the repository's configuration. The adapter
-    /// runs inside the test process, so it would otherwise use the machine's settings.
+    /// Sets an identity and turns off signing and credential helpers in the repository's
+    /// configuration. The adapter runs inside the test process, so it would otherwise use the
+    /// machine's settings.
     fn with_local_settings(self) -> Self;
 
     /// Opens the repository with the adapter under test.
@@ -164,7 +166,8 @@ pub(crate) fn propose(
     Ok((outcome, commit))
 }
 
-/// Asserts that `result` is an error with this kind and hint, and that its message contains all `fragments`.
+/// Asserts that `result` is an error with this kind and hint, and that its message contains all
+/// `fragments`.
 #[track_caller]
 pub(crate) fn assert_fails<T>(
     result: anyhow::Result<T>,

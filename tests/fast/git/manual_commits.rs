@@ -1,4 +1,5 @@
-//! Tests that leeward keeps commits that people add to its proposal branch, and refuses to overwrite their edits.
+//! Tests that leeward keeps commits that people add to its proposal branch, and refuses to
+//! overwrite their edits.
 //!
 //! `propose` commits changes to `BRANCH`, on top of a base revision. The sample changes add the
 //! file `OVERLAY` and edit the kustomization. `assert_fails` takes the kind of error, its hint, and

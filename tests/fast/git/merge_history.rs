@@ -1,4 +1,5 @@
-//! Tests how the adapter reads from the history of the base whether a proposal was merged, squashed or reverted.
+//! Tests how the adapter reads from the history of the base whether a proposal was merged, squashed
+//! or reverted.
 
 use leeward::git::{ChangeStatus, Repository};
 
@@ -17,7 +18,8 @@ fn merge_state(repo: &Repository) -> ChangeStatus {
     .unwrap()
 }
 
-/// Returns the commit that added the proposal to `main`, and its merge commit. Panics if it is not merged.
+/// Returns the commit that added the proposal to `main`, and its merge commit. Panics if it is not
+/// merged.
 fn commit_and_merge_ids(repo: &TestRepo) -> (Option<String>, Option<String>) {
     match merge_state(&repo.open()) {
         ChangeStatus::Merged { commit, merge } => {

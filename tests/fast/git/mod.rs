@@ -1,4 +1,5 @@
-//! Tests of the Git adapter, `leeward::git`. The `git` program sets up the repositories and checks the results.
+//! Tests of the Git adapter, `leeward::git`. The `git` program sets up the repositories and checks
+//! the results.
 
 mod base;
 mod child_process;

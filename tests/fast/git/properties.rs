@@ -1,7 +1,8 @@
-//! Proposes repeatedly in random histories, in which people commit to the proposal branch, move the base and merge.
+//! Proposes repeatedly in random histories, in which people commit to the proposal branch, move the
+//! base and merge.
 //!
-//! After each proposal the branch must have moved only forward and contain both the proposed files and the manual
-//! edits. The work tree must be untouched, and a second run must change nothing.
+//! After each proposal the branch must have moved only forward and contain both the proposed files
+//! and the manual edits. The work tree must be untouched, and a second run must change nothing.
 
 use std::collections::BTreeMap;
 
@@ -88,7 +89,8 @@ impl History {
             }
             Event::MergeBranch => self.merge(&["--no-ff", "--no-edit"]),
             Event::SquashBranch => {
-                // A forge deletes the branch after a squash. If the squash had conflicts, the branch's edits are gone with it.
+                // A forge deletes the branch after a squash. If the squash had conflicts, the
+                // branch's edits are gone with it.
                 self.merge(&["--squash"]);
                 self.repo.git(&["branch", "-q", "-D", BRANCH]);
                 self.notes
@@ -142,7 +144,8 @@ impl History {
         );
     }
 
-    /// Asserts that commit `id` has the proposed files and the manual edits, and changes nothing else.
+    /// Asserts that commit `id` has the proposed files and the manual edits, and changes nothing
+    /// else.
     fn assert_contents(&self, id: &str, proposed: &Changes, outcome: &BranchUpdate) {
         for (path, bytes) in proposed {
             let text = String::from_utf8(bytes.clone().unwrap()).unwrap();

@@ -1,4 +1,5 @@
-//! Tests each outcome of committing a proposal: the resulting files, the parent commits and the branch position.
+//! Tests each outcome of committing a proposal: the resulting files, the parent commits and the
+//! branch position.
 //!
 //! `propose` commits changes to `BRANCH`, on top of a base revision. The sample changes add the
 //! file `OVERLAY` and edit the kustomization. `assert_fails` takes the kind of error, its hint, and

@@ -15,7 +15,8 @@ use crate::git::fixture::{
 use crate::support::repo::TestRepo;
 use crate::support::script::write_script;
 
-/// Generates an SSH key, configures the repository to sign with it, and returns the path of the private key.
+/// Generates an SSH key, configures the repository to sign with it, and returns the path of the
+/// private key.
 fn enable_ssh_signing(repo: &TestRepo) -> PathBuf {
     let key = repo.temp_dir().join("id");
     let keygen = Command::new("ssh-keygen")

@@ -1,5 +1,5 @@
-//! Tests proposals that hit a read-only repository, a full disk or SIGKILL. The repository must stay intact, and the
-//! next run must succeed.
+//! Tests proposals that hit a read-only repository, a full disk or SIGKILL. The repository must
+//! stay intact, and the next run must succeed.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
@@ -30,7 +30,8 @@ fn assert_unchanged(repo: &TestRepo, branches: &str) {
     repo.assert_fsck_passes();
 }
 
-/// Asserts that a child process failed because of its environment, with a message that contains `expected`.
+/// Asserts that a child process failed because of its environment, with a message that contains
+/// `expected`.
 #[track_caller]
 fn assert_write_fails(child: &mut Command, expected: &str) {
     let error = run_child(child).error();
@@ -46,7 +47,8 @@ fn reports_a_read_only_repository() {
     let is_root = std::fs::metadata(temp_dir).unwrap().uid() == 0;
 
     let mut child = if is_root {
-        // Root ignores permission bits, so the child runs as the user `nobody`. It needs a readable copy of this binary.
+        // Root ignores permission bits, so the child runs as the user `nobody`. It needs a readable
+        // copy of this binary.
         let binary = temp_dir.join("test-binary");
         assert!(
             Command::new("cp")
@@ -125,7 +127,8 @@ fn reports_a_full_disk() {
         "this test needs permission to mount a tmpfs"
     );
 
-    // Copy the repository to a small disk, fill the disk, run the child, and copy the repository out for inspection.
+    // Copy the repository to a small disk, fill the disk, run the child, and copy the repository
+    // out for inspection.
     let line = format!(
         "mount -t tmpfs -o size=4m tmpfs {0} && cp -a {1} {0}/repo && (cat /dev/zero > {0}/fill || true) 2>&- ; \
          {{ \"$@\"; }} 2>&1 | cat; rm {0}/fill; cp -a {0}/repo {0}.after",
@@ -152,7 +155,8 @@ fn the_next_run_makes_the_same_commit_after_a_kill() {
     let mut locked = 0;
     let mut round: u64 = 0;
 
-    // Try 20 growing delays. If the child always finished first, go on with shorter and shorter ones.
+    // Try 20 growing delays. If the child always finished first, go on with shorter and shorter
+    // ones.
     while round < 20 || (killed == 0 && round < 60) {
         let repo = sample_repo();
         let before = repo.work_tree_snapshot();

@@ -1,5 +1,5 @@
-//! `key` creates an access key on MinIO, writes it to a file and tests it. A rerun after a crash or an error reuses the
-//! same key, and the key never appears outside its file.
+//! `key` creates an access key on MinIO, writes it to a file and tests it. A rerun after a crash or
+//! an error reuses the same key, and the key never appears outside its file.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
@@ -20,13 +20,14 @@ use crate::support::text::one_line;
 
 const CREATE_KEY: &str = "PUT /minio/admin/v3/add-service-account";
 
-/// A rule for a key whose policy is limited to the backup folders: it may not list the whole bucket.
+/// A rule for a key whose policy is limited to the backup folders: it may not list the whole
+/// bucket.
 fn deny_bucket_listing(request: &Request) -> Option<Response> {
     (request.query == "list-type=2").then(|| s3_error(403, "AccessDenied"))
 }
 
-/// Returns the example repository and its MinIO server, which rejects every key until one has been created.
-/// The first attempt to create a key fails with `first_error`, if there is one.
+/// Returns the example repository and its MinIO server, which rejects every key until one has been
+/// created. The first attempt to create a key fails with `first_error`, if there is one.
 fn repo_with_minio(mut first_error: Option<Response>) -> (TestRepo, FakeS3) {
     let mut has_key = false;
     let storage = FakeS3::start().with_rule(move |request| {
@@ -215,7 +216,8 @@ fn no_file_remains_if_the_key_was_not_created() {
     );
     assert!(!key_file(&repo).exists());
 
-    // A server other than MinIO would store the admin request as an object, so leeward must not send it.
+    // A server other than MinIO would store the admin request as an object, so leeward must not
+    // send it.
     let storage = FakeS3::start()
         .on(url_contains("/minio/"), Response::new(404, ""))
         .with_rule(deny_bucket_listing);

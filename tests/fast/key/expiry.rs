@@ -1,4 +1,5 @@
-//! A rotation records the expiry date of the new key in Git. `status` warns about it, even after the incident's cleanup.
+//! A rotation records the expiry date of the new key in Git. `status` warns about it, even after
+//! the incident's cleanup.
 
 use crate::support::repo::TestRepo;
 use crate::support::text::one_line;

@@ -1,5 +1,5 @@
-//! `key --revoke` disables the old key, but only after it has confirmed that nothing uses the key any more.
-//! Anything that leeward cannot read counts as a possible user.
+//! `key --revoke` disables the old key, but only after it has confirmed that nothing uses the key
+//! any more. Anything that leeward cannot read counts as a possible user.
 //!
 //! Every key contains `sesame`, so that a leak is easy to detect. A site is one Kubernetes cluster.
 
@@ -44,7 +44,8 @@ fn secret(access_key: &str, updated_at: &str) -> Value {
 const DISABLE_OLD_USER: &str =
     "PUT /minio/admin/v3/set-user-status?accessKey=sesame-old&status=disabled";
 
-/// Starts a MinIO server on which the old key belongs to a user, and no key may access the bucket `closed`.
+/// Starts a MinIO server on which the old key belongs to a user, and no key may access the bucket
+/// `closed`.
 fn start_minio() -> FakeS3 {
     let no_access_keys = Response::new(200, STANDARD.decode(NO_ACCESS_KEYS).unwrap());
     let mut is_disabled = false;
@@ -67,7 +68,8 @@ fn start_minio() -> FakeS3 {
                 is_disabled = true;
             }
 
-            // leeward tests the old access key with a wrong secret key. The error shows whether the key is still active.
+            // leeward tests the old access key with a wrong secret key. The error shows whether the
+            // key is still active.
             let code = if is_disabled {
                 "InvalidAccessKeyId"
             } else {

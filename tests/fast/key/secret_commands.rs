@@ -1,7 +1,8 @@
-//! `key` prints the commands that store a new key in each Secret: with kubectl, SOPS, kubeseal or an external store.
+//! `key` prints the commands that store a new key in each Secret: with kubectl, SOPS, kubeseal or
+//! an external store.
 //!
-//! Each site (Kubernetes cluster) gets its own commands, which the report calls a delivery. If leeward is not sure
-//! where a Secret comes from, it prints a note instead.
+//! Each site (Kubernetes cluster) gets its own commands, which the report calls a delivery. If
+//! leeward is not sure where a Secret comes from, it prints a note instead.
 
 use std::sync::LazyLock;
 
@@ -79,7 +80,8 @@ fn extract_spec(key: &str) -> Value {
     json!({"dataFrom": [{"extract": {"key": key}}]})
 }
 
-/// Returns the spec of an `ExternalSecret` that takes the access key and the secret key from separate entries.
+/// Returns the spec of an `ExternalSecret` that takes the access key and the secret key from
+/// separate entries.
 fn two_entry_spec() -> Value {
     json!({
         "data": [
@@ -191,7 +193,8 @@ impl SitesWithSecrets {
         self.run(flags).json()
     }
 
-    /// Returns one script per delivery, with `eu` first. Asserts that a delivery without commands has a note.
+    /// Returns one script per delivery, with `eu` first. Asserts that a delivery without commands
+    /// has a note.
     fn scripts(&self) -> Vec<String> {
         let join = |delivery: &Value| {
             let commands: Vec<String> =

@@ -1,7 +1,7 @@
 //! To read 16 or more objects of one kind, the client tries a single list request first.
 //!
-//! The list is only a shortcut for finding objects. The client reads every object that the list lacks by its name, so
-//! only the response for that object can report it as absent or unreadable.
+//! The list is only a shortcut for finding objects. The client reads every object that the list
+//! lacks by its name, so only the response for that object can report it as absent or unreadable.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! Responses that are truncated, slow, endless or not from an API server. The client must report an error, and never
-//! conclude that the object exists or is absent.
+//! Responses that are truncated, slow, endless or not from an API server. The client must report an
+//! error, and never conclude that the object exists or is absent.
 //!
 //! The client knows the API path of `pxc_id()`, but needs discovery for `thing_id()`. In messages,
 //! `SERVER` stands for the server's URL.

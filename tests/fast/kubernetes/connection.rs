@@ -1,5 +1,5 @@
-//! Connecting to an API server. Errors name the faulty kubeconfig entry or credential plugin, but never quote its
-//! content, which may include a token.
+//! Connecting to an API server. Errors name the faulty kubeconfig entry or credential plugin, but
+//! never quote its content, which may include a token.
 //!
 //! `kubeconfig_for(port, user)` has one context, `here`, with the cluster `c` and the user `u`.
 
@@ -278,7 +278,8 @@ fn the_description_of_a_connection_has_no_credentials() {
     );
 }
 
-/// Asserts that each read from this `server` of a kubeconfig fails as unreachable, with the given message.
+/// Asserts that each read from this `server` of a kubeconfig fails as unreachable, with the given
+/// message.
 #[track_caller]
 fn assert_unreachable(server: &str, message: &str) {
     let api = FakeKubeApi::with_routes(Vec::new());

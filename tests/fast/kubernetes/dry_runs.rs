@@ -1,4 +1,5 @@
-//! Server-side apply as a dry run, which must never change an object, and reading `OpenAPI` schemas.
+//! Server-side apply as a dry run, which must never change an object, and reading `OpenAPI`
+//! schemas.
 
 use leeward::kubernetes::DryRunRequest;
 use leeward::model::live::{ErrorReason, RequestError};
@@ -13,7 +14,8 @@ use crate::support::http::Response;
 use crate::support::kube_api::FakeKubeApi;
 use crate::support::kube_api::responses::{failure, failure_with_details, object_not_found};
 
-/// Returns a request with server-generated metadata, and a manager name that tries to turn the dry run off.
+/// Returns a request with server-generated metadata, and a manager name that tries to turn the dry
+/// run off.
 fn request() -> DryRunRequest {
     let mut object = pxc_object();
     object["metadata"] = json!({

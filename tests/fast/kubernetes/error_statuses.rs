@@ -1,4 +1,5 @@
-//! How the client maps HTTP error statuses to a reason, a message and a hint, and which of them it retries.
+//! How the client maps HTTP error statuses to a reason, a message and a hint, and which of them it
+//! retries.
 
 use leeward::kubernetes::ReadDetail;
 use leeward::model::live::{ErrorReason, ReadResult, RequestError};

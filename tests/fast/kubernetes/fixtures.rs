@@ -1,7 +1,7 @@
 //! Objects, responses and client helpers that the tests of the Kubernetes client share.
 //!
-//! The healthy server has two objects. The client has a built-in resource name for the `PerconaXtraDBCluster`, but it
-//! needs API discovery to find the `Thing`.
+//! The healthy server has two objects. The client has a built-in resource name for the
+//! `PerconaXtraDBCluster`, but it needs API discovery to find the `Thing`.
 
 use std::time::Duration;
 
@@ -132,8 +132,8 @@ pub(super) fn healthy_api_with(
 }
 
 impl FakeKubeApi {
-    /// Returns connection options for this server. The request timeout is short only if the test waits for it, so that
-    /// retries do not run into it on a busy machine.
+    /// Returns connection options for this server. The request timeout is short only if the test
+    /// waits for it, so that retries do not run into it on a busy machine.
     pub(super) fn client_options(&self) -> KubeOptions {
         KubeOptions {
             kubeconfig: Some(self.kubeconfig_path()),

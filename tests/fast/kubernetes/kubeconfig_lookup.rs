@@ -1,7 +1,7 @@
 //! Which kubeconfig the client uses when no flag names one.
 //!
-//! The choice depends on environment variables, so the test runs itself again as a child process for each case.
-//! Creating a client sends no request.
+//! The choice depends on environment variables, so the test runs itself again as a child process
+//! for each case. Creating a client sends no request.
 
 use std::path::Path;
 use std::process::Command;
@@ -18,8 +18,8 @@ const CHILD_VARIABLE: &str = "LEEWARD_TEST_CHILD";
 /// Marks the child's result among the output of the test harness.
 const RESULT_PREFIX: &str = "RESULT ";
 
-/// Creates a client in a child process that has only these variables, and returns its description or its error.
-/// `DIR` stands for the folder, both in the variables and in the result.
+/// Creates a client in a child process that has only these variables, and returns its description
+/// or its error. `DIR` stands for the folder, both in the variables and in the result.
 fn connect_in_child(folder: &Path, variables: &[(&str, &str)]) -> String {
     let folder = folder.to_str().unwrap();
     let test_name =

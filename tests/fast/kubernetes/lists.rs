@@ -1,4 +1,5 @@
-//! Listing the objects of a kind. A list is either complete or an error, and Secrets are never listed.
+//! Listing the objects of a kind. A list is either complete or an error, and Secrets are never
+//! listed.
 
 use leeward::kubernetes::{ListRequest, ListResult};
 use leeward::model::live::{ErrorReason, RequestError};
@@ -54,7 +55,8 @@ fn page(items: &Value, continue_token: &str) -> Response {
     )
 }
 
-/// Lists pods from a server with these routes. Returns the result and the requests that the server received.
+/// Lists pods from a server with these routes. Returns the result and the requests that the server
+/// received.
 fn list_pods<const N: usize>(routes: [(&str, Response); N]) -> (ListResult, Vec<String>) {
     let api = healthy_api_with(routes);
     let result = api

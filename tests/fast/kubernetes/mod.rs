@@ -1,4 +1,5 @@
-//! Tests of the Kubernetes client, `leeward::kubernetes`, against a fake API server that injects faults.
+//! Tests of the Kubernetes client, `leeward::kubernetes`, against a fake API server that injects
+//! faults.
 
 mod batch_reads;
 mod broken_responses;

@@ -1,4 +1,5 @@
-//! Creating, annotating and watching objects. A write is never retried, and a failing watch never causes a busy loop.
+//! Creating, annotating and watching objects. A write is never retried, and a failing watch never
+//! causes a busy loop.
 
 use std::time::{Duration, Instant};
 

@@ -169,7 +169,8 @@ fn refuses_a_patch_that_does_not_apply() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn refuses_a_remote_base() {
-    // The built-in builder does not support remote bases. The error comes from the fallback to the program.
+    // The built-in builder does not support remote bases. The error comes from the fallback to the
+    // program.
     let repo = TestRepo::gitops();
     repo.replace(
         "clusters/prod-a/pxc/kustomization.yaml",

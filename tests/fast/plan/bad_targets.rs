@@ -1,4 +1,5 @@
-//! Bad input: unknown storages and targets, and invalid inline targets. Errors never print a password from an endpoint.
+//! Bad input: unknown storages and targets, and invalid inline targets. Errors never print a
+//! password from an endpoint.
 //!
 //! A target is the new destination of the backups. An inline target is given by flags instead of
 //! `leeward.yaml`. Its default name is `secondary` for S3 and `buffer` for volumes.

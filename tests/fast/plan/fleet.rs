@@ -74,7 +74,8 @@ fn builds_each_root_three_times_and_limits_shared_location_findings() {
         .map(shared_location_messages)
         .collect();
 
-    // Each pair of clusters is reported once. A cluster names at most ten others and summarizes the rest.
+    // Each pair of clusters is reported once. A cluster names at most ten others and summarizes the
+    // rest.
     let summary =
         "13 more clusters write to the same place `s3.eu-central-1.amazonaws.com:443/pxc-archive`";
     assert_eq!((shared[0].len(), shared[0][10].as_str()), (11, summary));
@@ -83,7 +84,8 @@ fn builds_each_root_three_times_and_limits_shared_location_findings() {
     assert_eq!(shared.iter().map(Vec::len).sum::<usize>(), expected_total);
 }
 
-/// Fails over `cluster_count` clusters in one file. Returns the number of builds of the proposal and of a rerun.
+/// Fails over `cluster_count` clusters in one file. Returns the number of builds of the proposal
+/// and of a rerun.
 fn count_builds_for_one_file(cluster_count: usize) -> [usize; 2] {
     let sites = TwoSites::new("");
     let repo = &sites.repo;

@@ -1,4 +1,5 @@
-//! Different ways to write the same input: Flux variables, spellings of an S3 endpoint, file encodings and sizes.
+//! Different ways to write the same input: Flux variables, spellings of an S3 endpoint, file
+//! encodings and sizes.
 
 use crate::support::exit_code::REFUSED;
 use crate::support::repo::{Run, TestRepo};
@@ -30,7 +31,8 @@ fn planned_clusters(run: &Run) -> Vec<String> {
         .collect()
 }
 
-/// Returns the example repository with Flux variables for the cluster's name and its daily cron expression.
+/// Returns the example repository with Flux variables for the cluster's name and its daily cron
+/// expression.
 fn repo_with_variables(post_build: &str) -> TestRepo {
     let repo = TestRepo::gitops();
     repo.replace(MANIFEST, "name: cluster1\n", "name: ${APP}-db\n");

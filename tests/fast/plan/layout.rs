@@ -1,4 +1,5 @@
-//! Repository layouts: plain folders, files outside a root, and the choice of how to activate an overlay.
+//! Repository layouts: plain folders, files outside a root, and the choice of how to activate an
+//! overlay.
 //!
 //! A root is a folder that Flux or Argo CD deploys. The overlay is the folder with leeward's patch,
 //! and it is activated by an entry in the root's `components` or `patches`.

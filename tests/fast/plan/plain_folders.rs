@@ -1,5 +1,5 @@
-//! Folders of plain manifests. `--create-kustomization` adds a kustomization that must deploy exactly the same objects,
-//! and cleanup removes it again if that is safe.
+//! Folders of plain manifests. `--create-kustomization` adds a kustomization that must deploy
+//! exactly the same objects, and cleanup removes it again if that is safe.
 
 use std::os::unix::fs::symlink;
 
@@ -44,7 +44,8 @@ spec:
       storageName: old
 ";
 
-// Manifests of the controller that deploys the folder `SITE`. An unknown controller has none in the repository.
+// Manifests of the controller that deploys the folder `SITE`. An unknown controller has none in the
+// repository.
 const UNKNOWN: &str = "";
 const FLUX: &str = "apiVersion: kustomize.toolkit.fluxcd.io/v1
 kind: Kustomization
@@ -127,7 +128,8 @@ fn read_resources(repo: &TestRepo) -> Value {
     serde_yaml::from_str::<Value>(&repo.read(CREATED)).unwrap()["resources"].take()
 }
 
-/// Asserts that `eu` is refused when it is named, and that it is reported and does not block `us` otherwise.
+/// Asserts that `eu` is refused when it is named, and that it is reported and does not block `us`
+/// otherwise.
 #[track_caller]
 fn assert_refused(repo: &TestRepo, reason: &str) {
     let before = repo.snapshot();

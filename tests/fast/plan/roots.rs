@@ -1,5 +1,5 @@
-//! Finding the roots, the folders that a controller deploys. Sources in other repositories, broken folders and file
-//! encodings must not affect the plan for the selected cluster.
+//! Finding the roots, the folders that a controller deploys. Sources in other repositories, broken
+//! folders and file encodings must not affect the plan for the selected cluster.
 //!
 //! `TestRepo::gitops` has the clusters `pxc-a/cluster1` and `pxc-b/cluster1`. Their roots, the
 //! folders that Flux deploys, are `clusters/prod-a/pxc` and `clusters/prod-b/pxc`.
@@ -13,7 +13,8 @@ const ALL: [&str; 6] = ["plan", "--all", "--storage", "minio-a", "--to", "minio-
 /// The kustomization of the first cluster.
 const KUSTOMIZATION: &str = "clusters/prod-a/pxc/kustomization.yaml";
 
-/// A Flux Kustomization for another repository. It has no `path`, so it deploys that repository's top folder.
+/// A Flux Kustomization for another repository. It has no `path`, so it deploys that repository's
+/// top folder.
 const CRDS: &str = "apiVersion: source.toolkit.fluxcd.io/v1\n\
     kind: GitRepository\n\
     metadata: {name: crds, namespace: flux-system}\n\

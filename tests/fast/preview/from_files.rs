@@ -1,7 +1,7 @@
 //! Tests `leeward preview --live`, which reads the live objects from files instead of a cluster.
 //!
-//! A preview predicts what merging a branch changes in the cluster, for each root: a folder that Flux or Argo CD
-//! applies. `tests/real` compares such predictions with the real controllers.
+//! A preview predicts what merging a branch changes in the cluster, for each root: a folder that
+//! Flux or Argo CD applies. `tests/real` compares such predictions with the real controllers.
 
 use serde_json::{Value, json};
 
@@ -12,10 +12,12 @@ use crate::support::repo::{Run, TestRepo};
 
 const BRANCH: &str = "leeward/minio-a-1122/protect";
 
-/// The objects of cluster A. They have drifted from Git: `size` is 5, and there is an extra storage `temporary`.
+/// The objects of cluster A. They have drifted from Git: `size` is 5, and there is an extra storage
+/// `temporary`.
 const LIVE_OBJECTS: &str = include_str!("../../../overlays/live/prod-a.yaml");
 
-/// Creates the example repository with a failover on [`BRANCH`], and writes the live objects to `../live.yaml`.
+/// Creates the example repository with a failover on [`BRANCH`], and writes the live objects to
+/// `../live.yaml`.
 fn repo_with_proposal() -> TestRepo {
     let repo = TestRepo::gitops();
     repo.leeward(&[
@@ -36,7 +38,8 @@ fn preview(repo: &TestRepo, flags: &[&str]) -> Run {
     repo.leeward(&[&["preview", "--live", "../live.yaml"], flags].concat())
 }
 
-/// Returns `ROOT NAME ACTION` for each object in a JSON report, followed by the message of each finding.
+/// Returns `ROOT NAME ACTION` for each object in a JSON report, followed by the message of each
+/// finding.
 fn objects_and_findings(report: &Value) -> Vec<String> {
     let text = |value: &Value| value.as_str().unwrap().to_owned();
     let mut lines = Vec::new();

@@ -1,4 +1,5 @@
-//! Checks that the examples in `overlays/` are exactly what leeward renders today, and that they build.
+//! Checks that the examples in `overlays/` are exactly what leeward renders today, and that they
+//! build.
 //!
 //! `LEEWARD_UPDATE=1 cargo test --test fast project::examples` regenerates them.
 

@@ -1,4 +1,5 @@
-//! Checks that `docs/findings.md` lists exactly the findings (refusals, warnings and notes) that leeward can report.
+//! Checks that `docs/findings.md` lists exactly the findings (refusals, warnings and notes) that
+//! leeward can report.
 //!
 //! The code has no central list of finding ids, so these tests search the source text for them.
 

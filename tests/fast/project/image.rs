@@ -1,14 +1,15 @@
 //! Tests the container image without a container runtime.
 //!
-//! The test builds the image's file system with `.github/image/rootfs`, and runs leeward in it with `chroot` as the
-//! image's user. It compares the `Containerfile` as text only.
+//! The test builds the image's file system with `.github/image/rootfs`, and runs leeward in it with
+//! `chroot` as the image's user. It compares the `Containerfile` as text only.
 
 use std::path::Path;
 use std::process::Command;
 
 use crate::support::repo::{Run, TestRepo};
 
-/// A script that takes a root folder and a command. It mounts two devices there, and runs the command as the image's user.
+/// A script that takes a root folder and a command. It mounts two devices there, and runs the
+/// command as the image's user.
 const ENTER_IMAGE: &str = r#"root=$1; shift
 for device in null urandom; do touch "$root/dev/$device"; mount --bind "/dev/$device" "$root/dev/$device" || exit 125; done
 chroot=$(command -v chroot)
@@ -64,7 +65,8 @@ fn leeward_works_in_the_image_as_an_unprivileged_user() {
         "{version:?}"
     );
 
-    // The user is not root and cannot write to /etc, but can run the demo and push a proposal in /tmp.
+    // The user is not root and cannot write to /etc, but can run the demo and push a proposal in
+    // /tmp.
     let script = "set -e; id -u; git --version >&2; if mkdir /etc/x 2>/dev/null; then exit 8; fi; cd /tmp\n\
                   leeward demo --dir demo >/dev/null; cd demo; git reset -q --hard $(git rev-list --max-parents=0 HEAD)\n\
                   git init -q --bare ../remote; git remote add origin ../remote; git push -q origin HEAD:main\n\

@@ -1,6 +1,8 @@
-//! Tests the reference material that leeward prints: help pages, JSON schemas, the man page and shell completions.
+//! Tests the reference material that leeward prints: help pages, JSON schemas, the man page and
+//! shell completions.
 //!
-//! `LEEWARD_UPDATE=1 cargo test --test fast project::pages` regenerates the snapshots in `tests/fixtures`.
+//! `LEEWARD_UPDATE=1 cargo test --test fast project::pages` regenerates the snapshots in
+//! `tests/fixtures`.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -1,7 +1,7 @@
 //! Keeps the README and `docs/` accurate.
 //!
-//! Each `$` line in a `console` block is run, and must print the output that the page shows. Links between pages and
-//! section numbers cited in the code must exist.
+//! Each `$` line in a `console` block is run, and must print the output that the page shows. Links
+//! between pages and section numbers cited in the code must exist.
 //! `LEEWARD_UPDATE=1 cargo test --test fast project::readme` regenerates the output in the pages.
 
 use std::path::{Path, PathBuf};
@@ -36,10 +36,12 @@ fn run_shell(repo: &TestRepo, line: &str) -> String {
     String::from_utf8(shell.output().unwrap().stdout).unwrap()
 }
 
-/// Returns `page` with fresh output in each `console` block. All its commands run in one new repository.
+/// Returns `page` with fresh output in each `console` block. All its commands run in one new
+/// repository.
 fn replay_sessions(page: &str) -> String {
     let repo = TestRepo::gitops();
-    // The commands read two files next to the repository: a dump of the live objects and a backup log.
+    // The commands read two files next to the repository: a dump of the live objects and a backup
+    // log.
     for (from, to) in [
         ("overlays/live/prod-a.yaml", "live-prod-a.yaml"),
         (

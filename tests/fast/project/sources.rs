@@ -11,7 +11,8 @@ use crate::support::repo::files_below;
 pub(super) struct SourceFile {
     /// The path from the top of the repository.
     pub(super) path: PathBuf,
-    /// The top-level module that contains the file. The builder's crate counts as one module, `kustomize`.
+    /// The top-level module that contains the file. The builder's crate counts as one module,
+    /// `kustomize`.
     pub(super) module: String,
     pub(super) text: String,
 }

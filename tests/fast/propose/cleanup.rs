@@ -1,5 +1,6 @@
-//! The stages that end an incident. Failback returns the backups to the original storage. Cleanup removes the overlay and
-//! writes its effect into the user's manifests, so the controller sees no difference except for removed storages.
+//! The stages that end an incident. Failback returns the backups to the original storage. Cleanup
+//! removes the overlay and writes its effect into the user's manifests, so the controller sees no
+//! difference except for removed storages.
 //!
 //! The earlier stages are protect, which adds the new storages, and resume, which sends the binlogs
 //! there. In the example repository, backups start on `minio-a`. The target `minio-b` is another S3
@@ -43,8 +44,8 @@ fn clean_up(repo: &TestRepo, live_backups: Option<&[Value]>, flags: &[&str]) -> 
     merge_stage(repo, "cleanup", live_backups, flags)
 }
 
-/// Proposes a stage with detailed output and merges it on success.
-/// With `live_backups`, leeward reads an API server that has these Backups. Without, it reads no cluster.
+/// Proposes a stage with detailed output and merges it on success. With `live_backups`, leeward
+/// reads an API server that has these Backups. Without, it reads no cluster.
 fn merge_stage(
     repo: &TestRepo,
     stage: &str,

@@ -1,4 +1,5 @@
-//! Running `propose` again for an open incident, also after users changed its branch or the base; and signed commits.
+//! Running `propose` again for an open incident, also after users changed its branch or the base;
+//! and signed commits.
 //!
 //! `FAILOVER` proposes to move the backups of `pxc-a/cluster1` from the storage `minio-a` to the
 //! target `minio-b`. The base is `main`. A branch is named `leeward/INCIDENT/STAGE`, and the
@@ -19,7 +20,8 @@ fn repo_with_proposal() -> TestRepo {
     repo
 }
 
-/// Runs leeward two days later, when a new incident would get another id. The details name the continued incident.
+/// Runs leeward two days later, when a new incident would get another id. The details name the
+/// continued incident.
 fn run_later(repo: &TestRepo, args: &[&str]) -> Run {
     repo.leeward_with_env(
         args,

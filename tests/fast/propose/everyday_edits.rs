@@ -1,4 +1,5 @@
-//! Users keep editing the repository during and after an incident. Each result is built with the real kustomize.
+//! Users keep editing the repository during and after an incident. Each result is built with the
+//! real kustomize.
 //!
 //! `TwoSites` has the folders `eu` and `us`. Both include the manifest of the cluster `shop/db`,
 //! whose schedule `daily` uses the storage `old`. `propose_and_merge` runs `leeward propose` for
@@ -21,7 +22,8 @@ const TAPE_STORAGE: &str = "      tape:
         s3: {bucket: tape, region: eu-1, endpointUrl: 'https://tape.example', credentialsSecret: keys}
 ";
 
-/// Creates the two sites with a monthly backup to `tape`, two more targets, and Flux variables for `eu`.
+/// Creates the two sites with a monthly backup to `tape`, two more targets, and Flux variables for
+/// `eu`.
 fn create_sites() -> TwoSites {
     let sites = TwoSites::new("clusters: {'eu:shop/db': {context: prod-a}}\n");
     sites.move_namespace_to_sites();
@@ -69,7 +71,8 @@ fn reformat(sites: &TwoSites, format: fn(&Value) -> String) {
 
 /// Starts an API server without Backups and returns the flags of a cleanup that reads it.
 fn cleanup_flags(sites: &TwoSites) -> String {
-    // Flux substitutes the variable before the API server, which accepts only a boolean there, sees it.
+    // Flux substitutes the variable before the API server, which accepts only a boolean there, sees
+    // it.
     let manifest = sites
         .repo
         .leeward(&["build", "eu"])

@@ -1,5 +1,6 @@
-//! Content that other people or earlier runs left in the repository: forged incidents, unsafe names, and stale or broken
-//! branches. It must not make leeward write outside its overlay, undo a recovery, or block one.
+//! Content that other people or earlier runs left in the repository: forged incidents, unsafe
+//! names, and stale or broken branches. It must not make leeward write outside its overlay, undo a
+//! recovery, or block one.
 //!
 //! The overlay is the folder `ROOT/recovery/INCIDENT`. `TestRepo::gitops` has the clusters
 //! `pxc-a/cluster1` and `pxc-b/cluster1`. Their roots, the folders that Flux deploys, are

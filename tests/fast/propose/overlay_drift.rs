@@ -1,4 +1,5 @@
-//! Edits that disable a merged overlay, or add clusters and schedules beside it. Each result is built with the real kustomize.
+//! Edits that disable a merged overlay, or add clusters and schedules beside it. Each result is
+//! built with the real kustomize.
 //!
 //! `TwoSites` has the folders `eu` and `us`. Both include the manifest of the cluster `shop/db`,
 //! whose schedule `daily` uses the storage `old`. The overlay `eu/recovery/outage` patches that
@@ -16,7 +17,8 @@ use crate::support::two_sites::{CLUSTER, MANIFEST, TwoSites};
 const KUSTOMIZATION: &str = "eu/kustomization.yaml";
 const RESUME: &str = "--stage resume --confirmed-backup full-1";
 
-/// Creates the two sites and merges a failover of `eu` to the target `b`, including the resume stage.
+/// Creates the two sites and merges a failover of `eu` to the target `b`, including the resume
+/// stage.
 fn resume_failover(activation: &str) -> TwoSites {
     let sites = TwoSites::new("");
     sites.add_targets(&["b", "c", "d"]);

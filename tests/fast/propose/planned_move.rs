@@ -1,5 +1,6 @@
-//! `--action move` leaves a storage that still works. The first stage only adds the new storages. Once a backup has
-//! succeeded there, the second stage moves the schedules and the binlogs together.
+//! `--action move` leaves a storage that still works. The first stage only adds the new storages.
+//! Once a backup has succeeded there, the second stage moves the schedules and the binlogs
+//! together.
 
 use serde_json::json;
 
@@ -21,7 +22,8 @@ pub(crate) const MOVE: [&str; 9] = [
     "clusters/prod-a/pxc:pxc-a/cluster1",
 ];
 
-/// Returns the storage of each schedule and of the binlogs, as in `daily→minio-a, binlogs→minio-a-binlogs`.
+/// Returns the storage of each schedule and of the binlogs, as in
+/// `daily→minio-a, binlogs→minio-a-binlogs`.
 fn destinations(spec: &serde_json::Value) -> String {
     let mut entries = Vec::new();
     for schedule in spec["schedule"].as_array().unwrap() {

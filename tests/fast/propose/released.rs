@@ -1,4 +1,5 @@
-//! Compatibility with files that release 0.1.0 wrote: a repository with a merged failover, a diagnosis and a verdict.
+//! Compatibility with files that release 0.1.0 wrote: a repository with a merged failover, a
+//! diagnosis and a verdict.
 
 use std::path::Path;
 

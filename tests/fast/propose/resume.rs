@@ -1,5 +1,6 @@
-//! The resume stage turns point-in-time recovery on again. It needs proof of a successful backup at the new S3 location:
-//! a verdict saved by `leeward verify`, a Backup in the live cluster, or the user's `--confirmed-backup`.
+//! The resume stage turns point-in-time recovery on again. It needs proof of a successful backup at
+//! the new S3 location: a verdict saved by `leeward verify`, a Backup in the live cluster, or the
+//! user's `--confirmed-backup`.
 
 use serde_json::{Value, json};
 
@@ -41,7 +42,8 @@ fn passed_checks() -> Vec<Value> {
         .to_vec()
 }
 
-/// Returns a patch for a verdict in which one check has another outcome, and a message with control characters.
+/// Returns a patch for a verdict in which one check has another outcome, and a message with control
+/// characters.
 fn with_outcome(name: &str, outcome: &str) -> Value {
     let mut checks = passed_checks();
     let check = checks
@@ -53,7 +55,8 @@ fn with_outcome(name: &str, outcome: &str) -> Value {
     json!({"verdict": outcome, "checks": checks})
 }
 
-/// Returns a passed verdict with `patch` merged into it. Like the verdicts of earlier releases, it has no `change` field.
+/// Returns a passed verdict with `patch` merged into it. Like the verdicts of earlier releases, it
+/// has no `change` field.
 fn verdict(repo: &TestRepo, patch: &Value) -> String {
     let mut verdict = json!({
         "version": 1,

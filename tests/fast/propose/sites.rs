@@ -1,4 +1,5 @@
-//! Two sites run clusters with the same name. State that leeward reads from one API server must never count for the other.
+//! Two sites run clusters with the same name. State that leeward reads from one API server must
+//! never count for the other.
 //!
 //! `TwoSites` has the folders `eu` and `us`. Both include the manifest of the cluster `shop/db`,
 //! whose schedule `daily` uses the storage `old`. `CONTEXTS` is the part of `leeward.yaml` that
@@ -323,7 +324,8 @@ fn a_cluster_without_a_namespace_can_be_named_as_it_is_printed() {
 
     assert!(sites.run(0, "").stdout.contains("--cluster -/db"));
     sites.run(0, "plan --storage old --cluster -/db");
-    // The lookup is by name in all namespaces, which the fake API server answers with an empty list.
+    // The lookup is by name in all namespaces, which the fake API server answers with an empty
+    // list.
     sites.run(REFUSED, "backups --cluster -/db");
     assert!(sites.eu.received("/v1/perconaxtradbclusters"));
 }

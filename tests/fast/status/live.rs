@@ -1,4 +1,5 @@
-//! Tests `leeward status` with information from outside Git: the live cluster, and flags that give retention times.
+//! Tests `leeward status` with information from outside Git: the live cluster, and flags that give
+//! retention times.
 //!
 //! The fixture has a merged failover from `minio-a` to `minio-b`. `serve_json` starts a fake API
 //! server and writes `../kubeconfig` for it.

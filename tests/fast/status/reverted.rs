@@ -35,7 +35,8 @@ fn status_findings(repo: &TestRepo) -> Vec<[String; 2]> {
     revert_findings(&repo.leeward(&["status", "--format", "json"]))
 }
 
-/// Reverts a commit on a branch, previews the branch, merges it, and returns the preview's findings.
+/// Reverts a commit on a branch, previews the branch, merges it, and returns the preview's
+/// findings.
 fn preview_and_merge_revert(repo: &TestRepo, commit: &str) -> Vec<[String; 2]> {
     repo.git(&["switch", "-q", "-c", "undo"]);
     repo.git(&["revert", "--no-edit", commit]);

@@ -1,5 +1,5 @@
-//! Tests `leeward status` with broken incident files, branches and builds. It must report each problem and still list
-//! the other incidents.
+//! Tests `leeward status` with broken incident files, branches and builds. It must report each
+//! problem and still list the other incidents.
 //!
 //! The fixture has a merged failover of `pxc-a/cluster1`. `OVERLAY` is the folder that it added,
 //! with a patch and an `incident.yaml`.

@@ -1,7 +1,9 @@
-//! The `applied` check asks whether Flux or Argo CD applied a revision that contains the change. The `intended` check
-//! compares the live cluster with Git. In expected messages, `MERGE` is the merge commit and `BASE` its parent.
+//! The `applied` check asks whether Flux or Argo CD applied a revision that contains the change.
+//! The `intended` check compares the live cluster with Git. In expected messages, `MERGE` is the
+//! merge commit and `BASE` its parent.
 //!
-//! The Argo CD cases follow sections 1.3 and 1.6 of docs/gitops.md. `tests/real` repeats those that it can reproduce.
+//! The Argo CD cases follow sections 1.3 and 1.6 of docs/gitops.md. `tests/real` repeats those that
+//! it can reproduce.
 
 use serde_json::{Value, json};
 
@@ -13,7 +15,8 @@ use crate::support::merged_incident::{
 };
 use crate::support::repo::TestRepo;
 
-/// Runs `verify` once and returns a check in which commit ids are replaced by `MERGE`, `OURS` and `BASE`.
+/// Runs `verify` once and returns a check in which commit ids are replaced by `MERGE`, `OURS` and
+/// `BASE`.
 fn masked_check(fixture: &IncidentFixture, name: &str) -> ReportedCheck {
     let mut run = fixture.verify_once(&[]);
     run.stdout = fixture.mask_commit_ids(&run.stdout);
@@ -255,9 +258,11 @@ fn argo_fixture() -> IncidentFixture {
     fixture
 }
 
-/// Stores the live Application. `overrides` has fields of its `spec`, or the top-level field `operation`.
+/// Stores the live Application. `overrides` has fields of its `spec`, or the top-level field
+/// `operation`.
 ///
-/// In `status`, `MERGE` stands for the merge commit, `BASE` for its parent and `HYDRATED` for its hydrated commit.
+/// In `status`, `MERGE` stands for the merge commit, `BASE` for its parent and `HYDRATED` for its
+/// hydrated commit.
 fn put_application(fixture: &IncidentFixture, status: &Value, overrides: &Value) {
     let merge = fixture.repo.rev_parse("main");
     let mut object: Value = serde_json::from_str(&fixture.repo.read("argo/pxc-a.yaml")).unwrap();
@@ -284,7 +289,8 @@ fn put_application(fixture: &IncidentFixture, status: &Value, overrides: &Value)
     fixture.api.put(object);
 }
 
-/// Creates a commit as Argo CD's source hydrator would: its `hydrator.metadata` names the source commit.
+/// Creates a commit as Argo CD's source hydrator would: its `hydrator.metadata` names the source
+/// commit.
 fn create_hydrated_commit(repo: &TestRepo, source_commit: &str) -> String {
     repo.write(
         "hydrator.metadata",

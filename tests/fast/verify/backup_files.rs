@@ -1,4 +1,5 @@
-//! The `objects` check lists the files of a backup in the S3 storage. The keys that it uses must never be printed.
+//! The `objects` check lists the files of a backup in the S3 storage. The keys that it uses must
+//! never be printed.
 
 use serde_json::json;
 

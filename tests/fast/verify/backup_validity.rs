@@ -1,5 +1,5 @@
-//! Which Backups count as proof when clocks disagree, the change is revised, or a Backup is being deleted.
-//! A rerun must never start a second test backup while the first one runs.
+//! Which Backups count as proof when clocks disagree, the change is revised, or a Backup is being
+//! deleted. A rerun must never start a second test backup while the first one runs.
 //!
 //! The fixture is the incident `minio-a-1122`, a failover of `pxc-a/cluster1` from `minio-a` to
 //! `minio-b`, in Git and on a fake API server.
@@ -12,7 +12,8 @@ use crate::support::merged_incident::{IncidentFixture, TEST_BACKUP_PATH};
 /// Selects the first Backup that `--test-backup` creates.
 const SELECT_TEST_BACKUP: [&str; 2] = ["--backup", "leeward-minio-a-1122-1"];
 
-/// Returns an applied failover whose merge commit has this date. The API server's clock is at 10:00:00.
+/// Returns an applied failover whose merge commit has this date. The API server's clock is at
+/// 10:00:00.
 fn merged_at(date: &str) -> IncidentFixture {
     let fixture = IncidentFixture::proposed();
     fixture.merge();

@@ -1,7 +1,8 @@
-//! The checks after stage `resume`, which turns point-in-time recovery on again and so starts the binlog collector.
+//! The checks after stage `resume`, which turns point-in-time recovery on again and so starts the
+//! binlog collector.
 //!
-//! The operator may report an error while the collector starts. `verify` tolerates that for five minutes.
-//! `collector_pod` takes a name, a restart count and the state of the container.
+//! The operator may report an error while the collector starts. `verify` tolerates that for five
+//! minutes. `collector_pod` takes a name, a restart count and the state of the container.
 
 use serde_json::{Value, json};
 
@@ -19,7 +20,8 @@ const UNKNOWN_KEY_LOG: &str = "ERROR: new binlog collector: get last uploaded bi
 /// The collector logs this line once the storage has responded.
 const CONNECTED_LOG: &str = "2026/11/22 09:58:02 initializing collector\n";
 
-/// Returns a fixture in which Flux applied stage `resume` at 10:14:07. At leeward's 10:00, the grace period is not over.
+/// Returns a fixture in which Flux applied stage `resume` at 10:14:07. At leeward's 10:00, the
+/// grace period is not over.
 fn resumed_fixture() -> IncidentFixture {
     let fixture = IncidentFixture::applied();
     let flags = [

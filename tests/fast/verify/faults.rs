@@ -1,4 +1,5 @@
-//! `verify` polls until its checks finish. These tests disturb it with outages, timeouts and concurrent changes.
+//! `verify` polls until its checks finish. These tests disturb it with outages, timeouts and
+//! concurrent changes.
 //!
 //! The fixture is the incident `minio-a-1122`, a failover of `pxc-a/cluster1` from `minio-a` to
 //! `minio-b`, in Git and on a fake API server. A cluster in the state `initializing` keeps `verify`
@@ -79,7 +80,8 @@ fn polling_continues_after_a_transient_error() {
             list_count += 1;
         }
 
-        // In the second poll, the response for the collector's Deployment is not a Kubernetes object.
+        // In the second poll, the response for the collector's Deployment is not a Kubernetes
+        // object.
         let path = "/apis/apps/v1/namespaces/pxc-a/deployments/cluster1-pitr";
         if list_count == 2 {
             objects.insert(path.to_owned(), json!("not an object"));

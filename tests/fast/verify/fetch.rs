@@ -117,7 +117,8 @@ fn a_hanging_fetch_is_cut_short() {
         run.stdout
     );
 
-    // With this timeout a fetch gets at most ten seconds. Without the limit, each fetch would take a minute.
+    // With this timeout a fetch gets at most ten seconds. Without the limit, each fetch would take
+    // a minute.
     assert!(
         started.elapsed() < Duration::from_secs(40),
         "{:?}",

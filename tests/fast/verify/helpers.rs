@@ -83,7 +83,8 @@ impl IncidentFixture {
     }
 }
 
-/// Returns an applied failover of a cluster with `allowParallel: false`, for which the operator uses a lock.
+/// Returns an applied failover of a cluster with `allowParallel: false`, for which the operator
+/// uses a lock.
 pub(super) fn fixture_with_backup_lock() -> IncidentFixture {
     let fixture = IncidentFixture::proposed_after(|repo| {
         repo.replace(

@@ -1,6 +1,8 @@
-//! The `lock` check. With `allowParallel: false`, a Backup holds a Lease while it runs, and other Backups wait.
+//! The `lock` check. With `allowParallel: false`, a Backup holds a Lease while it runs, and other
+//! Backups wait.
 //!
-//! leeward may suggest deleting the Lease only after it has confirmed that the holder no longer runs.
+//! leeward may suggest deleting the Lease only after it has confirmed that the holder no longer
+//! runs.
 
 use serde_json::{Value, json};
 
@@ -70,7 +72,8 @@ fn a_backup_that_holds_the_lock_is_named() {
         .assert_hint("")
         .assert_exit_code(FOUND);
 
-    // If it started after the change, it is the backup that `verify` follows, even in the first poll.
+    // If it started after the change, it is the backup that `verify` follows, even in the first
+    // poll.
     fixture.api.change(path, |backup| {
         backup["metadata"]["creationTimestamp"] = "2026-11-22T10:00:00Z".into();
     });
@@ -124,7 +127,8 @@ fn a_transient_list_error_is_retried() {
         }
 
         if list_count == 1 {
-            // An entry at the collection's own path replaces the list, so the response is malformed.
+            // An entry at the collection's own path replaces the list, so the response is
+            // malformed.
             objects.insert(BACKUPS_PATH.to_owned(), json!("not an object"));
         } else if list_count <= 2 {
             objects.remove(BACKUPS_PATH);
@@ -181,7 +185,8 @@ fn deleting_the_lease_is_suggested_only_if_it_outlives_its_holder() {
         .assert_hint(hint)
         .assert_exit_code(FOUND);
 
-    // The holder releases the lock and is deleted after leeward reads the Lease, but before it lists Backups.
+    // The holder releases the lock and is deleted after leeward reads the Lease, but before it
+    // lists Backups.
     fixture.api.before_request(|line, objects| {
         if line == format!("GET {BACKUPS_PATH}") {
             objects.insert(LEASE_PATH.to_owned(), lease(""));

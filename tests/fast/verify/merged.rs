@@ -1,5 +1,5 @@
-//! The `merged` check asks whether the base branch contains the change. It must handle merges, squashes, rebases,
-//! reverts and manual edits.
+//! The `merged` check asks whether the base branch contains the change. It must handle merges,
+//! squashes, rebases, reverts and manual edits.
 //!
 //! The fixture is the incident `minio-a-1122`, a failover of `pxc-a/cluster1` from `minio-a` to
 //! `minio-b`, in Git and on a fake API server. In expected output, `OURS` is the proposal's commit

@@ -1,6 +1,8 @@
-//! Tests of `leeward verify`, which checks that a proposed recovery was merged, was applied and produces backups.
+//! Tests of `leeward verify`, which checks that a proposed recovery was merged, was applied and
+//! produces backups.
 //!
-//! The tests simulate Flux, Argo CD and the operator on a fake API server. `tests/real` uses the real programs.
+//! The tests simulate Flux, Argo CD and the operator on a fake API server. `tests/real` uses the
+//! real programs.
 
 mod applied;
 mod backup_files;

@@ -1,4 +1,5 @@
-//! The checks of the live cluster after a failover: `observed` (the operator's status), `secret` and `collector`.
+//! The checks of the live cluster after a failover: `observed` (the operator's status), `secret`
+//! and `collector`.
 //!
 //! The fixture's cluster is at generation 2, which Flux applied at 10:14:07 on 2026-11-22. The
 //! collector is the Deployment that uploads binlogs.

@@ -43,7 +43,8 @@ fn granted_permissions() -> BTreeSet<Permission> {
     granted
 }
 
-/// Returns the permission that a request needs. Discovery and other requests outside a namespace give `None`.
+/// Returns the permission that a request needs. Discovery and other requests outside a namespace
+/// give `None`.
 fn required_permission(request_line: &str) -> Option<Permission> {
     let (method, path) = request_line.split_once(' ').unwrap();
     let (_, namespaced_path) = path.split_once("/namespaces/")?;
@@ -67,7 +68,8 @@ fn required_permission(request_line: &str) -> Option<Permission> {
     Some((verb.to_owned(), format!("{resource}.{group}")))
 }
 
-/// Runs `verify` through a scenario that needs every kind of request, and returns the permissions that it used.
+/// Runs `verify` through a scenario that needs every kind of request, and returns the permissions
+/// that it used.
 fn used_permissions() -> BTreeSet<Permission> {
     let fixture = fixture_with_backup_lock();
     let merge = fixture.repo.rev_parse("main");
@@ -122,7 +124,8 @@ fn used_permissions() -> BTreeSet<Permission> {
         "metadata": {"name": "cluster1-pitr", "namespace": "pxc-a", "resourceVersion": "3"},
     }));
 
-    // Over several polls, the collector disappears, the backup runs with a failed pod, and then the backup fails.
+    // Over several polls, the collector disappears, the backup runs with a failed pod, and then the
+    // backup fails.
     let mut list_count = 0;
     fixture.api.before_request(move |line, objects| {
         if line.starts_with("GET ") && line.ends_with("/perconaxtradbclusterbackups") {
@@ -152,7 +155,8 @@ fn the_rbac_manifest_matches_the_requests() {
     let used = used_permissions();
     let mut granted = granted_permissions();
 
-    // The scenario uses Flux, not Argo CD. A Backup is read by name only if two runs create it at the same time.
+    // The scenario uses Flux, not Argo CD. A Backup is read by name only if two runs create it at
+    // the same time.
     granted.retain(|(verb, resource)| {
         let is_race = verb == "get" && resource.starts_with("perconaxtradbclusterbackups");
         !resource.ends_with(".argoproj.io") && !is_race

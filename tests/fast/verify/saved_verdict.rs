@@ -1,5 +1,6 @@
-//! `propose --stage resume` needs proof of a backup on the new storage: a verdict file from `verify`, or the live
-//! cluster. It must accept the same backups as `verify`, and only for the current revision of the change.
+//! `propose --stage resume` needs proof of a backup on the new storage: a verdict file from
+//! `verify`, or the live cluster. It must accept the same backups as `verify`, and only for the
+//! current revision of the change.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,5 @@
-//! The `backup` check. `--test-backup` creates one Backup, follows it to its end and finds it again in later runs.
+//! The `backup` check. `--test-backup` creates one Backup, follows it to its end and finds it again
+//! in later runs.
 //!
 //! The fixture is the incident `minio-a-1122`, a failover of `pxc-a/cluster1` from `minio-a` to
 //! `minio-b`, in Git and on a fake API server. The clock is at 10:00 on 2026-11-22.

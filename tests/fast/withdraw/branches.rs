@@ -1,5 +1,6 @@
-//! Tests `leeward withdraw` without a forge. It deletes the local and the remote proposal branch, unless the proposal
-//! is merged or has another person's commits. `forge/withdraw.rs` tests the closing of pull requests.
+//! Tests `leeward withdraw` without a forge. It deletes the local and the remote proposal branch,
+//! unless the proposal is merged or has another person's commits. `forge/withdraw.rs` tests the
+//! closing of pull requests.
 
 use serde_json::json;
 
@@ -25,7 +26,8 @@ fn propose(repo: &TestRepo, flags: &[&str]) -> Run {
     repo.leeward(&[&failover, flags].concat())
 }
 
-/// Returns the commit id of a branch on the remote, or an empty string if the branch does not exist.
+/// Returns the commit id of a branch on the remote, or an empty string if the branch does not
+/// exist.
 fn remote_tip(repo: &TestRepo, branch: &str) -> String {
     let listing = repo.git(&["ls-remote", "origin", &format!("refs/heads/{branch}")]);
     listing.split('\t').next().unwrap_or_default().to_owned()

@@ -1,7 +1,8 @@
-//! Generates the input of one fuzz case: a base, an overlay and sometimes a component, with random transformers and patches.
+//! Generates the input of one fuzz case: a base, an overlay and sometimes a component, with random
+//! transformers and patches.
 //!
-//! Most functions return YAML text. They add any file that this text needs to `files`, and record new objects in
-//! `objects`, so that later patches can target them.
+//! Most functions return YAML text. They add any file that this text needs to `files`, and record
+//! new objects in `objects`, so that later patches can target them.
 #![expect(
     clippy::format_push_string,
     reason = "text is built piece by piece, speed does not matter"

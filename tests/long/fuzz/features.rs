@@ -1,9 +1,9 @@
-//! Generates the less common kustomization fields for the fuzzer: generators, `configurations`, `replacements`, `vars`
-//! and `transformers`.
+//! Generates the less common kustomization fields for the fuzzer: generators, `configurations`,
+//! `replacements`, `vars` and `transformers`.
 //!
-//! Each function returns YAML for the kustomization in `folder`, and adds any file that this YAML needs to `files`.
-//! `folder` is `base`, `part` (a component) or `over` (the overlay). Its first letter keeps generated
-//! names apart. A choice that is listed several times is picked more often.
+//! Each function returns YAML for the kustomization in `folder`, and adds any file that this YAML
+//! needs to `files`. `folder` is `base`, `part` (a component) or `over` (the overlay). Its first
+//! letter keeps generated names apart. A choice that is listed several times is picked more often.
 #![expect(
     clippy::format_push_string,
     reason = "text is built piece by piece, speed does not matter"
@@ -42,7 +42,8 @@ const TEXTS: [&str; 24] = [
     "a very long text that has to be folded somewhere since it is longer than eighty letters, which is the width\n",
 ];
 
-/// Returns `configMapGenerator`, `secretGenerator` and their options. Adds the generated objects to `objects`.
+/// Returns `configMapGenerator`, `secretGenerator` and their options. Adds the generated objects to
+/// `objects`.
 pub(crate) fn generators(
     random: &mut Random,
     objects: &mut Vec<GeneratedObject>,
@@ -150,7 +151,8 @@ fn generator(
     out
 }
 
-/// Returns the `literals`, `files` and `env` fields of a generator. New files are named after `stem`.
+/// Returns the `literals`, `files` and `env` fields of a generator. New files are named after
+/// `stem`.
 fn sources(random: &mut Random, stem: &str, files: &mut CaseFiles, folder: &str) -> String {
     let mut out = String::new();
     if random.one_in(2) {
@@ -243,7 +245,8 @@ pub(crate) fn advanced_fields(
     out
 }
 
-/// Adds a file with custom field specs for the built-in transformers, and returns the field that loads it.
+/// Adds a file with custom field specs for the built-in transformers, and returns the field that
+/// loads it.
 fn configurations(random: &mut Random, files: &mut CaseFiles, folder: &str) -> String {
     let mut out = String::new();
     for transformer in [
@@ -319,7 +322,8 @@ fn configurations(random: &mut Random, files: &mut CaseFiles, folder: &str) -> S
     "configurations: [config.yaml]\n".to_owned()
 }
 
-/// Returns a `nameReference` configuration, which declares fields that contain the name of another object.
+/// Returns a `nameReference` configuration, which declares fields that contain the name of another
+/// object.
 fn name_references(random: &mut Random) -> String {
     let mut out = String::new();
     out.push_str("nameReference:\n");
@@ -496,7 +500,8 @@ fn replacements(
     format!("replacements:\n{out}")
 }
 
-/// Returns `vars`, and adds a Deployment that uses them. Their names start with the first letter of `folder`.
+/// Returns `vars`, and adds a Deployment that uses them. Their names start with the first letter of
+/// `folder`.
 fn variables(
     random: &mut Random,
     objects: &[GeneratedObject],
@@ -550,7 +555,8 @@ fn variables(
     out
 }
 
-/// Adds a file with configurations of built-in transformer plugins, and returns the field that loads it.
+/// Adds a file with configurations of built-in transformer plugins, and returns the field that
+/// loads it.
 fn plugins(
     random: &mut Random,
     objects: &[GeneratedObject],

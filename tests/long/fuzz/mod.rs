@@ -1,10 +1,12 @@
-//! Differential fuzzing: builds random kustomizations with the built-in builder and with kustomize, and compares them.
+//! Differential fuzzing: builds random kustomizations with the built-in builder and with kustomize,
+//! and compares them.
 //!
-//! Half of the cases use kustomize 5.6.0 and half use 5.8.1. Cases that differ are saved in `target/fuzz-misses/SEED`.
-//! For a long run: `LEEWARD_FUZZ_CASES=5000 cargo test --release --test long fuzz:: -- --include-ignored --nocapture`.
+//! Half of the cases use kustomize 5.6.0 and half use 5.8.1. Cases that differ are saved in
+//! `target/fuzz-misses/SEED`. For a long run:
+//! `LEEWARD_FUZZ_CASES=5000 cargo test --release --test long fuzz:: -- --include-ignored --nocapture`.
 //!
-//! `LEEWARD_FUZZ_SEED` sets the first seed, `LEEWARD_FUZZ_MUTATE=1` damages one file of each case, and
-//! `LEEWARD_FUZZ_REFUSALS=1` lists the errors of kustomize.
+//! `LEEWARD_FUZZ_SEED` sets the first seed, `LEEWARD_FUZZ_MUTATE=1` damages one file of each case,
+//! and `LEEWARD_FUZZ_REFUSALS=1` lists the errors of kustomize.
 
 #![expect(clippy::print_stdout, reason = "the test prints its totals")]
 

@@ -1,4 +1,5 @@
-//! Runs the oracle of the fuzzer: a small Go program that builds many folders with kustomize's libraries in one process.
+//! Runs the oracle of the fuzzer: a small Go program that builds many folders with kustomize's
+//! libraries in one process.
 //!
 //! It reads one folder per line from stdin, and answers each with one line of JSON.
 
@@ -46,7 +47,8 @@ impl Oracle {
         }
     }
 
-    /// Returns the output of kustomize or its error. If the input crashes kustomize, the process is restarted.
+    /// Returns the output of kustomize or its error. If the input crashes kustomize, the process is
+    /// restarted.
     pub(crate) fn build(&mut self, folder: &Path) -> Result<String, String> {
         let Some(response) = self.request(folder) else {
             *self = Self::start(&self.program);

@@ -1,4 +1,5 @@
-//! Generates random YAML for the fuzzer, with ambiguous scalars, flow and block styles, comments and anchors.
+//! Generates random YAML for the fuzzer, with ambiguous scalars, flow and block styles, comments
+//! and anchors.
 #![expect(
     clippy::format_push_string,
     reason = "text is built piece by piece, speed does not matter"
@@ -6,7 +7,8 @@
 
 use crate::support::random::Random;
 
-/// Unquoted scalars. Many are a boolean, number, date or null for some YAML parsers, and a string for others.
+/// Unquoted scalars. Many are a boolean, number, date or null for some YAML parsers, and a string
+/// for others.
 const PLAIN: [&str; 66] = [
     "true",
     "True",
@@ -118,7 +120,8 @@ pub(crate) struct YamlGenerator<'a> {
 }
 
 impl YamlGenerator<'_> {
-    /// Returns everything after the colon of a key that is indented by `indent`, including the final line break.
+    /// Returns everything after the colon of a key that is indented by `indent`, including the
+    /// final line break.
     pub(crate) fn value(&mut self, indent: usize, depth: usize) -> String {
         let roll = self.random.below(20);
         match roll {
@@ -246,7 +249,8 @@ impl YamlGenerator<'_> {
                 0 if depth > 0 => {
                     let map = self.block_map(indent + 2, depth - 1, false);
                     let map = map.trim_start_matches('\n');
-                    // The first key goes on the line of the dash, so skip a mapping that starts with a comment.
+                    // The first key goes on the line of the dash, so skip a mapping that starts
+                    // with a comment.
                     if !map.trim_start().starts_with('#') {
                         out.push_str(&format!("{pad}- {}", map.trim_start()));
                     }

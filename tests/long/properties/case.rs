@@ -1,8 +1,8 @@
 //! Generates a test case: a GitOps repository and a `leeward propose` command for it.
 //!
-//! The repository has a base with one or two clusters, sometimes a layer on top of it, and one to three roots.
-//! A root is a folder that Flux or Argo CD deploys.
-//! leeward adds an overlay to it: a folder with a patch that changes the backup settings.
+//! The repository has a base with one or two clusters, sometimes a layer on top of it, and one to
+//! three roots. A root is a folder that Flux or Argo CD deploys. leeward adds an overlay to it: a
+//! folder with a patch that changes the backup settings.
 
 use std::collections::BTreeMap;
 
@@ -57,7 +57,8 @@ struct Draft {
     clusters: Vec<GeneratedCluster>,
     /// The `namePrefix` of the layer, or empty.
     prefix: &'static str,
-    /// The folder that each root lists in `resources`: the layer if there is one, otherwise the base.
+    /// The folder that each root lists in `resources`: the layer if there is one, otherwise the
+    /// base.
     included_folder: &'static str,
     /// Whether the repository has a Flux Kustomization or an Argo CD Application for each root.
     has_owners: bool,
@@ -266,7 +267,8 @@ fn add_root(
     }
 }
 
-/// Returns the path and text of a Flux Kustomization or an Argo CD Application that deploys `folder`.
+/// Returns the path and text of a Flux Kustomization or an Argo CD Application that deploys
+/// `folder`.
 fn generate_owner(random: &mut Random, folder: &str) -> (String, String) {
     let name = folder.replace(['/', '_'], "-").to_lowercase();
     let namespace = random.pick(&["", "from-the-owner"]);

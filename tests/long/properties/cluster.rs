@@ -1,4 +1,5 @@
-//! Generates a `PerconaXtraDBCluster` manifest with random storages, schedules and point-in-time recovery settings.
+//! Generates a `PerconaXtraDBCluster` manifest with random storages, schedules and point-in-time
+//! recovery settings.
 //!
 //! The first schedule always writes to `minio-a`, the storage that fails in the tests.
 

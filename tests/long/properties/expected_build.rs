@@ -1,6 +1,7 @@
 //! Compares the kustomize output of a deployed folder before and after a recovery.
 //!
-//! The rules come from docs/operator.md 0. They share no code with leeward's planner, so they cannot share its bugs.
+//! The rules come from docs/operator.md 0. They share no code with leeward's planner, so they
+//! cannot share its bugs.
 
 use serde_json::{Map, Value, json};
 
@@ -28,7 +29,8 @@ pub(crate) fn writes_to_failed_endpoint(cluster: &Value) -> bool {
         || (pitr["enabled"] == json!(true) && is_on_failed_endpoint(backup, &pitr["storageName"]))
 }
 
-/// Asserts that the selected clusters have left the failed endpoint, and that nothing else has changed.
+/// Asserts that the selected clusters have left the failed endpoint, and that nothing else has
+/// changed.
 pub(crate) fn assert_recovered(
     expected: &ExpectedRecovery,
     before: &BuiltObjects,
@@ -108,7 +110,8 @@ fn check_backup_spec(expected: &ExpectedRecovery, before: &Value, after: &Value)
     check_pitr(expected, before, after);
 }
 
-/// A moved schedule gets the incident id as a suffix, and keeps its cron and retention. A buffer keeps two backups.
+/// A moved schedule gets the incident id as a suffix, and keeps its cron and retention. A buffer
+/// keeps two backups.
 fn check_moved_schedule(expected: &ExpectedRecovery, old: &Value, new: &Value) {
     let original = old["name"].as_str().unwrap();
     assert_eq!(
@@ -145,7 +148,8 @@ fn check_moved_schedule(expected: &ExpectedRecovery, old: &Value, new: &Value) {
     {
         let fields: Vec<&str> = retention.keys().map(String::as_str).collect();
         assert_eq!(fields, ["count", "deleteFromStorage", "type"]);
-        // A buffer always deletes expired backups. Otherwise the old setting or its default applies.
+        // A buffer always deletes expired backups. Otherwise the old setting or its default
+        // applies.
         let expected_deletion = match old["retention"].get("deleteFromStorage") {
             Some(old_setting) if !expected.is_buffer => old_setting.clone(),
             _ => json!(true),
@@ -192,7 +196,8 @@ fn assert_usable_storage(expected: &ExpectedRecovery, after: &Value, name: &Valu
     }
 }
 
-/// Binlog collection stays off from the failover until `resume`, and for as long as backups go to a buffer.
+/// Binlog collection stays off from the failover until `resume`, and for as long as backups go to a
+/// buffer.
 fn check_pitr(expected: &ExpectedRecovery, before: &Value, after: &Value) {
     let old = &before["pitr"];
     let new = &after["pitr"];

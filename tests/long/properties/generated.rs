@@ -4,7 +4,8 @@
 //! - Bounded: the commit changes only overlay folders and the lines that activate them.
 //! - Proven: the real kustomize builds the intended backup settings from it.
 //!
-//! leeward may refuse a case only for a reason that the generator put into it, and must then write nothing.
+//! leeward may refuse a case only for a reason that the generator put into it, and must then write
+//! nothing.
 //!
 //! A root is a deployed folder, and an overlay is the folder `recovery/INCIDENT` that leeward adds.
 
@@ -42,7 +43,8 @@ struct CaseCounts {
     refused: u64,
 }
 
-/// Checks cases of one kind. At least half must have the outcome that `expected` counts, so refusing everything fails.
+/// Checks cases of one kind. At least half must have the outcome that `expected` counts, so
+/// refusing everything fails.
 fn check_cases(kind: CaseKind, expected: impl Fn(&CaseCounts) -> u64) {
     let mut counts = CaseCounts::default();
     let total = for_each_seed(0..case_count(), |seed| {
@@ -118,7 +120,8 @@ fn check_case(case: &GeneratedCase, counts: &mut CaseCounts) {
 fn is_justified_refusal(case: &GeneratedCase, run: &Run) -> bool {
     let reports = |message: &str| run.stderr.contains(message) && run.stderr.contains("hint: ");
 
-    // A line added after a block scalar without a final line break would change the value of that scalar.
+    // A line added after a block scalar without a final line break would change the value of that
+    // scalar.
     let has_unterminated_scalar = |root: &GeneratedRoot| {
         let text = String::from_utf8_lossy(&case.files[&root.kustomization]);
         !text.ends_with('\n') && text.contains("patch: |")
@@ -156,7 +159,8 @@ fn assert_refusal_names_override(case: &GeneratedCase, run: &Run) {
     assert!(is_named, "{field} is not named:\n{}", run.stderr);
 }
 
-/// Asserts that a second clone gives the same commit, and that a later run after an unrelated commit keeps it.
+/// Asserts that a second clone gives the same commit, and that a later run after an unrelated
+/// commit keeps it.
 fn assert_repeatable(case: &GeneratedCase, proposal: &ProposedCommit, branch: &str) {
     let ProposedCommit {
         repo, base, tip, ..

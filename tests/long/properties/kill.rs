@@ -1,6 +1,8 @@
-//! Kills `leeward propose` at random moments, both while it creates a branch and while it updates one.
+//! Kills `leeward propose` at random moments, both while it creates a branch and while it updates
+//! one.
 //!
-//! The repository must stay valid, and running the command again must give the same commit as an uninterrupted run.
+//! The repository must stay valid, and running the command again must give the same commit as an
+//! uninterrupted run.
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
@@ -140,8 +142,9 @@ fn kill_and_rerun(random: &mut Random, baseline: &Baseline, counts: &mut KillCou
 
     if lock.exists() {
         counts.locked += 1;
-        // libgit2 creates a branch as a hard link to the lock file, then removes the lock file. After a kill between
-        // these two steps, the next run has nothing to write and does not need the lock.
+        // libgit2 creates a branch as a hard link to the lock file, then removes the lock file.
+        // After a kill between these two steps, the next run has nothing to write and does not need
+        // the lock.
         if !has_moved {
             remove_lock_as_hinted(&repo, &lock);
         }
@@ -180,7 +183,8 @@ fn pick_kill_point(random: &mut Random, baseline: &Baseline) -> KillPoint {
     }
 }
 
-/// Waits for the kill point, and returns false if the process exits first. It spins, because a sleep would miss the lock.
+/// Waits for the kill point, and returns false if the process exits first. It spins, because a
+/// sleep would miss the lock.
 fn wait_for_kill_point(child: &mut Child, kill_point: KillPoint, repo: &TestRepo) -> bool {
     let start = Instant::now();
     let lock = repo.path().join(format!(".git/refs/heads/{BRANCH}.lock"));
@@ -224,7 +228,8 @@ fn count_objects(repo: &TestRepo) -> usize {
         .sum()
 }
 
-/// Asserts that `git fsck` passes, that the branch is at its old or new commit, and that nothing else is locked.
+/// Asserts that `git fsck` passes, that the branch is at its old or new commit, and that nothing
+/// else is locked.
 fn assert_repository_valid(repo: &TestRepo, baseline: &Baseline, tip: Option<&String>) {
     let fsck = repo.try_git(&["fsck", "--strict", "--no-dangling"]);
     let messages = [fsck.stdout, fsck.stderr].concat();

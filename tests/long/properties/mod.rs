@@ -1,4 +1,5 @@
-//! Tests the properties in docs/architecture.md with generated repositories, killed processes and consecutive incidents.
+//! Tests the properties in docs/architecture.md with generated repositories, killed processes and
+//! consecutive incidents.
 //!
 //! The tests run the leeward binary and check its commits with the real kustomize.
 //!
@@ -9,7 +10,8 @@
 //! | `LEEWARD_LAWS_STATES` | recoveries in `states` |
 //! | `LEEWARD_LAWS_SEED` | run only this seed, to reproduce a failure |
 //!
-//! Example: `LEEWARD_LAWS_CASES=200 cargo test --release --test long properties::generated -- --nocapture`.
+//! Example:
+//! `LEEWARD_LAWS_CASES=200 cargo test --release --test long properties::generated -- --nocapture`.
 
 #![expect(
     clippy::print_stdout,

@@ -1,8 +1,9 @@
-//! Runs whole incidents in generated repositories with plain folders, which have manifests but no kustomization.
-//! Each repository has two sites with the same object names, deployed by Flux, Argo CD or an unknown controller.
+//! Runs whole incidents in generated repositories with plain folders, which have manifests but no
+//! kustomization. Each repository has two sites with the same object names, deployed by Flux, Argo
+//! CD or an unknown controller.
 //!
-//! The generator records the objects that it writes. After each stage, kustomize or a directory walk of this test lists the
-//! deployed objects. Neither uses leeward's code.
+//! The generator records the objects that it writes. After each stage, kustomize or a directory
+//! walk of this test lists the deployed objects. Neither uses leeward's code.
 
 use std::path::Path;
 
@@ -31,7 +32,8 @@ targets:
 enum Controller {
     Flux,
     ArgoCd,
-    /// Configured outside the repository. Everything that Flux or Argo CD could apply counts as deployed.
+    /// Configured outside the repository. Everything that Flux or Argo CD could apply counts as
+    /// deployed.
     Unknown,
 }
 
@@ -42,7 +44,8 @@ struct PlainSite {
     controller: Controller,
     /// The objects that are deployed before the incident.
     objects: BuiltObjects,
-    /// Whether Flux and Argo CD would deploy different files, and the controller is unknown. leeward has to refuse then.
+    /// Whether Flux and Argo CD would deploy different files, and the controller is unknown.
+    /// leeward has to refuse then.
     is_ambiguous: bool,
 }
 
@@ -198,7 +201,8 @@ impl PlainSite {
         objects
     }
 
-    /// Proposes a stage for this site and merges it. Only the backup settings of its cluster may change.
+    /// Proposes a stage for this site and merges it. Only the backup settings of its cluster may
+    /// change.
     fn merge_stage(&self, repo: &TestRepo, stage: &str, flags: &[&str]) -> BuiltObjects {
         let cluster = format!("{}:shop/db", self.folder);
         let command = [

@@ -1,7 +1,8 @@
 //! Checks that leeward leaves the user's files and refs alone.
 //!
-//! A proposal may only insert lines into a kustomization, and removing them must restore the file byte for byte.
-//! Those lines activate an overlay: a folder `recovery/INCIDENT` in the deployed folder, the root.
+//! A proposal may only insert lines into a kustomization, and removing them must restore the file
+//! byte for byte. Those lines activate an overlay: a folder `recovery/INCIDENT` in the deployed
+//! folder, the root.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -34,7 +35,8 @@ impl ProposedCommit<'_> {
         paths.lines().map(str::to_owned).collect()
     }
 
-    /// Checks that the edit of a root's kustomization is reversible. Returns how each overlay was activated.
+    /// Checks that the edit of a root's kustomization is reversible. Returns how each overlay was
+    /// activated.
     pub(crate) fn check_edit(&self, root: &str, kustomization: &str) -> Vec<ActivatedBy> {
         let before = self.read_file(self.base, kustomization);
         let after = self.read_file(self.tip, kustomization);
@@ -88,7 +90,8 @@ impl ProposedCommit<'_> {
     }
 }
 
-/// Removes the entries of overlays from a kustomization. Returns the remaining file and the kind of each entry.
+/// Removes the entries of overlays from a kustomization. Returns the remaining file and the kind of
+/// each entry.
 fn remove_overlays<'a>(
     file: &[u8],
     items: impl Iterator<Item = &'a &'a str>,
@@ -120,7 +123,8 @@ fn is_subsequence(short: &[u8], long: &[u8]) -> bool {
     short.iter().all(|byte| rest.any(|other| other == byte))
 }
 
-/// Returns every file that leeward must not change: all except Git objects, its own branches and their reflogs.
+/// Returns every file that leeward must not change: all except Git objects, its own branches and
+/// their reflogs.
 pub(crate) fn snapshot_user_state(repo: &TestRepo) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut files = repo.snapshot();
     let git = repo.path().join(".git");

@@ -1,8 +1,9 @@
 //! Parts of a root's kustomization that can undo leeward's overlay.
 //! The root is the deployed folder, and the overlay is the component or patch that leeward adds.
 //!
-//! kustomize applies `components` first, then `patches`, then `patchesJson6902`, `replacements` and `transformers`.
-//! leeward can append its patch after a [`RootPatch`], but cannot add anything after a [`FinalOverride`].
+//! kustomize applies `components` first, then `patches`, then `patchesJson6902`, `replacements` and
+//! `transformers`. leeward can append its patch after a [`RootPatch`], but cannot add anything
+//! after a [`FinalOverride`].
 
 use crate::properties::yaml_style::{Field, lines};
 
@@ -109,7 +110,8 @@ impl FinalOverride {
         }
     }
 
-    /// Returns the field and, if it needs a file next to the kustomization, the name and text of that file.
+    /// Returns the field and, if it needs a file next to the kustomization, the name and text of
+    /// that file.
     pub(crate) fn field(self) -> (Field, Option<(&'static str, &'static str)>) {
         let set_storage =
             "- {op: replace, path: /spec/backup/schedule/0/storageName, value: minio-a}";

@@ -1,8 +1,8 @@
 //! Runs `leeward propose` on generated repositories whose roots (deployed folders) share files.
 //!
-//! They have bases that are also deployed, components used twice, roots that include other roots, broken roots, and
-//! Flux objects for another repository. Every root that built before must still build, and only the clusters in the
-//! commit's `Leeward-Clusters` trailer may change.
+//! They have bases that are also deployed, components used twice, roots that include other roots,
+//! broken roots, and Flux objects for another repository. Every root that built before must still
+//! build, and only the clusters in the commit's `Leeward-Clusters` trailer may change.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -35,7 +35,8 @@ const PROPOSE: [&str; 13] = [
 
 struct SharedRootsCase {
     files: BTreeMap<String, String>,
-    /// The folders that Flux deploys or, without Flux objects, the folders that no kustomization includes.
+    /// The folders that Flux deploys or, without Flux objects, the folders that no kustomization
+    /// includes.
     roots: Vec<String>,
     /// The root whose cluster is selected with `--cluster`, or `None` for `--all`.
     selected_root: Option<String>,
@@ -60,7 +61,8 @@ fn flux_kustomization(name: &str, path: Option<&str>, source: &str) -> String {
     )
 }
 
-/// Returns a `GitRepository` with another URL, and a Flux Kustomization that deploys `path` from it.
+/// Returns a `GitRepository` with another URL, and a Flux Kustomization that deploys `path` from
+/// it.
 fn deploy_from_other_repository(path: Option<&str>) -> String {
     let source = "apiVersion: source.toolkit.fluxcd.io/v1\nkind: GitRepository\nmetadata: {name: crds, namespace: \
                   flux-system}\nspec: {interval: 1h, url: 'https://git.example/crds.git'}\n---\n";
@@ -85,7 +87,8 @@ fn generate_case(seed: u64) -> SharedRootsCase {
     for number in 0..2 + random.below(3) {
         let folder = format!("{}/r{number}", random.pick(&["apps", "clusters"]));
         let mut text = String::new();
-        // A folder gets its cluster from the previous folder, the component, its own file or the base.
+        // A folder gets its cluster from the previous folder, the component, its own file or the
+        // base.
         match (random.below(5), folders.last().cloned()) {
             (0, Some(other)) => {
                 writeln!(text, "resources:\n- ../../{other}").unwrap();
@@ -167,7 +170,8 @@ fn generate_case(seed: u64) -> SharedRootsCase {
     }
 }
 
-/// Proposes a failover and checks the commit. Returns false if the selected root is broken, so there is nothing to check.
+/// Proposes a failover and checks the commit. Returns false if the selected root is broken, so
+/// there is nothing to check.
 fn check_case(case: &SharedRootsCase) -> bool {
     let repo = TestRepo::empty();
     case.files

@@ -1,7 +1,8 @@
-//! Simulates the Kubernetes cluster that belongs to a test repository, on top of the fake API server.
+//! Simulates the Kubernetes cluster that belongs to a test repository, on top of the fake API
+//! server.
 //!
-//! A simulated Flux applies each merge. A simulated operator finishes each Backup at once, and fails it if its
-//! endpoint is down. Every command and every merge advances the clock by one hour.
+//! A simulated Flux applies each merge. A simulated operator finishes each Backup at once, and
+//! fails it if its endpoint is down. Every command and every merge advances the clock by one hour.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};

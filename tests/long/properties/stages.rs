@@ -1,9 +1,10 @@
-//! Tests sequences of proposals in one repository: later stages, a second failover on top of the first, a base branch
-//! that changes meanwhile, and the removal of overlays. The real kustomize builds each result.
+//! Tests sequences of proposals in one repository: later stages, a second failover on top of the
+//! first, a base branch that changes meanwhile, and the removal of overlays. The real kustomize
+//! builds each result.
 //!
-//! An overlay is the folder `recovery/INCIDENT` that leeward adds. Stage `protect` moves and renames
-//! the schedules and pauses binlog collection, and `resume` turns collection on again. At first,
-//! `daily` and `weekly` write to `minio-a`, and `monthly` writes to `archive`.
+//! An overlay is the folder `recovery/INCIDENT` that leeward adds. Stage `protect` moves and
+//! renames the schedules and pauses binlog collection, and `resume` turns collection on again. At
+//! first, `daily` and `weekly` write to `minio-a`, and `monthly` writes to `archive`.
 
 use leeward::render::yaml_edit::remove_item;
 use serde_json::{Value, json};
@@ -329,7 +330,8 @@ fn clusters_with_the_same_name_get_separate_overlay_folders() {
     }
 }
 
-/// Merges failovers from two different storages of one cluster. Also returns `spec.backup` from before both.
+/// Merges failovers from two different storages of one cluster. Also returns `spec.backup` from
+/// before both.
 fn merge_two_incidents() -> (TestRepo, Value) {
     let repo = repo_with_third_target();
     let before = backup_spec(&repo, "main");

@@ -1,8 +1,8 @@
 //! Tests that leeward's suggestions close every incident, whichever state the repository starts in.
 //!
-//! A simulated user runs only the commands that leeward prints, fills in their placeholders, and merges every proposal.
-//! In the end no overlay (leeward's folder `recovery/INCIDENT`) may remain, and the backup settings
-//! must be the permanent ones again.
+//! A simulated user runs only the commands that leeward prints, fills in their placeholders, and
+//! merges every proposal. In the end no overlay (leeward's folder `recovery/INCIDENT`) may remain,
+//! and the backup settings must be the permanent ones again.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -79,8 +79,8 @@ impl StartState {
         let first = index % 3;
         let second = index / 3 % 3;
 
-        // Each block of nine seeds has every combination of `first` and `second`. Within a block, these
-        // sums make each flag both true and false for every value of `first` and of `second`.
+        // Each block of nine seeds has every combination of `first` and `second`. Within a block,
+        // these sums make each flag both true and false for every value of `first` and of `second`.
         let merged = (first + second).is_multiple_of(3);
         let pitr = (first + 2 * second).is_multiple_of(3);
 
@@ -217,10 +217,12 @@ impl SimulatedUser {
         !branches.is_empty()
     }
 
-    /// Builds `main` and returns `spec.backup` without credentials. Checks two invariants on the way:
+    /// Builds `main` and returns `spec.backup` without credentials. Checks two invariants on the
+    /// way:
     ///
     /// - A storage never changes its location, because existing Backups refer to it by name.
-    /// - A schedule never changes its storage, because its retention would delete the backups on the old one.
+    /// - A schedule never changes its storage, because its retention would delete the backups on
+    ///   the old one.
     fn build_and_check(&mut self) -> Value {
         let objects = build_root(&self.simulation.repo, "main", ROOT);
         let mut backup = objects["PerconaXtraDBCluster pxc-a/cluster1"]["spec"]["backup"].clone();

@@ -1,6 +1,7 @@
 //! Fakes the verdict files that `leeward verify` writes after a successful backup.
 //!
-//! `--confirmed-backup` names the Backup of one cluster only, so resuming several clusters needs a verdict for each.
+//! `--confirmed-backup` names the Backup of one cluster only, so resuming several clusters needs a
+//! verdict for each.
 
 use serde_json::{Value, json};
 
@@ -12,7 +13,8 @@ const CHECKS: [&str; 6] = [
     "merged", "applied", "intended", "observed", "backup", "place",
 ];
 
-/// Writes a passed verdict for each cluster of a merged incident, and returns the `--verdict` flags for them.
+/// Writes a passed verdict for each cluster of a merged incident, and returns the `--verdict` flags
+/// for them.
 pub(crate) fn write_verdicts(repo: &TestRepo, incident: &str) -> Vec<String> {
     let files = repo.git(&["ls-files", "*incident.yaml"]);
     let incident_files = files
@@ -38,8 +40,8 @@ fn backup_destination(cluster: &Value, built: &BuiltObjects, storage: &Value) ->
     let is_cluster = |object: &&Value| {
         let namespace = object["metadata"]["namespace"].as_str().unwrap_or_default();
         let live_namespace = cluster["namespace"].as_str().unwrap_or_default();
-        // Generated Flux Kustomizations may set this `targetNamespace`. Flux applies it after the build,
-        // so the built manifest can have any namespace.
+        // Generated Flux Kustomizations may set this `targetNamespace`. Flux applies it after the
+        // build, so the built manifest can have any namespace.
         let is_set_by_flux = live_namespace == "from-the-owner";
         object["kind"] == "PerconaXtraDBCluster"
             && object["metadata"]["name"] == cluster["name"]

@@ -1,6 +1,7 @@
 //! Writes a kustomization in a random style, to test that leeward can edit any hand-written file.
 //!
-//! Indentation, comments, quotes, line endings, the byte order mark and the final line break all vary.
+//! Indentation, comments, quotes, line endings, the byte order mark and the final line break all
+//! vary.
 
 use std::fmt::Write as _;
 

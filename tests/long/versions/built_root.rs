@@ -1,4 +1,5 @@
-//! The kustomize output for the test repository, with accessors for the backup settings of its cluster.
+//! The kustomize output for the test repository, with accessors for the backup settings of its
+//! cluster.
 
 use std::collections::BTreeMap;
 
@@ -92,7 +93,8 @@ pub(crate) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-/// Returns `ENDPOINT/BUCKET/PREFIX` as the operator joins them, or `None` for a storage that is not S3.
+/// Returns `ENDPOINT/BUCKET/PREFIX` as the operator joins them, or `None` for a storage that is not
+/// S3.
 pub(crate) fn destination(storage: &Value) -> Option<String> {
     let s3 = storage.get("s3")?;
     let prefix = s3["prefix"]

@@ -76,7 +76,8 @@ fn collect_crd_defaults(path: &str, schema: &Value, defaults: &mut BTreeMap<Stri
     }
 }
 
-/// Collects the default values of leeward's parsed schema by field path. Skips `metadata`, which CRDs do not describe.
+/// Collects the default values of leeward's parsed schema by field path. Skips `metadata`, which
+/// CRDs do not describe.
 fn collect_parsed_defaults(path: &str, node: &SchemaNode, defaults: &mut BTreeMap<String, Value>) {
     if let Some(default) = &node.default {
         defaults.insert(path.to_owned(), default.clone());
@@ -153,8 +154,9 @@ fn parsed_schemas_have_exactly_the_defaults_of_the_crds() {
     }
 }
 
-/// The expected value is from a dry run on an API server 1.34.4 with the CRDs of 1.20.0. The server dropped unknown
-/// fields, dropped or defaulted nulls, and added defaults inside the objects that exist.
+/// The expected value is from a dry run on an API server 1.34.4 with the CRDs of 1.20.0. The server
+/// dropped unknown fields, dropped or defaulted nulls, and added defaults inside the objects that
+/// exist.
 #[test]
 fn pruning_and_defaulting_match_a_real_api_server() {
     let manifest = json!({

@@ -1,7 +1,7 @@
 //! Tests a failover to a storage that the cluster already has.
 //!
-//! That storage may lack fields that leeward would write, such as the endpoint, the Secret or `verifyTLS`.
-//! The new storages must be exact copies of it, except for the bucket path.
+//! That storage may lack fields that leeward would write, such as the endpoint, the Secret or
+//! `verifyTLS`. The new storages must be exact copies of it, except for the bucket path.
 
 use serde_json::json;
 

@@ -1,7 +1,8 @@
 //! Invariants that every merged proposal must satisfy.
 //!
-//! The table in docs/operator.md 0 lists common recovery steps that do not work. This file has one invariant for each
-//! row. They read only kustomize output, files and the report, and share no code with leeward's planner.
+//! The table in docs/operator.md 0 lists common recovery steps that do not work. This file has one
+//! invariant for each row. They read only kustomize output, files and the report, and share no code
+//! with leeward's planner.
 
 mod operator;
 mod self_test;
@@ -86,14 +87,16 @@ impl MergedStage {
             .collect()
     }
 
-    /// Returns the old and new version of each affected schedule. They are matched by index, because names change.
+    /// Returns the old and new version of each affected schedule. They are matched by index,
+    /// because names change.
     pub(crate) fn affected_schedules(&self) -> impl Iterator<Item = (&Value, &Value)> {
         let pairs = self.before.schedules().iter().zip(self.after.schedules());
         pairs.filter(|(old, _)| AFFECTED_SCHEDULES.contains(&text(&old["name"])))
     }
 }
 
-/// The operator cannot use an existing PVC. A volume must come from a claim template inside the storage.
+/// The operator cannot use an existing PVC. A volume must come from a claim template inside the
+/// storage.
 fn no_standalone_volume(case: &MergedStage) -> Result<(), String> {
     for object in &case.after.objects {
         ensure(
@@ -147,7 +150,8 @@ fn no_standalone_volume(case: &MergedStage) -> Result<(), String> {
     )
 }
 
-/// Existing storages do not change, except for the Secret name or the annotation that a key rotation sets.
+/// Existing storages do not change, except for the Secret name or the annotation that a key
+/// rotation sets.
 fn old_storages_are_unchanged(case: &MergedStage) -> Result<(), String> {
     let after = case.after.storages();
     for (name, old) in case.before.storages() {
@@ -223,7 +227,8 @@ fn new_storages_are_used(case: &MergedStage) -> Result<(), String> {
     )
 }
 
-/// Only `spec.backup` changes. The operator has no backup Deployment or `CronJob` that would need a restart.
+/// Only `spec.backup` changes. The operator has no backup Deployment or `CronJob` that would need a
+/// restart.
 fn nothing_else_changes(case: &MergedStage) -> Result<(), String> {
     let old = case.before.without_backup_spec();
     let new = case.after.without_backup_spec();
@@ -236,7 +241,8 @@ fn nothing_else_changes(case: &MergedStage) -> Result<(), String> {
     ensure(old == new, "an object outside the backup block differs")
 }
 
-/// Each new endpoint is a URL with a scheme and no path, which all S3 clients read alike. No rendered file runs `mc`.
+/// Each new endpoint is a URL with a scheme and no path, which all S3 clients read alike. No
+/// rendered file runs `mc`.
 fn new_storages_can_be_probed(case: &MergedStage) -> Result<(), String> {
     for (name, storage) in case.new_storages() {
         let endpoint = text(&storage["s3"]["endpointUrl"]);
@@ -264,12 +270,14 @@ fn new_storages_can_be_probed(case: &MergedStage) -> Result<(), String> {
     ensure(!runs_mc, "a rendered file runs mc")
 }
 
-/// Flux or Argo CD would revert a live edit. The change must be overlay files, and lines added to the root's kustomization.
+/// Flux or Argo CD would revert a live edit. The change must be overlay files, and lines added to
+/// the root's kustomization.
 fn only_overlay_files_change(case: &MergedStage) -> Result<(), String> {
     let kustomization = format!("{ROOT}/kustomization.yaml");
     for (path, (before, after)) in &case.files {
         if *path == kustomization {
-            // The old lines must all appear in order. Each `any` continues where the last one stopped.
+            // The old lines must all appear in order. Each `any` continues where the last one
+            // stopped.
             let mut lines = after.lines();
             ensure(
                 before.lines().all(|line| lines.any(|kept| kept == line)),
@@ -326,7 +334,8 @@ fn risks_are_reported(case: &MergedStage) -> Result<(), String> {
     )
 }
 
-/// An unreachable binlog bucket stops every backup, so `protect` turns the collector off and `resume` turns it on.
+/// An unreachable binlog bucket stops every backup, so `protect` turns the collector off and
+/// `resume` turns it on.
 fn binlogs_pause_until_resume(case: &MergedStage) -> Result<(), String> {
     let is_on = case.after.binlog_storage().is_some();
     let may_run = case.kind == RecoveryKind::SameSecret || case.stage == ScenarioStage::Resume;

@@ -1,8 +1,9 @@
 //! Runs every scenario on every operator version.
 //!
-//! Each proposal is merged, built with the real kustomize, validated against the CRD and checked for all invariants.
-//! By default, all scenarios run only on the newest version and on 1.17, the last one without `retention`. The other
-//! versions get one failover each. `--include-ignored` runs the whole matrix.
+//! Each proposal is merged, built with the real kustomize, validated against the CRD and checked
+//! for all invariants. By default, all scenarios run only on the newest version and on 1.17, the
+//! last one without `retention`. The other versions get one failover each. `--include-ignored` runs
+//! the whole matrix.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -22,7 +23,8 @@ use crate::versions::scenario::{
 };
 use crate::versions::validator::validate;
 
-/// Running the suggested commands is slow and independent of the sample, so only the scenarios on this one do it.
+/// Running the suggested commands is slow and independent of the sample, so only the scenarios on
+/// this one do it.
 const SAMPLE_WITH_SUGGESTION_CHECK: &str = "1.20.0-dev";
 
 /// The number of `propose` runs with each outcome.
@@ -41,7 +43,8 @@ struct ScenarioRunner<'a> {
     before: BuiltRoot,
 }
 
-/// Runs and checks each step of a scenario in a new repository. Returns the last merged stage, if there is one.
+/// Runs and checks each step of a scenario in a new repository. Returns the last merged stage, if
+/// there is one.
 pub(crate) fn run_scenario(
     crd: &ClusterCrd,
     spec: &RepoSpec,
@@ -184,7 +187,8 @@ impl ScenarioRunner<'_> {
             .collect()
     }
 
-    /// Validates the cluster against the API version of its manifest, and against the storage version `v1`.
+    /// Validates the cluster against the API version of its manifest, and against the storage
+    /// version `v1`.
     fn check_schema(&self, built: &BuiltRoot) {
         for version in [self.spec.api_version, "v1"] {
             assert_eq!(
@@ -197,7 +201,8 @@ impl ScenarioRunner<'_> {
     }
 }
 
-/// Asserts that `id` is the only refusing finding, that stderr names it too, and that nothing was proposed.
+/// Asserts that `id` is the only refusing finding, that stderr names it too, and that nothing was
+/// proposed.
 pub(crate) fn assert_refused(run: &Run, id: &str, name: &str) {
     assert_eq!(run.code, REFUSED, "{name}: {run:?}");
     let report: Value = serde_json::from_str(&run.stdout).unwrap();
@@ -228,7 +233,8 @@ pub(crate) fn finding_ids<'a>(report: &'a Value, level: &str) -> Vec<&'a str> {
         .collect()
 }
 
-/// Returns the default settings, with the `apiVersion` that the operator version uses in its manifests.
+/// Returns the default settings, with the `apiVersion` that the operator version uses in its
+/// manifests.
 fn repo_spec(sample: &'static str) -> RepoSpec {
     let api_version = match minor_version(sample) {
         10 => "v1-10-0",
@@ -241,7 +247,8 @@ fn repo_spec(sample: &'static str) -> RepoSpec {
     }
 }
 
-/// Runs all scenarios. Those that move schedules and binlogs run again with schedules that never start together.
+/// Runs all scenarios. Those that move schedules and binlogs run again with schedules that never
+/// start together.
 fn run_all_scenarios(sample: &'static str) {
     let crd = ClusterCrd::load(sample);
     let mut counts = RunCounts::default();

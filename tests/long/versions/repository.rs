@@ -1,7 +1,8 @@
 //! Creates a GitOps repository around the sample cluster of an operator version.
 //!
-//! A patch adds two storages on the endpoint that fails (`minio-a` and `minio-a-binlogs`) and a healthy one (`archive`).
-//! The schedules `daily` and `weekly` write to `minio-a`, and `monthly` writes to `archive`.
+//! A patch adds two storages on the endpoint that fails (`minio-a` and `minio-a-binlogs`) and a
+//! healthy one (`archive`). The schedules `daily` and `weekly` write to `minio-a`, and `monthly`
+//! writes to `archive`.
 
 use crate::support::repo::TestRepo;
 use crate::versions::samples::{ClusterCrd, minor_version, read_sample};

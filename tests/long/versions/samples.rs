@@ -1,4 +1,5 @@
-//! Loads the sample cluster (`deploy/cr.yaml`) and the CRD of each operator version from the test data.
+//! Loads the sample cluster (`deploy/cr.yaml`) and the CRD of each operator version from the test
+//! data.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -18,14 +19,16 @@ pub(crate) const SAMPLES: [(&str, &str); 9] = [
     ("1.17.0", "1.17.0/deploy/crd.yaml"),
     ("1.18.0", "1.18.0/deploy/crd.yaml"),
     ("1.19.0", "1.19.0/deploy/crd.yaml"),
-    // The CRD next to this sample lacks fields of the 1.20.0 release. The Helm chart has the released CRD.
+    // The CRD next to this sample lacks fields of the 1.20.0 release. The Helm chart has the
+    // released CRD.
     ("1.20.0-dev", "1.20.0/charts/pxc-operator/crds/crd.yaml"),
 ];
 
 /// The CRDs of 1.10 and 1.11 have no schema. The tests use the files of this version for them.
 const OLDEST_WITH_SCHEMA: &str = "1.12.0";
 
-/// Returns the backup fields of [`OLDEST_WITH_SCHEMA`] that an older version lacks, or `None` for a version with a schema.
+/// Returns the backup fields of [`OLDEST_WITH_SCHEMA`] that an older version lacks, or `None` for a
+/// version with a schema.
 fn missing_fields(version: &str) -> Option<&'static [&'static str]> {
     match version {
         "1.10.0" => Some(&["azure", "verifyTLS", "backoffLimit"]),
@@ -53,7 +56,8 @@ pub(crate) fn minor_version(version: &str) -> u32 {
 pub(crate) struct ClusterCrd(Value);
 
 impl ClusterCrd {
-    /// Returns the CRD of a version. The result is cached, because the file is large and slow to parse.
+    /// Returns the CRD of a version. The result is cached, because the file is large and slow to
+    /// parse.
     pub(crate) fn load(version: &'static str) -> Arc<Self> {
         static CACHE: Mutex<BTreeMap<&str, Arc<ClusterCrd>>> = Mutex::new(BTreeMap::new());
         if let Some(crd) = CACHE.lock().unwrap().get(version) {

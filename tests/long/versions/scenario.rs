@@ -1,4 +1,5 @@
-//! The scenarios that run on each operator version: sequences of `leeward propose` commands with their expected outcomes.
+//! The scenarios that run on each operator version: sequences of `leeward propose` commands with
+//! their expected outcomes.
 
 use crate::versions::repository::PitrState;
 

@@ -1,5 +1,5 @@
-//! Checks that the schema tables embedded in leeward match their sources: the operator's CRDs and the OpenAPI documents
-//! of Kubernetes. Run with `LEEWARD_UPDATE=1` to regenerate the tables.
+//! Checks that the schema tables embedded in leeward match their sources: the operator's CRDs and
+//! the OpenAPI documents of Kubernetes. Run with `LEEWARD_UPDATE=1` to regenerate the tables.
 
 mod write;
 
@@ -126,7 +126,8 @@ fn operator_definitions(served: &[(ObjectId, Value)]) -> Map<String, Value> {
     definitions.written
 }
 
-/// Downloads the Kubernetes module unless Go has cached it, and returns the folder of its OpenAPI documents.
+/// Downloads the Kubernetes module unless Go has cached it, and returns the folder of its OpenAPI
+/// documents.
 fn download_openapi_documents() -> PathBuf {
     let output = Command::new("go")
         .args(["mod", "download", "-json", KUBERNETES_MODULE])

@@ -1,4 +1,5 @@
-//! The files of the test repository. [`crate::versions::repository`] fills in the upper-case placeholders.
+//! The files of the test repository. [`crate::versions::repository`] fills in the upper-case
+//! placeholders.
 
 /// The kustomization of the root, which is the folder that gets deployed.
 pub(crate) const KUSTOMIZATION: &str = "\
@@ -33,7 +34,8 @@ spec:
   - extract: {key: minio-a}
 ";
 
-/// A patch with storages and schedules. `minio-a` has many optional fields, which leeward has to copy correctly.
+/// A patch with storages and schedules. `minio-a` has many optional fields, which leeward has to
+/// copy correctly.
 pub(crate) const BACKUP: &str = r#"apiVersion: pxc.percona.com/API
 kind: PerconaXtraDBCluster
 metadata:

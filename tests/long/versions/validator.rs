@@ -1,14 +1,14 @@
 //! Validates an object against the structural schema of a CRD, as an API server would.
 //!
-//! It reports invalid values, and unknown fields that the server would silently prune. A schema keyword that is not
-//! implemented here is an error too, so that no rule is skipped unnoticed.
+//! It reports invalid values, and unknown fields that the server would silently prune. A schema
+//! keyword that is not implemented here is an error too, so that no rule is skipped unnoticed.
 
 mod self_test;
 
 use serde_json::{Map, Value};
 
-/// Keywords that [`check_keyword`] skips. They are handled in [`validate_value`], do not affect validity, or are CEL
-/// rules for other parts of the spec.
+/// Keywords that [`check_keyword`] skips. They are handled in [`validate_value`], do not affect
+/// validity, or are CEL rules for other parts of the spec.
 const SKIPPED_KEYWORDS: [&str; 14] = [
     "properties",
     "additionalProperties",

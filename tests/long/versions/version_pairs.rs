@@ -1,6 +1,7 @@
 //! Tests combinations of the operator's version and the cluster's `spec.crVersion`.
 //!
-//! The operator's version decides which fields exist, and `crVersion` decides how they behave (docs/operator.md 12.22).
+//! The operator's version decides which fields exist, and `crVersion` decides how they behave
+//! (docs/operator.md 12.22).
 
 use serde_json::{Value, json};
 
@@ -238,7 +239,8 @@ fn refuses_a_ca_that_the_operator_would_drop() {
     }
 }
 
-/// Asserts that the error names the version that ignores `caBundle`, and that the hint says what to upgrade.
+/// Asserts that the error names the version that ignores `caBundle`, and that the hint says what to
+/// upgrade.
 fn assert_ca_refused(run: &Run, old_version: &str, component: &str) {
     assert_eq!(run.code, REFUSED, "{run:?}");
     let report: Value = serde_json::from_str(&run.stdout).unwrap();

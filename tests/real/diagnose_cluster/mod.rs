@@ -1,7 +1,7 @@
 //! Tests `diagnose --cluster` on the Backups, Jobs and pods that the real operator creates.
 //!
-//! Pods are simulated: the tests give them logs from `tests/fixtures/logs` and end them. No storage runs, so `diagnose`
-//! gets `--no-probe`.
+//! Pods are simulated: the tests give them logs from `tests/fixtures/logs` and end them. No storage
+//! runs, so `diagnose` gets `--no-probe`.
 
 mod fixture;
 pub(crate) mod rbac;

@@ -1,4 +1,5 @@
-//! Checks that `overlays/rbac/diagnose.yaml` grants enough permissions, and that `diagnose` names each missing one.
+//! Checks that `overlays/rbac/diagnose.yaml` grants enough permissions, and that `diagnose` names
+//! each missing one.
 
 use std::time::Duration;
 

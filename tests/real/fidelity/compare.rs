@@ -1,7 +1,8 @@
 //! Compares the preview of an object with the live object after the merge.
 //!
-//! Applying the preview's `effective` changes to the old object must give the new one, apart from server-managed fields.
-//! Each change has a JSON `pointer` and, unless it removes the field, the new value `after`.
+//! Applying the preview's `effective` changes to the old object must give the new one, apart from
+//! server-managed fields. Each change has a JSON `pointer` and, unless it removes the field, the
+//! new value `after`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -277,7 +278,8 @@ fn remove_empty_metadata(mut object: Value) -> Value {
     object
 }
 
-/// Appends the paths at which two values differ. A new object may have extra fields, because the server adds defaults.
+/// Appends the paths at which two values differ. A new object may have extra fields, because the
+/// server adds defaults.
 fn collect_differences(
     pointer: &str,
     predicted: &Value,

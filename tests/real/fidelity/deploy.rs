@@ -1,4 +1,5 @@
-//! Puts the scenarios into a repository, lets the controller deploy them, and then proposes and merges their changes.
+//! Puts the scenarios into a repository, lets the controller deploy them, and then proposes and
+//! merges their changes.
 
 use std::collections::BTreeMap;
 
@@ -87,7 +88,8 @@ impl<'a> DeployedScenarios<'a> {
         deployment
     }
 
-    /// Returns the owner of a scenario's folder: the `Kustomization` or `Application` that deploys it.
+    /// Returns the owner of a scenario's folder: the `Kustomization` or `Application` that deploys
+    /// it.
     fn owner(&self, scenario: &FidelityScenario) -> Value {
         let folder = scenario.folder.as_str();
         let mut owner = match self.controller {
@@ -186,7 +188,8 @@ impl<'a> DeployedScenarios<'a> {
         self.repository.push(&files, "after").unwrap();
     }
 
-    /// Returns for each folder whether `argocd app diff` shows a difference. Empty except in a full run with Argo CD.
+    /// Returns for each folder whether `argocd app diff` shows a difference. Empty except in a full
+    /// run with Argo CD.
     pub(crate) fn argocd_diffs(&self, scenarios: &[FidelityScenario]) -> BTreeMap<String, bool> {
         if self.controller == ControllerMode::Flux || !is_full_run() {
             return BTreeMap::new();

@@ -1,4 +1,5 @@
-//! Performs the `live` edits of a scenario with `kubectl`, under the field manager that each edit names.
+//! Performs the `live` edits of a scenario with `kubectl`, under the field manager that each edit
+//! names.
 //!
 //! An edit in `scenarios.yaml` has the form `{do: merge, on: OBJECT, as: MANAGER, body: PATCH}`.
 

@@ -1,8 +1,9 @@
 //! Compares the predictions of `preview` with what the real Flux and Argo CD do after the merge.
 //!
-//! Each scenario in `scenarios.yaml` starts from objects in `bases.yaml`, edits them in the live cluster, and changes them
-//! in Git. A scenario is one folder of a shared repository, so each step handles all scenarios at once.
-//! By default one scenario of each class runs. `LEEWARD_FIDELITY=all` runs and prints all of them.
+//! Each scenario in `scenarios.yaml` starts from objects in `bases.yaml`, edits them in the live
+//! cluster, and changes them in Git. A scenario is one folder of a shared repository, so each step
+//! handles all scenarios at once. By default one scenario of each class runs.
+//! `LEEWARD_FIDELITY=all` runs and prints all of them.
 
 mod compare;
 mod deploy;

@@ -1,4 +1,5 @@
-//! Loads `scenarios.yaml`. A scenario has the objects in Git before a change, edits of the live cluster, and the change.
+//! Loads `scenarios.yaml`. A scenario has the objects in Git before a change, edits of the live
+//! cluster, and the change.
 
 use std::collections::BTreeMap;
 

@@ -7,7 +7,8 @@ use super::compare::{Accuracy, ObjectComparison};
 use super::scenario::{FidelityScenario, is_full_run};
 use crate::testbed::flux::ApplyResults;
 
-/// Prints the totals, and each scenario with an inexact prediction. A full run prints all scenarios.
+/// Prints the totals, and each scenario with an inexact prediction. A full run prints all
+/// scenarios.
 #[expect(clippy::print_stdout, reason = "the docs quote these figures")]
 pub(crate) fn print(
     controller: ControllerMode,
@@ -87,7 +88,8 @@ fn format_comparison(comparison: &ObjectComparison) -> String {
     }
 }
 
-/// Prints the scenarios in which `argocd app diff` or leeward was wrong about whether anything changes.
+/// Prints the scenarios in which `argocd app diff` or leeward was wrong about whether anything
+/// changes.
 #[expect(clippy::print_stdout, reason = "the docs quote these figures")]
 fn print_argocd_disagreements(
     name: &str,

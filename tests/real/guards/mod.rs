@@ -1,7 +1,9 @@
-//! Checks that the backup settings which `leeward plan` refuses or warns about really break the operator.
+//! Checks that the backup settings which `leeward plan` refuses or warns about really break the
+//! operator.
 //!
-//! A case asserts the finding of `leeward plan`, applies the bad settings to a live cluster, and asserts the failure that
-//! `docs/operator.md` describes. The cases mostly wait for cron schedules, so they run in parallel on separate clusters.
+//! A case asserts the finding of `leeward plan`, applies the bad settings to a live cluster, and
+//! asserts the failure that `docs/operator.md` describes. The cases mostly wait for cron schedules,
+//! so they run in parallel on separate clusters.
 
 pub(crate) mod operator_crash;
 mod pitr;

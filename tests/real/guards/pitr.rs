@@ -1,4 +1,5 @@
-//! Bad settings for point-in-time recovery. Several of them stop all backups, even those to healthy storages.
+//! Bad settings for point-in-time recovery. Several of them stop all backups, even those to healthy
+//! storages.
 //!
 //! The binlog collector is the pod that uploads binlogs. Each case asserts the finding of
 //! `leeward plan`, and then shows the failure on a live cluster.
@@ -78,8 +79,8 @@ pub(super) fn failed_bucket(testbed: &Testbed) {
         .unwrap();
 }
 
-/// The operator records a binlog gap on the storage of the newest backup, and fails if that is a volume.
-/// The test simulates the gap.
+/// The operator records a binlog gap on the storage of the newest backup, and fails if that is a
+/// volume. The test simulates the gap.
 pub(super) fn backups_on_volume(testbed: &Testbed) {
     let claim =
         json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1G"}}});
@@ -111,7 +112,8 @@ pub(super) fn backups_on_volume(testbed: &Testbed) {
     assert_backups_blocked(&pxc);
 }
 
-/// If the collector's resources omit memory, the reconciler panics and creates no collector. The cluster stays `ready`.
+/// If the collector's resources omit memory, the reconciler panics and creates no collector. The
+/// cluster stays `ready`.
 pub(super) fn missing_memory_request(testbed: &Testbed) {
     let backup_patch =
         json!({"pitr": {"enabled": false}, "storages": {"second": healthy_storage("second")}});

@@ -1,4 +1,5 @@
-//! Runs `leeward plan` on a repository with the manifest of a test cluster. leeward gets no access to the live cluster.
+//! Runs `leeward plan` on a repository with the manifest of a test cluster. leeward gets no access
+//! to the live cluster.
 
 use std::path::Path;
 use std::process::Command;
@@ -36,7 +37,8 @@ pub(crate) struct PlanResult {
 }
 
 impl PxcCluster<'_> {
-    /// Asserts that `leeward plan` refuses with `finding` if `backup_patch` is merged into `spec.backup`.
+    /// Asserts that `leeward plan` refuses with `finding` if `backup_patch` is merged into
+    /// `spec.backup`.
     pub(crate) fn assert_plan_refuses(&self, backup_patch: &Value, args: &[&str], finding: &str) {
         let plan = self.run_plan(backup_patch, args);
         assert_eq!(

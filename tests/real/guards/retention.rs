@@ -7,7 +7,8 @@ use super::{failed_storage, healthy_storage, schedule};
 use crate::testbed::Testbed;
 use crate::testbed::pxc_cluster::{PxcCluster, SCHEDULE_TIMEOUT, is_from_schedule, object_name};
 
-/// Moves two schedules to new storages. The one that keeps its name deletes its last good backup on the old storage.
+/// Moves two schedules to new storages. The one that keeps its name deletes its last good backup on
+/// the old storage.
 pub(super) fn same_name(testbed: &Testbed) {
     let every_minute = "* * * * *";
     // Disable the binlog collector, so that only retention has an effect.
@@ -70,7 +71,8 @@ pub(super) fn same_name(testbed: &Testbed) {
     };
     pxc.poll_backups(SCHEDULE_TIMEOUT, is_old_backup_deleted);
 
-    // That deletion completes once the old storage is back. The renamed schedule keeps its old backup.
+    // That deletion completes once the old storage is back. The renamed schedule keeps its old
+    // backup.
     let backups = pxc.backups();
     let survivor = backups
         .iter()

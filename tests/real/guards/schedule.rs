@@ -9,7 +9,8 @@ use crate::testbed::pxc_cluster::{PxcCluster, SCHEDULE_TIMEOUT, is_from_schedule
 /// Selects the failed storage for `leeward plan`.
 const STORAGE: [&str; 2] = ["--storage", "minio"];
 
-/// Two schedules that fire in the same minute on one location create two Backups with the same destination.
+/// Two schedules that fire in the same minute on one location create two Backups with the same
+/// destination.
 pub(super) fn same_destination(testbed: &Testbed) {
     let schedules = [
         schedule("daily", "0 0 * * *", "minio"),
@@ -28,7 +29,8 @@ pub(super) fn same_destination(testbed: &Testbed) {
         "place-shared",
     );
 
-    // The destination includes the time in seconds. The two runs can fall into different seconds, so wait for any pair.
+    // The destination includes the time in seconds. The two runs can fall into different seconds,
+    // so wait for any pair.
     pxc.poll_backups(SCHEDULE_TIMEOUT, |backups| {
         let destinations = |schedule: &str| -> Vec<&Value> {
             let scheduled = backups
@@ -47,7 +49,8 @@ pub(super) fn same_destination(testbed: &Testbed) {
     });
 }
 
-/// With the same cron expression and storage names that start alike, two Backups get the same name, and one is lost.
+/// With the same cron expression and storage names that start alike, two Backups get the same name,
+/// and one is lost.
 pub(super) fn same_backup_name(testbed: &Testbed) {
     let every_minute = "* * * * *";
     let target = "the-second-data-centre";
@@ -122,8 +125,8 @@ pub(super) fn name_too_long(testbed: &Testbed) {
     );
 }
 
-/// With `@every`, the reconciler panics before it registers the next schedule. The cluster still reports `ready` and
-/// the latest `observedGeneration`.
+/// With `@every`, the reconciler panics before it registers the next schedule. The cluster still
+/// reports `ready` and the latest `observedGeneration`.
 pub(super) fn every_syntax(testbed: &Testbed) {
     let pxc = PxcCluster::create_ready(testbed, &json!({"pitr": {"enabled": false}}));
     let bad_settings = json!({

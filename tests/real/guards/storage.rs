@@ -9,7 +9,8 @@ use crate::testbed::operator::START_TIMEOUT;
 use crate::testbed::pxc_cluster::{PxcCluster, object_name};
 use crate::testbed::wait::wait_until;
 
-/// A schedule on a missing storage invalidates the whole cluster, and permanently fails every unfinished Backup.
+/// A schedule on a missing storage invalidates the whole cluster, and permanently fails every
+/// unfinished Backup.
 pub(super) fn missing_storage(testbed: &Testbed) {
     let pxc = PxcCluster::create_ready(testbed, &json!({}));
     let bad_settings = json!({"schedule": [schedule("daily", "0 0 * * *", "gone")]});
@@ -51,7 +52,8 @@ pub(super) fn missing_storage(testbed: &Testbed) {
 
     pxc.patch_backup_spec(&json!({"schedule": [schedule("daily", "0 0 * * *", "minio")]}));
     pxc.wait_until_reconciled();
-    // The Job keeps running, but its Backup stays failed, so retention never counts or deletes its data.
+    // The Job keeps running, but its Backup stays failed, so retention never counts or deletes its
+    // data.
     assert_eq!(pod_phase(&pxc, object_name(&pod)), json!("Running"));
     pxc.operator
         .wait_for_backup(&pxc.namespace, "running", "Failed")
@@ -65,7 +67,8 @@ pub(super) fn missing_storage(testbed: &Testbed) {
     assert_eq!(late["status"]["error"], json!("storage gone doesn't exist"));
 }
 
-/// Removing the storage of a running Backup fails it. With `allowParallel: false`, it then blocks all other Backups.
+/// Removing the storage of a running Backup fails it. With `allowParallel: false`, it then blocks
+/// all other Backups.
 pub(super) fn removed_during_backup(testbed: &Testbed) {
     let backup_patch =
         json!({"allowParallel": false, "storages": {"second": healthy_storage("second")}});
@@ -127,7 +130,8 @@ pub(super) fn removed_during_backup(testbed: &Testbed) {
         .unwrap();
 }
 
-/// With `allowParallel: false`, a stuck Backup blocks all others. The command in leeward's hint ends its Job.
+/// With `allowParallel: false`, a stuck Backup blocks all others. The command in leeward's hint
+/// ends its Job.
 pub(super) fn lease_held(testbed: &Testbed) {
     let pxc = PxcCluster::create_ready(
         testbed,
@@ -224,7 +228,8 @@ pub(super) fn secret_deleted(testbed: &Testbed) {
     );
 }
 
-/// The operator accepts an empty bucket, a prefix with a leading slash and a volume without a claim, but mishandles each.
+/// The operator accepts an empty bucket, a prefix with a leading slash and a volume without a
+/// claim, but mishandles each.
 pub(super) fn mishandled_settings(testbed: &Testbed) {
     let s3 = |patch: Value| {
         let mut storage = healthy_storage("b");
@@ -266,7 +271,8 @@ pub(super) fn mishandled_settings(testbed: &Testbed) {
             .is_some_and(|url| url.starts_with(start))
     };
 
-    // With an empty bucket, the backup script writes into the pod and reports success (docs/operator.md 1).
+    // With an empty bucket, the backup script writes into the pod and reports success
+    // (docs/operator.md 1).
     assert!(destination_starts_with("no-bucket", "s3:///db-"));
     assert_eq!(
         pod_variable(&pxc, "no-bucket", "S3_BUCKET").get("value"),

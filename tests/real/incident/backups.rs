@@ -1,4 +1,5 @@
-//! Simulates the backups of an incident (uploads, pod logs, exit codes), and runs `diagnose` and `verify` on them.
+//! Simulates the backups of an incident (uploads, pod logs, exit codes), and runs `diagnose` and
+//! `verify` on them.
 //!
 //! A is the original storage, and B is the one that the backups move to.
 
@@ -84,7 +85,8 @@ impl IncidentEnv<'_> {
         self.verify_with_backup(&self.storage_b, &[])
     }
 
-    /// Runs `verify --test-backup` and simulates that backup on `minio`. Returns the verdict and the Backup's name.
+    /// Runs `verify --test-backup` and simulates that backup on `minio`. Returns the verdict and
+    /// the Backup's name.
     ///
     /// The verdict is also saved at [`Self::verdict_path`], for the next stage.
     pub(super) fn verify_with_backup(
@@ -170,7 +172,8 @@ impl IncidentEnv<'_> {
         self.temp_file("verdict.json").display().to_string()
     }
 
-    /// Checks that a Backup's pod is configured for `minio`, uploads its objects there, and returns the destination.
+    /// Checks that a Backup's pod is configured for `minio`, uploads its objects there, and returns
+    /// the destination.
     pub(super) fn upload_backup(&self, minio: &S3Server, name: &str) -> String {
         let operator = self.pxc.operator;
         let namespace = &self.pxc.namespace;

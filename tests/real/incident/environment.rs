@@ -1,4 +1,5 @@
-//! The environment of an incident: the storages A and B, a cluster that backs up to A, its repository on Gitea, and Flux.
+//! The environment of an incident: the storages A and B, a cluster that backs up to A, its
+//! repository on Gitea, and Flux.
 
 use std::process::Command;
 use std::time::Duration;
@@ -174,7 +175,8 @@ impl<'a> IncidentEnv<'a> {
         }
     }
 
-    /// Returns a `leeward` command that runs in the work tree, with access to Gitea and the cluster.
+    /// Returns a `leeward` command that runs in the work tree, with access to Gitea and the
+    /// cluster.
     pub(super) fn leeward(&self, args: &[&str]) -> Command {
         let mut command = self.testbed.command(env!("CARGO_BIN_EXE_leeward"));
         for role in ["AUTHOR", "COMMITTER"] {
@@ -190,7 +192,8 @@ impl<'a> IncidentEnv<'a> {
         command
     }
 
-    /// Runs leeward, asserts its exit code and that it prints no secret, and returns its JSON report.
+    /// Runs leeward, asserts its exit code and that it prints no secret, and returns its JSON
+    /// report.
     pub(super) fn run_json(&self, args: &[&str], code: i32) -> Value {
         let output = self
             .leeward(&[args, &["--format", "json"]].concat())
@@ -213,7 +216,8 @@ impl<'a> IncidentEnv<'a> {
         serde_json::from_slice(&output.stdout).unwrap()
     }
 
-    /// Runs `propose --pr` and returns the number of the new pull request. The first stage includes a saved diagnosis.
+    /// Runs `propose --pr` and returns the number of the new pull request. The first stage includes
+    /// a saved diagnosis.
     pub(super) fn open_pull_request(&self, args: &[&str]) -> u64 {
         let diagnosis = self.temp_file("diagnosis.json");
         let mut flags = vec!["--no-sign", "--forge=gitea", "--pr"];

@@ -1,9 +1,10 @@
-//! Runs a whole incident: MinIO A fails, a pull request moves the backups to MinIO B, and a failback returns them.
-//! The test counts Backups and stored objects at each step, to show that none is lost.
+//! Runs a whole incident: MinIO A fails, a pull request moves the backups to MinIO B, and a
+//! failback returns them. The test counts Backups and stored objects at each step, to show that
+//! none is lost.
 //!
-//! The storages, Kubernetes, the operator, Flux and Gitea are real. Nodes, pods and the database are simulated, so the
-//! test uploads the objects of each backup itself.
-//! A successful backup has three objects.
+//! The storages, Kubernetes, the operator, Flux and Gitea are real. Nodes, pods and the database
+//! are simulated, so the test uploads the objects of each backup itself. A successful backup has
+//! three objects.
 
 mod backups;
 mod environment;
@@ -274,7 +275,8 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
         }
     );
 
-    // Use `--direct`, as if Gitea were down: patch the cluster first, then merge, and resume Flux last.
+    // Use `--direct`, as if Gitea were down: patch the cluster first, then merge, and resume Flux
+    // last.
     let plan = [
         "plan",
         "--stage",

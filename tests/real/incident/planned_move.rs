@@ -1,7 +1,7 @@
 //! Runs a planned move from a healthy MinIO to `VersityGW`, which enforces its region.
 //!
-//! Backups continue during the move, and schedules and binlogs switch only after a test backup. `verify` must find a gap
-//! between that backup and the first binlog.
+//! Backups continue during the move, and schedules and binlogs switch only after a test backup.
+//! `verify` must find a gap between that backup and the first binlog.
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -95,7 +95,8 @@ fn assert_verify_detects_a_binlog_gap(env: &IncidentEnv<'_>, test_backup: &str) 
         .parse()
         .unwrap();
 
-    // If the first binlog is newer than the backup, a restore silently skips the transactions in between.
+    // If the first binlog is newer than the backup, a restore silently skips the transactions in
+    // between.
     let upload_binlog_and_verify = |seconds_after_backup: i64, expected_code: i32| {
         let bucket = &env.pxc.wait_until_reconciled()["spec"]["backup"]["storages"]["minio-b-binlogs"]
             ["s3"]["bucket"];
@@ -140,8 +141,8 @@ fn assert_verify_detects_a_binlog_gap(env: &IncidentEnv<'_>, test_backup: &str) 
     assert_eq!(upload_binlog_and_verify(-60, 0), json!("passed"));
 }
 
-/// Runs stage `cleanup`, which moves the overlay's settings into the manifest. The old storage stays until its last
-/// Backup is deleted.
+/// Runs stage `cleanup`, which moves the overlay's settings into the manifest. The old storage
+/// stays until its last Backup is deleted.
 fn clean_up_move(env: &IncidentEnv<'_>) {
     let kubeconfig = env
         .pxc

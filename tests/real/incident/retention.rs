@@ -1,4 +1,5 @@
-//! Checks which backups the operator's retention deletes at each stage of an incident, with schedules that really fire.
+//! Checks which backups the operator's retention deletes at each stage of an incident, with
+//! schedules that really fire.
 //!
 //! Both storages stay healthy, so a deleted Backup and its data disappear at once.
 
@@ -157,7 +158,8 @@ pub(crate) fn retention_deletes_only_expired_backups_at_every_stage(testbed: &Te
     );
 }
 
-/// Completes the scheduled backups of a stage, and waits until exactly the expected Backups and objects remain.
+/// Completes the scheduled backups of a stage, and waits until exactly the expected Backups and
+/// objects remain.
 fn run_schedules(env: &IncidentEnv<'_>, history: &mut Vec<ScheduledBackup>, step: &RetentionStep) {
     let RetentionStep {
         stage,

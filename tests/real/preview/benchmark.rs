@@ -43,7 +43,8 @@ pub(crate) fn times_preview_against_kubectl_diff(testbed: &Testbed) {
     }
 }
 
-/// Returns the release build of leeward under `tests/real/run bench`, and `None` in a normal test run.
+/// Returns the release build of leeward under `tests/real/run bench`, and `None` in a normal test
+/// run.
 #[expect(
     clippy::disallowed_methods,
     reason = "the script passes the path through the environment"

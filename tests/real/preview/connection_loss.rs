@@ -98,7 +98,8 @@ fn objects_by_name(report: &Value) -> BTreeMap<String, Value> {
         .collect()
 }
 
-/// Asserts that each object either matches the baseline or has a connection error. Returns the number of errors.
+/// Asserts that each object either matches the baseline or has a connection error. Returns the
+/// number of errors.
 fn count_connection_errors(output: &PreviewOutput, baseline: &PreviewBaseline) -> usize {
     let report = parse_report(output);
     let reported = objects_by_name(&report);
@@ -190,7 +191,8 @@ fn assert_cuts_are_reported(
         text.transcript()
     );
 
-    // The number of TLS handshakes varies between runs, so only the early cuts are certain to lose an object.
+    // The number of TLS handshakes varies between runs, so only the early cuts are certain to lose
+    // an object.
     assert!(
         error_counts[..=PARTS / 2].iter().all(|count| *count > 0),
         "{dry_run}: {error_counts:?} of {OBJECT_COUNT}"
@@ -236,7 +238,8 @@ pub(crate) fn reports_unread_objects_when_the_server_stops(_: &Testbed) {
     );
 }
 
-/// Creates the namespace and the Flux objects, and returns a repository that changes every `ConfigMap`.
+/// Creates the namespace and the Flux objects, and returns a repository that changes every
+/// `ConfigMap`.
 fn prepare_change(env: &PreviewEnv) -> ChangeRepo {
     env.kubernetes.create_namespace(NAMESPACE).unwrap();
     env.deploy(&controller_objects("flux", NAMESPACE));

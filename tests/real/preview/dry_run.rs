@@ -65,7 +65,8 @@ pub(crate) fn predicts_that_the_controller_overwrites_another_field_manager(test
         env.kubernetes.create_namespace(&namespace).unwrap();
         env.deploy(&controller_objects(controller, &namespace));
 
-        // The controller applies the object, and then the field manager `hand` takes over its field.
+        // The controller applies the object, and then the field manager `hand` takes over its
+        // field.
         let [old, hand, new] = ["old", "hand", "new"].map(|value| config_map(&namespace, value));
         env.kubernetes
             .kubectl_with_input(&apply, &old.to_string())
@@ -121,7 +122,8 @@ fn flux_metadata(name: &str) -> Value {
     json!({"name": name, "namespace": NAMESPACE, "labels": labels})
 }
 
-/// Returns a Service with `spec` and a `HorizontalPodAutoscaler` with `behavior`. The server adds defaults to both.
+/// Returns a Service with `spec` and a `HorizontalPodAutoscaler` with `behavior`. The server adds
+/// defaults to both.
 fn changed_objects(spec: &Value, behavior: &Value) -> [Value; 2] {
     let mut service = json!({
         "apiVersion": "v1",
@@ -140,7 +142,8 @@ fn changed_objects(spec: &Value, behavior: &Value) -> [Value; 2] {
     [service, scaler]
 }
 
-/// Returns the objects that the change adds: a Pod without resources, and a `NetworkPolicy` without `policyTypes`.
+/// Returns the objects that the change adds: a Pod without resources, and a `NetworkPolicy` without
+/// `policyTypes`.
 fn added_objects() -> [Value; 2] {
     [
         json!({

@@ -1,6 +1,7 @@
 //! The API server of the `preview` tests, and methods to run `leeward preview` against it.
 //!
-//! These tests change RBAC rules and admission policies, so they do not share an API server with the others.
+//! These tests change RBAC rules and admission policies, so they do not share an API server with
+//! the others.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -89,7 +90,8 @@ impl PreviewEnv {
         self.run(&mut self.command(kubeconfig, change, args))
     }
 
-    /// Returns a `preview` command with `--details`, because these tests check the report on each object.
+    /// Returns a `preview` command with `--details`, because these tests check the report on each
+    /// object.
     pub(crate) fn command(&self, kubeconfig: &Path, change: &ChangeRepo, args: &[&str]) -> Command {
         let mut leeward = clean_command(&self.sandbox, env!("CARGO_BIN_EXE_leeward"));
         leeward
@@ -115,7 +117,8 @@ impl PreviewEnv {
         }
     }
 
-    /// Writes a copy of the administrator's kubeconfig with new values at JSON pointers such as `/users/0/user`.
+    /// Writes a copy of the administrator's kubeconfig with new values at JSON pointers such as
+    /// `/users/0/user`.
     pub(crate) fn kubeconfig(&self, name: &str, replaced: &[(&str, Value)]) -> PathBuf {
         let mut config = self.config();
         for (pointer, value) in replaced {

@@ -1,5 +1,5 @@
-//! Provokes errors from a real API server. Each affected object must report its own error instead of "no difference",
-//! and the other objects must still be shown.
+//! Provokes errors from a real API server. Each affected object must report its own error instead
+//! of "no difference", and the other objects must still be shown.
 
 use std::path::Path;
 

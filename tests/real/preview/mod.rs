@@ -1,4 +1,5 @@
-//! Tests `leeward preview` against a real API server. No GitOps controller runs here: see `fidelity` for that.
+//! Tests `leeward preview` against a real API server. No GitOps controller runs here: see
+//! `fidelity` for that.
 
 pub(crate) mod benchmark;
 pub(crate) mod connection_loss;

@@ -1,4 +1,5 @@
-//! Checks that `overlays/rbac` grants enough permissions for `preview`, and that `preview` names each missing one.
+//! Checks that `overlays/rbac` grants enough permissions for `preview`, and that `preview` names
+//! each missing one.
 
 use std::path::Path;
 use std::time::Duration;
@@ -52,7 +53,8 @@ enum ObjectForm {
     Live,
 }
 
-/// Returns six objects that contain `value`. Flux deploys the first four, and Argo CD the other two.
+/// Returns six objects that contain `value`. Flux deploys the first four, and Argo CD the other
+/// two.
 fn objects(value: &str, form: ObjectForm) -> Vec<Value> {
     let mut cluster = pxc_objects::sample_cluster("pxc");
     cluster["spec"]["backup"]["storages"]["minio"] =
@@ -124,7 +126,8 @@ fn objects(value: &str, form: ObjectForm) -> Vec<Value> {
     objects
 }
 
-/// Returns the `Kustomization`, the `Application`, and the `GitRepository` and `AppProject` that they refer to.
+/// Returns the `Kustomization`, the `Application`, and the `GitRepository` and `AppProject` that
+/// they refer to.
 fn controller_objects() -> [Value; 4] {
     [
         json!({
@@ -263,7 +266,8 @@ fn without_permission(text: &str, verb: &str, resource: &str) -> String {
                 .all(|list| !rule[list].as_array().unwrap().is_empty())
         });
         if kept.is_empty() {
-            // Server-side apply would keep the old rules for an empty list, so grant something irrelevant.
+            // Server-side apply would keep the old rules for an empty list, so grant something
+            // irrelevant.
             kept.push(json!({"apiGroups": [""], "resources": ["bindings"], "verbs": ["get"]}));
         }
 
@@ -397,7 +401,8 @@ fn check_secret_permission(env: &PreviewEnv, account: &Path, change: &ChangeRepo
     }
 }
 
-/// Checks dry runs without their role, with it, and with one permission removed. The role must not allow real writes.
+/// Checks dry runs without their role, with it, and with one permission removed. The role must not
+/// allow real writes.
 fn check_dry_run_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRepo) {
     let run_preview = || {
         let output = env.preview_as(

@@ -1,4 +1,5 @@
-//! Creates a local repository that looks like a pull request: `main`, and a checked-out branch `change`.
+//! Creates a local repository that looks like a pull request: `main`, and a checked-out branch
+//! `change`.
 //!
 //! The commit ids are the same in every run, so snapshots can contain them.
 
@@ -66,8 +67,8 @@ pub(crate) fn kustomization_files(folder: &str, objects: &[Value]) -> FileTree {
     tree
 }
 
-/// Returns the objects that deploy a folder: a `Kustomization` and its `GitRepository`, or an `Application` and its
-/// `AppProject`. Their name and their namespace are the folder's name.
+/// Returns the objects that deploy a folder: a `Kustomization` and its `GitRepository`, or an
+/// `Application` and its `AppProject`. Their name and their namespace are the folder's name.
 pub(crate) fn controller_objects(controller: &str, folder: &str) -> [Value; 2] {
     let object = |version: &str, kind: &str, spec: Value| {
         let metadata = json!({"name": folder, "namespace": folder});
@@ -104,7 +105,8 @@ pub(crate) fn controller_objects(controller: &str, folder: &str) -> [Value; 2] {
     ]
 }
 
-/// Returns [`kustomization_files`] plus the manifest of the `Kustomization` or `Application` that deploys them.
+/// Returns [`kustomization_files`] plus the manifest of the `Kustomization` or `Application` that
+/// deploys them.
 pub(crate) fn deployed_files(controller: &str, folder: &str, objects: &[Value]) -> FileTree {
     let mut tree = kustomization_files(folder, objects);
     tree.insert(

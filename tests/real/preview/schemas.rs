@@ -1,4 +1,5 @@
-//! Compares the schemas that are embedded in leeward with the API server's OpenAPI documents, defaulting and pruning.
+//! Compares the schemas that are embedded in leeward with the API server's OpenAPI documents,
+//! defaulting and pruning.
 
 use std::time::Duration;
 
@@ -161,8 +162,8 @@ pub(crate) fn defaulting_and_pruning_match_the_server(testbed: &Testbed) {
     }
 }
 
-/// Returns samples for the 1.20 CRDs: the full 1.19 cluster, which has fields that were since removed, a cluster with
-/// nulls and unknown fields, and a Restore.
+/// Returns samples for the 1.20 CRDs: the full 1.19 cluster, which has fields that were since
+/// removed, a cluster with nulls and unknown fields, and a Restore.
 fn samples() -> [Value; 3] {
     let read_sample = |file: &str| {
         let mut value = yaml::parse_documents(&pxc_objects::read_release_file(file))

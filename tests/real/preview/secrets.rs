@@ -1,4 +1,5 @@
-//! Checks that no output of `preview` contains a secret, whether plain, escaped, in hex, or in base64 at any offset.
+//! Checks that no output of `preview` contains a secret, whether plain, escaped, in hex, or in
+//! base64 at any offset.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

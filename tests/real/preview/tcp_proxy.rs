@@ -1,7 +1,7 @@
 //! A TCP proxy that cuts or stalls its connections after a given number of response bytes.
 //!
-//! It forwards requests unchanged and knows neither TLS nor HTTP. It counts bytes instead of time, so that the load of
-//! the machine does not decide where a connection breaks.
+//! It forwards requests unchanged and knows neither TLS nor HTTP. It counts bytes instead of time,
+//! so that the load of the machine does not decide where a connection breaks.
 
 use std::io::{Read as _, Write as _};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -58,7 +58,8 @@ impl LimitedProxy {
         });
 
         let accepting = Arc::clone(&shared);
-        // The listener closes when the loop ends, so later connections are refused, as if the server had stopped.
+        // The listener closes when the loop ends, so later connections are refused, as if the
+        // server had stopped.
         thread::spawn(move || while accepting.accept_one(&listener) {});
         Self { port, shared }
     }
@@ -127,7 +128,8 @@ impl ProxyShared {
         true
     }
 
-    /// Returns how many of `count` response bytes may be forwarded. Blocks while responses are held.
+    /// Returns how many of `count` response bytes may be forwarded. Blocks while responses are
+    /// held.
     fn allowed_bytes(&self, count: usize) -> usize {
         let mut state = self.state.lock().unwrap();
         if state.response_bytes + count <= self.limit {

@@ -1,4 +1,5 @@
-//! Runs the scripts of leeward's GitHub Actions with the variables that a Gitea runner sets, which have GitHub's names.
+//! Runs the scripts of leeward's GitHub Actions with the variables that a Gitea runner sets, which
+//! have GitHub's names.
 
 use super::{BRANCH, create_repository, list_pulls, parse_output};
 use crate::support::action::{action_command, action_output};

@@ -1,6 +1,7 @@
 //! Tests `propose --pr` and `preview --comment` against a real Gitea.
 //!
-//! Repeated and concurrent runs must give one branch, one pull request and one comment, and keep the edits of users.
+//! Repeated and concurrent runs must give one branch, one pull request and one comment, and keep
+//! the edits of users.
 
 pub(crate) mod actions;
 pub(crate) mod permissions;
@@ -112,7 +113,8 @@ fn parse_output(output: &Output) -> ForgeRun {
     }
 }
 
-/// Asserts that the run succeeded. Returns what it did to the pull request, and the pull request's state.
+/// Asserts that the run succeeded. Returns what it did to the pull request, and the pull request's
+/// state.
 fn operation_and_state(run: &ForgeRun) -> (&str, &str) {
     assert_eq!(run.code, Some(0), "{run:?}");
     let pull = &run.report["proposal"]["pull_request"];
@@ -122,7 +124,8 @@ fn operation_and_state(run: &ForgeRun) -> (&str, &str) {
     )
 }
 
-/// Lists all pull requests, without the fields that Gitea updates in the background, such as `mergeable`.
+/// Lists all pull requests, without the fields that Gitea updates in the background, such as
+/// `mergeable`.
 fn list_pulls(testbed: &Testbed, repository: &GiteaRepo<'_>) -> Vec<Value> {
     let path = format!("{}/pulls?state=all", repository.api_path());
     let fields = [

@@ -72,7 +72,8 @@ exit $code"#,
         parse_output(&runs.join().unwrap())
     });
 
-    // Depending on the timing, the run either opened the pull request, or kept the branch and reported the error.
+    // Depending on the timing, the run either opened the pull request, or kept the branch and
+    // reported the error.
     let code = first.code;
     let pushed = &first.report["proposal"]["pushed"];
     let failed_after_push =

@@ -1,4 +1,5 @@
-//! Users edit the pull request or its branch between two runs. leeward must keep their edits or report a conflict.
+//! Users edit the pull request or its branch between two runs. leeward must keep their edits or
+//! report a conflict.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! Tests `withdraw`, which closes the pull request and deletes its branch unless a user has committed to it.
+//! Tests `withdraw`, which closes the pull request and deletes its branch unless a user has
+//! committed to it.
 
 use super::user_edits::commit_as_user;
 use super::{

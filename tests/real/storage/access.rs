@@ -1,4 +1,5 @@
-//! A reachable server that rejects requests, because of the key, the policy, the clock, the bucket or the region.
+//! A reachable server that rejects requests, because of the key, the policy, the clock, the bucket
+//! or the region.
 //!
 //! `assert_diagnosis` takes the expected cause and the recommended action. `--write-probe` writes,
 //! reads and deletes a marker object. `it` is the alias under which `mc` knows the server.

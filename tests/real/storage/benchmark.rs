@@ -1,6 +1,8 @@
-//! Times `diagnose` against the three commands of a manual runbook: `kubectl logs`, `mc ls` and `kubectl get secret`.
+//! Times `diagnose` against the three commands of a manual runbook: `kubectl logs`, `mc ls` and
+//! `kubectl get secret`.
 //!
-//! The commands take turns, and each must find the failure. It also times `diagnose --log` on a 50 MB file.
+//! The commands take turns, and each must find the failure. It also times `diagnose --log` on a 50
+//! MB file.
 
 use std::io::{BufWriter, Write as _};
 use std::path::{Path, PathBuf};
@@ -74,7 +76,8 @@ pub(crate) fn times_diagnose_against_the_runbook(testbed: &Testbed) {
     assert!(fastest < HEALTHY_LIMIT, "{:?}", healthy_storage.runs);
 }
 
-/// Simulates a backup that fails because of a wrong secret key, and returns the name of its last pod.
+/// Simulates a backup that fails because of a wrong secret key, and returns the name of its last
+/// pod.
 fn fail_backup(pxc: &PxcCluster<'_>) -> String {
     let operator = pxc.operator;
     let namespace = &pxc.namespace;

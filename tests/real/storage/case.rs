@@ -1,4 +1,5 @@
-//! A builder for one run of `diagnose`: it writes a repository with one cluster, runs the command, and checks the report.
+//! A builder for one run of `diagnose`: it writes a repository with one cluster, runs the command,
+//! and checks the report.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -113,7 +114,8 @@ impl<'a> StorageCase<'a> {
         self
     }
 
-    /// Runs `diagnose` and asserts the cause, the recommended action, the suggested command and the run time.
+    /// Runs `diagnose` and asserts the cause, the recommended action, the suggested command and the
+    /// run time.
     #[expect(
         clippy::print_stdout,
         reason = "the run lists each failure with its diagnosis"
@@ -152,7 +154,8 @@ impl<'a> StorageCase<'a> {
                 );
             }
             "nothing" => assert_eq!(next, ABSENT, "{description}"),
-            // Any other action needs a next step, but not one that changes the manifests through leeward.
+            // Any other action needs a next step, but not one that changes the manifests through
+            // leeward.
             _ => assert!(
                 next != ABSENT
                     && !next.contains("leeward plan")

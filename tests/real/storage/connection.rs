@@ -1,4 +1,5 @@
-//! Endpoints that do not respond: a stopped or frozen server, a wrong port, dropped packets, and an unknown host name.
+//! Endpoints that do not respond: a stopped or frozen server, a wrong port, dropped packets, and an
+//! unknown host name.
 
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::time::Duration;
@@ -12,7 +13,8 @@ use crate::testbed::sandbox::free_port;
 /// An upper bound for the connections that fill the backlog of a listener.
 const MAX_BACKLOG: usize = 8;
 
-/// Returns a listener whose backlog is full, so that new connections time out, and the connections that fill it.
+/// Returns a listener whose backlog is full, so that new connections time out, and the connections
+/// that fill it.
 fn black_hole() -> (TcpListener, Vec<TcpStream>) {
     let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
     let socket = rustix::net::socket(

@@ -1,4 +1,5 @@
-//! TLS failures: invalid server certificates, and a client and server that disagree on `http` or `https`.
+//! TLS failures: invalid server certificates, and a client and server that disagree on `http` or
+//! `https`.
 
 use serde_json::json;
 

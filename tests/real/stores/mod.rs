@@ -1,4 +1,5 @@
-//! Checks each row of the table in `docs/leaving-minio.md`, which says what different S3 servers support.
+//! Checks each row of the table in `docs/leaving-minio.md`, which says what different S3 servers
+//! support.
 
 mod probe;
 mod version;

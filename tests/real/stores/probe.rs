@@ -1,4 +1,5 @@
-//! Probes one S3 server with `diagnose --as-target`, with different regions, a missing bucket and wrong keys.
+//! Probes one S3 server with `diagnose --as-target`, with different regions, a missing bucket and
+//! wrong keys.
 
 use serde_json::{Value, json};
 
@@ -26,7 +27,8 @@ pub(super) struct StoreCapabilities {
 }
 
 impl StoreCapabilities {
-    /// Probes the server. Also asserts that leeward recognizes a missing bucket and wrong keys on it.
+    /// Probes the server. Also asserts that leeward recognizes a missing bucket and wrong keys on
+    /// it.
     pub(super) fn measure(testbed: &Testbed, name: &str, store: &S3Server) -> Self {
         store.create_bucket(BUCKET).unwrap();
         let valid_key = [ROOT_USER, ROOT_SECRET];
@@ -47,8 +49,8 @@ impl StoreCapabilities {
         };
         let default_region = recommended_region(None);
         let signed_region = recommended_region(Some(AWS_DEFAULT_REGION));
-        // A server that enforces its region gets the same recommendation whatever the probe signs for.
-        // For any other server, leeward recommends the region that the probe used.
+        // A server that enforces its region gets the same recommendation whatever the probe signs
+        // for. For any other server, leeward recommends the region that the probe used.
         let region = if default_region == signed_region {
             "its own"
         } else {
@@ -63,7 +65,8 @@ impl StoreCapabilities {
         let accepts = describe_accepted(&probe(BUCKET, valid_key, Some(&signed_region)));
         for (bucket, keys, cause) in [
             (MISSING_BUCKET, valid_key, "BucketMissing"),
-            // SeaweedFS creates a bucket on the first write. This repeat shows that the first probe did not write.
+            // SeaweedFS creates a bucket on the first write. This repeat shows that the first probe
+            // did not write.
             (MISSING_BUCKET, valid_key, "BucketMissing"),
             (BUCKET, ["nobody-here", ROOT_SECRET], "AccessKeyUnknown"),
             (BUCKET, [ROOT_USER, "wrong-on-loopback-1"], "SecretKeyWrong"),

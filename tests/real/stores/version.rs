@@ -7,7 +7,8 @@ use crate::testbed::s3_software::S3Software;
 /// Matches the name and version of the main module in the build information of a Go binary.
 const MODULE: &str = "mod.github.com/[a-z/]+.v[0-9][^[:space:]]*";
 
-/// Returns the version of the program's Go module or, without one, the version that the program prints.
+/// Returns the version of the program's Go module or, without one, the version that the program
+/// prints.
 pub(super) fn detect_version(testbed: &Testbed, software: S3Software) -> String {
     let path = program::path(software.program()).unwrap();
     let version_arg = if software == S3Software::Seaweed {

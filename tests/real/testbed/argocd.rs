@@ -1,6 +1,8 @@
-//! Makes Argo CD deploy, sync and diff folders of a Gitea repository. `argocd_processes` starts Argo CD.
+//! Makes Argo CD deploy, sync and diff folders of a Gitea repository. `argocd_processes` starts
+//! Argo CD.
 //!
-//! Each folder has its own `Application`. All those of a repository are synced together, to save time.
+//! Each folder has its own `Application`. All those of a repository are synced together, to save
+//! time.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -62,10 +64,12 @@ impl ArgoCd {
         self.cluster.apply(&stream).map(drop)
     }
 
-    /// Syncs the repository's `Applications` to `revision`, with pruning, and waits until each has finished.
+    /// Syncs the repository's `Applications` to `revision`, with pruning, and waits until each has
+    /// finished.
     ///
     /// # Errors
-    /// Fails on a timeout. A folder that Argo CD cannot apply is reported in the returned map instead.
+    /// Fails on a timeout. A folder that Argo CD cannot apply is reported in the returned map
+    /// instead.
     pub(crate) fn sync(
         &self,
         repository: &GiteaRepo<'_>,
@@ -109,7 +113,8 @@ impl ArgoCd {
         })
     }
 
-    /// Refreshes the repository's `Applications` and returns the status of each folder: `Synced` or `OutOfSync`.
+    /// Refreshes the repository's `Applications` and returns the status of each folder: `Synced` or
+    /// `OutOfSync`.
     pub(crate) fn refresh_status(
         &self,
         repository: &GiteaRepo<'_>,
@@ -136,7 +141,8 @@ impl ArgoCd {
         })
     }
 
-    /// Runs `argocd app diff --local` for a folder of `checkout`. The output is empty if nothing differs.
+    /// Runs `argocd app diff --local` for a folder of `checkout`. The output is empty if nothing
+    /// differs.
     pub(crate) fn diff(
         &self,
         repository: &GiteaRepo<'_>,
@@ -308,7 +314,8 @@ fn sync_result(
         infos.any(|info| info["value"] == request_id)
     };
 
-    // The controller starts no sync where the new revision changes nothing, or only asks for pruning that is off.
+    // The controller starts no sync where the new revision changes nothing, or only asks for
+    // pruning that is off.
     let is_synced = sync["status"] == "Synced" || needs_only_pruning(item);
     let needs_no_sync = is_automated(item) && sync["revision"] == revision && is_synced;
 

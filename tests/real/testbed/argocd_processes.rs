@@ -1,4 +1,5 @@
-//! Starts the processes of Argo CD: repo-server, application-controller, its API server and a Redis substitute.
+//! Starts the processes of Argo CD: repo-server, application-controller, its API server and a Redis
+//! substitute.
 
 use std::os::unix::process::CommandExt as _;
 use std::process::Command;
@@ -178,7 +179,8 @@ fn configure(cluster: &ControlPlane) -> Result<(), String> {
         .map(drop)
 }
 
-/// Returns the command for one component. All components are one binary, which selects by `argv[0]`.
+/// Returns the command for one component. All components are one binary, which selects by
+/// `argv[0]`.
 fn component_command(
     sandbox: &Arc<Sandbox>,
     cluster: &ControlPlane,

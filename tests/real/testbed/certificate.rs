@@ -35,7 +35,8 @@ pub(crate) struct CertificateAndKey {
 }
 
 impl TestCa {
-    /// Creates a CA and writes `ca.crt`. Also writes `accounts.key` and `accounts.pub`, for service account tokens.
+    /// Creates a CA and writes `ca.crt`. Also writes `accounts.key` and `accounts.pub`, for service
+    /// account tokens.
     pub(crate) fn new(folder: &Path) -> Self {
         let mut params = CertificateParams::default();
         params.distinguished_name = subject("leeward-testbed", None);
@@ -79,7 +80,8 @@ impl TestCa {
         }
     }
 
-    /// Issues a certificate with the common name `name`, and writes it to `NAME.crt` and `NAME.key`.
+    /// Issues a certificate with the common name `name`, and writes it to `NAME.crt` and
+    /// `NAME.key`.
     pub(crate) fn sign(&self, name: &str, purpose: &CertificateUsage<'_>) -> CertificateAndKey {
         let (names, group, usage) = match purpose {
             CertificateUsage::Server(names) => (*names, None, ExtendedKeyUsagePurpose::ServerAuth),

@@ -1,6 +1,8 @@
-//! Runs Flux's source-controller and kustomize-controller, and makes them deploy folders of a Gitea repository.
+//! Runs Flux's source-controller and kustomize-controller, and makes them deploy folders of a Gitea
+//! repository.
 //!
-//! Each folder has its own `Kustomization`. All those of a repository are reconciled together, to save time.
+//! Each folder has its own `Kustomization`. All those of a repository are reconciled together, to
+//! save time.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -24,7 +26,8 @@ const NAMESPACE: &str = "flux-system";
 const KUSTOMIZATIONS: &str = "kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations";
 /// The label with the name of the repository that a `Kustomization` deploys.
 const REPOSITORY_LABEL: &str = "testbed/follows";
-/// The field manager of the Flux CLI. A parent would remove a request that `kubectl` made under its own name.
+/// The field manager of the Flux CLI. A parent would remove a request that `kubectl` made under its
+/// own name.
 const FIELD_MANAGER: &str = "--field-manager=flux-client-side-apply";
 
 pub(crate) struct FluxControllers {
@@ -88,7 +91,8 @@ impl FluxControllers {
         })
     }
 
-    /// Creates a `Kustomization` for each folder of branch `main`. The fields of `spec` override its defaults.
+    /// Creates a `Kustomization` for each folder of branch `main`. The fields of `spec` override
+    /// its defaults.
     pub(crate) fn deploy_folders(
         &self,
         repository: &GiteaRepo<'_>,
@@ -124,7 +128,8 @@ impl FluxControllers {
         self.cluster.apply(&stream).map(drop)
     }
 
-    /// Requests a reconciliation of the repository's `Kustomizations`, and waits until each has tried `revision`.
+    /// Requests a reconciliation of the repository's `Kustomizations`, and waits until each has
+    /// tried `revision`.
     ///
     /// # Errors
     /// Fails on a timeout. A folder that Flux cannot apply is reported in the returned map instead.
@@ -134,8 +139,8 @@ impl FluxControllers {
         revision: &str,
     ) -> Result<ApplyResults, String> {
         let label = format!("{REPOSITORY_LABEL}={}", repository.name);
-        // Annotates the selected objects and returns the annotation. Flux copies its unique value to
-        // `status.lastHandledReconcileAt` when it has handled the request.
+        // Annotates the selected objects and returns the annotation. Flux copies its unique value
+        // to `status.lastHandledReconcileAt` when it has handled the request.
         let request_reconcile = |selector: &[&str]| {
             let request = format!(
                 "reconcile.fluxcd.io/requestedAt={revision}-{}",
@@ -188,7 +193,8 @@ impl FluxControllers {
         Ok(applied)
     }
 
-    /// Checks that the work queue is empty. The new revision and the request each queue one reconciliation.
+    /// Checks that the work queue is empty. The new revision and the request each queue one
+    /// reconciliation.
     fn check_idle(&self) -> Result<(), String> {
         let text =
             crate::testbed::http_client::request(self.metrics_port, "GET", "/metrics", None, None)?
@@ -237,7 +243,8 @@ pub(crate) fn deployer_name(repository: &str, folder: &str) -> String {
     format!("{repository}.{}", folder.replace('/', "."))
 }
 
-/// Returns the folder of a `Kustomization` and its result. Fails while Flux has not handled `request`.
+/// Returns the folder of a `Kustomization` and its result. Fails while Flux has not handled
+/// `request`.
 fn reconcile_result(
     item: &Value,
     repository: &str,

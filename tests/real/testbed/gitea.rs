@@ -272,7 +272,8 @@ impl GiteaRepo<'_> {
         capture_stdout(&mut git).map(|text| text.trim().to_owned())
     }
 
-    /// Writes `files`, commits all changes on the current branch, pushes, and returns the commit id.
+    /// Writes `files`, commits all changes on the current branch, pushes, and returns the commit
+    /// id.
     pub(crate) fn push(&self, files: &FileTree, message: &str) -> Result<String, String> {
         for (path, text) in files {
             let path = self.folder.join(path);
@@ -288,7 +289,8 @@ impl GiteaRepo<'_> {
         self.git(&["rev-parse", "HEAD"])
     }
 
-    /// Waits until Gitea has processed the first push. Until then its API knows no branches or pull requests.
+    /// Waits until Gitea has processed the first push. Until then its API knows no branches or pull
+    /// requests.
     pub(crate) fn wait_until_not_empty(&self) -> Result<(), String> {
         wait_until(Duration::from_secs(30), || {
             match self.forge.api("GET", &self.api_path(), None)? {

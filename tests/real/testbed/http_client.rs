@@ -1,4 +1,5 @@
-//! A minimal HTTP client for servers on 127.0.0.1. It uses HTTP/1.0, so a response ends when the connection closes.
+//! A minimal HTTP client for servers on 127.0.0.1. It uses HTTP/1.0, so a response ends when the
+//! connection closes.
 
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;

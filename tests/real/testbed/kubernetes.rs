@@ -1,4 +1,5 @@
-//! A Kubernetes control plane: etcd, the API server and the controller manager. It has no nodes, so pods do not run.
+//! A Kubernetes control plane: etcd, the API server and the controller manager. It has no nodes, so
+//! pods do not run.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -34,7 +35,8 @@ pub(crate) struct ControlPlane {
 impl ControlPlane {
     /// Starts the control plane and waits for the API server.
     ///
-    /// The controller manager starts too if it is installed. Use [`Self::wait_for_controllers`] to wait for it.
+    /// The controller manager starts too if it is installed. Use [`Self::wait_for_controllers`] to
+    /// wait for it.
     pub(crate) fn start(sandbox: &Arc<Sandbox>) -> Result<Self, String> {
         let pki = sandbox.folder("pki");
         let authority = TestCa::new(&pki);
@@ -141,7 +143,8 @@ impl ControlPlane {
         serde_json::from_str(&response.body).map_err(|error| format!("{path}: {error}"))
     }
 
-    /// Lists the objects with a label. `collection` has the form `GROUP/VERSION/namespaces/NAMESPACE/PLURAL`.
+    /// Lists the objects with a label. `collection` has the form
+    /// `GROUP/VERSION/namespaces/NAMESPACE/PLURAL`.
     pub(crate) fn list_by_label(
         &self,
         collection: &str,
@@ -198,7 +201,8 @@ impl ControlPlane {
         *self.server.get_mut().unwrap() = None;
     }
 
-    /// Restarts the API server with the same port and data, which breaks all watches. Other methods block meanwhile.
+    /// Restarts the API server with the same port and data, which breaks all watches. Other methods
+    /// block meanwhile.
     pub(crate) fn restart_api_server(&self) -> Result<(), String> {
         let mut server = self.server.write().unwrap();
         *server = None;
@@ -259,7 +263,8 @@ fn start_etcd(sandbox: &Arc<Sandbox>) -> Result<(ServerProcess, String), String>
     Ok((etcd, client_url))
 }
 
-/// Starts `kubectl proxy`, which gives administrator access over plain HTTP, and returns it with its port.
+/// Starts `kubectl proxy`, which gives administrator access over plain HTTP, and returns it with
+/// its port.
 fn start_proxy(sandbox: &Arc<Sandbox>, kubeconfig: &Path) -> Result<(ServerProcess, u16), String> {
     let port = free_port();
     let mut proxy = program_command(sandbox, "kubectl")?;

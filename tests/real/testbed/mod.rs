@@ -1,7 +1,8 @@
 //! Starts and controls the real components. This module contains no tests.
 //!
-//! A shared component starts when the first test uses it, and stops at the end of the run. There are three shared
-//! API servers: a general one, one for the `preview` tests, and one with the PXC operator.
+//! A shared component starts when the first test uses it, and stops at the end of the run. There
+//! are three shared API servers: a general one, one for the `preview` tests, and one with the PXC
+//! operator.
 
 pub(crate) mod argocd;
 pub(crate) mod argocd_processes;
@@ -126,7 +127,8 @@ impl Testbed {
         })
     }
 
-    /// Returns a `leeward` command that runs in `folder` as administrator of the general API server.
+    /// Returns a `leeward` command that runs in `folder` as administrator of the general API
+    /// server.
     pub(crate) fn leeward(&self, folder: &Path) -> Command {
         let mut command = clean_command(&self.sandbox, env!("CARGO_BIN_EXE_leeward"));
         command
@@ -215,7 +217,8 @@ impl Drop for Testbed {
     }
 }
 
-/// Returns a component, and starts it on first use. If the start failed, every test that uses the component fails.
+/// Returns a component, and starts it on first use. If the start failed, every test that uses the
+/// component fails.
 #[expect(
     clippy::print_stdout,
     reason = "the run reports how long each start took"

@@ -38,7 +38,8 @@ pub(crate) fn program_command(sandbox: &Sandbox, program: &str) -> Result<Comman
     Ok(clean_command(sandbox, path))
 }
 
-/// Returns a command that inherits only `PATH`. Its `HOME`, `TMPDIR` and working directory are in the sandbox.
+/// Returns a command that inherits only `PATH`. Its `HOME`, `TMPDIR` and working directory are in
+/// the sandbox.
 pub(crate) fn clean_command(sandbox: &Sandbox, program: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new(program);
     command.env_clear().current_dir(sandbox.path());

@@ -8,7 +8,8 @@ use std::sync::Mutex;
 /// The programs that a `KUBEBUILDER_ASSETS` folder contains by convention.
 const KUBEBUILDER_PROGRAMS: [&str; 3] = ["etcd", "kube-apiserver", "kubectl"];
 
-/// Looks for a program in `KUBEBUILDER_ASSETS`, then in `LEEWARD_TESTBED_BIN`, then among the installed ones.
+/// Looks for a program in `KUBEBUILDER_ASSETS`, then in `LEEWARD_TESTBED_BIN`, then among the
+/// installed ones.
 pub(crate) fn path(name: &str) -> Option<PathBuf> {
     let mut folders = Vec::new();
     if KUBEBUILDER_PROGRAMS.contains(&name) {
@@ -22,8 +23,8 @@ pub(crate) fn path(name: &str) -> Option<PathBuf> {
         .or_else(|| find_installed(name))
 }
 
-/// Returns the folder with the CRDs or templates that `tools/build.sh` copied from a program's source.
-/// That folder is named `beside` and is next to the program.
+/// Returns the folder with the CRDs or templates that `tools/build.sh` copied from a program's
+/// source. That folder is named `beside` and is next to the program.
 pub(crate) fn assets(name: &str) -> Option<PathBuf> {
     let programs = [path(name), find_installed(name)].into_iter().flatten();
     programs

@@ -1,4 +1,5 @@
-//! A `PerconaXtraDBCluster` for one test, managed by the real operator. Its methods panic on errors and timeouts.
+//! A `PerconaXtraDBCluster` for one test, managed by the real operator. Its methods panic on errors
+//! and timeouts.
 
 use std::sync::RwLockWriteGuard;
 use std::time::Duration;
@@ -29,7 +30,8 @@ pub(crate) struct PxcCluster<'a> {
 }
 
 impl<'a> PxcCluster<'a> {
-    /// Creates a namespace with the Secrets `keys` and `other-keys`, and prepares the manifest without applying it.
+    /// Creates a namespace with the Secrets `keys` and `other-keys`, and prepares the manifest
+    /// without applying it.
     pub(crate) fn new(testbed: &'a Testbed, spec_patch: &Value) -> Self {
         let operator = testbed.operator();
         let (access, namespace) = operator.create_namespace().unwrap();
@@ -58,7 +60,8 @@ impl<'a> PxcCluster<'a> {
         }
     }
 
-    /// Creates a one-node cluster with `backup_patch` merged into `spec.backup`, and waits until it is ready.
+    /// Creates a one-node cluster with `backup_patch` merged into `spec.backup`, and waits until it
+    /// is ready.
     pub(crate) fn create_ready(testbed: &'a Testbed, backup_patch: &Value) -> Self {
         let single_node = json!({"size": 1});
         let pxc = Self::new(
@@ -112,7 +115,8 @@ impl<'a> PxcCluster<'a> {
             .unwrap()
     }
 
-    /// Waits until the cluster is ready and the operator has observed its latest generation. Returns the cluster.
+    /// Waits until the cluster is ready and the operator has observed its latest generation.
+    /// Returns the cluster.
     pub(crate) fn wait_until_reconciled(&self) -> Value {
         let result = wait_until(START_TIMEOUT, || {
             let live = self.operator.wait_for_cluster(&self.namespace, "ready")?;
@@ -144,7 +148,8 @@ impl<'a> PxcCluster<'a> {
         result.unwrap();
     }
 
-    /// Lists the namespace's objects of one resource. `group` is an API path such as `/apis/apps/v1`.
+    /// Lists the namespace's objects of one resource. `group` is an API path such as
+    /// `/apis/apps/v1`.
     pub(crate) fn list(&self, group: &str, plural: &str) -> Result<Vec<Value>, String> {
         let list = self
             .operator
@@ -191,7 +196,8 @@ impl<'a> PxcCluster<'a> {
         })
     }
 
-    /// Ends a Backup's pod successfully, and returns the Backup once it has succeeded. Nothing is uploaded.
+    /// Ends a Backup's pod successfully, and returns the Backup once it has succeeded. Nothing is
+    /// uploaded.
     pub(crate) fn complete_backup(&self, name: &str) -> Value {
         let pod = self
             .operator
@@ -263,7 +269,8 @@ impl<'a> PxcCluster<'a> {
 
 impl Drop for PxcCluster<'_> {
     fn drop(&mut self) {
-        // The operator reconciles one cluster at a time, so leftover clusters would slow down other tests.
+        // The operator reconciles one cluster at a time, so leftover clusters would slow down other
+        // tests.
         let _ignored = self.operator.kubernetes.kubectl(&[
             "delete",
             "pxc",
@@ -275,7 +282,8 @@ impl Drop for PxcCluster<'_> {
     }
 }
 
-/// Returns whether `schedule` created the Backup. The label is a five-character hash, a dash and the schedule's name.
+/// Returns whether `schedule` created the Backup. The label is a five-character hash, a dash and
+/// the schedule's name.
 pub(crate) fn is_from_schedule(backup: &Value, schedule: &str) -> bool {
     let ancestor = backup["metadata"]["labels"]["percona.com/backup-ancestor"].as_str();
     ancestor.and_then(|ancestor| ancestor.get(6..)) == Some(schedule)

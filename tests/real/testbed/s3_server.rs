@@ -54,7 +54,8 @@ pub(crate) enum Drives {
     Small,
     /// Four folders with erasure coding.
     Four,
-    /// Two local folders and two on a peer that never starts, so the server stays in its startup phase.
+    /// Two local folders and two on a peer that never starts, so the server stays in its startup
+    /// phase.
     Missing,
 }
 
@@ -152,7 +153,8 @@ impl S3Server {
         self.mc(&["rm", &format!("it/{bucket}/{key}")]).map(drop)
     }
 
-    /// Lists the objects whose key starts with `prefix`, sorted by key. The keys include the prefix.
+    /// Lists the objects whose key starts with `prefix`, sorted by key. The keys include the
+    /// prefix.
     pub(crate) fn objects(&self, bucket: &str, prefix: &str) -> Result<Vec<KeyAndSize>, String> {
         let listing = self.mc(&["ls", "--recursive", "--json", &format!("it/{bucket}/")])?;
         let parse_line = |line: &str| {

@@ -1,4 +1,5 @@
-//! The S3 server implementations that the tests can start, and the commands for those other than MinIO.
+//! The S3 server implementations that the tests can start, and the commands for those other than
+//! MinIO.
 //!
 //! Each one runs as a single node with one data folder, and listens only on 127.0.0.1.
 
@@ -11,7 +12,8 @@ use crate::testbed::sandbox::{Sandbox, free_port};
 
 /// The default region of the servers that enforce one.
 const REGION: &str = "us-east-1";
-/// The other ports of `SeaweedFS`. Their defaults are fixed (plus 10,000 for gRPC), so each gets a free port instead.
+/// The other ports of `SeaweedFS`. Their defaults are fixed (plus 10,000 for gRPC), so each gets a
+/// free port instead.
 const SEAWEED_PORT_FLAGS: [&str; 7] = [
     "master.port",
     "volume.port",

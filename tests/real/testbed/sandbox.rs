@@ -13,7 +13,8 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use rustix::process::{Pid, Signal, kill_process_group};
 use tempfile::TempDir;
 
-/// Reads `+ PID` and `- PID` lines from stdin. When stdin closes, kills the remaining process groups and removes `$1`.
+/// Reads `+ PID` and `- PID` lines from stdin. When stdin closes, kills the remaining process
+/// groups and removes `$1`.
 const WATCHDOG: &str = r#"
 pids=
 while read -r sign pid; do
@@ -113,7 +114,8 @@ pub(crate) fn unique_number() -> u16 {
 
 /// Returns an unused port of 127.0.0.1, never the same one twice.
 ///
-/// The port is below the kernel's ephemeral range. An offset based on the process id keeps concurrent runs apart.
+/// The port is below the kernel's ephemeral range. An offset based on the process id keeps
+/// concurrent runs apart.
 pub(crate) fn free_port() -> u16 {
     let offset = u16::try_from(std::process::id() % 100).expect("less than 100") * 100;
     loop {

@@ -1,7 +1,8 @@
-//! Tests the `applied` check with Argo CD: old revisions, and syncs that are partial, running, rejected or never start.
+//! Tests the `applied` check with Argo CD: old revisions, and syncs that are partial, running,
+//! rejected or never start.
 //!
-//! Each folder of the repository has its own `Application`, which the test brings into one of these states.
-//! "Our commit" is the one that `verify` looks for. It changes the size of each cluster.
+//! Each folder of the repository has its own `Application`, which the test brings into one of these
+//! states. "Our commit" is the one that `verify` looks for. It changes the size of each cluster.
 
 use leeward::verify::{ArgoApplication, ControllerState, Outcome};
 use serde_json::{Value, json};

@@ -1,7 +1,9 @@
-//! Tests the `applied` check with Flux: old revisions, suspended objects, and failed builds and health checks.
+//! Tests the `applied` check with Flux: old revisions, suspended objects, and failed builds and
+//! health checks.
 //!
-//! Each folder of the repository has its own `Kustomization`, which the test brings into one of these states.
-//! "Our commit" is the one that `verify` looks for. It changes the size of each cluster.
+//! Each folder of the repository has its own `Kustomization`, which the test brings into one of
+//! these states. "Our commit" is the one that `verify` looks for. It changes the size of each
+//! cluster.
 
 use leeward::verify::{Check, ControllerState, FluxKustomization, Outcome};
 use serde_json::{Value, json};
@@ -61,7 +63,8 @@ pub(crate) fn passes_only_if_flux_applied_the_commit(testbed: &Testbed) {
         &json!({"suspend": true}),
     );
 
-    // This folder gets a Deployment that is applied but never becomes healthy, because there are no nodes.
+    // This folder gets a Deployment that is applied but never becomes healthy, because there are no
+    // nodes.
     patch(
         testbed,
         "kustomization",

@@ -1,7 +1,8 @@
 //! Tests the `applied` check of `verify` with status objects that the real Flux and Argo CD wrote.
 //!
-//! A healthy status does not always mean that leeward's commit is applied, and an unhealthy one does not always mean
-//! that it is not. Sections 1.3, 1.6 and 2.2 of docs/gitops.md list these states.
+//! A healthy status does not always mean that leeward's commit is applied, and an unhealthy one
+//! does not always mean that it is not. Sections 1.3, 1.6 and 2.2 of docs/gitops.md list these
+//! states.
 
 pub(crate) mod argocd;
 pub(crate) mod flux;
@@ -28,11 +29,13 @@ const NEW_SIZE: u8 = 5;
 /// A folder, the expected outcome of its check, and a part of the expected message.
 type ExpectedCheck<'a> = (&'static str, Outcome, &'a str);
 
-/// Returns a kustomization with a cluster of `size` nodes, a `ConfigMap` named `beside`, and `extra` objects.
+/// Returns a kustomization with a cluster of `size` nodes, a `ConfigMap` named `beside`, and
+/// `extra` objects.
 fn files(folder: &str, namespace: &str, size: &Value, extra: &[Value]) -> FileTree {
     let mut cluster = pxc_objects::sample_cluster(namespace);
     cluster["spec"]["pxc"]["size"] = size.clone();
-    // The API server adds a default inside this list, which Argo CD reports as a permanent diff (docs/gitops.md 1.3).
+    // The API server adds a default inside this list, which Argo CD reports as a permanent diff
+    // (docs/gitops.md 1.3).
     let retention = json!({"type": "count", "count": 2});
     let schedule = json!({
         "name": "daily",
@@ -91,7 +94,8 @@ fn find_ancestry(
     commits.into_iter().map(classify).collect()
 }
 
-/// Waits until the check gives the expected result. Fails at once if it passes although it should not.
+/// Waits until the check gives the expected result. Fails at once if it passes although it should
+/// not.
 fn expect_result(expected: ExpectedCheck<'_>, run_check: impl Fn() -> Result<Check, String>) {
     let (folder, outcome, message) = expected;
     let result = wait_until(STATUS_TIMEOUT, || {

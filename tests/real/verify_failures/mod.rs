@@ -1,9 +1,9 @@
-//! Injects failures while `verify` runs: a killed process, a restarted API server, a suspended controller, a reverted
-//! merge, and backups that hang or fail.
+//! Injects failures while `verify` runs: a killed process, a restarted API server, a suspended
+//! controller, a reverted merge, and backups that hang or fail.
 //!
-//! Each case checks the verdict and the exit code, and that a rerun creates no unnecessary test backup. The cases run in
-//! parallel, each with its own cluster, repository and bucket.
-//! Test backups are numbered from 1. `merge_protect` merges the failover that `verify` checks.
+//! Each case checks the verdict and the exit code, and that a rerun creates no unnecessary test
+//! backup. The cases run in parallel, each with its own cluster, repository and bucket. Test
+//! backups are numbered from 1. `merge_protect` merges the failover that `verify` checks.
 
 pub(crate) mod recovery;
 
@@ -38,8 +38,8 @@ pub(crate) fn reports_each_failure_and_passes_on_a_rerun(testbed: &Testbed) {
     run_cases(&CASES, |case| case(testbed, &minio));
 }
 
-/// `verify` is killed at the start, is killed while its Backup runs, and times out. It then passes with that same Backup,
-/// although another commit was pushed meanwhile.
+/// `verify` is killed at the start, is killed while its Backup runs, and times out. It then passes
+/// with that same Backup, although another commit was pushed meanwhile.
 fn verify_is_killed(testbed: &Testbed, minio: &S3Server) {
     let env = FailoverEnv::deploy(testbed, minio, GitOpsController::Flux, TARGET_SECRET);
     env.reconcile(&env.merge_protect());
@@ -164,7 +164,8 @@ fn secret_is_missing(testbed: &Testbed, minio: &S3Server) {
     );
 }
 
-/// Every pod of the Job fails. `verify` reports the cause after the first pod, and a rerun creates a new Backup.
+/// Every pod of the Job fails. `verify` reports the cause after the first pod, and a rerun creates
+/// a new Backup.
 fn job_fails(testbed: &Testbed, minio: &S3Server) {
     let env = FailoverEnv::deploy(testbed, minio, GitOpsController::Flux, TARGET_SECRET);
     env.reconcile(&env.merge_protect());

@@ -1,5 +1,6 @@
-//! Sets up a failover for tests of `verify`: a cluster under the real operator, its repository on Gitea, a GitOps
-//! controller, and the new storage. Backup pods do not really run, so the test uploads their objects itself.
+//! Sets up a failover for tests of `verify`: a cluster under the real operator, its repository on
+//! Gitea, a GitOps controller, and the new storage. Backup pods do not really run, so the test
+//! uploads their objects itself.
 
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::{Child, Command, Output, Stdio};
@@ -53,7 +54,8 @@ pub(crate) struct VerifyResult {
 pub(crate) struct RunningVerify(Child);
 
 impl<'a> FailoverEnv<'a> {
-    /// Deploys a cluster through `controller` and waits until it is ready. The failover target uses the Secret `secret`.
+    /// Deploys a cluster through `controller` and waits until it is ready. The failover target uses
+    /// the Secret `secret`.
     pub(crate) fn deploy(
         testbed: &'a Testbed,
         minio: &'a S3Server,
@@ -135,8 +137,8 @@ impl<'a> FailoverEnv<'a> {
         env
     }
 
-    /// Merges stage `protect`, which moves the schedules to the new storage, and returns the commit.
-    /// The controller is not notified.
+    /// Merges stage `protect`, which moves the schedules to the new storage, and returns the
+    /// commit. The controller is not notified.
     pub(crate) fn merge_protect(&self) -> String {
         self.propose("protect", &["--storage", "minio", "--to", "minio-b"])
     }

@@ -1,8 +1,9 @@
 //! A fake Kubernetes API server on a loopback port.
 //!
-//! [`FakeKubeApi`] first looks for a *route*, which is a fixed response for one URL. Routes can produce errors and
-//! malformed responses. Without a matching route, a server from [`FakeKubeApi::start`] uses its object store, and one
-//! from [`FakeKubeApi::with_routes`] responds with 404.
+//! [`FakeKubeApi`] first looks for a *route*, which is a fixed response for one URL. Routes can
+//! produce errors and malformed responses. Without a matching route, a server from
+//! [`FakeKubeApi::start`] uses its object store, and one from [`FakeKubeApi::with_routes`] responds
+//! with 404.
 
 pub(crate) mod responses;
 mod store;
@@ -20,7 +21,8 @@ use crate::support::repo::TestRepo;
 
 /// Kubernetes objects by their API path.
 pub(crate) type Objects = BTreeMap<String, Value>;
-/// A path, with or without a query, and the response to it. A route with a matching query takes precedence.
+/// A path, with or without a query, and the response to it. A route with a matching query takes
+/// precedence.
 pub(crate) type Route = (String, Response);
 
 type RequestHook = Box<dyn FnMut(&str, &mut Objects) + Send>;
@@ -103,7 +105,8 @@ impl FakeKubeApi {
         api
     }
 
-    /// Starts a server that serves only these routes. If several have the same URL, the first one applies.
+    /// Starts a server that serves only these routes. If several have the same URL, the first one
+    /// applies.
     pub(crate) fn with_routes(routes: Vec<Route>) -> Self {
         Self::listen(ServerState {
             routes,
@@ -152,8 +155,8 @@ impl FakeKubeApi {
             .insert(target.to_owned(), response);
     }
 
-    /// Sets a hook that runs before each request, to simulate a controller or a user who changes objects.
-    /// The hook receives the request line, such as `GET /path` or `WATCH /path`.
+    /// Sets a hook that runs before each request, to simulate a controller or a user who changes
+    /// objects. The hook receives the request line, such as `GET /path` or `WATCH /path`.
     pub(crate) fn before_request(&self, hook: impl FnMut(&str, &mut Objects) + Send + 'static) {
         self.state().hook = Some(Box::new(hook));
     }
@@ -219,7 +222,8 @@ impl FakeKubeApi {
         self.requests().iter().map(request_line).collect()
     }
 
-    /// Returns `METHOD /path?query` for each request. The lines are sorted because requests run concurrently.
+    /// Returns `METHOD /path?query` for each request. The lines are sorted because requests run
+    /// concurrently.
     pub(crate) fn sorted_requests(&self) -> Vec<String> {
         let mut lines: Vec<String> = self
             .requests()
@@ -278,8 +282,9 @@ pub(crate) fn kubeconfig_for(port: u16, user: &str) -> String {
     )
 }
 
-/// Starts a server with a fixed JSON body for each path. A `Status` body also sets the HTTP status, and other objects
-/// do not exist. Writes a kubeconfig with the context `prod-a` next to the repository, and returns its path.
+/// Starts a server with a fixed JSON body for each path. A `Status` body also sets the HTTP status,
+/// and other objects do not exist. Writes a kubeconfig with the context `prod-a` next to the
+/// repository, and returns its path.
 pub(crate) fn serve_json(
     repo: &TestRepo,
     bodies: impl IntoIterator<Item = (String, Value)>,

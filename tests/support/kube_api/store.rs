@@ -1,4 +1,5 @@
-//! The object store of the fake API server. It implements only the Kubernetes API calls that leeward uses.
+//! The object store of the fake API server. It implements only the Kubernetes API calls that
+//! leeward uses.
 
 use std::collections::BTreeMap;
 

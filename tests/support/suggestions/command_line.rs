@@ -1,10 +1,12 @@
-//! Converts between shell command lines and leeward's arguments. A real `sh` does the parsing, as it does for a user.
+//! Converts between shell command lines and leeward's arguments. A real `sh` does the parsing, as
+//! it does for a user.
 
 use std::collections::BTreeMap;
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
 
-/// Commands other than leeward that suggestions use. They are replaced by empty functions while a line is parsed.
+/// Commands other than leeward that suggestions use. They are replaced by empty functions while a
+/// line is parsed.
 pub(super) const OTHER_PROGRAMS: [&str; 9] = [
     "cd", "git", "kubectl", "flux", "argocd", "gzip", "zstd", "xz", "bzip2",
 ];
@@ -52,8 +54,8 @@ fn flag_name(arg: &str) -> Option<&str> {
     arg.split('=').next().filter(|name| name.starts_with("--"))
 }
 
-/// Returns the arguments that a shell line passes to leeward, with [`PLACEHOLDER_VALUES`] filled in.
-/// The list is empty if the line does not call leeward.
+/// Returns the arguments that a shell line passes to leeward, with [`PLACEHOLDER_VALUES`] filled
+/// in. The list is empty if the line does not call leeward.
 pub(crate) fn parse_leeward_args(line: &str) -> Result<Vec<String>, String> {
     static CACHE: Mutex<BTreeMap<String, Vec<String>>> = Mutex::new(BTreeMap::new());
 

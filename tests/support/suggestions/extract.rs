@@ -1,4 +1,5 @@
-//! Finds hints, next commands and commands in backticks in leeward's text, Markdown and JSON output.
+//! Finds hints, next commands and commands in backticks in leeward's text, Markdown and JSON
+//! output.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -43,7 +44,8 @@ pub(super) fn extract_suggestions(run: &Run) -> BTreeSet<Suggestion> {
     collector.suggestions
 }
 
-/// Tells a command from the output of `--version`, and from a sentence that starts with "leeward" and quotes a name.
+/// Tells a command from the output of `--version`, and from a sentence that starts with "leeward"
+/// and quotes a name.
 fn is_leeward_command(line: &str) -> bool {
     line.strip_prefix("leeward ")
         .is_some_and(|rest| rest.starts_with(char::is_alphabetic) && !rest.contains('`'))

@@ -1,8 +1,9 @@
 //! Checks the hints and next commands that leeward prints, after every run in every test.
 //!
-//! Clap must accept each suggested `leeward` command. A hint that consists of flags is first applied to the original
-//! command. If the result has no placeholder such as `NAME` and needs no server, it also runs in a copy of the test's
-//! directory: a next command must work there, and a hint must not lead to the same hint again.
+//! Clap must accept each suggested `leeward` command. A hint that consists of flags is first
+//! applied to the original command. If the result has no placeholder such as `NAME` and needs no
+//! server, it also runs in a copy of the test's directory: a next command must work there, and a
+//! hint must not lead to the same hint again.
 
 mod command_line;
 mod extract;
@@ -44,8 +45,9 @@ const NETWORK_FLAGS: [&str; 12] = [
 /// Errors that mean that the test has no cluster or no commit, not that the suggestion is wrong.
 const MISSING_SETUP_ERRORS: [&str; 2] = ["there is no kubeconfig", "has no commit yet"];
 
-/// Parts of the hints that nearly every detailed plan has, the first one once for each cluster. Following such a hint
-/// repeats the whole command, so a test follows only the first of each kind. The others are only parsed.
+/// Parts of the hints that nearly every detailed plan has, the first one once for each cluster.
+/// Following such a hint repeats the whole command, so a test follows only the first of each kind.
+/// The others are only parsed.
 const ROUTINE_HINTS: [&str; 2] = ["binlogsEmpty: true", "--operator-version "];
 
 /// Panics if a suggestion in the output does not work. Ignores commands other than leeward.
@@ -121,7 +123,8 @@ impl OriginalRun<'_> {
         }
     }
 
-    /// Returns whether a line can run inside the test's directory. Fails if the shell or clap rejects it.
+    /// Returns whether a line can run inside the test's directory. Fails if the shell or clap
+    /// rejects it.
     fn can_execute(&self, line: &str) -> Result<bool, String> {
         let args = parse_leeward_args(line)?;
         if args.is_empty() {
@@ -158,7 +161,8 @@ impl OriginalRun<'_> {
         ))
     }
 
-    /// Returns whether one of [`NETWORK_FLAGS`] is in `args` or is set by the environment of the original run.
+    /// Returns whether one of [`NETWORK_FLAGS`] is in `args` or is set by the environment of the
+    /// original run.
     fn uses_network(&self, args: &[String]) -> bool {
         NETWORK_FLAGS.iter().any(|flag| {
             let variable = format!("LEEWARD_{}", flag[2..].replace('-', "_").to_uppercase());
@@ -237,7 +241,8 @@ impl OriginalRun<'_> {
     }
 }
 
-/// Records a suggestion that is one of [`ROUTINE_HINTS`], and returns whether this test has seen its kind before.
+/// Records a suggestion that is one of [`ROUTINE_HINTS`], and returns whether this test has seen
+/// its kind before.
 fn is_repeated_routine_hint(suggestion: &Suggestion) -> bool {
     // Each test runs in its own thread.
     thread_local!(static SEEN: RefCell<BTreeSet<&'static str>> = const { RefCell::new(BTreeSet::new()) });
@@ -254,7 +259,8 @@ fn is_repeated_routine_hint(suggestion: &Suggestion) -> bool {
     }
 }
 
-/// Parses arguments with clap and returns whether they ask for help or the version. Fails if they are invalid.
+/// Parses arguments with clap and returns whether they ask for help or the version. Fails if they
+/// are invalid.
 fn only_prints_help(args: &[String]) -> Result<bool, String> {
     static CACHE: Mutex<BTreeMap<Vec<String>, bool>> = Mutex::new(BTreeMap::new());
 

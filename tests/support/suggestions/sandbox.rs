@@ -1,4 +1,5 @@
-//! Runs a suggested command in a copy of the test's temporary directory, so that it cannot affect the test.
+//! Runs a suggested command in a copy of the test's temporary directory, so that it cannot affect
+//! the test.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -23,8 +24,9 @@ pub(super) struct Sandbox<'a> {
 impl<'a> Sandbox<'a> {
     /// Copies the `HOME` of a command in order to run `line` there.
     ///
-    /// Returns `None` if the command did not run inside its own `HOME`, or if any test has already run the line on
-    /// identical files. Most tests start from the same repository, so this saves many runs.
+    /// Returns `None` if the command did not run inside its own `HOME`, or if any test has already
+    /// run the line on identical files. Most tests start from the same repository, so this saves
+    /// many runs.
     pub(super) fn create_once(original: &'a Command, line: &str) -> Option<Self> {
         static ALREADY_RUN: Mutex<BTreeSet<(u64, String)>> = Mutex::new(BTreeSet::new());
 
@@ -48,8 +50,8 @@ impl<'a> Sandbox<'a> {
             return None;
         }
 
-        // `cp` and `sed` write the files. If this process wrote an executable, a fork in another thread
-        // could inherit the descriptor, and running the file would fail with `ETXTBSY`.
+        // `cp` and `sed` write the files. If this process wrote an executable, a fork in another
+        // thread could inherit the descriptor, and running the file would fail with `ETXTBSY`.
         let home = TempDir::new().unwrap();
         Command::new("cp")
             .args(["-a", &format!("{original_home}/.")])
@@ -80,7 +82,8 @@ impl<'a> Sandbox<'a> {
         })
     }
 
-    /// Runs a shell line. Git can reach only local remotes. Paths in the output are those of the original directory.
+    /// Runs a shell line. Git can reach only local remotes. Paths in the output are those of the
+    /// original directory.
     pub(super) fn run(&self, line: &str) -> Run {
         let home = self.home.path().to_str().unwrap();
         // A shell function makes `leeward` in the line call the binary under test.
@@ -126,7 +129,8 @@ impl<'a> Sandbox<'a> {
 struct HomeScan<'a> {
     home: &'a str,
     hasher: DefaultHasher,
-    /// Relative paths of the files that contain the absolute path of `home`, such as a Git config with a remote.
+    /// Relative paths of the files that contain the absolute path of `home`, such as a Git config
+    /// with a remote.
     files_naming_home: Vec<PathBuf>,
 }
 

@@ -1,6 +1,7 @@
 //! The causes of backup failures, each with its description and remedy.
 //!
-//! The names of the causes are stable: they appear as `.cause` in JSON output and are stored in `incident.yaml`.
+//! The names of the causes are stable: they appear as `.cause` in JSON output and are stored in
+//! `incident.yaml`.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -23,7 +24,8 @@ pub enum Side {
     None,
 }
 
-/// Defines `Cause` and its accessors from rows of the form `Name: side, remedy, description, advice;`.
+/// Defines `Cause` and its accessors from rows of the form
+/// `Name: side, remedy, description, advice;`.
 macro_rules! causes {
     ($($(#[$($doc:tt)*])* $name:ident: $side:ident, $remedy:ident, $claim:literal, $advice:literal;)*) => {
         /// The reason why backups fail.

@@ -1,7 +1,7 @@
 //! Puts evidence in chronological order, and marks the logs that later events have made outdated.
 //!
-//! Two logs are only compared if both have a time. If a time zone had to be assumed, a note says so.
-//! A sighting is a group of lines in one log that match the same known message.
+//! Two logs are only compared if both have a time. If a time zone had to be assumed, a note says
+//! so. A sighting is a group of lines in one log that match the same known message.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,8 @@ use super::outcome::ends_in_success;
 use super::probe::is_probe;
 use super::signature::Says;
 
-/// How much later an error must be to supersede another. Retries of one backup can log both within this time.
+/// How much later an error must be to supersede another. Retries of one backup can log both within
+/// this time.
 pub(super) const SUPERSEDE_AFTER: SignedDuration = SignedDuration::from_hours(1);
 
 /// The position of a line in a log.
@@ -95,7 +96,8 @@ impl Log {
     }
 }
 
-/// Marks the logs that a later Backup or a later successful log supersedes. Returns the logs and notes for the user.
+/// Marks the logs that a later Backup or a later successful log supersedes. Returns the logs and
+/// notes for the user.
 pub(super) fn mark_outdated<'a>(
     logs: &[DatedLog<'a>],
     hosts: &StorageHosts,
@@ -133,8 +135,8 @@ pub(super) fn mark_outdated<'a>(
     (logs, notes)
 }
 
-/// Finds the newest Backup whose logs show a likely cause, and marks the logs of all earlier Backups as outdated.
-/// Their problem has either been fixed or appears again in the newer logs.
+/// Finds the newest Backup whose logs show a likely cause, and marks the logs of all earlier
+/// Backups as outdated. Their problem has either been fixed or appears again in the newer logs.
 fn mark_earlier_backups<'a>(logs: &mut [DatedLog<'a>], hosts: &StorageHosts) {
     let mut start_times: BTreeMap<&'a str, Timestamp> = BTreeMap::new();
     for log in logs.iter().map(|dated| dated.log) {
@@ -167,7 +169,8 @@ fn mark_earlier_backups<'a>(logs: &mut [DatedLog<'a>], hosts: &StorageHosts) {
     }
 }
 
-/// Returns the user-supplied log with the most recent successful backup, and the time of that success.
+/// Returns the user-supplied log with the most recent successful backup, and the time of that
+/// success.
 fn last_success<'a>(logs: &[DatedLog<'a>]) -> Option<(&'a Log, LogTime)> {
     let successful = logs
         .iter()
@@ -187,7 +190,8 @@ fn last_success<'a>(logs: &[DatedLog<'a>]) -> Option<(&'a Log, LogTime)> {
     with_times.max_by_key(|(_, time)| time.at)
 }
 
-/// Returns whether `log` is user-supplied and its last matching line, ignoring commands, is older than `time`.
+/// Returns whether `log` is user-supplied and its last matching line, ignoring commands, is older
+/// than `time`.
 fn ends_before(log: &Log, time: LogTime) -> bool {
     let is_command = |sighting: &&Sighting| {
         matches!(

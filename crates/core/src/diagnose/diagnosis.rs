@@ -1,8 +1,9 @@
 //! Turns the evidence about failing backups into a diagnosis.
 //!
-//! A cluster can back up to several locations (endpoints). Each location is judged separately, so that the errors of
-//! one storage are not blamed on another. Without Kubernetes objects, only the logs and probes are used.
-//! A probe is a series of test requests from this machine. Its result is stored as a log too.
+//! A cluster can back up to several locations (endpoints). Each location is judged separately, so
+//! that the errors of one storage are not blamed on another. Without Kubernetes objects, only the
+//! logs and probes are used. A probe is a series of test requests from this machine. Its result is
+//! stored as a log too.
 
 use std::cmp::Reverse;
 
@@ -77,7 +78,8 @@ fn diagnose_logs(evidence: &Evidence) -> Diagnosis {
     build_diagnosis(evidence, &logs, None, Vec::new())
 }
 
-/// Diagnoses one location of a cluster in full, and finds the most likely cause for each other failing location.
+/// Diagnoses one location of a cluster in full, and finds the most likely cause for each other
+/// failing location.
 fn diagnose_cluster(evidence: &Evidence, observed: &Observed) -> Diagnosis {
     let object_logs = observed.object_logs();
     let successes = LastSuccesses::new(observed);
@@ -127,7 +129,8 @@ fn diagnose_cluster(evidence: &Evidence, observed: &Observed) -> Diagnosis {
     build_diagnosis(evidence, &logs, Some(context), other_failures)
 }
 
-/// Ranks the causes in `logs` and lowers the confidence if a probe or the cluster's state casts doubt on the result.
+/// Ranks the causes in `logs` and lowers the confidence if a probe or the cluster's state casts
+/// doubt on the result.
 fn build_diagnosis(
     evidence: &Evidence,
     logs: &[DatedLog<'_>],
@@ -167,8 +170,8 @@ fn build_diagnosis(
     }
 }
 
-/// Weakens a `Healthy` result if the cluster is paused or has no schedule: earlier successes then do not show that
-/// another backup will run.
+/// Weakens a `Healthy` result if the cluster is paused or has no schedule: earlier successes then
+/// do not show that another backup will run.
 fn downgrade_if_no_backup_is_due(leading: &mut Suspect, observed: &Observed) {
     let is_paused = observed
         .cluster
@@ -196,7 +199,8 @@ pub fn failing_storage(observed: &Observed) -> Option<String> {
     storages_at(observed, &location).into_iter().next()
 }
 
-/// Returns whether `log` belongs to a storage at `location`. Also true if the storage or the location is unknown.
+/// Returns whether `log` belongs to a storage at `location`. Also true if the storage or the
+/// location is unknown.
 fn may_concern_location(observed: &Observed, log: &Log, location: Option<&str>) -> bool {
     let Some(location) = location else {
         return true;
@@ -207,7 +211,8 @@ fn may_concern_location(observed: &Observed, log: &Log, location: Option<&str>) 
         .is_none_or(|storage| observed.storage_location(storage) == location)
 }
 
-/// Returns the names of the storages at `location`: failing ones first, then those that a schedule uses.
+/// Returns the names of the storages at `location`: failing ones first, then those that a schedule
+/// uses.
 fn storages_at(observed: &Observed, location: &str) -> Vec<String> {
     let configured = observed
         .backup_spec
@@ -243,7 +248,8 @@ fn storages_at(observed: &Observed, location: &str) -> Vec<String> {
     storages.into_iter().map(str::to_owned).collect()
 }
 
-/// Chooses the location to diagnose: the requested storage's, else the one that failed last, else one that is in use.
+/// Chooses the location to diagnose: the requested storage's, else the one that failed last, else
+/// one that is in use.
 fn location_to_diagnose(observed: &Observed, requested_storage: Option<&str>) -> Option<String> {
     if let Some(storage) = requested_storage {
         return Some(observed.storage_location(storage));
@@ -265,7 +271,8 @@ fn location_to_diagnose(observed: &Observed, requested_storage: Option<&str>) ->
     all_locations(observed).into_iter().next()
 }
 
-/// Returns the locations with a failing Backup, a missed run or a failing binlog collector, most recent failure first.
+/// Returns the locations with a failing Backup, a missed run or a failing binlog collector, most
+/// recent failure first.
 pub(super) fn failing_locations(observed: &Observed) -> Vec<String> {
     let collector_location = observed
         .backup_spec

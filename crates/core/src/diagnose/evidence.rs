@@ -1,7 +1,7 @@
 //! The input of a diagnosis: scanned logs and the state of the cluster's Kubernetes objects.
 //!
-//! A [`Log`] keeps only the lines that match a signature (a known message pattern). Secrets are masked before a line
-//! is stored.
+//! A [`Log`] keeps only the lines that match a signature (a known message pattern). Secrets are
+//! masked before a line is stored.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -20,7 +20,8 @@ pub struct Evidence {
     pub logs: Vec<Log>,
     /// The Kubernetes objects, if the cluster was read.
     pub observed: Option<Observed>,
-    /// The name of the failed storage, if known. Probes of other storages are then not used to find the cause.
+    /// The name of the failed storage, if known. Probes of other storages are then not used to find
+    /// the cause.
     pub storage: Option<String>,
     /// The `host:port` of each storage that is known without reading the cluster.
     pub endpoints: Vec<String>,
@@ -51,7 +52,8 @@ pub enum LogOrigin {
     Supplied,
     /// Read from a container in the cluster.
     Container,
-    /// Generated from the status of a Kubernetes object. Such lines are cited without a line number.
+    /// Generated from the status of a Kubernetes object. Such lines are cited without a line
+    /// number.
     ObjectStatus,
 }
 
@@ -108,8 +110,8 @@ pub(super) struct DatedLog<'a> {
     pub(super) log: &'a Log,
     /// Whether later events have superseded the log.
     pub(super) is_outdated: bool,
-    /// Whether a full backup has succeeded since. For other clients, such as the binlog collector, this proves only
-    /// that the storage is reachable.
+    /// Whether a full backup has succeeded since. For other clients, such as the binlog collector,
+    /// this proves only that the storage is reachable.
     pub(super) has_later_success: bool,
 }
 
@@ -149,7 +151,8 @@ pub struct Log {
     pub summary: String,
 }
 
-/// A group of log lines that match the same signature, mention the same host and come from the same pod.
+/// A group of log lines that match the same signature, mention the same host and come from the same
+/// pod.
 #[derive(Debug, Clone)]
 pub struct Sighting {
     /// The signature that the lines match.
@@ -274,7 +277,8 @@ impl Log {
     }
 }
 
-/// Returns whether two lines differ only in digits, such as timestamps, retry counts or chunk numbers.
+/// Returns whether two lines differ only in digits, such as timestamps, retry counts or chunk
+/// numbers.
 pub(super) fn differ_only_in_digits(left: &str, right: &str) -> bool {
     let without_digits = |text: &str| {
         text.chars()

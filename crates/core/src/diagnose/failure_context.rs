@@ -1,5 +1,5 @@
-//! The context that Kubernetes objects add to a diagnosis: where and since when backups fail, which backups are about
-//! to be deleted, and which components can be ruled out.
+//! The context that Kubernetes objects add to a diagnosis: where and since when backups fail, which
+//! backups are about to be deleted, and which components can be ruled out.
 
 use jiff::{SignedDuration, Timestamp};
 use schemars::JsonSchema;

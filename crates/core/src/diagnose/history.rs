@@ -1,6 +1,8 @@
-//! Works out from Backup objects and pods which backups are failing, and which failures a later success has resolved.
+//! Works out from Backup objects and pods which backups are failing, and which failures a later
+//! success has resolved.
 //!
-//! Backups are grouped by location (the storage's endpoint), because storages that share an endpoint fail together.
+//! Backups are grouped by location (the storage's endpoint), because storages that share an
+//! endpoint fail together.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +14,8 @@ use crate::model::observed::{BackupObject, BackupState, ContainerState, PodState
 
 /// How long a Backup or pod may wait to start before it counts as stuck.
 const STARTUP_GRACE: SignedDuration = SignedDuration::from_mins(5);
-/// How long a restarted binlog collector must run to count as recovered. It uploads every minute and waits at most five.
+/// How long a restarted binlog collector must run to count as recovered. It uploads every minute
+/// and waits at most five.
 const STABLE_UPTIME: SignedDuration = SignedDuration::from_mins(10);
 /// A Backup may run this many times as long as the slowest successful one.
 const RUNTIME_LIMIT_FACTOR: i32 = 3;
@@ -109,7 +112,8 @@ pub(super) struct Overrun {
     pub(super) longest_success: Option<SignedDuration>,
 }
 
-/// Checks whether a running Backup has exceeded its runtime limit. Its pod may be running without uploading anything.
+/// Checks whether a running Backup has exceeded its runtime limit. Its pod may be running without
+/// uploading anything.
 pub(super) fn find_overrun(observed: &Observed, backup: &BackupObject) -> Option<Overrun> {
     if backup.state.is_finished() {
         return None;
@@ -163,10 +167,11 @@ pub(super) fn is_collector_failing(observed: &Observed) -> bool {
         .any(|pod| is_stuck(pod, observed.read_at) || !is_stable(pod, observed.read_at))
 }
 
-/// Returns whether the cluster is in state `error` and its binlog collector is enabled but has no pod.
+/// Returns whether the cluster is in state `error` and its binlog collector is enabled but has no
+/// pod.
 ///
-/// An unreachable storage causes this state, and the operator creates no new collector while it lasts
-/// (docs/operator.md 9).
+/// An unreachable storage causes this state, and the operator creates no new collector while it
+/// lasts (docs/operator.md 9).
 pub(super) fn lacks_collector(observed: &Observed) -> bool {
     let is_pitr_enabled = observed
         .backup_spec
@@ -238,7 +243,8 @@ impl<'a> LastSuccesses<'a> {
     /// Determines whether `log` is outdated.
     pub(super) fn date_log(&self, log: &'a Log) -> DatedLog<'a> {
         let predates_success = self.predates_success(&log.context);
-        // A successful backup does not show that the collector works, so check the collector's own pods.
+        // A successful backup does not show that the collector works, so check the collector's own
+        // pods.
         let is_outdated = if log.context.is_from_collector {
             !is_collector_failing(self.observed)
         } else {

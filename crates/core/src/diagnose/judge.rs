@@ -1,7 +1,7 @@
 //! Combines the matches from several logs into a ranked list of causes.
 //!
-//! An error that is followed by a success counts as resolved. Errors about a storage rank above errors about other
-//! hosts, and an error about an unrelated host is never the leading cause.
+//! An error that is followed by a success counts as resolved. Errors about a storage rank above
+//! errors about other hosts, and an error about an unrelated host is never the leading cause.
 //!
 //! A sighting is a group of lines that match one known message (signature). Together with its
 //! interpretation it is a clue, and all clues for one cause make a suspect.
@@ -56,7 +56,8 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
             };
 
             if status == Resolution::Unknown {
-                // The error may already be resolved. Give it the lowest rank, so that it cannot be the leading cause.
+                // The error may already be resolved. Give it the lowest rank, so that it cannot be
+                // the leading cause.
                 has_undated_error = true;
                 meaning = Meaning {
                     confidence: Confidence::Possible,

@@ -1,7 +1,7 @@
 //! Splits the bytes of a log into complete lines, with bounded memory.
 //!
-//! UTF-16, which some shells write on redirection, is converted to UTF-8. Input that is small enough to have been
-//! pasted can be buffered and cleaned up as a whole.
+//! UTF-16, which some shells write on redirection, is converted to UTF-8. Input that is small
+//! enough to have been pasted can be buffered and cleaned up as a whole.
 
 use std::borrow::Cow;
 
@@ -13,7 +13,8 @@ use super::paste::restore_pasted;
 const PASTE_MAX: usize = 256 << 10;
 /// The longest line that is read whole.
 pub(super) const LINE_MAX: usize = 256 << 10;
-/// How much of a longer line is kept. Masking can lengthen a line, and the result must stay below `LINE_MAX`.
+/// How much of a longer line is kept. Masking can lengthen a line, and the result must stay below
+/// `LINE_MAX`.
 const LINE_KEPT: usize = LINE_MAX / 2;
 
 #[derive(Clone, Copy)]
@@ -99,7 +100,8 @@ impl LineDecoder {
         if matches!(self.encoding, Encoding::Unknown) {
             self.encoding = match self.undecoded[..] {
                 [] | [_] | [_, _] | [_, _, _] => return,
-                // Without a byte order mark, detect UTF-16 by its zero bytes: logs start with ASCII characters.
+                // Without a byte order mark, detect UTF-16 by its zero bytes: logs start with ASCII
+                // characters.
                 [0xff, 0xfe, ..] | [1..=127, 0, 1..=127, 0, ..] => {
                     Encoding::Utf16(u16::from_le_bytes)
                 }
@@ -131,7 +133,8 @@ impl LineDecoder {
     }
 }
 
-/// Truncates an overlong line. The cut is at a space, because a partial secret might not be recognized and masked.
+/// Truncates an overlong line. The cut is at a space, because a partial secret might not be
+/// recognized and masked.
 pub(super) fn truncate_overlong(line: &[u8]) -> Cow<'_, [u8]> {
     if line.len() <= LINE_MAX {
         return Cow::Borrowed(line);

@@ -1,4 +1,5 @@
-//! Decides whether a log line concerns a backup storage, another known service (such as a proxy), or an unrelated host.
+//! Decides whether a log line concerns a backup storage, another known service (such as a proxy),
+//! or an unrelated host.
 //!
 //! If the hosts of the storages are unknown, no host is treated as unrelated.
 
@@ -42,7 +43,8 @@ static HOST_PATTERN: LazyLock<Regex> = LazyLock::new(|| {
 /// Matches the IP address and port in a Go connection error.
 static DIALLED_ADDRESS: LazyLock<Regex> =
     LazyLock::new(|| regex(r"dial tcp (\[[0-9a-f:.]+\]|\d+\.\d+\.\d+\.\d+):(\d+)"));
-/// An automaton for the phrases of all services, and the index of the service that each phrase belongs to.
+/// An automaton for the phrases of all services, and the index of the service that each phrase
+/// belongs to.
 static SERVICE_PHRASES: LazyLock<(AhoCorasick, Vec<usize>)> = LazyLock::new(|| {
     let words = || {
         SERVICES
@@ -74,11 +76,13 @@ pub(super) struct Service {
     pub(super) phrases: &'static str,
     /// Hosts that identify the service.
     hosts: &'static str,
-    /// Suffixes of the first DNS label that identify a non-HTTP service. Only used for lines without a URL.
+    /// Suffixes of the first DNS label that identify a non-HTTP service. Only used for lines
+    /// without a URL.
     endings: &'static str,
 }
 
-/// Defines services from rows of the form `name cause, phrases [at hosts] [called suffixes];`. `|` separates values.
+/// Defines services from rows of the form `name cause, phrases [at hosts] [called suffixes];`. `|`
+/// separates values.
 macro_rules! services {
     ($($name:literal $means:expr, $names:literal $(at $hosts:literal)? $(called $endings:literal)?;)*) => {
         &[$(Service {
@@ -91,7 +95,8 @@ macro_rules! services {
     };
 }
 
-/// The services whose failure must not be mistaken for a storage failure. If a line matches several, the first wins.
+/// The services whose failure must not be mistaken for a storage failure. If a line matches
+/// several, the first wins.
 pub(super) const SERVICES: &[Service] = services! {
     // Errors of net/http, botocore, urllib3 and curl.
     "the proxy of the pod" Some(ClusterWiring),
@@ -116,7 +121,8 @@ pub(super) const SERVICES: &[Service] = services! {
          logged in to the server|getting credentials: exec|current server api group list";
     "the Kubernetes API" None, "/api/v1|/apis/|leader election|leaderelection|:10250|:6443"
         at "kubernetes.default|kubernetes.default.svc|kubernetes.default.svc.cluster.local";
-    // Backup scripts do not assume roles. Pods use `AssumeRoleWithWebIdentity`, which is deliberately not listed.
+    // Backup scripts do not assume roles. Pods use `AssumeRoleWithWebIdentity`, which is
+    // deliberately not listed.
     "the account of who typed a command" None,
         "calling the assumerole operation|calling the getcalleridentity operation|\
          calling the getsessiontoken operation";
@@ -156,7 +162,8 @@ impl LineSubject {
         let urls: Vec<String> = authorities(line).collect();
         let mut hosts: Vec<String> = urls.clone();
         for found in HOST_PATTERN.captures_iter(if has_host_marker { line } else { "" }) {
-            // Only one alternative of the pattern matches. Its groups are the host and maybe a port.
+            // Only one alternative of the pattern matches. Its groups are the host and maybe a
+            // port.
             let mut parts = found
                 .iter()
                 .skip(1)
@@ -184,7 +191,8 @@ impl LineSubject {
         }
     }
 
-    /// Returns the host to show in reports. For a service this is the last one, which the client actually contacted.
+    /// Returns the host to show in reports. For a service this is the last one, which the client
+    /// actually contacted.
     pub(super) fn host(&self) -> Option<String> {
         match self {
             Self::Unknown => None,
@@ -198,7 +206,8 @@ impl LineSubject {
 /// Identifies a known service by its phrases, or else by its host.
 fn find_service(line: &str, hosts: &[String], has_url: bool) -> Option<&'static Service> {
     let (phrases, service_indices) = &*SERVICE_PHRASES;
-    // A phrase inside a user-chosen name does not count. Removing names is slow, so check for any match first.
+    // A phrase inside a user-chosen name does not count. Removing names is slow, so check for any
+    // match first.
     let text = phrases
         .is_match(line)
         .then(|| without_names(&strip_metadata(line)));
@@ -251,7 +260,8 @@ impl StorageHosts {
             .flat_map(|spec| spec.storages.values())
             .map(Storage::endpoint);
 
-        // Backups record past endpoints only. Without the spec, they would make a current storage look unrelated.
+        // Backups record past endpoints only. Without the spec, they would make a current storage
+        // look unrelated.
         let backups = observed
             .into_iter()
             .filter(|_| spec.is_some())
@@ -294,8 +304,8 @@ impl StorageHosts {
         }
     }
 
-    /// Returns whether `host` belongs to a storage. Either name may have extra labels, such as a bucket in front or the
-    /// namespace of a Service at the end.
+    /// Returns whether `host` belongs to a storage. Either name may have extra labels, such as a
+    /// bucket in front or the namespace of a Service at the end.
     fn contains(&self, host: &str) -> bool {
         let is_amazon = |host: &str| AWS_DOMAINS.iter().any(|end| host.ends_with(end));
         let extends = |long: &str, short: &str| {

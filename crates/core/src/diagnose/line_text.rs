@@ -1,4 +1,5 @@
-//! Text helpers for a single log line: unescaping, shortening, and extracting the S3 operation and endpoint.
+//! Text helpers for a single log line: unescaping, shortening, and extracting the S3 operation and
+//! endpoint.
 
 use std::sync::LazyLock;
 
@@ -46,8 +47,8 @@ pub(super) fn excerpt_around(line: &str, offset: usize) -> &str {
     line[line.ceil_char_boundary(start)..line.floor_char_boundary(end)].trim()
 }
 
-/// Replaces URLs and hosts with placeholders, because user-chosen names could match a signature by accident.
-/// Kubernetes API URLs are kept, because they identify the server.
+/// Replaces URLs and hosts with placeholders, because user-chosen names could match a signature by
+/// accident. Kubernetes API URLs are kept, because they identify the server.
 pub(super) fn without_names(line: &str) -> String {
     let [url, lookup] = &*URL_AND_LOOKUP;
     let without_urls = url.replace_all(line, |found: &Captures<'_>| {
@@ -113,7 +114,8 @@ pub(super) fn truncate_for_display(line: &str) -> String {
     format!("{kept}…")
 }
 
-/// Compiles a constant pattern with ASCII-only `\d` and `\w`. The Unicode classes take several times as long to compile.
+/// Compiles a constant pattern with ASCII-only `\d` and `\w`. The Unicode classes take several
+/// times as long to compile.
 pub(super) fn regex(pattern: &str) -> Regex {
     let pattern = pattern
         .replace(r"\d", "[0-9]")

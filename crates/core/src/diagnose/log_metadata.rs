@@ -1,8 +1,8 @@
 //! Removes the metadata around a log message, so that a pod name or port number cannot match a
 //! signature (a known error pattern) by accident.
 //!
-//! This covers the prefixes of `kubectl logs --prefix` and stern, the JSON fields of log shippers such as Fluent Bit,
-//! and a client's ephemeral port.
+//! This covers the prefixes of `kubectl logs --prefix` and stern, the JSON fields of log shippers
+//! such as Fluent Bit, and a client's ephemeral port.
 
 use std::borrow::Cow;
 use std::sync::LazyLock;
@@ -11,7 +11,8 @@ use regex::Regex;
 
 use super::line_text::regex;
 
-/// Matches kubectl's `[pod/NAME/CONTAINER] `, and stern's `NAME CONTAINER ` for the containers involved in backups.
+/// Matches kubectl's `[pod/NAME/CONTAINER] `, and stern's `NAME CONTAINER ` for the containers
+/// involved in backups.
 static PREFIX: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
         r"^(?:\[pod/[a-z0-9.-]+/[a-z0-9.-]+\] ?",

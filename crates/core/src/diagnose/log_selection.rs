@@ -1,4 +1,5 @@
-//! Selects the container logs to read for a diagnosis, and the lines of the operator's log that concern one cluster.
+//! Selects the container logs to read for a diagnosis, and the lines of the operator's log that
+//! concern one cluster.
 
 use jiff::Timestamp;
 
@@ -81,8 +82,9 @@ impl Observed {
         }
     }
 
-    /// Returns the names of the newest failing Backups at each location, and of the last failed one even if a success
-    /// followed it. If Backups could not be read, the names come from the newest pods.
+    /// Returns the names of the newest failing Backups at each location, and of the last failed one
+    /// even if a success followed it. If Backups could not be read, the names come from the newest
+    /// pods.
     fn backups_to_inspect(&self) -> Vec<&str> {
         if self.failed_to_read(BACKUPS_LABEL) {
             let mut names: Vec<&str> = self
@@ -137,7 +139,8 @@ fn has_started(container: &ContainerState) -> bool {
     container.is_running || container.terminated.is_some() || container.restarts > 0
 }
 
-/// Selects the lines of the operator's log that concern one cluster and are not older than its last successful backup.
+/// Selects the lines of the operator's log that concern one cluster and are not older than its last
+/// successful backup.
 pub struct OperatorLogFilter {
     /// A line must contain one of these, such as `"name":"cluster1"`.
     names: Vec<String>,

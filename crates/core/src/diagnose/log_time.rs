@@ -1,4 +1,5 @@
-//! Parses the timestamp of a log line: RFC 3339, Go's `log` format, xbcloud's short format, or zap's JSON.
+//! Parses the timestamp of a log line: RFC 3339, Go's `log` format, xbcloud's short format, or
+//! zap's JSON.
 //!
 //! Times in the middle of a message are ignored.
 
@@ -82,7 +83,8 @@ impl LogTime {
         }
     }
 
-    /// Returns whether this time is more than `span` after `other`. If only one has a zone, allows for any zone offset.
+    /// Returns whether this time is more than `span` after `other`. If only one has a zone, allows
+    /// for any zone offset.
     pub(super) fn is_after(self, other: Self, span: SignedDuration) -> bool {
         let margin = if self.is_zoned == other.is_zoned {
             SignedDuration::ZERO

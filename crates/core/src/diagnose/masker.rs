@@ -1,7 +1,7 @@
 //! Masks the secrets in a log so that it can be saved and diagnosed later.
 //!
-//! The log is streamed line by line, so memory use does not grow with its size. The output is UTF-8 without terminal
-//! colour codes.
+//! The log is streamed line by line, so memory use does not grow with its size. The output is UTF-8
+//! without terminal colour codes.
 
 use super::line_decoder::{LineDecoder, truncate_overlong};
 use crate::redact::line::{MultilineRedactor, decode_log_line};

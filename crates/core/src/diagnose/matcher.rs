@@ -1,4 +1,5 @@
-//! Matches log lines against the table of signatures (known message patterns), searching for all phrases in one pass.
+//! Matches log lines against the table of signatures (known message patterns), searching for all
+//! phrases in one pass.
 //!
 //! Each line is matched on its own. The `judge` module combines the results.
 
@@ -80,7 +81,8 @@ impl Matcher {
             .map(|found| found.start())
     }
 
-    /// Returns the offsets of the first and last upload message, for binlogs and then for backup chunks.
+    /// Returns the offsets of the first and last upload message, for binlogs and then for backup
+    /// chunks.
     pub(super) fn find_uploads(&self, block: &[u8]) -> [Option<[usize; 2]>; 2] {
         let mut found: [Option<[usize; 2]>; 2] = [None; 2];
         for text in self.progress.find_iter(block) {
@@ -91,7 +93,8 @@ impl Matcher {
         found
     }
 
-    /// Joins two parts of a line with `separator`, and returns whether a known phrase spans the join.
+    /// Joins two parts of a line with `separator`, and returns whether a known phrase spans the
+    /// join.
     pub(super) fn has_phrase_across(&self, [left, separator, right]: [&str; 3]) -> bool {
         let line = format!("{left}{separator}{right}");
         let mut found = self.all.find_overlapping_iter(&line);
@@ -141,8 +144,8 @@ impl Matcher {
     }
 }
 
-/// Returns the only signature that fits a truncated error code, as in `An error occurred (SignatureDoesN`.
-/// Terminals and `--limit-bytes` cut lines this way.
+/// Returns the only signature that fits a truncated error code, as in
+/// `An error occurred (SignatureDoesN`. Terminals and `--limit-bytes` cut lines this way.
 fn match_truncated_code(line: &str) -> Option<&'static Signature> {
     let (_, code) = line.rsplit_once(BEFORE_CODE)?;
     let code = code.trim_end_matches(['.', '…']).to_ascii_lowercase();
@@ -160,8 +163,8 @@ fn match_truncated_code(line: &str) -> Option<&'static Signature> {
     next_match().filter(|_| next_match().is_none())
 }
 
-/// Builds a case-insensitive automaton. A DFA searches faster and suits whole logs. An NFA builds faster and suits
-/// the few candidate lines.
+/// Builds a case-insensitive automaton. A DFA searches faster and suits whole logs. An NFA builds
+/// faster and suits the few candidate lines.
 fn automaton<'a>(texts: impl Iterator<Item = &'a str>, kind: AhoCorasickKind) -> AhoCorasick {
     AhoCorasick::builder()
         .ascii_case_insensitive(true)

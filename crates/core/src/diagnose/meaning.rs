@@ -1,5 +1,5 @@
-//! Interprets a sighting (a group of matching lines) in the context of its log: which cause it points to, with what
-//! confidence, and whether a later line shows that the problem is resolved.
+//! Interprets a sighting (a group of matching lines) in the context of its log: which cause it
+//! points to, with what confidence, and whether a later line shows that the problem is resolved.
 //!
 //! Each sighting matches a signature (a known message). A probe is a series of test requests from
 //! this machine, and the collector is the pod that uploads binlogs.
@@ -17,13 +17,15 @@ use super::line_text::regex;
 use super::probe::{is_probe, max_confidence};
 use super::signature::Says;
 
-/// Matches the part number of an upload, in a URL or in xbcloud's format, or the request that completes an upload.
+/// Matches the part number of an upload, in a URL or in xbcloud's format, or the request that
+/// completes an upload.
 static UPLOAD_PART: LazyLock<Regex> =
     LazyLock::new(|| regex(r"(?i)partNumber=(\d+)|\.(\d{20})\b|CompleteMultipartUpload"));
 
 /// The id of the signature for a nearly empty backup.
 const EMPTY_BACKUP_SIGNATURE: &str = "empty-backup";
-/// Phrases of clients that backup pods do not run (except `mc` in old operator versions). The last one is restic's.
+/// Phrases of clients that backup pods do not run (except `mc` in old operator versions). The last
+/// one is restic's.
 const MANUAL_CLIENT_PHRASES: &str =
     "mc: <|curl: (|* connect to|* Failed to connect|s3cmd|rclone|s5cmd|unable to open config file";
 /// The maximum number of lines between a command and its error.
@@ -38,11 +40,13 @@ pub(super) struct Meaning {
     pub(super) relevance: Relevance,
 }
 
-/// Interprets a sighting. Returns `None` if it shows no cause, or concerns a service that backups do not need.
+/// Interprets a sighting. Returns `None` if it shows no cause, or concerns a service that backups
+/// do not need.
 pub(super) fn interpret(log: &Log, sighting: &Sighting, hosts: &StorageHosts) -> Option<Meaning> {
     let (cause, confidence) = match sighting.signature.says {
         Says::Cause(cause, confidence) => adjust_for_log(log, sighting, cause, confidence),
-        // xbcloud tries `bucket.host` first. It is only a DNS failure if path-style access fails too.
+        // xbcloud tries `bucket.host` first. It is only a DNS failure if path-style access fails
+        // too.
         Says::BucketHost if is_endpoint_unresolvable(log) => {
             (Cause::DnsFailure, Confidence::Likely)
         }
@@ -100,8 +104,8 @@ pub(super) fn is_from_outside(log: &Log, sighting: &Sighting) -> bool {
     is_probe(&log.name) || is_from_manual_command(log, sighting)
 }
 
-/// Returns whether the lines are output of a command that a user ran, judging by the nearest command line or else by
-/// the client.
+/// Returns whether the lines are output of a command that a user ran, judging by the nearest
+/// command line or else by the client.
 fn is_from_manual_command(log: &Log, sighting: &Sighting) -> bool {
     let commands = log.sightings.iter().filter(|other| {
         matches!(
@@ -166,7 +170,8 @@ fn adjust_for_log(
     }
 }
 
-/// Returns whether xbcloud's connection check failed and no line shows that the endpoint's name resolved.
+/// Returns whether xbcloud's connection check failed and no line shows that the endpoint's name
+/// resolved.
 fn is_endpoint_unresolvable(log: &Log) -> bool {
     let connection_check_failed = log
         .sightings
@@ -186,7 +191,8 @@ fn is_endpoint_unresolvable(log: &Log) -> bool {
     connection_check_failed && log.last_chunk_line == 0 && !log.sightings.iter().any(got_past_dns)
 }
 
-/// Returns whether the storage accepted parts of an upload before the connection broke, which shows that it is up.
+/// Returns whether the storage accepted parts of an upload before the connection broke, which shows
+/// that it is up.
 fn accepted_earlier_parts(log: &Log, sighting: &Sighting) -> bool {
     let last_upload_line = if sighting.is_from_collector {
         log.last_binlog_line
@@ -250,7 +256,8 @@ pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolu
 
     if sighting.is_from_collector {
         let uploads_resumed = log.last_binlog_line > sighting.last && is_storage_error;
-        // A successful backup shows only that the storage is reachable, not that the collector works.
+        // A successful backup shows only that the storage is reachable, not that the collector
+        // works.
         let is_resolved = uploads_resumed || (cause.is_connection_failure() && has_succeeded);
         return if is_resolved {
             Resolution::Resolved
@@ -278,8 +285,9 @@ pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolu
 
 /// Returns whether `sighting` ends after `other`, or `None` if that is unknown.
 ///
-/// Timestamps take precedence over line order, because logs get sorted and concatenated. Between different pods, line
-/// order means nothing, and a short time gap is not enough: pods that run in parallel can have different outcomes.
+/// Timestamps take precedence over line order, because logs get sorted and concatenated. Between
+/// different pods, line order means nothing, and a short time gap is not enough: pods that run in
+/// parallel can have different outcomes.
 fn is_later(sighting: &Sighting, other: &Sighting) -> Option<bool> {
     let is_same_pod = sighting.writer == other.writer;
     if let (Some(time), Some(other_time)) = (sighting.last_time, other.last_time)

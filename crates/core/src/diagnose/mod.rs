@@ -1,8 +1,9 @@
 //! Finds out why backups fail.
 //!
-//! The caller collects [`Evidence`]: logs read with a [`Scanner`], probes of the storages, and Kubernetes objects.
-//! [`diagnose`] returns the most likely [`Cause`], a confidence, and the log lines that support it. The cause
-//! determines the remedy, so a wrong key must not be mistaken for an unreachable storage.
+//! The caller collects [`Evidence`]: logs read with a [`Scanner`], probes of the storages, and
+//! Kubernetes objects. [`diagnose`] returns the most likely [`Cause`], a confidence, and the log
+//! lines that support it. The cause determines the remedy, so a wrong key must not be mistaken for
+//! an unreachable storage.
 //!
 //! This module does no I/O and does not depend on [`crate::plan`].
 

@@ -1,5 +1,5 @@
-//! Converts the status of Kubernetes objects (Backups, Jobs, pods, events) into small logs, so that the diagnosis can
-//! rank them together with real logs.
+//! Converts the status of Kubernetes objects (Backups, Jobs, pods, events) into small logs, so that
+//! the diagnosis can rank them together with real logs.
 //!
 //! Log lines are classified by signatures: known messages with an id, such as `backup-fails`.
 
@@ -84,7 +84,8 @@ impl Observed {
 
     /// Returns the log context for a pod of the binlog collector.
     ///
-    /// A stuck pod is dated now, so that its errors stay current: a later successful backup may have used another bucket.
+    /// A stuck pod is dated now, so that its errors stay current: a later successful backup may
+    /// have used another bucket.
     pub(super) fn collector_context(&self, pod: &PodState) -> LogContext {
         let ended = pod
             .containers
@@ -124,7 +125,8 @@ impl Observed {
         }
 
         if backup.state == BackupState::Succeeded {
-            // The logs of a successful Backup count as outdated. Attach this one to the storage only, so it stays current.
+            // The logs of a successful Backup count as outdated. Attach this one to the storage
+            // only, so it stays current.
             context.backup = None;
             lines.push(StatusLine::Known(
                 "backup-succeeded",
@@ -207,7 +209,8 @@ impl Observed {
     }
 
     /// Returns the name of the Backup that a volume claim belongs to. The claim's name starts with
-    /// `xb-<backup>`. The longest match wins, because one Backup's name may be a prefix of another's.
+    /// `xb-<backup>`. The longest match wins, because one Backup's name may be a prefix of
+    /// another's.
     fn backup_of_claim(&self, claim: &str) -> Option<String> {
         let owns_claim =
             |backup: &&BackupObject| claim.starts_with(&format!("xb-{}", backup.meta.name));
@@ -253,7 +256,8 @@ impl Observed {
             })
     }
 
-    /// Reports the state of a cluster that is not ready. Its messages may be stale, so they are never certain evidence.
+    /// Reports the state of a cluster that is not ready. Its messages may be stale, so they are
+    /// never certain evidence.
     fn cluster_log(&self) -> Option<Log> {
         let cluster = self
             .cluster
@@ -297,8 +301,8 @@ impl Observed {
 
     /// Returns whether only the database can explain why the cluster is not ready.
     ///
-    /// A crashing binlog collector puts the cluster in state `error` even if the database is healthy
-    /// (docs/operator.md 9). A failed read could hide such a crash.
+    /// A crashing binlog collector puts the cluster in state `error` even if the database is
+    /// healthy (docs/operator.md 9). A failed read could hide such a crash.
     fn is_database_only_explanation(&self) -> bool {
         let mentions_collector =
             |message: &String| message.contains("binlog collector") || message.contains("-pitr");

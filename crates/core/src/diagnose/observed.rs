@@ -1,7 +1,8 @@
-//! The Kubernetes objects that a diagnosis uses: as raw JSON ([`ClusterSnapshot`]) and parsed ([`Observed`]).
+//! The Kubernetes objects that a diagnosis uses: as raw JSON ([`ClusterSnapshot`]) and parsed
+//! ([`Observed`]).
 //!
-//! A snapshot can be masked and saved in an evidence bundle. Both forms list the reads that failed, so that an
-//! unreadable object is not mistaken for a missing one.
+//! A snapshot can be masked and saved in an evidence bundle. Both forms list the reads that failed,
+//! so that an unreadable object is not mistaken for a missing one.
 
 use std::collections::BTreeMap;
 
@@ -182,8 +183,8 @@ impl Observed {
         observed
     }
 
-    /// Computes the data at risk and the time left to act, given the names of the `failed` storages.
-    /// Returns `None` if the cluster was unreadable.
+    /// Computes the data at risk and the time left to act, given the names of the `failed`
+    /// storages. Returns `None` if the cluster was unreadable.
     pub fn risk_clock(&self, failed: &[String]) -> Option<RiskClock> {
         let cluster = self.cluster.as_ref()?;
         let backup = self.backup_spec.as_ref()?;
@@ -208,7 +209,8 @@ impl Observed {
         }))
     }
 
-    /// Returns the schedules with a due run for which no Backup was created (docs/operator.md 12.14).
+    /// Returns the schedules with a due run for which no Backup was created (docs/operator.md
+    /// 12.14).
     fn schedules_with_missed_runs(&self) -> Vec<ScheduleClock> {
         let schedules = self
             .risk_clock(&[])
@@ -236,7 +238,8 @@ impl Observed {
 
     /// Returns the location of a storage: its endpoint, which several storages can share.
     ///
-    /// Falls back to the endpoint recorded in the storage's newest Backup, and then to the placeholder `storage NAME`.
+    /// Falls back to the endpoint recorded in the storage's newest Backup, and then to the
+    /// placeholder `storage NAME`.
     pub fn storage_location(&self, storage: &str) -> String {
         let recorded = || {
             self.backups

@@ -1,5 +1,6 @@
-//! Checks for problems other than the storage itself: conditions that block backups, such as a held lease, and gaps in
-//! the evidence, such as deleted pods. Each problem becomes a finding, with a hint if there is a known fix.
+//! Checks for problems other than the storage itself: conditions that block backups, such as a held
+//! lease, and gaps in the evidence, such as deleted pods. Each problem becomes a finding, with a
+//! hint if there is a known fix.
 
 use jiff::SignedDuration;
 
@@ -105,8 +106,9 @@ fn check_lease(
         .iter()
         .find(|job| job.backup == backup.meta.name);
     let hint = match job {
-        // Only suggest stopping a Job that is active and stuck. A running pod may still finish. If the Job has ended,
-        // the Backup stays `Running` until the cluster is ready, so the cluster has to be fixed first.
+        // Only suggest stopping a Job that is active and stuck. A running pod may still finish. If
+        // the Job has ended, the Backup stays `Running` until the cluster is ready, so the cluster
+        // has to be fixed first.
         Some(job)
             if job.failure.is_none()
                 && !job.is_complete
@@ -120,7 +122,8 @@ fn check_lease(
     Some(finding.optional_hint(hint))
 }
 
-/// Returns the name of the container's image if it is a `MinIO` image on Docker Hub that cannot be pulled.
+/// Returns the name of the container's image if it is a `MinIO` image on Docker Hub that cannot be
+/// pulled.
 fn unavailable_minio_image(container: &ContainerState) -> Option<&str> {
     let (reason, _) = container.waiting.as_ref()?;
     let image = DOCKER_HUB_PREFIXES
@@ -130,7 +133,8 @@ fn unavailable_minio_image(container: &ContainerState) -> Option<&str> {
     (IMAGE_PULL_ERRORS.contains(&reason.as_str()) && image.starts_with("minio/")).then_some(image)
 }
 
-/// Reports a storage server that cannot start because the `MinIO` images disappeared from Docker Hub in 2026.
+/// Reports a storage server that cannot start because the `MinIO` images disappeared from Docker
+/// Hub in 2026.
 fn check_server_image(observed: &Observed) -> Option<Finding> {
     let (pod, image) = observed.servers.iter().find_map(|pod| {
         let image = pod.containers.iter().find_map(unavailable_minio_image)?;
@@ -219,7 +223,8 @@ fn check_has_schedule(observed: &Observed) -> Option<Finding> {
     has_no_schedule.then(|| Finding::warn("no-schedule", message).hint("spec.backup.schedule"))
 }
 
-/// Reports a cluster that is paused or not ready, and so makes no scheduled backups (docs/operator.md 12.14).
+/// Reports a cluster that is paused or not ready, and so makes no scheduled backups
+/// (docs/operator.md 12.14).
 fn check_readiness(observed: &Observed) -> Option<Finding> {
     let cluster = observed.cluster.as_ref()?;
     if cluster.is_paused {
@@ -239,7 +244,8 @@ fn check_readiness(observed: &Observed) -> Option<Finding> {
     blocks_backups.then(|| Finding::warn("not-ready", message))
 }
 
-/// Notes that the cluster's status messages may describe an earlier problem (docs/operator.md 12.26).
+/// Notes that the cluster's status messages may describe an earlier problem (docs/operator.md
+/// 12.26).
 fn check_stale_messages(observed: &Observed) -> Option<Finding> {
     let cluster = observed
         .cluster
@@ -253,7 +259,8 @@ fn check_stale_messages(observed: &Observed) -> Option<Finding> {
     Some(Finding::note("messages-stale", message))
 }
 
-/// Notes that hanging uploads may be why no database node is free to serve a backup (docs/operator.md 12.29).
+/// Notes that hanging uploads may be why no database node is free to serve a backup
+/// (docs/operator.md 12.29).
 fn check_donors(leading: &Suspect) -> Option<Finding> {
     let has_no_donor = leading
         .citations

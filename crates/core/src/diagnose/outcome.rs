@@ -1,5 +1,5 @@
-//! Reads the outcome of logs: chooses between `Healthy` and `CannotTell` if they show no specific cause, and lists
-//! caveats such as an empty log.
+//! Reads the outcome of logs: chooses between `Healthy` and `CannotTell` if they show no specific
+//! cause, and lists caveats such as an empty log.
 //!
 //! A log is either from a real backup or from a probe (test requests from this machine). Its
 //! sightings are the groups of lines that match a known message.
@@ -14,7 +14,8 @@ use super::suspect::{Citation, MAX_CITATIONS, Suspect};
 /// The kinds of line that report a failure without giving its cause.
 const FAILURES: [Says; 3] = [Says::Failed, Says::GaveUp, Says::HungUp];
 
-/// Returns `Healthy` or `CannotTell` for logs that show no current cause, with the supporting lines.
+/// Returns `Healthy` or `CannotTell` for logs that show no current cause, with the supporting
+/// lines.
 ///
 /// `has_undated_error` means that it is unknown whether some error came before or after a success.
 pub(super) fn healthy_or_unknown(
@@ -110,7 +111,8 @@ pub(super) fn ends_in_success(log: &Log) -> bool {
         .is_some_and(|succeeded| last_position(&FAILURES).is_none_or(|failed| failed < succeeded))
 }
 
-/// Returns notes about logs that are empty, are truncated, or show a success although others show a failure.
+/// Returns notes about logs that are empty, are truncated, or show a success although others show a
+/// failure.
 pub(super) fn log_caveats(logs: &[&Log], suspects: &[Suspect]) -> Vec<String> {
     let mut notes = Vec::new();
     let supplied = || {

@@ -1,7 +1,8 @@
-//! Undoes copy-and-paste damage to a log: typographic spaces and quotes, email quoting, line numbers, shell prompts
-//! and line wrapping.
+//! Undoes copy-and-paste damage to a log: typographic spaces and quotes, email quoting, line
+//! numbers, shell prompts and line wrapping.
 //!
-//! A rejoined line is followed by one empty line for each removed break, so that line numbers stay the same.
+//! A rejoined line is followed by one empty line for each removed break, so that line numbers stay
+//! the same.
 
 use std::sync::LazyLock;
 
@@ -28,7 +29,8 @@ static COMMAND: LazyLock<Regex> = LazyLock::new(|| {
         r"^(?:sudo |watch )?(?:kubectl|k|oc|k9s|stern|docker|crictl|journalctl|cat|less|more|tail|head|z?grep|vim?|ls|cd|echo|leeward)\b",
     )
 });
-/// Matches the typical start of a log line. A timestamp that is alone or followed by `is` continues a message instead.
+/// Matches the typical start of a log line. A timestamp that is alone or followed by `is` continues
+/// a message instead.
 static LOG_LINE_START: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
         r#"^(?:\[?\d{4}[-/]\d\d[-/]\d\d[T ][\d:.,]+(?:Z|[+-]\d\d:?\d\d)?\]?\s+(?:[^\si]|i[^s]|is[^ ])|\d{6} +\d{1,2}:\d\d:\d\d|"#,
@@ -60,7 +62,8 @@ pub(super) fn restore_pasted(text: &str) -> String {
     rejoin_wrapped(&lines)
 }
 
-/// Maps the typographic characters of chat, mail and office programs to ASCII, and drops invisible ones.
+/// Maps the typographic characters of chat, mail and office programs to ASCII, and drops invisible
+/// ones.
 fn normalize_char(c: char) -> Option<char> {
     match c {
         '\u{a0}' | '\u{2000}'..='\u{200a}' | '\u{202f}' | '\u{3000}' => Some(' '),
@@ -90,7 +93,8 @@ fn unquote(lines: &mut [&str]) {
     }
 }
 
-/// Removes line numbers added by an editor or `grep -n`, if at least half of the lines have one and they are in order.
+/// Removes line numbers added by an editor or `grep -n`, if at least half of the lines have one and
+/// they are in order.
 fn strip_numbers(lines: &mut [&str]) {
     // Returns a line's number and the length of that prefix.
     let number = |line: &str| {
@@ -194,7 +198,8 @@ fn rejoin_wrapped(lines: &[&str]) -> String {
     text
 }
 
-/// Returns whether a break split a word, judging by known phrases. Returns `None` if they do not settle it.
+/// Returns whether a break split a word, judging by known phrases. Returns `None` if they do not
+/// settle it.
 fn is_split_word(line: &str, next: &str) -> Option<bool> {
     let line = &line[line.floor_char_boundary(line.len().saturating_sub(BREAK_CONTEXT_BYTES))..];
     let next = &next[..next.ceil_char_boundary(BREAK_CONTEXT_BYTES.min(next.len()))];

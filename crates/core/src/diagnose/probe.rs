@@ -1,6 +1,8 @@
-//! Uses the results of probes as evidence. A probe is a series of test requests from this machine to a storage.
+//! Uses the results of probes as evidence. A probe is a series of test requests from this machine
+//! to a storage.
 //!
-//! Each probe becomes a [`Log`], which is recognized by its name. A probe of one storage is never evidence about another.
+//! Each probe becomes a [`Log`], which is recognized by its name. A probe of one storage is never
+//! evidence about another.
 
 use super::cause::{Cause, Confidence};
 use super::evidence::{Log, LogOrigin};
@@ -10,7 +12,8 @@ use super::signature::{Proof, Says};
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::redact::line::redact_line;
 
-/// The name of a probe's log. It stresses that the requests came from this machine and not from the pods.
+/// The name of a probe's log. It stresses that the requests came from this machine and not from the
+/// pods.
 pub const PROBE_LOG_NAME: &str = "probe from here";
 
 /// Returns the ids of the signatures (known messages in `signature_table`) for a probe's finding.
@@ -79,8 +82,8 @@ pub(super) fn is_probe_of_other_storage(log: &Log, failed: Option<&str>) -> bool
 
 /// Returns the highest confidence that `log` can give to `cause`.
 ///
-/// Only probes are limited: this machine may have another network path and other trusted CAs than the pods, and keys
-/// taken from the environment may belong to another storage.
+/// Only probes are limited: this machine may have another network path and other trusted CAs than
+/// the pods, and keys taken from the environment may belong to another storage.
 pub(super) fn max_confidence(log: &Log, cause: Cause) -> Confidence {
     if !is_probe(&log.name) {
         return Confidence::Certain;
@@ -99,13 +102,14 @@ pub(super) fn is_unused_storage_probe(log: &Log) -> bool {
     is_probe(&log.name) && log.says(Says::UnusedStorage)
 }
 
-/// Returns whether a success in `log` includes a write. A probe must have written its test object for that.
+/// Returns whether a success in `log` includes a write. A probe must have written its test object
+/// for that.
 pub(super) fn includes_write(log: &Log) -> bool {
     !is_probe(&log.name) || log.says(Says::Proves(Proof::Write))
 }
 
-/// Returns whether the logs show errors, several storages were probed, and it is unknown which one failed.
-/// The probes cannot be used as evidence then.
+/// Returns whether the logs show errors, several storages were probed, and it is unknown which one
+/// failed. The probes cannot be used as evidence then.
 pub(super) fn is_failed_storage_ambiguous(logs: &[Log], failed: Option<&str>) -> bool {
     let probes = logs
         .iter()
@@ -124,8 +128,8 @@ fn is_user_log_with_errors(log: &Log) -> bool {
             .any(|sighting| is_error(sighting.signature.says))
 }
 
-/// Returns the matching lines of the user-supplied logs that show errors, each with the endpoint that it mentions.
-/// Returns `None` if there is no such log.
+/// Returns the matching lines of the user-supplied logs that show errors, each with the endpoint
+/// that it mentions. Returns `None` if there is no such log.
 pub fn error_lines(logs: &[Log]) -> Option<Vec<(&str, Option<String>)>> {
     let logs: Vec<&Log> = logs
         .iter()

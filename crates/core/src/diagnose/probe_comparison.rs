@@ -1,6 +1,7 @@
 //! Compares the logs of the pods with the probes (test requests) sent from this machine.
 //!
-//! A disagreement is reported to the user. A probe only contradicts the logs if it tried the operation that failed.
+//! A disagreement is reported to the user. A probe only contradicts the logs if it tried the
+//! operation that failed.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -1,6 +1,7 @@
 //! Ranks the causes found in logs. [`Rank`] lists the criteria.
 //!
-//! A cause is downgraded to `Possible` if another one appears much later, or if it may be a consequence of another.
+//! A cause is downgraded to `Possible` if another one appears much later, or if it may be a
+//! consequence of another.
 //!
 //! The logs come from pods and from probes (test requests from this machine).
 
@@ -141,8 +142,9 @@ impl<'a> CluesByCause<'a> {
         }
     }
 
-    /// Returns a cause that appears long after the last occurrence of `cause`, with its time. Backups then fail for a
-    /// new reason. A database error must be certain to count, because it may be a consequence of a storage error.
+    /// Returns a cause that appears long after the last occurrence of `cause`, with its time.
+    /// Backups then fail for a new reason. A database error must be certain to count, because it
+    /// may be a consequence of a storage error.
     fn superseding_cause(&self, cause: Cause, clues: &[Clue<'_>]) -> Option<(Cause, LogTime)> {
         let last = last_time(clues)?;
         let may_supersede = |(other, clues): &(&Cause, &Vec<Clue<'_>>)| {
@@ -240,7 +242,8 @@ fn last_time(clues: &[Clue<'_>]) -> Option<LogTime> {
     stamps?.into_iter().max_by_key(|time| time.at)
 }
 
-/// Returns the highest confidence of the clues. A cause that both a probe and the pods make likely is certain.
+/// Returns the highest confidence of the clues. A cause that both a probe and the pods make likely
+/// is certain.
 fn combined_confidence(clues: &[Clue<'_>]) -> Confidence {
     let strongest = |from_probe: bool| {
         clues

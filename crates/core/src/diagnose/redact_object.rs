@@ -7,7 +7,8 @@ use serde_json::{Map, Value};
 use crate::redact::{REDACTED, Redactor};
 
 const MYSQL_CONFIG_PATH: &str = "spec/pxc/configuration";
-/// The space-separated field paths to keep for each kind. The entry with an empty kind applies to all objects.
+/// The space-separated field paths to keep for each kind. The entry with an empty kind applies to
+/// all objects.
 const ALLOWED_PATHS: [(&str, &str); 8] = [
     (
         "",
@@ -64,7 +65,8 @@ pub(super) fn redact_object(object: &mut Value) {
     *object = kept;
 }
 
-/// Keeps the section headers and binlog expiry settings of a MySQL configuration. Other lines may contain secrets.
+/// Keeps the section headers and binlog expiry settings of a MySQL configuration. Other lines may
+/// contain secrets.
 fn binlog_expiry_settings(configuration: &str) -> String {
     let is_kept = |line: &&str| {
         let line = line.trim_start().replace('-', "_").to_ascii_lowercase();
@@ -77,7 +79,8 @@ fn binlog_expiry_settings(configuration: &str) -> String {
         .join("\n")
 }
 
-/// Recursively masks secrets in strings, removes annotations, and hides the values of all environment variables.
+/// Recursively masks secrets in strings, removes annotations, and hides the values of all
+/// environment variables.
 fn mask_strings(value: &mut Value, redactor: &Redactor) {
     match value {
         Value::String(text) => *text = redactor.external_output(text),

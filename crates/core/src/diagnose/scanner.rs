@@ -1,7 +1,7 @@
 //! Streams a log and records the lines that match a signature (a known message pattern).
 //!
-//! Memory use does not grow with the size of the log. A candidate line is masked as a whole before an excerpt is taken
-//! from it and matched.
+//! Memory use does not grow with the size of the log. A candidate line is masked as a whole before
+//! an excerpt is taken from it and matched.
 
 use std::collections::HashMap;
 
@@ -146,7 +146,8 @@ impl Scanner {
         self.log.lines += count_lines(block);
     }
 
-    /// Matches a candidate line. Errors tend to repeat, so results are cached, except near a multiline secret.
+    /// Matches a candidate line. Errors tend to repeat, so results are cached, except near a
+    /// multiline secret.
     fn scan_candidate(&mut self, line: &[u8], number: u64) {
         let is_outside_secret = self.redactor.is_idle();
         let cached = self

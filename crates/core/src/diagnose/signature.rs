@@ -1,4 +1,5 @@
-//! A signature is a known message pattern: the phrases that a log line must and must not contain, and their meaning.
+//! A signature is a known message pattern: the phrases that a log line must and must not contain,
+//! and their meaning.
 //!
 //! To recognize a new message, add a row or a phrase in `signature_table.rs`.
 
@@ -11,8 +12,8 @@ pub enum Says {
     Cause(Cause, Confidence),
     /// A failure with no specific cause.
     Failed,
-    /// A connection broke or a gateway timed out. The storage counts as unreachable unless it accepted earlier parts
-    /// of the upload.
+    /// A connection broke or a gateway timed out. The storage counts as unreachable unless it
+    /// accepted earlier parts of the upload.
     HungUp,
     /// A backup or an upload succeeded, which resolves earlier errors.
     Succeeded,
@@ -54,13 +55,15 @@ pub struct Signature {
     pub id: &'static str,
     /// The meaning of a matching line.
     pub says: Says,
-    /// The line must contain one of these. Empty for probe findings and object states, which are recorded by id.
+    /// The line must contain one of these. Empty for probe findings and object states, which are
+    /// recorded by id.
     pub any: &'static [&'static str],
     /// If not empty, the line must also contain one of these.
     pub with: &'static [&'static str],
     /// The line must contain none of these.
     pub without: &'static [&'static str],
-    /// Whether servers use this message for many problems. A specific cause in the same line then takes precedence.
+    /// Whether servers use this message for many problems. A specific cause in the same line then
+    /// takes precedence.
     pub is_general: bool,
     /// Advice on where to investigate if no cause is found.
     pub look: Option<&'static str>,

@@ -1,4 +1,5 @@
-//! The signatures: known messages in logs, events and object states, each with its meaning and source.
+//! The signatures: known messages in logs, events and object states, each with its meaning and
+//! source.
 //!
 //! The order of the rows does not matter.
 
@@ -53,8 +54,9 @@ const LISTS: &str = "listobjects|list objects|listing objects";
 /// Advice for an upload that broke after the storage had accepted some parts.
 const FLAKY: &str = "the storage took parts of this upload before the connection broke, so it is up. Let the next backup run; if that breaks too, check the network and the time limits of any proxy in between";
 
-/// Defines signatures. A row has an id, a meaning, a source, and lists of lower-case phrases separated by `|`.
-/// A line matches if it contains a phrase from the first list, one from `with`, and none from `without`.
+/// Defines signatures. A row has an id, a meaning, a source, and lists of lower-case phrases
+/// separated by `|`. A line matches if it contains a phrase from the first list, one from `with`,
+/// and none from `without`.
 ///
 /// `general true` marks a message that a more specific one in the same line overrides. `look` is
 /// advice on where to investigate. A row without phrases is never matched, only recorded by its id.
@@ -138,7 +140,8 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
          doesn't match|no alternative certificate subject name|not valid for name|notvalidforname|\
          legacy common name field|does not match target host|not valid for any names"] with ["certificate|hostname|ssl"]
         without [DATABASE, KUBERNETES];
-    // A server aborts the handshake if it has no certificate for the name. R2 and proxies do so for `bucket.host`.
+    // A server aborts the handshake if it has no certificate for the name. R2 and proxies do so for
+    // `bucket.host`.
     "unrecognised-name" Cause(TlsNameMismatch, Likely), REPORTS:
         ["handshake_failure|handshake failure|unrecognized name|unrecognized_name"] without [DATABASE, KUBERNETES];
     "tls-version" Cause(S3Dialect, Possible), CLIENT:
@@ -216,7 +219,8 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
         ["storagefull|minimum free drive threshold|minimum free disk threshold|drive path full|disk path full|\
          insufficient storage|insufficientstorage|(507)|http error code: 507|no free volumes|no writable volumes|\
          not enough free space in the storage"];
-    // A full MinIO often returns 500 with the disk's error. The S3 context distinguishes it from a full local volume.
+    // A full MinIO often returns 500 with the disk's error. The S3 context distinguishes it from a
+    // full local volume.
     "server-no-space" Cause(StorageFull, Certain), REPORTS: ["no space left on device|disk quota exceeded"]
         with [SERVER];
     // Backblaze says `cap`.
@@ -252,7 +256,8 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
     "header" Cause(S3Dialect, Certain), REPORTS:
         ["header 'x-amz-|header (x-amz-|x-amz-checksum-|x-amz-sdk-|x-amz-trailer|x-amz-acl"]
         with ["is invalid|not implemented|not supported|unsupported|not allowed"];
-    // The server should return an empty list. After this error, the backup script assumes that the object exists.
+    // The server should return an empty list. After this error, the backup script assumes that the
+    // object exists.
     "list-without-key" Cause(S3Dialect, Certain), REPORTS: ["nosuchkey|specified key does not exist"] with [LISTS];
     // VersityGW does not support multipart uploads without extended file attributes.
     "parts" Cause(S3Dialect, Likely), S3: ["invalidpart"];
@@ -310,7 +315,8 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
     // The file of `s3.caBundle` is not where the script says it is, or no certificate is in it.
     "ca-file" Cause(ClusterWiring, Certain), CLIENT:
         ["could not find a suitable tls ca certificate bundle|problem with the ssl ca cert"];
-    // The API server rejects the operator's Job, for example for an empty Secret name or a name that is too long.
+    // The API server rejects the operator's Job, for example for an empty Secret name or a name
+    // that is too long.
     "invalid-job" Cause(ClusterWiring, Certain), REPORTS: ["is invalid:"] with ["job.batch|jobs.batch"];
     // A line break in the name of an object, as some versions of the operator write it on Azure.
     "object-name" Cause(ClusterWiring, Likely), REPORTS: ["invaliduri|requested uri does not represent any resource"];
@@ -327,8 +333,8 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
          proxy authentication required|proxyconnect tcp:|proxyerror("] without [DATABASE, KUBERNETES];
     "memory" Cause(ClusterWiring, Likely), CODE: ["oomkilled|nil pointer dereference"];
 
-    // The database: a failover of the storage would change nothing.
-    // Hanging uploads also occupy donor nodes (docs/operator.md 12.29), so this alone is not certain.
+    // The database: a failover of the storage would change nothing. Hanging uploads also occupy
+    // donor nodes (docs/operator.md 12.29), so this alone is not certain.
     "no-donor" Cause(DatabaseSide, Likely), OPERATOR: ["cannot find node for backup"];
     "sst" Cause(DatabaseSide, Likely), OPERATOR:
         ["donor disappeared|sst request failure|sst request failed|donor is no longer in the cluster"];
@@ -350,7 +356,8 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
         ["log block numbers mismatch|unsupported redo log|log copying being too slow|unsupported server version|\
          can only perform backups|innodb: operating system error|innodb: database page corruption|\
          failed to execute query|table definition has changed|lock wait timeout exceeded"];
-    // A donor whose disk is busy answers its probe too late, and is killed in the middle of a backup.
+    // A donor whose disk is busy answers its probe too late, and is killed in the middle of a
+    // backup.
     "killed-by-probe" Cause(DatabaseSide, Likely), REPORTS: ["liveness probe failed|failed liveness probe"]
         with ["pxc|mysql"];
     "mysqld-full" Cause(DatabaseSide, Certain), CLIENT: ["errcode: 28|os errno 28"];
@@ -368,8 +375,8 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
     "gap" Cause(DatabaseSide, Possible), OPERATOR: ["gap detected in the binary logs"];
     "mysqld-error" Cause(DatabaseSide, Possible), CLIENT: ["[error] [my-"];
 
-    // Lines without a cause: successes, generic failures and false alarms.
-    // `Upload completed` does not mean that the backup succeeded, because sst_info is uploaded before the data.
+    // Lines without a cause: successes, generic failures and false alarms. `Upload completed` does
+    // not mean that the backup succeeded, because sst_info is uploaded before the data.
     "succeeded" Succeeded, CODE: ["backup was finished successfully|[info] backup finished|backup created successfully"];
     "backup-succeeded" Succeeded, CODE: [];
     "backup-fails" Failed, CODE: [];

@@ -26,12 +26,14 @@ pub struct Suspect {
     pub citations: Vec<Citation>,
     /// The total number of supporting lines.
     pub count: u64,
-    /// Whether all evidence comes from probes or manual commands, which may use another network path than the pods.
+    /// Whether all evidence comes from probes or manual commands, which may use another network
+    /// path than the pods.
     pub(super) is_from_outside: bool,
 }
 
 impl Suspect {
-    /// Returns whether the storage rejected a request signature and no probe confirmed that the key is wrong.
+    /// Returns whether the storage rejected a request signature and no probe confirmed that the key
+    /// is wrong.
     ///
     /// A proxy that modifies requests also breaks signatures, and a new key would not help then.
     pub fn may_be_a_proxy(&self) -> bool {

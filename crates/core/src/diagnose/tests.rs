@@ -284,7 +284,8 @@ fn much_later_failure_outranks_an_earlier_one() {
     let note = "AccessKeyUnknown appears for the last time long before EndpointUnreachable (assuming UTC for times without a time zone)";
     assert_eq!(diagnosis.notes, [note]);
 
-    // Across logs, the timestamps decide and not the order. Without a timestamp, the more certain cause leads.
+    // Across logs, the timestamps decide and not the order. Without a timestamp, the more certain
+    // cause leads.
     assert_eq!(
         leading_cause(&[&refused("2026-11-22"), &key("2026-11-21")]).0,
         Cause::EndpointUnreachable
@@ -334,7 +335,8 @@ fn log_that_ends_before_a_successful_log_is_resolved() {
         ]
     );
 
-    // A success resolves nothing if it is older, could be older in another time zone, or has no timestamp.
+    // A success resolves nothing if it is older, could be older in another time zone, or has no
+    // timestamp.
     let expected_notes = [
         "`log1` shows a successful backup: if it is newer than the failed one, the problem is over",
     ];
@@ -451,7 +453,8 @@ fn connection_and_key_errors_of_manual_commands_are_only_possible() {
         assert!(leading.is_only_possible_from_here());
     }
 
-    // Backup scripts run the same clients. A shell trace (`+`) or an xbcloud error shows that a pod failed.
+    // Backup scripts run the same clients. A shell trace (`+`) or an xbcloud error shows that a pod
+    // failed.
     let curl =
         "* Failed to connect to minio.a.example port 9000 after 9 ms: Couldn't connect to server\n";
     assert_eq!(leading_cause(&[curl]).1, Confidence::Possible);

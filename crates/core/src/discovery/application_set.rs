@@ -1,5 +1,5 @@
-//! Predicts the Applications that an Argo CD `ApplicationSet` generates. Discovery uses them to count the sites
-//! (Kubernetes clusters) that a folder is deployed to, and to find Helm releases.
+//! Predicts the Applications that an Argo CD `ApplicationSet` generates. Discovery uses them to
+//! count the sites (Kubernetes clusters) that a folder is deployed to, and to find Helm releases.
 //!
 //! Only plain parameter references are evaluated. Any other template expression stays as written.
 
@@ -19,7 +19,8 @@ use crate::model::path::RepoPath;
 /// Limits the product of a matrix generator.
 const MAX_APPLICATIONS: usize = 10_000;
 
-/// A marker parameter for generators that cannot be evaluated from Git. Its name is empty, so no template can use it.
+/// A marker parameter for generators that cannot be evaluated from Git. Its name is empty, so no
+/// template can use it.
 const OPEN_ENDED: &str = "";
 
 /// Matches `{{name}}`, `{{ .name }}` and `{{ index .path.segments 1 }}`.
@@ -30,8 +31,8 @@ static PARAMETER: LazyLock<Regex> = LazyLock::new(|| {
 /// The parameters of one Application, by their dotted names.
 type Parameters = BTreeMap<String, String>;
 
-/// Returns the Applications that `set` generates. A generator that cannot be evaluated from Git, such as `clusters`,
-/// yields one Application with unresolved parameters.
+/// Returns the Applications that `set` generates. A generator that cannot be evaluated from Git,
+/// such as `clusters`, yields one Application with unresolved parameters.
 pub(super) fn generate_applications(
     set: &Object,
     scan: &TreeScan<'_>,
@@ -71,7 +72,8 @@ pub(super) fn generate_applications(
     Ok(applications)
 }
 
-/// Replaces the unevaluated parts of a destination, so that it counts as one site that differs from all others.
+/// Replaces the unevaluated parts of a destination, so that it counts as one site that differs from
+/// all others.
 fn number_destination(application: &mut Value, number: usize) {
     let Some(Value::Object(destination)) = application.pointer_mut("/spec/destination") else {
         return;
@@ -84,7 +86,8 @@ fn number_destination(application: &mut Value, number: usize) {
     }
 }
 
-/// Evaluates a list, Git, merge or matrix generator. Returns one set of parameters for each Application.
+/// Evaluates a list, Git, merge or matrix generator. Returns one set of parameters for each
+/// Application.
 fn generate_parameters(generator: &Value, scan: &TreeScan<'_>) -> anyhow::Result<Vec<Parameters>> {
     let mut generated = Vec::new();
     if let Some(list) = generator.get("list") {
@@ -186,7 +189,8 @@ struct PathFilter {
 }
 
 impl PathFilter {
-    /// Compiles the patterns. `star` is the regular expression for `*`, which crosses folders only in `files`.
+    /// Compiles the patterns. `star` is the regular expression for `*`, which crosses folders only
+    /// in `files`.
     fn new(entries: &Value, star: &str) -> Self {
         let mut filter = Self::default();
         for entry in items(entries) {

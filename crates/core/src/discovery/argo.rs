@@ -1,4 +1,5 @@
-//! Reads Argo CD `Application` objects: which folders they deploy, and how they change the built objects.
+//! Reads Argo CD `Application` objects: which folders they deploy, and how they change the built
+//! objects.
 
 use serde_json::Value;
 
@@ -73,7 +74,8 @@ pub(super) fn read_claims(value: &Value, file: &RepoPath) -> Vec<DeployClaim> {
     sources(spec).into_iter().filter_map(to_claim).collect()
 }
 
-/// Returns an Application's sources, each with its field path. With a source hydrator, this is the dry source.
+/// Returns an Application's sources, each with its field path. With a source hydrator, this is the
+/// dry source.
 pub fn sources(spec: &Value) -> Vec<(String, &Value)> {
     if let Some(dry_source) = spec.pointer("/sourceHydrator/drySource") {
         return vec![("spec.sourceHydrator.drySource".to_owned(), dry_source)];
@@ -85,7 +87,8 @@ pub fn sources(spec: &Value) -> Vec<(String, &Value)> {
     }
 }
 
-/// Returns a source hydrator's staging branch and sync branch if they differ. Deploying then takes a second merge.
+/// Returns a source hydrator's staging branch and sync branch if they differ. Deploying then takes
+/// a second merge.
 pub(crate) fn hydrator_branches(spec: &Value) -> Option<(&str, &str)> {
     let branch = |field: &str| {
         spec.pointer(&format!("/sourceHydrator/{field}/targetBranch"))
@@ -120,7 +123,8 @@ pub(crate) fn signature_requirement(project: &Value) -> Option<&'static str> {
     }
 }
 
-/// Adds a reason to `owner.suspended` if `project` is the owner's `AppProject` and requires signed commits.
+/// Adds a reason to `owner.suspended` if `project` is the owner's `AppProject` and requires signed
+/// commits.
 pub(super) fn record_signature_requirement(owner: &mut Owner, project: &Object) {
     let name = owner
         .manifest
@@ -171,7 +175,8 @@ fn suspension_reason(object: &Object, spec: &Value) -> Option<String> {
     }
 }
 
-/// Returns the settings that change the built objects or keep fields from being synced. Components are read separately.
+/// Returns the settings that change the built objects or keep fields from being synced. Components
+/// are read separately.
 fn read_transforms(spec: &Value, field: &str, source: &Value) -> Vec<Transform> {
     let kustomize = source.get("kustomize").unwrap_or(&Value::Null);
     let prefix = format!("{field}.kustomize");

@@ -1,7 +1,8 @@
 //! Lists every file that building a kustomization reads.
 //!
-//! The builder only gets to see these files, so the list errs on the side of too many: any string in a kustomization
-//! that is the path of an existing file counts. Paths outside the repository and remote bases are refused.
+//! The builder only gets to see these files, so the list errs on the side of too many: any string
+//! in a kustomization that is the path of an existing file counts. Paths outside the repository and
+//! remote bases are refused.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -42,8 +43,8 @@ const FIELDS_WITH_PATH: [&str; 4] = ["patches", "patchesjson6902", "replacements
 /// Returns every file and link that a build of the kustomization in `root` reads.
 ///
 /// # Errors
-/// Refuses remote bases, paths that leave the tree, cycles, and broken or ambiguous kustomizations; fails when the tree
-/// cannot be read.
+/// Refuses remote bases, paths that leave the tree, cycles, and broken or ambiguous kustomizations;
+/// fails when the tree cannot be read.
 pub fn list_build_inputs(files: &dyn Files, root: &RepoPath) -> anyhow::Result<BTreeSet<RepoPath>> {
     let mut collector = InputCollector {
         files,
@@ -73,7 +74,8 @@ struct InputCollector<'a> {
 }
 
 impl InputCollector<'_> {
-    /// Adds the inputs of a folder's kustomization. `referrer` is the file that includes the folder.
+    /// Adds the inputs of a folder's kustomization. `referrer` is the file that includes the
+    /// folder.
     fn visit_folder(
         &mut self,
         resolved: &ResolvedPath,
@@ -163,7 +165,8 @@ impl InputCollector<'_> {
         Ok(Some(found))
     }
 
-    /// Adds the plugin configurations at `entry`: inline YAML, a file, or a folder that builds them.
+    /// Adds the plugin configurations at `entry`: inline YAML, a file, or a folder that builds
+    /// them.
     ///
     /// Unlike a manifest, a configuration can name further files, as in `path: patch.yaml`. Those
     /// paths are relative to `kustomization`, wherever the configuration is.
@@ -190,7 +193,8 @@ impl InputCollector<'_> {
         Ok(())
     }
 
-    /// Adds the files that a plugin configuration refers to. Invalid YAML is left for the builder to report.
+    /// Adds the files that a plugin configuration refers to. Invalid YAML is left for the builder
+    /// to report.
     fn visit_plugin_config(&mut self, kustomization: &RepoPath, text: &str) -> anyhow::Result<()> {
         for document in yaml::parse_documents(text).unwrap_or_default() {
             self.visit_value(kustomization, &mut Vec::new(), &document)?;
@@ -243,7 +247,8 @@ impl InputCollector<'_> {
                 Ok(Some(found)) if expects_folder(field_path) => self.add_folder(&found.real)?,
                 Ok(_) => {}
                 Err(error) => {
-                    // A `Failure` rejects the path. Any other error means that the tree is unreadable.
+                    // A `Failure` rejects the path. Any other error means that the tree is
+                    // unreadable.
                     let is_read_error = !error.is::<Failure>();
                     if is_read_error || expects_file(field_path) {
                         return Err(error);
@@ -313,7 +318,8 @@ impl InputCollector<'_> {
         Ok(())
     }
 
-    /// Adds a file and returns its content, following symbolic links. A missing file reads as empty.
+    /// Adds a file and returns its content, following symbolic links. A missing file reads as
+    /// empty.
     fn add_and_read(&mut self, file: &RepoPath) -> anyhow::Result<Arc<[u8]>> {
         match resolve(self.files, file)? {
             Some(found) if found.kind == PathKind::File => {

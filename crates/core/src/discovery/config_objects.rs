@@ -1,4 +1,5 @@
-//! Looks up the `ConfigMap` or Secret that a Flux object refers to. Files are parsed only when a name is requested.
+//! Looks up the `ConfigMap` or Secret that a Flux object refers to. Files are parsed only when a
+//! name is requested.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
@@ -24,7 +25,8 @@ pub(super) struct ConfigReference<'a> {
     pub(super) namespace: Option<&'a str>,
     /// The file that contains the reference.
     pub(super) file: &'a RepoPath,
-    /// The top-level file or kustomization through which `file` is applied. Breaks ties between equally near objects.
+    /// The top-level file or kustomization through which `file` is applied. Breaks ties between
+    /// equally near objects.
     pub(super) entry_point: &'a RepoPath,
 }
 
@@ -34,7 +36,8 @@ type Matches = Vec<(RepoPath, Object)>;
 /// The `ConfigMap` and Secret objects of a tree.
 pub(super) struct ConfigObjects<'a> {
     scan: &'a TreeScan<'a>,
-    /// Maps a name to the files that mention it. Built on first use. An entry is removed once its files are parsed.
+    /// Maps a name to the files that mention it. Built on first use. An entry is removed once its
+    /// files are parsed.
     mentions: Option<BTreeMap<String, Vec<&'a RepoPath>>>,
     parsed: BTreeSet<&'a RepoPath>,
     by_name: BTreeMap<String, Matches>,
@@ -50,7 +53,8 @@ impl<'a> ConfigObjects<'a> {
         }
     }
 
-    /// Resolves a reference. If several sites define the object, the nearest file wins; a tie gives `None`.
+    /// Resolves a reference. If several sites define the object, the nearest file wins; a tie gives
+    /// `None`.
     pub(super) fn find(
         &mut self,
         reference: &ConfigReference<'_>,

@@ -1,7 +1,7 @@
 //! Checks the kustomizations that `--create-kustomization` added to folders of plain manifests.
 //!
-//! Once a folder has a kustomization, its controller deploys only the listed files. A manifest that is added later
-//! without being listed would silently not be deployed.
+//! Once a folder has a kustomization, its controller deploys only the listed files. A manifest that
+//! is added later without being listed would silently not be deployed.
 
 use std::collections::BTreeSet;
 
@@ -28,7 +28,8 @@ pub struct CreatedKustomization {
 }
 
 impl CreatedKustomization {
-    /// Reads the kustomization of a folder. Returns `None` unless it has leeward's comment and can be parsed.
+    /// Reads the kustomization of a folder. Returns `None` unless it has leeward's comment and can
+    /// be parsed.
     ///
     /// # Errors
     /// Fails if the tree cannot be read.
@@ -123,7 +124,8 @@ impl CreatedKustomization {
     /// Returns the manifests of `root` that the kustomization does not use. leeward's own incident
     /// records and overlays in `recovery` do not count.
     fn find_unlisted(&self, files: &dyn Files, root: &Root) -> anyhow::Result<Vec<RepoPath>> {
-        // Patches and indirectly included files are in use too. A folder that does not build has only its direct entries.
+        // Patches and indirectly included files are in use too. A folder that does not build has
+        // only its direct entries.
         let build_inputs = match list_build_inputs(files, &root.path) {
             Ok(inputs) => inputs,
             Err(error) if error.is::<Failure>() => BTreeSet::new(),

@@ -1,5 +1,5 @@
-//! Decides whether a Flux or Argo CD object deploys from this repository or from another one, by comparing the URL of
-//! its source with the Git remotes.
+//! Decides whether a Flux or Argo CD object deploys from this repository or from another one, by
+//! comparing the URL of its source with the Git remotes.
 
 use serde_json::Value;
 
@@ -12,7 +12,8 @@ use crate::model::url::without_user;
 
 /// The API group of Flux source objects.
 const GROUP: &str = "source.toolkit.fluxcd.io";
-/// The name of the `GitRepository` that `flux bootstrap` creates for the repository that it writes to.
+/// The name of the `GitRepository` that `flux bootstrap` creates for the repository that it writes
+/// to.
 const BOOTSTRAP_SOURCE: &str = "flux-system";
 
 /// A Flux `sourceRef` or an Argo CD `repoURL`.
@@ -57,8 +58,8 @@ impl DeploySource {
         }
     }
 
-    /// Returns whether `object` is a Flux `GitRepository`. The URLs of other source kinds cannot be compared, because
-    /// an OCI artifact or a bucket can be filled from any repository.
+    /// Returns whether `object` is a Flux `GitRepository`. The URLs of other source kinds cannot be
+    /// compared, because an OCI artifact or a bucket can be filled from any repository.
     pub(super) fn is_git_repository(object: &Object) -> bool {
         object.id.group == GROUP && object.id.kind == "GitRepository"
     }
@@ -119,8 +120,8 @@ pub(super) struct ThisRepository {
 }
 
 impl ThisRepository {
-    /// Collects the URLs of the remotes. If nothing is deployed from them, this is a fork or a mirror, and the URL of
-    /// the `flux bootstrap` source counts too.
+    /// Collects the URLs of the remotes. If nothing is deployed from them, this is a fork or a
+    /// mirror, and the URL of the `flux bootstrap` source counts too.
     pub(super) fn new(remotes: &[String], claims: &[DeployClaim]) -> Self {
         let addresses = remotes
             .iter()
@@ -153,7 +154,8 @@ impl ThisRepository {
         is_unspecified || is_bootstrap_without_url || source.is_one_of(&self.addresses)
     }
 
-    /// Matches the source of `claim` against this repository. Returns `None` if it is another repository.
+    /// Matches the source of `claim` against this repository. Returns `None` if it is another
+    /// repository.
     pub(super) fn source_match(&self, claim: &DeployClaim) -> Option<SourceMatch> {
         if self.is_certain_match(&claim.source) {
             return Some(SourceMatch::Certain);

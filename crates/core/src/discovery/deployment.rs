@@ -1,7 +1,7 @@
 //! The deployment of a folder by a Flux Kustomization or an Argo CD Application (its "owner").
 //!
-//! A [`DeployClaim`] is the declaration in the owner, and may refer to another repository. It becomes a [`Deployment`]
-//! once its folder has been found in this one.
+//! A [`DeployClaim`] is the declaration in the owner, and may refer to another repository. It
+//! becomes a [`Deployment`] once its folder has been found in this one.
 
 use std::collections::BTreeSet;
 
@@ -132,7 +132,8 @@ impl Deployment {
         self.claim.forced_plain_by.is_none() && graph.nodes.contains_key(&self.folder)
     }
 
-    /// Returns whether this deployment applies `folder`, directly or not. `includers` are the kustomizations that include it.
+    /// Returns whether this deployment applies `folder`, directly or not. `includers` are the
+    /// kustomizations that include it.
     fn covers(
         &self,
         folder: &RepoPath,
@@ -158,8 +159,8 @@ impl Deployment {
         }
     }
 
-    /// Returns whether this deployment may come from another repository, and overlaps with a deployment whose source is
-    /// more likely to be this one.
+    /// Returns whether this deployment may come from another repository, and overlaps with a
+    /// deployment whose source is more likely to be this one.
     pub(super) fn is_uncertain_duplicate(&self, owners: &Owners, graph: &IncludeGraph) -> bool {
         if self.source_match == SourceMatch::Certain {
             return false;

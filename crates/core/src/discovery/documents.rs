@@ -1,6 +1,7 @@
 //! Helpers for reading YAML documents and their fields.
 //!
-//! Documents are filtered by their text before they are parsed, because CRDs and operator bundles are large.
+//! Documents are filtered by their text before they are parsed, because CRDs and operator bundles
+//! are large.
 
 use std::sync::LazyLock;
 

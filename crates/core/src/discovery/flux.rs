@@ -1,4 +1,5 @@
-//! Reads Flux `Kustomization` objects: which folder they deploy, and how they change the built objects.
+//! Reads Flux `Kustomization` objects: which folder they deploy, and how they change the built
+//! objects.
 
 use serde_json::Value;
 
@@ -53,7 +54,8 @@ pub(super) fn read_claim(value: &Value, file: &RepoPath) -> Option<DeployClaim> 
     })
 }
 
-/// Returns the settings that change the built objects or keep fields from being applied. Components are read separately.
+/// Returns the settings that change the built objects or keep fields from being applied. Components
+/// are read separately.
 fn read_transforms(spec: &Value) -> Vec<Transform> {
     let mut transforms = Vec::new();
     for name in PATCH_FIELDS {

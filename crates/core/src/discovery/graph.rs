@@ -1,7 +1,8 @@
-//! The graph of which kustomizations include which files and folders, through `resources`, `components` and `bases`.
+//! The graph of which kustomizations include which files and folders, through `resources`,
+//! `components` and `bases`.
 //!
-//! A kustomization that cannot be parsed is assumed to include every path in its text. Otherwise the base of a broken
-//! overlay would look like a top-level kustomization.
+//! A kustomization that cannot be parsed is assumed to include every path in its text. Otherwise
+//! the base of a broken overlay would look like a top-level kustomization.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -134,7 +135,8 @@ impl IncludeGraph {
             .is_some_and(|parents| parents.iter().any(|parent| parent != folder))
     }
 
-    /// Returns the folders whose kustomizations include a file or folder, directly or through others.
+    /// Returns the folders whose kustomizations include a file or folder, directly or through
+    /// others.
     pub(super) fn includers(&self, path: &RepoPath) -> BTreeSet<RepoPath> {
         let mut includers = BTreeSet::new();
         let mut pending = VecDeque::from([path]);
@@ -153,7 +155,8 @@ impl IncludeGraph {
         self.find_error_below(folder, &mut Vec::new(), &mut BTreeSet::new())
     }
 
-    /// Searches depth-first from `path`. `ancestors` is the chain of kustomizations that leads to it.
+    /// Searches depth-first from `path`. `ancestors` is the chain of kustomizations that leads to
+    /// it.
     fn find_error_below(
         &self,
         path: &RepoPath,

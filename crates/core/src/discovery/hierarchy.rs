@@ -1,8 +1,9 @@
-//! Follows nested Flux Kustomizations and Argo CD Applications ("owners"), as in the app-of-apps pattern.
+//! Follows nested Flux Kustomizations and Argo CD Applications ("owners"), as in the app-of-apps
+//! pattern.
 //!
-//! The walk starts at each entry point: a file or kustomization that nothing else in the repository applies. Each owner
-//! yields a [`DeployClaim`]. An owner that two sites (Kubernetes clusters) include yields two claims, each with the
-//! patches and variables of its site.
+//! The walk starts at each entry point: a file or kustomization that nothing else in the repository
+//! applies. Each owner yields a [`DeployClaim`]. An owner that two sites (Kubernetes clusters)
+//! include yields two claims, each with the patches and variables of its site.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,7 +25,8 @@ use crate::model::revision::Revision;
 
 /// Limits the nesting of owners.
 const MAX_DEPTH: usize = 32;
-/// Limits how often one entry point applies one folder. Owners that patch each other have endless variants.
+/// Limits how often one entry point applies one folder. Owners that patch each other have endless
+/// variants.
 const MAX_VARIANTS: usize = 1000;
 
 /// An object with the file that defines it.
@@ -296,7 +298,8 @@ pub(super) fn is_followed(object: &Object) -> bool {
         && mentions_controller(object.id.api_version().as_bytes())
 }
 
-/// Returns the revision of the `GitRepository` that a claim names. The one nearest to its site wins.
+/// Returns the revision of the `GitRepository` that a claim names. The one nearest to its site
+/// wins.
 fn flux_revision(claim: &DeployClaim, sources: &[FileObject]) -> Option<Revision> {
     sources
         .iter()

@@ -1,7 +1,8 @@
-//! Finds the incident records in a repository: `<root>/recovery/<incident>/[<cluster>/]incident.yaml`.
+//! Finds the incident records in a repository:
+//! `<root>/recovery/<incident>/[<cluster>/]incident.yaml`.
 //!
-//! Each record is next to the overlay (Kustomize component) that leeward generated for the incident. An overlay whose
-//! record is missing is reported too, because it may still be in effect.
+//! Each record is next to the overlay (Kustomize component) that leeward generated for the
+//! incident. An overlay whose record is missing is reported too, because it may still be in effect.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! An overview of the whole repository: the sites (Kubernetes clusters) that each root folder is deployed to, and the
-//! database clusters that are not part of any root.
+//! An overview of the whole repository: the sites (Kubernetes clusters) that each root folder is
+//! deployed to, and the database clusters that are not part of any root.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,8 @@ pub struct Installation {
     pub owner: Owner,
     /// The branch, tag or commit that the owner deploys, if known.
     pub revision: Option<Revision>,
-    /// Whether the destination is an unresolved `ApplicationSet` template, which can mean any number of sites.
+    /// Whether the destination is an unresolved `ApplicationSet` template, which can mean any
+    /// number of sites.
     pub is_template: bool,
     /// Whether an `ApplicationSet` generates the owner.
     pub is_generated: bool,
@@ -28,7 +29,8 @@ pub struct Installation {
 pub struct Inventory {
     /// Every root that has a cluster.
     pub discovery: RepoDiscovery,
-    /// Further kustomizations that have a cluster. No known owner deploys them, but something else may.
+    /// Further kustomizations that have a cluster. No known owner deploys them, but something else
+    /// may.
     pub unowned: Vec<Root>,
     /// The clusters that leeward cannot change.
     pub unmanaged: Vec<UnmanagedCluster>,
@@ -46,7 +48,8 @@ impl Inventory {
 }
 
 impl IndexedTree<'_> {
-    /// Builds the inventory. `selected` adds roots that the user named and discovery may not have found.
+    /// Builds the inventory. `selected` adds roots that the user named and discovery may not have
+    /// found.
     ///
     /// # Errors
     /// Fails when a file cannot be read.
@@ -91,8 +94,8 @@ impl IndexedTree<'_> {
         })
     }
 
-    /// Returns the kustomizations with a cluster that `discovery` omits, if nothing includes them or an
-    /// `ApplicationSet` deploys them.
+    /// Returns the kustomizations with a cluster that `discovery` omits, if nothing includes them
+    /// or an `ApplicationSet` deploys them.
     pub fn unowned_roots(&self, discovery: &RepoDiscovery) -> anyhow::Result<Vec<Root>> {
         let deployed: BTreeSet<&RepoPath> = self
             .owners

@@ -1,4 +1,5 @@
-//! Finds and parses the kustomization file of a folder. As in Kustomize, field names are case-insensitive.
+//! Finds and parses the kustomization file of a folder. As in Kustomize, field names are
+//! case-insensitive.
 
 use anyhow::Context as _;
 use serde_json::{Map, Value};
@@ -121,7 +122,8 @@ pub(super) fn multiple_files_error(folder: &RepoPath, found: &[RepoPath]) -> Fai
     }
 }
 
-/// Returns the error for an include cycle. `ancestors` is the chain of kustomizations that leads back to `folder`.
+/// Returns the error for an include cycle. `ancestors` is the chain of kustomizations that leads
+/// back to `folder`.
 pub(super) fn include_cycle_error(ancestors: &[RepoPath], folder: &RepoPath) -> Failure {
     let start = ancestors
         .iter()

@@ -1,4 +1,5 @@
-//! Tells Kubernetes manifests from other YAML and JSON files. Most manifests are recognized without being parsed.
+//! Tells Kubernetes manifests from other YAML and JSON files. Most manifests are recognized without
+//! being parsed.
 
 use super::resolve::{PathKind, resolve};
 use crate::failure::Failure;
@@ -26,7 +27,8 @@ pub(super) struct ManifestFile {
 }
 
 impl ManifestFile {
-    /// Inspects a file, following symbolic links. A link that leads to no file of the repository has no objects.
+    /// Inspects a file, following symbolic links. A link that leads to no file of the repository
+    /// has no objects.
     pub(super) fn inspect(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Self> {
         let bytes = match resolve(files, path) {
             Ok(Some(target)) if target.kind == PathKind::File => {

@@ -1,12 +1,14 @@
 //! Finds the database clusters in a Git tree and works out how they are deployed.
 //!
-//! - A *root* is a folder that is deployed as a unit: a kustomization, or a folder of plain manifests.
+//! - A *root* is a folder that is deployed as a unit: a kustomization, or a folder of plain
+//!   manifests.
 //! - An *owner* is the Flux Kustomization or Argo CD Application that deploys a root.
 //! - A *site* is the Kubernetes cluster that a root is deployed to.
 //!
-//! `scan` finds the cluster manifests, `graph` the kustomizations that include them, and `owners` the folders that are
-//! deployed. `root_selection` combines the three. A path that a controller generates at run time is never guessed.
-//! `unmanaged` and `helm` find the clusters outside all roots.
+//! `scan` finds the cluster manifests, `graph` the kustomizations that include them, and `owners`
+//! the folders that are deployed. `root_selection` combines the three. A path that a controller
+//! generates at run time is never guessed. `unmanaged` and `helm` find the clusters outside all
+//! roots.
 
 use memchr::memmem;
 
@@ -94,7 +96,8 @@ pub fn any_manifest_contains(
     Ok(false)
 }
 
-/// Finds the roots and incidents of a tree. `paths` lists its files, links and submodules, and `remotes` its Git URLs.
+/// Finds the roots and incidents of a tree. `paths` lists its files, links and submodules, and
+/// `remotes` its Git URLs.
 ///
 /// # Errors
 /// Fails when a file cannot be read.
@@ -121,7 +124,8 @@ pub fn find_deployed_roots(
 /// Returns the root at `path`, with its owners.
 ///
 /// # Errors
-/// Fails if `path` is not a folder, has two kustomization files, or has neither a kustomization nor a cluster.
+/// Fails if `path` is not a folder, has two kustomization files, or has neither a kustomization nor
+/// a cluster.
 pub fn find_root_at(
     files: &dyn Files,
     paths: &[(String, Entry)],

@@ -1,8 +1,11 @@
-//! Finds all Flux Kustomizations and Argo CD Applications ("owners") in a tree, and indexes the folders that they deploy.
+//! Finds all Flux Kustomizations and Argo CD Applications ("owners") in a tree, and indexes the
+//! folders that they deploy.
 //!
-//! Paths that are generated at run time, by an `ApplicationSet` or a template, are reported but give a folder no owner.
+//! Paths that are generated at run time, by an `ApplicationSet` or a template, are reported but
+//! give a folder no owner.
 //!
-//! An owner declares a [`DeployClaim`], which becomes a [`Deployment`] if its folder is in this tree.
+//! An owner declares a [`DeployClaim`], which becomes a [`Deployment`] if its folder is in this
+//! tree.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,7 +40,8 @@ pub(super) struct Owners {
     unreadable: Vec<RepoPath>,
     /// Whether Argo CD lets builds read files outside of their folders.
     pub(super) allows_outside_files: bool,
-    /// Whether assumptions about sources are worth reporting: there are several sources, or remotes to compare with.
+    /// Whether assumptions about sources are worth reporting: there are several sources, or remotes
+    /// to compare with.
     pub(super) reports_assumptions: bool,
 }
 
@@ -171,7 +175,8 @@ impl Owners {
         self.deployments.iter().chain(&self.predicted)
     }
 
-    /// Drops the deployments that may come from another repository and overlap with a more certain one.
+    /// Drops the deployments that may come from another repository and overlap with a more certain
+    /// one.
     fn drop_uncertain_duplicates(&mut self, graph: &IncludeGraph, repository: &ThisRepository) {
         let sources: BTreeSet<String> = self
             .deployments
@@ -202,8 +207,8 @@ impl Owners {
         }
     }
 
-    /// Returns the deployments that could apply `path`: those of the path itself, of the kustomizations that include it
-    /// (`includers`), and of all their parent folders.
+    /// Returns the deployments that could apply `path`: those of the path itself, of the
+    /// kustomizations that include it (`includers`), and of all their parent folders.
     pub(super) fn deployments_reaching(
         &self,
         path: &RepoPath,

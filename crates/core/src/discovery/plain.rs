@@ -37,7 +37,8 @@ pub(super) fn applies(deployment: &Deployment, file: &RepoPath, graph: &IncludeG
     is_reached && has_manifest_name(file, Some(deployment.claim.scope))
 }
 
-/// Returns the outermost folder with a kustomization on the path from `top` (exclusive) to `folder` (inclusive).
+/// Returns the outermost folder with a kustomization on the path from `top` (exclusive) to `folder`
+/// (inclusive).
 pub(super) fn outermost_kustomization(
     folder: &RepoPath,
     top: &RepoPath,
@@ -54,7 +55,8 @@ pub(super) fn outermost_kustomization(
     found
 }
 
-/// Returns whether a controller reads a file with this name. `scope` is `None` for an unknown controller.
+/// Returns whether a controller reads a file with this name. `scope` is `None` for an unknown
+/// controller.
 fn has_manifest_name(file: &RepoPath, scope: Option<ManifestScope>) -> bool {
     if config::CONFIG_FILE_NAMES.contains(&file.as_str())
         || KUSTOMIZATION_NAMES.contains(&file.name())
@@ -235,7 +237,8 @@ impl FolderLister<'_> {
         Ok(listing)
     }
 
-    /// Adds one file, link or submodule to `listing`, or records why it makes the listing ambiguous.
+    /// Adds one file, link or submodule to `listing`, or records why it makes the listing
+    /// ambiguous.
     fn add_entry(
         &self,
         path: RepoPath,
@@ -389,7 +392,8 @@ impl FolderLister<'_> {
     }
 }
 
-/// Returns a reason for ambiguity if a file filter or plugin in the Application decides which files are applied.
+/// Returns a reason for ambiguity if a file filter or plugin in the Application decides which files
+/// are applied.
 fn settings_ambiguity(deployment: &Deployment) -> Option<String> {
     let claim = &deployment.claim;
     let plugin = argo::sources(&claim.owner.manifest["spec"])

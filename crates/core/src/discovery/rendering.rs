@@ -1,7 +1,9 @@
-//! Renders selected files as Flux or Argo CD would apply them, with the patches of overlays and of the controller.
+//! Renders selected files as Flux or Argo CD would apply them, with the patches of overlays and of
+//! the controller.
 //!
-//! Discovery needs this for objects that deploy other objects, such as Flux Kustomizations and Helm releases. The caller
-//! selects the files with such objects, and only the resources that contain them are built.
+//! Discovery needs this for objects that deploy other objects, such as Flux Kustomizations and Helm
+//! releases. The caller selects the files with such objects, and only the resources that contain
+//! them are built.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +24,8 @@ const WRAPPER: &str = ".leeward-render";
 pub(super) const UNAPPLIED_PATCHES: &str =
     "the patches of a kustomization that leeward cannot build";
 
-/// Selected files, indexed by the resources that contain them. A resource is a file or a kustomization's folder.
+/// Selected files, indexed by the resources that contain them. A resource is a file or a
+/// kustomization's folder.
 pub(super) struct ResourceIndex<'a> {
     graph: &'a IncludeGraph,
     files_by_resource: BTreeMap<RepoPath, Vec<RepoPath>>,
@@ -291,7 +294,8 @@ impl<'a> SourceFiles<'a> {
         Self { by_name }
     }
 
-    /// Returns the file with the most similar object of the same kind. A build may have renamed the object.
+    /// Returns the file with the most similar object of the same kind. A build may have renamed the
+    /// object.
     pub(super) fn find(&self, rendered: &Object) -> Option<&'a RepoPath> {
         let has_kind = |(_, object): &&(&RepoPath, &Object)| object.id.kind == rendered.id.kind;
         // Tuples compare from left to right, so the strongest sign comes first.

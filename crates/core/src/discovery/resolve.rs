@@ -48,7 +48,8 @@ pub fn resolve(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Option<Reso
         }));
     }
 
-    // Walk the path one component at a time. This also gives a precise error for a path inside a submodule.
+    // Walk the path one component at a time. This also gives a precise error for a path inside a
+    // submodule.
     let found = follow(files, path.as_str(), MAX_LINKS).map_err(|error| match error {
         BuildError::Read(error) => anyhow::Error::new(error),
         BuildError::Limit { .. } => {
@@ -76,7 +77,8 @@ pub fn resolve(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Option<Reso
 /// Reads an input file of a build. Symbolic links in `path` must already be resolved.
 ///
 /// # Errors
-/// Fails if the file cannot be read or exceeds the builder's size limit. A known size is checked before reading.
+/// Fails if the file cannot be read or exceeds the builder's size limit. A known size is checked
+/// before reading.
 pub fn read_build_input(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Arc<[u8]>> {
     let too_long = || {
         refused(format!(

@@ -1,5 +1,5 @@
-//! The results of discovery: a [`Root`] is a folder that is deployed as a unit, and its [`Owner`] is the Flux or Argo CD
-//! object that deploys it.
+//! The results of discovery: a [`Root`] is a folder that is deployed as a unit, and its [`Owner`]
+//! is the Flux or Argo CD object that deploys it.
 
 use std::fmt;
 
@@ -44,7 +44,8 @@ pub struct Owner {
     pub substitution: Option<Substitution>,
     /// The changes that the controller makes to the built objects.
     pub transforms: Vec<Transform>,
-    /// Why the controller will not apply a merged change automatically, such as `spec.suspend: true`.
+    /// Why the controller will not apply a merged change automatically, such as
+    /// `spec.suspend: true`.
     pub suspension_reason: Option<String>,
 }
 
@@ -73,7 +74,8 @@ pub enum TransformEffect {
     Other,
 }
 
-/// A folder that is deployed as a unit: a kustomization, or a "plain" folder of manifests without one.
+/// A folder that is deployed as a unit: a kustomization, or a "plain" folder of manifests without
+/// one.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Root {
     pub path: RepoPath,
@@ -85,13 +87,16 @@ pub struct Root {
     pub other_owners: Vec<Owner>,
     /// Whether the build may read files outside the folder.
     pub restrictor: Restrictor,
-    /// For plain folders: the files that the controller applies, and the subfolders that have a kustomization.
+    /// For plain folders: the files that the controller applies, and the subfolders that have a
+    /// kustomization.
     pub manifests: Vec<RepoPath>,
     /// Those of `manifests` that contain a cluster.
     pub cluster_manifests: Vec<RepoPath>,
-    /// For plain folders with an unknown controller: further manifests that only some controllers apply.
+    /// For plain folders with an unknown controller: further manifests that only some controllers
+    /// apply.
     pub possible_manifests: Vec<RepoPath>,
-    /// The field that makes Argo CD ignore any kustomization in the folder, such as `spec.source.directory`.
+    /// The field that makes Argo CD ignore any kustomization in the folder, such as
+    /// `spec.source.directory`.
     pub forced_plain_by: Option<String>,
     /// Why `manifests` may differ from the files that the controller applies.
     pub manifests_ambiguity: Option<String>,
@@ -145,7 +150,8 @@ impl Root {
             .filter(|file| plain::extension(file.as_str()) == "json")
     }
 
-    /// Returns an Application whose `kustomize` settings make Argo CD fail on a folder without a kustomization.
+    /// Returns an Application whose `kustomize` settings make Argo CD fail on a folder without a
+    /// kustomization.
     pub fn find_owner_requiring_kustomization(&self) -> Option<&Owner> {
         self.owners().find(|owner| {
             argo::sources(&owner.manifest["spec"])
@@ -154,7 +160,8 @@ impl Root {
         })
     }
 
-    /// Returns an error with a hint if leeward cannot safely create a kustomization in this plain folder.
+    /// Returns an error with a hint if leeward cannot safely create a kustomization in this plain
+    /// folder.
     pub fn conversion_refusal(&self) -> Option<Failure> {
         if let (Some(field), Some(owner)) = (&self.forced_plain_by, &self.owner) {
             let message = format!(
@@ -162,7 +169,8 @@ impl Root {
                 self.path, owner.file
             );
 
-            // Removing only the field would make Argo CD skip the subfolders and prune their objects.
+            // Removing only the field would make Argo CD skip the subfolders and prune their
+            // objects.
             let resources = self.to_resource_entries(&self.manifests);
             let content = match self.manifests_ambiguity {
                 Some(_) => "lists all that is applied from there today".to_owned(),

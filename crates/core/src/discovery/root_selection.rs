@@ -1,7 +1,8 @@
 //! Chooses the roots (folders that are deployed as a unit) for each cluster manifest.
 //!
-//! A folder that Flux or Argo CD deploys is preferred. If there is none, the top-level kustomizations that include the
-//! manifest are used. An unreadable root produces a warning and does not block the others.
+//! A folder that Flux or Argo CD deploys is preferred. If there is none, the top-level
+//! kustomizations that include the manifest are used. An unreadable root produces a warning and
+//! does not block the others.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,7 +29,8 @@ pub(super) struct RootSelection<'a> {
     unreadable: BTreeMap<RepoPath, Failure>,
     /// Cluster manifests that nothing includes or deploys.
     unreached: Vec<RepoPath>,
-    /// Top-level kustomizations that were passed over because a controller deploys their cluster from another folder.
+    /// Top-level kustomizations that were passed over because a controller deploys their cluster
+    /// from another folder.
     left_out: BTreeSet<RepoPath>,
     /// Notes about sources that are only assumed to be this repository.
     assumptions: BTreeSet<String>,
@@ -60,7 +62,8 @@ impl<'a> RootSelection<'a> {
         Ok(selection)
     }
 
-    /// Adds the roots that contain `file`. `is_broken` means that the file mentions a cluster but cannot be parsed.
+    /// Adds the roots that contain `file`. `is_broken` means that the file mentions a cluster but
+    /// cannot be parsed.
     fn add_cluster_file(&mut self, file: &RepoPath, is_broken: bool) -> anyhow::Result<()> {
         let includers = self.tree.graph.includers(file);
         let top_level = self.tree.top_level_kustomizations(&includers);
@@ -85,7 +88,8 @@ impl<'a> RootSelection<'a> {
             .iter()
             .find(|folder| self.tree.graph.includers(folder).contains(*folder))
         {
-            // An include cycle has no top-level kustomization. Add one of its members, so that the cycle is reported.
+            // An include cycle has no top-level kustomization. Add one of its members, so that the
+            // cycle is reported.
             self.get_or_add_root(folder);
         } else if !is_broken && !self.tree.is_rendered_elsewhere(file) {
             self.unreached.push(file.clone());
@@ -157,7 +161,8 @@ impl<'a> RootSelection<'a> {
 
     /// Falls back to the folders of the `unreached` manifests if no other roots were found.
     ///
-    /// A kustomization that leeward created does not count: an incident in one plain folder must not hide the others.
+    /// A kustomization that leeward created does not count: an incident in one plain folder must
+    /// not hide the others.
     fn add_unowned_plain(&mut self) -> anyhow::Result<()> {
         for root in self.roots.values() {
             let was_unowned_plain_folder = root.owner.is_none()
@@ -179,7 +184,8 @@ impl<'a> RootSelection<'a> {
         Ok(())
     }
 
-    /// Returns the root at `folder`, adding it if necessary. Returns `None` if it is skipped as unreadable.
+    /// Returns the root at `folder`, adding it if necessary. Returns `None` if it is skipped as
+    /// unreadable.
     fn get_or_add_root(&mut self, folder: &RepoPath) -> Option<&mut Root> {
         if !self.roots.contains_key(folder) {
             if self.policy == UnreadableRoots::Skip

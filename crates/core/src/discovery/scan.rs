@@ -1,6 +1,8 @@
-//! Sorts the YAML and JSON files of a Git tree in one pass: cluster manifests, kustomizations, and Flux or Argo CD objects.
+//! Sorts the YAML and JSON files of a Git tree in one pass: cluster manifests, kustomizations, and
+//! Flux or Argo CD objects.
 //!
-//! Files are selected by substring search. Unrelated files are never parsed, so their syntax errors do not matter.
+//! Files are selected by substring search. Unrelated files are never parsed, so their syntax errors
+//! do not matter.
 
 use std::collections::BTreeMap;
 
@@ -48,7 +50,8 @@ impl TextFile {
         }
     }
 
-    /// Returns whether the file defines a cluster. Fails if it may define one but cannot be decoded or parsed.
+    /// Returns whether the file defines a cluster. Fails if it may define one but cannot be decoded
+    /// or parsed.
     fn contains_cluster(&self) -> Result<bool, Failure> {
         let parsed = documents::parse_matching(&self.text, |document| document.contains(PXC_KIND));
         let has_cluster = parsed
@@ -75,7 +78,8 @@ pub(super) struct TreeScan<'a> {
     pub(super) files: &'a dyn Files,
     /// All entries of the tree, by path.
     pub(super) entries: BTreeMap<&'a str, &'a Entry>,
-    /// Files that define a cluster. Files that mention the kind but cannot be parsed are listed with their error.
+    /// Files that define a cluster. Files that mention the kind but cannot be parsed are listed
+    /// with their error.
     pub(super) clusters: Vec<(RepoPath, Option<Failure>)>,
     /// Kustomization files. A symbolic link has its own path and the content of its target.
     pub(super) kustomizations: Vec<TextFile>,
@@ -182,7 +186,8 @@ impl<'a> TreeScan<'a> {
         Ok(())
     }
 
-    /// Resolves the symbolic links in `path`. Returns it unchanged if the target is missing or invalid.
+    /// Resolves the symbolic links in `path`. Returns it unchanged if the target is missing or
+    /// invalid.
     pub(super) fn resolve_links(&self, path: RepoPath) -> anyhow::Result<RepoPath> {
         if !self.has_links || matches!(self.entries.get(path.as_str()), Some(Entry::File { .. })) {
             return Ok(path);
@@ -201,7 +206,8 @@ pub(super) fn is_yaml(path: &str) -> bool {
     NAMES.contains(&name) || matches!(name.rsplit_once('.'), Some((_, "yaml" | "yml" | "json")))
 }
 
-/// Returns whether the cluster kind occurs other than as a prefix, as in `PerconaXtraDBClusterBackup`.
+/// Returns whether the cluster kind occurs other than as a prefix, as in
+/// `PerconaXtraDBClusterBackup`.
 fn mentions_cluster_kind(kind_finder: &memmem::Finder<'_>, bytes: &[u8]) -> bool {
     kind_finder.find_iter(bytes).any(|offset| {
         bytes

@@ -1,7 +1,8 @@
 //! Finds the file in Git that defines a database cluster's Secret.
 //!
-//! Namespace and name are not enough: one repository can deploy different Secrets with the same name to several sites
-//! (Kubernetes clusters). If Git does not show which one applies, the result is ambiguous.
+//! Namespace and name are not enough: one repository can deploy different Secrets with the same
+//! name to several sites (Kubernetes clusters). If Git does not show which one applies, the result
+//! is ambiguous.
 
 mod manifests;
 mod origin;
@@ -25,7 +26,8 @@ pub use sealing::{Sealing, SealingController};
 pub enum SecretLookup {
     /// Git does not define the Secret for this site.
     Absent,
-    /// These files or folders define a Secret of that name, and Git does not show which one applies.
+    /// These files or folders define a Secret of that name, and Git does not show which one
+    /// applies.
     Ambiguous(Vec<RepoPath>),
     Found(Box<SecretSource>),
 }
@@ -175,7 +177,8 @@ impl SecretSources {
         self.sites.relate_clusters(cluster, other) != SiteRelation::Different
     }
 
-    /// Returns the objects with `role` on the cluster's site. Prefers the cluster's own root, then other built roots.
+    /// Returns the objects with `role` on the cluster's site. Prefers the cluster's own root, then
+    /// other built roots.
     fn find_on_site(&self, cluster: &ClusterId, role: &SecretRole) -> Vec<Candidate<'_>> {
         let in_root = self.manifests.find_in_root(role, cluster);
         if !in_root.is_empty() {
@@ -189,7 +192,8 @@ impl SecretSources {
         if built.is_empty() { unbuilt } else { built }
     }
 
-    /// Returns whether the folder layout assigns a candidate to this cluster and to no cluster of another site.
+    /// Returns whether the folder layout assigns a candidate to this cluster and to no cluster of
+    /// another site.
     ///
     /// Walks up from the candidate's folder. The walk must reach a folder that contains `cluster`
     /// without meeting another user of the Secret that may be on a different site.
@@ -225,7 +229,8 @@ impl SecretSources {
         false
     }
 
-    /// Finds the store of an `ExternalSecret`. `deployments` holds that object once for each unit that deploys it.
+    /// Finds the store of an `ExternalSecret`. `deployments` holds that object once for each unit
+    /// that deploys it.
     fn find_store(
         &self,
         cluster: &ClusterId,

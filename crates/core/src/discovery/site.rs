@@ -1,6 +1,7 @@
 //! Identifies sites: the Kubernetes clusters that a repository deploys to.
 //!
-//! Git rarely names them, so a site is identified by its entry point in the repository and any remote destination.
+//! Git rarely names them, so a site is identified by its entry point in the repository and any
+//! remote destination.
 
 use std::fmt;
 
@@ -14,7 +15,8 @@ const LOCAL_DESTINATIONS: [&str; 2] = ["https://kubernetes.default.svc", "in-clu
 /// A Kubernetes cluster that objects are applied to.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Site {
-    /// The file or kustomization that the site starts from. Nothing else in the repository applies it.
+    /// The file or kustomization that the site starts from. Nothing else in the repository applies
+    /// it.
     pub(super) entry_point: RepoPath,
     /// The Argo CD destination or Flux kubeconfig, if the controller runs elsewhere.
     pub(super) remote: Option<String>,
@@ -56,7 +58,8 @@ impl Site {
 }
 
 impl Owner {
-    /// Returns whether the owner deploys to a Kubernetes cluster other than the one that its controller runs in.
+    /// Returns whether the owner deploys to a Kubernetes cluster other than the one that its
+    /// controller runs in.
     pub fn deploys_remotely(&self) -> bool {
         Site::default().destination_of(self).remote.is_some()
     }

@@ -1,4 +1,5 @@
-//! The files that a Flux source leaves out of its artifact: defaults, `.sourceignore` files and `spec.ignore`.
+//! The files that a Flux source leaves out of its artifact: defaults, `.sourceignore` files and
+//! `spec.ignore`.
 
 use std::collections::BTreeMap;
 
@@ -68,7 +69,8 @@ impl SourceIgnore {
         Ok(rules)
     }
 
-    /// Returns the `spec.ignore` rules that may apply when `owner` deploys the folder of `kustomization`.
+    /// Returns the `spec.ignore` rules that may apply when `owner` deploys the folder of
+    /// `kustomization`.
     pub(super) fn find_source_rules(
         &self,
         owner: &Owner,
@@ -80,7 +82,8 @@ impl SourceIgnore {
             .into_iter()
             .flatten();
 
-        // A source that leaves out the folder belongs to another site, unless all of them leave it out.
+        // A source that leaves out the folder belongs to another site, unless all of them leave it
+        // out.
         let (excluding, including): (Vec<_>, Vec<_>) =
             same_name.partition(|patterns| patterns.excludes(kustomization.as_str()) == Some(true));
         if including.is_empty() {

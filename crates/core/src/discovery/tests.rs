@@ -116,7 +116,8 @@ fn path(text: &str) -> RepoPath {
     RepoPath::parse(text).unwrap()
 }
 
-/// Returns the paths of the roots, separated by spaces. Roots without a kustomization are in brackets.
+/// Returns the paths of the roots, separated by spaces. Roots without a kustomization are in
+/// brackets.
 fn root_paths(discovery: &RepoDiscovery) -> String {
     let name = |root: &Root| match root.kustomization {
         Some(_) => root.path.to_string(),

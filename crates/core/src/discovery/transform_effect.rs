@@ -1,7 +1,8 @@
-//! Checks whether the patches, components and ignore rules of a Flux or Argo CD object could undo a recovery.
+//! Checks whether the patches, components and ignore rules of a Flux or Argo CD object could undo a
+//! recovery.
 //!
-//! They take effect after leeward's overlay, so they could override a cluster's `spec.backup` or rename objects.
-//! Anything that cannot be parsed is assumed to change `spec.backup`.
+//! They take effect after leeward's overlay, so they could override a cluster's `spec.backup` or
+//! rename objects. Anything that cannot be parsed is assumed to change `spec.backup`.
 //!
 //! [`TransformEffect`] sorts from most to least severe, so `min` picks the most severe effect.
 
@@ -64,7 +65,8 @@ pub(super) fn patch_effect(patch: &Value, target: Option<&Value>) -> TransformEf
     TransformEffect::Other
 }
 
-/// Estimates the effect of the component at `entry`, relative to `folder`, from keywords in its files.
+/// Estimates the effect of the component at `entry`, relative to `folder`, from keywords in its
+/// files.
 pub(super) fn component_effect(
     files: &dyn Files,
     folder: &RepoPath,
@@ -154,7 +156,8 @@ pub(super) fn is_unrelated_patch(entry: &Value) -> bool {
     }
 }
 
-/// Returns whether `selector`, a literal or an anchored regular expression, may match `name`. An empty one matches all.
+/// Returns whether `selector`, a literal or an anchored regular expression, may match `name`. An
+/// empty one matches all.
 fn may_match(selector: Option<&Value>, name: &str) -> bool {
     let is_literal = |text: &str| {
         text.chars()
@@ -172,7 +175,8 @@ fn may_match(selector: Option<&Value>, name: &str) -> bool {
     }
 }
 
-/// Returns whether a JSON patch (array) or a strategic merge patch (object) may change `spec.backup`.
+/// Returns whether a JSON patch (array) or a strategic merge patch (object) may change
+/// `spec.backup`.
 fn may_change_backup_spec(patch: &Value) -> bool {
     match patch {
         Value::Array(operations) => {

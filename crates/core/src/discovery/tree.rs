@@ -1,4 +1,5 @@
-//! Indexes a Git tree once, and answers queries about its roots: the folders that are deployed as a unit.
+//! Indexes a Git tree once, and answers queries about its roots: the folders that are deployed as a
+//! unit.
 
 use std::collections::BTreeSet;
 
@@ -67,7 +68,8 @@ impl<'a> IndexedTree<'a> {
         deployments.retain(|deployment| {
             deployment.folder == *folder || self.builds_kustomization(deployment, folder)
         });
-        // Put an owner with `forced_plain_by` first, because the error about that field names the first owner.
+        // Put an owner with `forced_plain_by` first, because the error about that field names the
+        // first owner.
         deployments.sort_by_key(|deployment| deployment.claim.forced_plain_by.is_none());
 
         let lister = FolderLister {
@@ -127,7 +129,8 @@ impl<'a> IndexedTree<'a> {
     /// Returns the root at `path` with its owners, even if it cannot be built.
     ///
     /// # Errors
-    /// Fails if `path` is not a folder, has two kustomization files, or has neither a kustomization nor a cluster.
+    /// Fails if `path` is not a folder, has two kustomization files, or has neither a kustomization
+    /// nor a cluster.
     pub fn root_at(&self, path: &RepoPath) -> anyhow::Result<Root> {
         let files = self.scan.files;
         let Some(ResolvedPath {
@@ -233,7 +236,8 @@ impl<'a> IndexedTree<'a> {
         !deployment.is_built(&self.graph) && !is_chart
     }
 
-    /// Returns those of `includers` that are not components and that no other kustomization includes.
+    /// Returns those of `includers` that are not components and that no other kustomization
+    /// includes.
     pub(super) fn top_level_kustomizations(&self, includers: &BTreeSet<RepoPath>) -> Vec<RepoPath> {
         let deployable = |folder: &&RepoPath| {
             self.graph

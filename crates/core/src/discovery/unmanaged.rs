@@ -1,5 +1,6 @@
-//! Finds the database clusters that leeward cannot change, such as those created by Helm or Terraform, so that it can
-//! report them. They are not part of any root (a deployed kustomization or folder of manifests).
+//! Finds the database clusters that leeward cannot change, such as those created by Helm or
+//! Terraform, so that it can report them. They are not part of any root (a deployed kustomization
+//! or folder of manifests).
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -204,7 +205,8 @@ impl IndexedTree<'_> {
         Ok(clusters)
     }
 
-    /// Returns whether a manifest is input to a chart or to a controller's component, so that its folder is not a root.
+    /// Returns whether a manifest is input to a chart or to a controller's component, so that its
+    /// folder is not a root.
     pub(super) fn is_rendered_elsewhere(&self, file: &RepoPath) -> bool {
         helm::chart_of_template(&self.scan, file).is_some()
             || !self

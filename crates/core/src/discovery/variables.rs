@@ -1,6 +1,7 @@
 //! Resolves the variables in a Flux Kustomization's `postBuild.substituteFrom`.
 //!
-//! Values are read from `ConfigMap` objects in the repository, never from a Secret. All other variables stay unknown.
+//! Values are read from `ConfigMap` objects in the repository, never from a Secret. All other
+//! variables stay unknown.
 
 use serde_json::Value;
 
@@ -9,8 +10,9 @@ use super::config_objects::{ConfigObjects, ConfigReference};
 use crate::model::path::RepoPath;
 use crate::model::substitution::remove_newlines;
 
-/// Resolves `substituteFrom` in order: a later object overrides an earlier one, and `substitute` overrides all.
-/// Afterwards, `sources` lists only the objects (`KIND/NAME`) whose values are unknown.
+/// Resolves `substituteFrom` in order: a later object overrides an earlier one, and `substitute`
+/// overrides all. Afterwards, `sources` lists only the objects (`KIND/NAME`) whose values are
+/// unknown.
 pub(super) fn resolve_variables(
     owner: &mut Owner,
     entry_point: &RepoPath,
@@ -45,7 +47,8 @@ pub(super) fn resolve_variables(
                 .filter_map(|(name, value)| Some((name.clone(), remove_newlines(value.as_str()?))));
             substitution.variables.extend(variables);
         } else {
-            // The source is secret, encrypted or missing. Its keys override earlier values with unknown ones.
+            // The source is secret, encrypted or missing. Its keys override earlier values with
+            // unknown ones.
             for (name, _) in data {
                 substitution.variables.remove(name);
             }

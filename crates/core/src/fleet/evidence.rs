@@ -55,7 +55,8 @@ impl<'a> IdentityEvidence<'a> {
         Self { facts, locations }
     }
 
-    /// Returns `Greater` if the live object is `first`, `Less` if it is `second`, and `Equal` if it could be either.
+    /// Returns `Greater` if the live object is `first`, `Less` if it is `second`, and `Equal` if it
+    /// could be either.
     pub(super) fn compare(
         &self,
         first: &ClusterFingerprint,
@@ -113,7 +114,8 @@ impl<'a> IdentityEvidence<'a> {
         }
     }
 
-    /// Returns the name of the Kustomization or Application that the controller recorded in the live object.
+    /// Returns the name of the Kustomization or Application that the controller recorded in the
+    /// live object.
     fn tracked_by(&self, controller: Controller) -> Option<&str> {
         let metadata = &self.facts.cluster.value["metadata"];
         match controller {

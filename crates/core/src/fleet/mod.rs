@@ -49,7 +49,8 @@ pub enum IdentityMismatch {
     OtherCluster(ClusterId),
     /// The live object could equally be this other cluster of the repository.
     Ambiguous(ClusterId),
-    /// The live object lacks the cluster's storages, so it may come from a root that does not build.
+    /// The live object lacks the cluster's storages, so it may come from a root that does not
+    /// build.
     OtherStorages,
 }
 
@@ -121,17 +122,20 @@ impl Fleet {
         self.by_name.values().flat_map(BTreeMap::keys)
     }
 
-    /// Returns whether another cluster of the repository has, or may have, the same namespace and name.
+    /// Returns whether another cluster of the repository has, or may have, the same namespace and
+    /// name.
     pub fn has_name_clash(&self, id: &ClusterId) -> bool {
         self.is_incomplete || self.clusters_with_same_name(id).next().is_some()
     }
 
-    /// Returns the known clusters of other roots that have, or may have, the same namespace and name.
+    /// Returns the known clusters of other roots that have, or may have, the same namespace and
+    /// name.
     pub fn name_clashes<'a>(&'a self, id: &'a ClusterId) -> impl Iterator<Item = &'a ClusterId> {
         self.clusters_with_same_name(id).map(|(other, _)| other)
     }
 
-    /// Returns the Flux and Argo CD objects that help to tell `id` from clusters with the same name.
+    /// Returns the Flux and Argo CD objects that help to tell `id` from clusters with the same
+    /// name.
     pub fn controller_objects(&self, id: &ClusterId) -> BTreeSet<ObjectId> {
         let Some(fingerprint) = self.fingerprint(id) else {
             return BTreeSet::new();

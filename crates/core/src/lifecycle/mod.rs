@@ -1,13 +1,15 @@
 //! The life cycle of an incident: which step comes next, and how a step is undone.
 //!
-//! An incident changes a cluster in stages, each with its own pull request. Only this module decides their order.
-//! Commands and pull requests put its results into words. `docs/lifecycle.md` has the diagram.
+//! An incident changes a cluster in stages, each with its own pull request. Only this module
+//! decides their order. Commands and pull requests put its results into words. `docs/lifecycle.md`
+//! has the diagram.
 //!
 //! For example, a failover moves backups to another storage and pauses point-in-time recovery
 //! (`Protect`), turns it on again (`Resume`), returns to the original storage (`Failback`), and
 //! removes the overlay, which is leeward's kustomize patch (`Cleanup`).
 //!
-//! The matches list every action and stage, so a new one does not compile until its transitions are defined.
+//! The matches list every action and stage, so a new one does not compile until its transitions are
+//! defined.
 
 mod state;
 #[cfg(test)]
@@ -75,7 +77,8 @@ pub enum NextStep {
 pub enum Undo {
     /// Close the pull request and delete its branch.
     Withdraw,
-    /// Propose stage failback. A revert would skip the precondition and remove settings that Backups still need.
+    /// Propose stage failback. A revert would skip the precondition and remove settings that
+    /// Backups still need.
     Failback(FailbackCondition),
     /// Open a new incident, because no stage leads back from a failback.
     NewIncident,

@@ -15,7 +15,8 @@ pub struct IncidentState {
 }
 
 impl IncidentState {
-    /// Returns the state at the recorded stage. `is_pitr_enabled` is the cluster's setting with the overlay applied.
+    /// Returns the state at the recorded stage. `is_pitr_enabled` is the cluster's setting with the
+    /// overlay applied.
     pub fn new(incident: &Incident, is_pitr_enabled: bool) -> Self {
         Self::at_stage(incident, incident.stage, is_pitr_enabled)
     }
@@ -25,7 +26,8 @@ impl IncidentState {
         let is_pitr_paused = match (stage, incident.action) {
             // Binlogs wait until a backup has tested their new storage or Secret.
             (Protect, Failover | Rotate) => incident.moves_binlogs(),
-            // The record does not say whether these stages paused PITR, so use the cluster's setting.
+            // The record does not say whether these stages paused PITR, so use the cluster's
+            // setting.
             (Protect, Buffer) | (Failback, Failover | Buffer | Rotate | Move) => {
                 incident.pitr.was_enabled && !is_pitr_enabled
             }
@@ -40,7 +42,8 @@ impl IncidentState {
         }
     }
 
-    /// Returns the two numbers of "step 1 of 2". A recovery and its failback are counted separately.
+    /// Returns the two numbers of "step 1 of 2". A recovery and its failback are counted
+    /// separately.
     pub fn step_and_total(self) -> (u8, u8) {
         let has_second_step = matches!(
             step_after_backup(self),

@@ -1,6 +1,7 @@
 //! The `spec.backup` block of a cluster: storages, schedules and point-in-time recovery (PITR).
 //!
-//! Each part also keeps its raw JSON in `value`, so copying it preserves the fields that leeward does not model.
+//! Each part also keeps its raw JSON in `value`, so copying it preserves the fields that leeward
+//! does not model.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +31,8 @@ pub struct Storage {
 /// An entry of `schedule`.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Schedule {
-    /// Retention counts backups by this name, on whichever storage they are (docs/operator.md 5, "retention trap").
+    /// Retention counts backups by this name, on whichever storage they are (docs/operator.md 5,
+    /// "retention trap").
     pub name: String,
     /// The cron expression.
     pub cron: String,
@@ -96,8 +98,8 @@ impl BackupSpec {
 }
 
 impl Schedule {
-    /// Returns the number of successful backups to keep (`None` for all), and whether pruning also deletes their data.
-    /// `retention` takes precedence over the older `keep`.
+    /// Returns the number of successful backups to keep (`None` for all), and whether pruning also
+    /// deletes their data. `retention` takes precedence over the older `keep`.
     pub fn retention(&self) -> (Option<u64>, bool) {
         let retention = &self.value["retention"];
         let (count, deletes_data) = if retention.is_object() {
@@ -130,8 +132,9 @@ impl Schedule {
 }
 
 impl PitrSpec {
-    /// Returns whether PITR is enabled with `resources` that set neither a memory request nor a memory limit.
-    /// This makes the operator panic, unless `resources` is empty (docs/operator.md 1).
+    /// Returns whether PITR is enabled with `resources` that set neither a memory request nor a
+    /// memory limit. This makes the operator panic, unless `resources` is empty (docs/operator.md
+    /// 1).
     pub fn lacks_memory(&self) -> bool {
         let resource_names: Vec<&str> = ["requests", "limits"]
             .into_iter()
@@ -197,7 +200,8 @@ impl Storage {
         bucket_path?.trim_matches('/').split('/').next()
     }
 
-    /// Returns the bucket or container, and the prefix. The prefix can be in `bucket`, in `prefix` or split over both.
+    /// Returns the bucket or container, and the prefix. The prefix can be in `bucket`, in `prefix`
+    /// or split over both.
     pub fn bucket_and_prefix(&self) -> (String, String) {
         let (_, bucket_path) = self.url_and_bucket();
         let bucket_path = bucket_path.unwrap_or_default().trim_matches('/');
@@ -212,8 +216,8 @@ impl Storage {
         (bucket.to_owned(), prefix.join("/"))
     }
 
-    /// Returns the canonical `host:port`, or `type:name` for a storage without a URL. Storages with the same endpoint
-    /// fail together.
+    /// Returns the canonical `host:port`, or `type:name` for a storage without a URL. Storages with
+    /// the same endpoint fail together.
     pub fn endpoint(&self) -> String {
         let (url, _) = self.url_and_bucket();
         match (self.kind(), url) {
@@ -249,7 +253,8 @@ impl Storage {
         self.location().filter(|location| !location.contains("${"))
     }
 
-    /// Returns whether `endpointUrl` has a variable or a template expression, so that it could be any endpoint.
+    /// Returns whether `endpointUrl` has a variable or a template expression, so that it could be
+    /// any endpoint.
     pub fn has_unresolved_endpoint(&self) -> bool {
         // Search the JSON text, because YAML reads an unquoted `{name}` as a mapping.
         self.value[self.kind()]["endpointUrl"]

@@ -1,6 +1,8 @@
-//! Reads how long the database keeps its binlogs from `spec.pxc.configuration` and the version in `spec.pxc.image`.
+//! Reads how long the database keeps its binlogs from `spec.pxc.configuration` and the version in
+//! `spec.pxc.image`.
 //!
-//! The setting can also come from outside the custom resource, so the result records whether it is only a default.
+//! The setting can also come from outside the custom resource, so the result records whether it is
+//! only a default.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +13,8 @@ use serde_json::Value;
 /// The default of `MySQL` 8.0 and newer: 30 days.
 const DEFAULT_SECONDS: u64 = 2_592_000;
 const SECONDS_PER_DAY: u64 = 86_400;
-/// The option file groups that the server reads, in addition to versioned ones such as `mysqld-8.0`.
+/// The option file groups that the server reads, in addition to versioned ones such as
+/// `mysqld-8.0`.
 const SERVER_GROUPS: [&str; 2] = ["mysqld", "server"];
 /// Options that turn off purging regardless of the expiry.
 const DISABLE_PURGE_OPTIONS: [&str; 2] = [
@@ -149,7 +152,8 @@ fn parse_server_options(text: &str) -> BTreeMap<String, &str> {
 
         let (name, value) = line.split_once('=').unwrap_or((line, ""));
 
-        // MySQL treats `-` and `_` alike. The prefix `loose_` only makes an unknown option harmless.
+        // MySQL treats `-` and `_` alike. The prefix `loose_` only makes an unknown option
+        // harmless.
         let name = name.trim().replace('-', "_");
         options.insert(
             name.strip_prefix("loose_").unwrap_or(&name).to_owned(),

@@ -1,4 +1,5 @@
-//! A `PerconaXtraDBCluster` as Git declares it in one root, which is a kustomization that is deployed by itself.
+//! A `PerconaXtraDBCluster` as Git declares it in one root, which is a kustomization that is
+//! deployed by itself.
 
 use std::fmt;
 
@@ -60,7 +61,8 @@ impl fmt::Display for ClusterId {
     }
 }
 
-/// The object in Git that holds a cluster's backup settings. Callers must not assume that it is the cluster object.
+/// The object in Git that holds a cluster's backup settings. Callers must not assume that it is the
+/// cluster object.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct BackupSource {
     pub object: ObjectId,
@@ -87,8 +89,8 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Parses a built object, or returns `None` if it is not a cluster. Fails if its name, namespace or backup settings
-    /// are invalid.
+    /// Parses a built object, or returns `None` if it is not a cluster. Fails if its name,
+    /// namespace or backup settings are invalid.
     pub fn from_object(
         root: &RepoPath,
         object: &Object,
@@ -104,8 +106,8 @@ impl Cluster {
         Self::from_partial_object(root, object, default_namespace).map(Some)
     }
 
-    /// Parses a cluster without validating its name, which can be incomplete in a partial build or before Flux has
-    /// substituted variables.
+    /// Parses a cluster without validating its name, which can be incomplete in a partial build or
+    /// before Flux has substituted variables.
     pub fn from_partial_object(
         root: &RepoPath,
         object: &Object,

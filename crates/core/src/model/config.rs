@@ -1,4 +1,5 @@
-//! The configuration file `leeward.yaml`, which defines backup targets and settings for individual clusters.
+//! The configuration file `leeward.yaml`, which defines backup targets and settings for individual
+//! clusters.
 //!
 //! `leeward schema` prints the JSON Schema of these types.
 
@@ -48,7 +49,8 @@ pub struct ClusterEntry {
 }
 
 impl Config {
-    /// Parses and validates the file. The error for an unknown field has its line and suggests the closest known name.
+    /// Parses and validates the file. The error for an unknown field has its line and suggests the
+    /// closest known name.
     pub fn parse(text: &str) -> Result<Self, Failure> {
         let config: Self = yaml::parse(text)
             .map_err(add_spelling_hint)
@@ -81,7 +83,8 @@ impl Config {
         self.most_specific(id, |entry| !entry.has_only_context())
     }
 
-    /// Returns the target `name` for a cluster. The cluster's own targets take precedence over the shared ones.
+    /// Returns the target `name` for a cluster. The cluster's own targets take precedence over the
+    /// shared ones.
     pub fn target(&self, id: &ClusterId, name: &str) -> Option<&TargetEntry> {
         self.cluster(id)
             .and_then(|entry| entry.targets.get(name))

@@ -1,4 +1,5 @@
-//! Parses Git remote URLs, to find a project's web address and to tell whether two URLs refer to one repository.
+//! Parses Git remote URLs, to find a project's web address and to tell whether two URLs refer to
+//! one repository.
 //!
 //! The part before an `@` is always dropped, because it can be a token.
 
@@ -83,7 +84,8 @@ impl GitAddress {
                 .chars()
                 .all(|c| c.is_ascii_alphanumeric() || ".-_:".contains(c));
 
-        // Forges allow no other characters in project names, and a path with an `@` could contain a password.
+        // Forges allow no other characters in project names, and a path with an `@` could contain a
+        // password.
         let has_valid_characters = path
             .chars()
             .all(|c| c.is_ascii_alphanumeric() || "-_.~+/".contains(c));
@@ -116,7 +118,8 @@ impl GitAddress {
         self.host == other.host && self.canonical_path() == other.canonical_path()
     }
 
-    /// Returns whether one path ends with the other. Hosts are ignored, because they can have aliases.
+    /// Returns whether one path ends with the other. Hosts are ignored, because they can have
+    /// aliases.
     pub fn may_be_same_repository(&self, other: &Self) -> bool {
         let path = self.canonical_path();
         let other = other.canonical_path();
@@ -134,8 +137,9 @@ impl GitAddress {
             .to_owned()
     }
 
-    /// Returns the path without protocol-specific segments. For example, `v3/org/project/name` equals
-    /// `org/project/_git/name` on Azure DevOps, and `scm/project/name` equals `project/name` on Bitbucket.
+    /// Returns the path without protocol-specific segments. For example, `v3/org/project/name`
+    /// equals `org/project/_git/name` on Azure DevOps, and `scm/project/name` equals `project/name`
+    /// on Bitbucket.
     fn canonical_path(&self) -> String {
         let path = self.path.to_lowercase();
         let path = ["v3/", "scm/"]
@@ -149,8 +153,8 @@ impl GitAddress {
     }
 }
 
-/// Splits a URL without its scheme into `host[:port]` and path. If the password has an unescaped `@` or slash, the host
-/// starts after the last `@`.
+/// Splits a URL without its scheme into `host[:port]` and path. If the password has an unescaped
+/// `@` or slash, the host starts after the last `@`.
 fn split_authority(rest: &str) -> Option<(&str, &str)> {
     let (authority, path) = rest.split_once('/')?;
     let (user, host) = authority.rsplit_once('@').unwrap_or(("", authority));

@@ -1,4 +1,5 @@
-//! The file `incident.yaml`, which records an incident's cause, its stage and the cluster's original settings.
+//! The file `incident.yaml`, which records an incident's cause, its stage and the cluster's
+//! original settings.
 //!
 //! leeward changes a cluster through an overlay: a folder with a kustomize patch, which is added to
 //! the cluster's root (its deployed kustomization). Each overlay has one `incident.yaml`. The file
@@ -16,7 +17,8 @@ use serde_json::Value;
 use super::cluster::ClusterId;
 use super::path::RepoPath;
 
-/// Changing this annotation restarts the binlog collector (docs/operator.md 12.18). Its value is the incident id.
+/// Changing this annotation restarts the binlog collector (docs/operator.md 12.18). Its value is
+/// the incident id.
 pub const REVISION_ANNOTATION: &str = "leeward/credentials-revision";
 /// The storage annotation with the date on which the access key expires.
 pub const EXPIRY_ANNOTATION: &str = "leeward/key-expires";
@@ -57,7 +59,8 @@ pub enum Stage {
 }
 
 impl Stage {
-    /// All stages in chronological order. An incident can skip some; `crate::lifecycle` decides which.
+    /// All stages in chronological order. An incident can skip some; `crate::lifecycle` decides
+    /// which.
     pub const ALL: [Self; 4] = [Self::Protect, Self::Resume, Self::Failback, Self::Cleanup];
 
     /// Returns the index of the stage in [`Self::ALL`], for sorting.
@@ -84,7 +87,8 @@ pub struct Incident {
     pub api_version: String,
     /// `Incident`.
     pub kind: String,
-    /// The id, which appears in the names of the overlay folder, the branches and the pull requests.
+    /// The id, which appears in the names of the overlay folder, the branches and the pull
+    /// requests.
     pub id: String,
     pub stage: Stage,
     pub action: Action,
@@ -134,7 +138,8 @@ impl IncidentCluster {
         }
     }
 
-    /// Returns the value for `--cluster`. An unknown namespace is left out, since Git may have it by now.
+    /// Returns the value for `--cluster`. An unknown namespace is left out, since Git may have it
+    /// by now.
     pub fn to_selector(&self) -> String {
         let id = self.id();
         if id.namespace.is_some() {
@@ -144,7 +149,8 @@ impl IncidentCluster {
         }
     }
 
-    /// Returns whether `[ROOT:][NAMESPACE/]NAME` matches the cluster. An unknown namespace matches any.
+    /// Returns whether `[ROOT:][NAMESPACE/]NAME` matches the cluster. An unknown namespace matches
+    /// any.
     pub fn matches_selector(&self, selector: &str) -> bool {
         let without_root = selector.split_once(':').map_or(selector, |(_, rest)| rest);
         let mut id = self.id();
@@ -163,7 +169,8 @@ impl IncidentCluster {
         Self::matching_ids(id).contains(&self.id())
     }
 
-    /// Returns the ids that an incident of a cluster can have recorded, for look-ups in sets and maps.
+    /// Returns the ids that an incident of a cluster can have recorded, for look-ups in sets and
+    /// maps.
     ///
     /// These are `id` and `id` without its namespace. An incident that was opened before Git had a
     /// namespace records none, and its patch applies in any namespace.
@@ -177,12 +184,14 @@ impl IncidentCluster {
         ]
     }
 
-    /// Returns whether two incidents belong to one cluster, even if it was upgraded or got a namespace between them.
+    /// Returns whether two incidents belong to one cluster, even if it was upgraded or got a
+    /// namespace between them.
     pub fn is_same_cluster(&self, other: &Self) -> bool {
         self.matches_id(&other.id()) || other.matches_id(&self.id())
     }
 
-    /// Returns a key that all incidents of a cluster share. Clusters in different namespaces can share it too.
+    /// Returns a key that all incidents of a cluster share. Clusters in different namespaces can
+    /// share it too.
     pub fn group_key(&self) -> ClusterId {
         ClusterId {
             namespace: None,
@@ -224,7 +233,8 @@ pub struct MovedSchedule {
     pub new_name: String,
     #[serde(rename = "storage_was")]
     pub original_storage: String,
-    /// The original `retention` block, or the number in the older `keep` field. Null if there was neither.
+    /// The original `retention` block, or the number in the older `keep` field. Null if there was
+    /// neither.
     #[serde(rename = "retention_was")]
     pub original_retention: Value,
 }
@@ -248,7 +258,8 @@ pub struct FoundIncident {
 }
 
 impl FoundIncident {
-    /// Returns the two kustomization entries that can activate the overlay: its folder, or only its patch.
+    /// Returns the two kustomization entries that can activate the overlay: its folder, or only its
+    /// patch.
     pub fn activation_entries(&self) -> [String; 2] {
         let root = self.incident.cluster.root.as_str();
         let relative_folder = self

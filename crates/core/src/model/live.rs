@@ -1,6 +1,7 @@
 //! The results of reading live objects, either from the API server or from files.
 //!
-//! An object only counts as absent if the API server said so. A failed read is an error, never an absence.
+//! An object only counts as absent if the API server said so. A failed read is an error, never an
+//! absence.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +24,8 @@ pub enum ReadResult {
 }
 
 impl ReadResult {
-    /// Returns the object if it was found. Use this only where absence and failure can be treated alike.
+    /// Returns the object if it was found. Use this only where absence and failure can be treated
+    /// alike.
     pub fn found(&self) -> Option<&Value> {
         match self {
             Self::Found(value) => Some(value),
@@ -120,7 +122,8 @@ pub enum ErrorReason {
     TimedOut,
     /// Any other response, such as 429 or 5xx after all retries, or a body that is not an object.
     CannotTell,
-    /// The object was not requested: a Secret without `--secrets`, or an object that is not in the live files.
+    /// The object was not requested: a Secret without `--secrets`, or an object that is not in the
+    /// live files.
     NotAsked,
     /// leeward does not model this behaviour of the controller.
     NotModelled,
@@ -142,7 +145,8 @@ pub struct LiveData {
     pub objects: BTreeMap<ObjectId, ReadResult>,
     /// The responses to the server-side dry runs that were requested.
     pub dry_runs: BTreeMap<ObjectId, Result<Value, RequestError>>,
-    /// OpenAPI v3 documents by `group/version` (`v1` for the core group), as `/openapi/v3` serves them.
+    /// OpenAPI v3 documents by `group/version` (`v1` for the core group), as `/openapi/v3` serves
+    /// them.
     pub documents: BTreeMap<String, Value>,
 }
 

@@ -1,7 +1,8 @@
 //! Parses S3 endpoint URLs and reduces them to a canonical `host:port`.
 //!
-//! Storages on the same endpoint fail together, but their URLs can be spelled differently. Compare the results of
-//! [`canonical_endpoint_in_region`] instead of URLs. Print URLs through [`mask_user_info`], since they can contain a key.
+//! Storages on the same endpoint fail together, but their URLs can be spelled differently. Compare
+//! the results of [`canonical_endpoint_in_region`] instead of URLs. Print URLs through
+//! [`mask_user_info`], since they can contain a key.
 
 use serde::Serialize;
 
@@ -99,7 +100,8 @@ pub fn canonical_endpoint(url: &str) -> String {
     canonical_endpoint_in_region(url, None)
 }
 
-/// Returns the canonical `host:port` of a URL. The client's `region` only matters for global AWS endpoints.
+/// Returns the canonical `host:port` of a URL. The client's `region` only matters for global AWS
+/// endpoints.
 pub fn canonical_endpoint_in_region(url: &str, region: Option<&str>) -> String {
     let (scheme, rest) = url.split_once("://").unwrap_or(("http", url));
     let without_path = rest.split(['/', '?', '#']).next().unwrap_or_default();
@@ -109,7 +111,8 @@ pub fn canonical_endpoint_in_region(url: &str, region: Option<&str>) -> String {
     canonical_aws_endpoint(&authority, region).unwrap_or(authority)
 }
 
-/// Maps an alias of an Amazon S3 endpoint to `s3.REGION.amazonaws.com:443`. Global endpoints use the client's `region`.
+/// Maps an alias of an Amazon S3 endpoint to `s3.REGION.amazonaws.com:443`. Global endpoints use
+/// the client's `region`.
 pub(crate) fn canonical_aws_endpoint(authority: &str, region: Option<&str>) -> Option<String> {
     // The host is `s3[-fips][VARIANT].amazonaws.com[.cn]`, with an optional `.dualstack` label.
     let (host, _) = authority.rsplit_once(':')?;

@@ -1,4 +1,5 @@
-//! The types that all other modules share, such as clusters, storages, targets, incidents and findings.
+//! The types that all other modules share, such as clusters, storages, targets, incidents and
+//! findings.
 //!
 //! Input is validated when it is parsed into these types, so later steps can rely on it.
 

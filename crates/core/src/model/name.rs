@@ -1,6 +1,7 @@
 //! Validates names for Kubernetes and the operator, and suggests corrections for mistyped ones.
 //!
-//! Valid names are safe to write to Git: they have no control character, line break or Flux variable.
+//! Valid names are safe to write to Git: they have no control character, line break or Flux
+//! variable.
 
 use std::fmt;
 
@@ -11,13 +12,15 @@ use crate::suggestion::Hint;
 
 /// The maximum length of an incident id, which becomes part of schedule, folder and branch names.
 pub const INCIDENT_ID_MAX: usize = 24;
-/// The maximum length of a schedule name: `<5 hex>-<name>` must fit into a label (docs/operator.md 12.31).
+/// The maximum length of a schedule name: `<5 hex>-<name>` must fit into a label (docs/operator.md
+/// 12.31).
 pub const SCHEDULE_NAME_MAX: usize = 57;
 
 /// The Jaro-Winkler similarity above which a name is suggested as a correction.
 const MIN_SIMILARITY: f64 = 0.8;
 
-/// Returns whether `text` is a DNS label (RFC 1123): lower case letters, digits and inner hyphens, 1 to 63 characters.
+/// Returns whether `text` is a DNS label (RFC 1123): lower case letters, digits and inner hyphens,
+/// 1 to 63 characters.
 pub fn is_dns_label(text: &str) -> bool {
     let is_alphanumeric =
         |c: Option<char>| c.is_some_and(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
@@ -42,7 +45,8 @@ pub fn closest_name<'a>(text: &str, names: impl IntoIterator<Item = &'a str>) ->
     nearest.filter(|name| similarity(name) > MIN_SIMILARITY)
 }
 
-/// Returns the `ROOT:NAMESPACE/NAME` that is most similar to `text`, or the first one if none is similar.
+/// Returns the `ROOT:NAMESPACE/NAME` that is most similar to `text`, or the first one if none is
+/// similar.
 pub fn closest_cluster_name<'a>(text: &str, names: &[&'a str]) -> Option<&'a str> {
     // Compare the root and the namespace only if the user typed them.
     let has_root = text.contains(':');
@@ -95,7 +99,8 @@ impl fmt::Display for IncidentId {
     }
 }
 
-/// Validates a DNS label, such as the name of a new storage. `description` names the value in the error.
+/// Validates a DNS label, such as the name of a new storage. `description` names the value in the
+/// error.
 pub fn parse_dns_label(description: &str, text: &str) -> Result<String, Failure> {
     if is_dns_label(text) {
         return Ok(text.to_owned());
@@ -106,7 +111,8 @@ pub fn parse_dns_label(description: &str, text: &str) -> Result<String, Failure>
     )))
 }
 
-/// Validates the name of a Kubernetes object, which is a DNS subdomain. `description` names the value in the error.
+/// Validates the name of a Kubernetes object, which is a DNS subdomain. `description` names the
+/// value in the error.
 pub fn parse_object_name(description: &str, text: &str) -> Result<String, Failure> {
     if text.len() <= 253 && text.split('.').all(is_dns_label) {
         return Ok(text.to_owned());

@@ -1,6 +1,7 @@
 //! Kubernetes objects as JSON values with an id.
 //!
-//! These values are only for reading. leeward edits the user's files as text, to preserve comments and formatting.
+//! These values are only for reading. leeward edits the user's files as text, to preserve comments
+//! and formatting.
 
 use std::fmt;
 
@@ -20,11 +21,13 @@ pub struct ObjectId {
     pub kind: String,
     pub namespace: Option<String>,
     pub name: String,
-    /// The API version without the group. It is the last field, so that all versions of an object sort together.
+    /// The API version without the group. It is the last field, so that all versions of an object
+    /// sort together.
     pub version: String,
 }
 
-/// Group, kind, namespace and name. The version is left out, because the API server converts between versions.
+/// Group, kind, namespace and name. The version is left out, because the API server converts
+/// between versions.
 pub type UnversionedKey<T> = (T, T, Option<T>, T);
 
 impl ObjectId {
@@ -125,7 +128,8 @@ impl Object {
         self.value.pointer(pointer).and_then(Value::as_str)
     }
 
-    /// Returns the name of this Secret, or of the Secret that an operator generates from this object.
+    /// Returns the name of this Secret, or of the Secret that an operator generates from this
+    /// object.
     pub fn provided_secret_name(&self) -> Option<&str> {
         let name = self.id.name.as_str();
         match self.id.kind.as_str() {

@@ -11,7 +11,8 @@ use crate::failure::{Failure, refused};
 pub struct RepoPath(String);
 
 impl RepoPath {
-    /// Parses a relative path; `./` and doubled slashes are dropped, `..` is resolved inside the tree.
+    /// Parses a relative path; `./` and doubled slashes are dropped, `..` is resolved inside the
+    /// tree.
     ///
     /// # Errors
     /// Refuses absolute paths, control characters, backslashes and paths that leave the tree.

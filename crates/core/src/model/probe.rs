@@ -1,7 +1,8 @@
 //! The log of a probe, which is a series of test requests to an S3 storage.
 //!
-//! Some lines imitate the log of an S3 client. The others are the probe's own conclusions and carry a [`ProbeFinding`].
-//! `diagnose --save` stores only the text, so the findings are recovered from it when it is loaded.
+//! Some lines imitate the log of an S3 client. The others are the probe's own conclusions and carry
+//! a [`ProbeFinding`]. `diagnose --save` stores only the text, so the findings are recovered from
+//! it when it is loaded.
 
 use std::collections::BTreeMap;
 
@@ -36,8 +37,8 @@ pub enum ProbeFinding {
     ClockDiffers,
 }
 
-/// Each entry is (finding, prefix of its line, suffix of its line). When a line is parsed, the first
-/// match wins, so the more specific formats come first.
+/// Each entry is (finding, prefix of its line, suffix of its line). When a line is parsed, the
+/// first match wins, so the more specific formats come first.
 ///
 /// Do not change the texts: released versions have written them to saved logs.
 const LINE_FORMATS: [(ProbeFinding, &str, &str); 13] = [

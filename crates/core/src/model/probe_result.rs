@@ -1,7 +1,7 @@
 //! The result of one request in a storage probe, and its line in the probe's log.
 //!
-//! The lines are a file format: evidence folders store them, and `diagnose` matches them against the same signatures
-//! as the logs of backup tools. Changing their wording can change a diagnosis.
+//! The lines are a file format: evidence folders store them, and `diagnose` matches them against
+//! the same signatures as the logs of backup tools. Changing their wording can change a diagnosis.
 
 use std::fmt;
 
@@ -23,7 +23,8 @@ pub enum RequestOutcome<'a> {
     Status(u16),
     /// A connection, TLS or protocol error, or a timeout.
     TransportError(&'a str),
-    /// The server presents a CA certificate. The backup tools may accept it, but leeward cannot verify it.
+    /// The server presents a CA certificate. The backup tools may accept it, but leeward cannot
+    /// verify it.
     CaAsServerCertificate,
     /// MinIO has too few drives online to write.
     WriteQuorumLost,

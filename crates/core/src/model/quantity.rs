@@ -1,4 +1,5 @@
-//! Parses Kubernetes quantities such as `500Gi`, with integer arithmetic and the rounding that Kubernetes uses.
+//! Parses Kubernetes quantities such as `500Gi`, with integer arithmetic and the rounding that
+//! Kubernetes uses.
 
 use std::fmt;
 
@@ -56,7 +57,8 @@ impl fmt::Display for Quantity {
     }
 }
 
-/// Parses a size and rounds it up to whole bytes. Exponents and units smaller than a byte are rejected.
+/// Parses a size and rounds it up to whole bytes. Exponents and units smaller than a byte are
+/// rejected.
 fn parse_bytes(text: &str) -> Option<u128> {
     let (number, suffix) = split_suffix(text);
     let has_bare_point = number.starts_with('.') || number.ends_with('.');
@@ -70,9 +72,11 @@ fn parse_bytes(text: &str) -> Option<u128> {
     Some(u128::try_from(nanos).ok()?.div_ceil(NANOS_PER_UNIT))
 }
 
-/// Parses any quantity (`1Gi`, `500m`, `-2`, `1e3`) into billionths, or returns `None` if it is invalid or overflows.
+/// Parses any quantity (`1Gi`, `500m`, `-2`, `1e3`) into billionths, or returns `None` if it is
+/// invalid or overflows.
 ///
-/// Like Kubernetes, this rounds away from zero and caps a quantity with a binary suffix at 2^63-1 units.
+/// Like Kubernetes, this rounds away from zero and caps a quantity with a binary suffix at 2^63-1
+/// units.
 pub fn parse_nanos(text: &str) -> Option<i128> {
     let (number, suffix) = split_suffix(text.strip_prefix(['+', '-']).unwrap_or(text));
     let (power_of_two, power_of_ten) = parse_suffix(suffix)?;

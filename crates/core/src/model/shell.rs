@@ -22,7 +22,8 @@ pub fn comment(text: &str) -> String {
     "# ".chars().chain(inert).collect()
 }
 
-/// Returns whether a program would read `text` as an operand instead of an option. This holds for all valid DNS names.
+/// Returns whether a program would read `text` as an operand instead of an option. This holds for
+/// all valid DNS names.
 pub fn is_safe_operand(text: &str) -> bool {
     !text.starts_with('-')
 }
@@ -32,7 +33,8 @@ pub fn quoted_operand(text: &str) -> Option<String> {
     is_safe_operand(text).then(|| quoted(text))
 }
 
-/// Returns `kubectl VERB KIND NAME [-n NAMESPACE]`, or `None` if one of the values looks like an option.
+/// Returns `kubectl VERB KIND NAME [-n NAMESPACE]`, or `None` if one of the values looks like an
+/// option.
 pub fn kubectl_command(
     verb: &'static str,
     kind: &str,

@@ -1,6 +1,8 @@
-//! Simulates Flux's post-build substitution of `${name}` (`kustomize_varsub.go` and `envsubst` in fluxcd/pkg).
+//! Simulates Flux's post-build substitution of `${name}` (`kustomize_varsub.go` and `envsubst` in
+//! fluxcd/pkg).
 //!
-//! A string stays unchanged if one of its variables is unknown, for example because it comes from a Secret.
+//! A string stays unchanged if one of its variables is unknown, for example because it comes from a
+//! Secret.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +10,8 @@ use serde_json::Value;
 
 use super::object::child_pointer;
 
-/// The label or annotation that turns off substitution with the value `disabled`, escaped for a JSON pointer.
+/// The label or annotation that turns off substitution with the value `disabled`, escaped for a
+/// JSON pointer.
 const OPT_OUT_KEY: &str = "kustomize.toolkit.fluxcd.io~1substitute";
 
 /// The variables of a Flux Kustomization's `spec.postBuild`.
@@ -235,7 +238,8 @@ pub fn remove_newlines(value: &str) -> String {
     value.replace('\n', "")
 }
 
-/// Flux parses the YAML again after substitution, so a string that was one variable can become a number, boolean or null.
+/// Flux parses the YAML again after substitution, so a string that was one variable can become a
+/// number, boolean or null.
 fn reparse_scalar(old: &str, new: String) -> Value {
     let was_single_variable = old.starts_with("${") && old.find('}') == Some(old.len() - 1);
     match serde_json::from_str::<Value>(&new) {

@@ -17,7 +17,8 @@ pub const DEFAULT_REGION: &str = "us-east-1";
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum Target {
     S3(S3Target),
-    /// A temporary buffer, for which the operator creates one volume per backup (docs/operator.md 3).
+    /// A temporary buffer, for which the operator creates one volume per backup (docs/operator.md
+    /// 3).
     Filesystem(FilesystemTarget),
     /// A storage that the cluster already lists.
     Listed(String),
@@ -38,7 +39,8 @@ pub struct S3Target {
     pub credentials_secret: String,
     /// The Secret and key with the CA certificate.
     pub ca: Option<SecretKeyRef>,
-    /// Whether certificates are verified. If not, an attacker on the network can read and change backups.
+    /// Whether certificates are verified. If not, an attacker on the network can read and change
+    /// backups.
     pub verifies_tls: bool,
 }
 
@@ -80,7 +82,8 @@ impl S3Target {
     pub fn storage_entry(&self, path: &str) -> Value {
         let mut s3 = Map::new();
         s3.insert("bucket".to_owned(), json!(path));
-        // Without a region, the operator's S3 clients use different defaults, and only MinIO accepts all of them.
+        // Without a region, the operator's S3 clients use different defaults, and only MinIO
+        // accepts all of them.
         let region = self
             .region
             .clone()
@@ -111,7 +114,8 @@ fn has_only_name_characters(text: &str) -> bool {
         .all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_'))
 }
 
-/// Validates a bucket name. It must not have a slash or be empty (docs/operator.md 1, "empty bucket is dangerous").
+/// Validates a bucket name. It must not have a slash or be empty (docs/operator.md 1, "empty bucket
+/// is dangerous").
 pub fn parse_bucket(text: &str) -> Result<String, Failure> {
     if text.is_empty() {
         return Err(refused(
@@ -131,8 +135,8 @@ pub fn parse_bucket(text: &str) -> Result<String, Failure> {
 
 /// Validates a prefix and removes its trailing slash.
 ///
-/// A leading slash is rejected, because the operator uploads with it but records the path without it
-/// (docs/operator.md 12.24).
+/// A leading slash is rejected, because the operator uploads with it but records the path without
+/// it (docs/operator.md 12.24).
 pub fn parse_prefix(text: &str) -> Result<String, Failure> {
     if text.starts_with('/') {
         return Err(refused(format!(
@@ -191,8 +195,8 @@ impl SecretKeyRef {
     }
 }
 
-/// Validates access modes. An empty list becomes `ReadWriteOnce`, because the operator sets no default for a storage
-/// without a schedule (docs/operator.md 12.17).
+/// Validates access modes. An empty list becomes `ReadWriteOnce`, because the operator sets no
+/// default for a storage without a schedule (docs/operator.md 12.17).
 pub fn parse_access_modes(modes: &[String]) -> Result<Vec<String>, Failure> {
     const KNOWN: [&str; 3] = ["ReadWriteOnce", "ReadWriteMany", "ReadWriteOncePod"];
     if modes.is_empty() {

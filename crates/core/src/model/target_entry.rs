@@ -1,4 +1,5 @@
-//! A target as the user defines it in `leeward.yaml` or with flags, and its validation into a [`Target`].
+//! A target as the user defines it in `leeward.yaml` or with flags, and its validation into a
+//! [`Target`].
 //!
 //! Errors name the offending field, and never repeat a password from the endpoint URL.
 
@@ -45,7 +46,8 @@ pub struct TargetEntry {
     pub prefix: Option<String>,
     /// S3: region.
     pub region: Option<String>,
-    /// S3: Secret with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`; naming it declares that it exists.
+    /// S3: Secret with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`; naming it declares that it
+    /// exists.
     pub credentials_secret: Option<String>,
     /// S3: where the CA certificate is, for a private CA (operator 1.19 and newer).
     pub ca: Option<CaEntry>,
@@ -93,7 +95,8 @@ pub enum TargetSyntax {
 }
 
 impl TargetSyntax {
-    /// Returns the field name as the user has to type it before a value: `storageClass:` or `--storage-class`.
+    /// Returns the field name as the user has to type it before a value: `storageClass:` or
+    /// `--storage-class`.
     fn spell(self, field: &str) -> String {
         match self {
             Self::Fields => format!("{field}:"),
@@ -129,7 +132,8 @@ impl TargetEntry {
             .map(|url| canonical_endpoint_in_region(url, self.region.as_deref()))
     }
 
-    /// Validates the entry. Fails if a field is missing, invalid or meant for the other type of target.
+    /// Validates the entry. Fails if a field is missing, invalid or meant for the other type of
+    /// target.
     pub fn to_target(&self, name: &str, syntax: TargetSyntax) -> Result<Target, Failure> {
         let target = self
             .reject_fields_of_other_type()
@@ -240,7 +244,8 @@ fn parse_endpoint(text: &str) -> Result<Endpoint, Failure> {
     })
 }
 
-/// Parses a size of at least 1 MiB. A smaller one usually lacks its unit, which Kubernetes reads as bytes.
+/// Parses a size of at least 1 MiB. A smaller one usually lacks its unit, which Kubernetes reads as
+/// bytes.
 fn parse_volume_size(field: &str, text: &str, syntax: TargetSyntax) -> Result<Quantity, Failure> {
     let lacks_unit = !text.is_empty() && text.chars().all(|c| c.is_ascii_digit());
     let example = if lacks_unit {

@@ -1,7 +1,8 @@
-//! Operator versions, and the fields and behaviour that differ between them (docs/operator.md 12.22).
+//! Operator versions, and the fields and behaviour that differ between them (docs/operator.md
+//! 12.22).
 //!
-//! Two versions matter for a cluster. The operator's version decides which fields the CRD has. The cluster's
-//! `spec.crVersion` decides how scripts and labels behave.
+//! Two versions matter for a cluster. The operator's version decides which fields the CRD has. The
+//! cluster's `spec.crVersion` decides how scripts and labels behave.
 
 use std::fmt;
 
@@ -134,11 +135,14 @@ pub enum Quirk {
     TakesLease,
     /// A gap in the binlogs writes a marker beside the newest backup, which fails on volumes.
     MarksGaps,
-    /// The operator can run backups in a sidecar of the database pods, which cannot write to volumes.
+    /// The operator can run backups in a sidecar of the database pods, which cannot write to
+    /// volumes.
     HasSidecar,
-    /// The binlog collector does not check its storage at startup, so it keeps running when the storage is down.
+    /// The binlog collector does not check its storage at startup, so it keeps running when the
+    /// storage is down.
     CollectorSkipsStorageCheck,
-    /// `pitr.timeBetweenUploads` is also the time limit of an upload. Later versions use `timeoutSeconds`.
+    /// `pitr.timeBetweenUploads` is also the time limit of an upload. Later versions use
+    /// `timeoutSeconds`.
     UploadIntervalIsTimeout,
     /// The backup scripts sign requests for `us-west-2` if a storage has no region.
     AssumesRegion,
@@ -258,7 +262,8 @@ impl VersionRules {
         (self.operator.major, self.operator.minor) > (NEWEST.major, NEWEST.minor)
     }
 
-    /// Returns whether the CRD has a field. An unknown field is either dropped or makes the whole apply fail.
+    /// Returns whether the CRD has a field. An unknown field is either dropped or makes the whole
+    /// apply fail.
     pub fn crd_has_field(&self, field: &str) -> bool {
         find_newer_field(field).is_none_or(|since| self.operator.minor >= since.operator)
     }
@@ -289,8 +294,8 @@ impl VersionRules {
         }
     }
 
-    /// Returns whether retention deletes anything: operators from 1.16 on look for labels that older clusters do not give
-    /// their Backups.
+    /// Returns whether retention deletes anything: operators from 1.16 on look for labels that
+    /// older clusters do not give their Backups.
     pub fn prunes(&self) -> bool {
         self.has(Quirk::PrunesByLegacyLabels) || self.cr.minor >= 16
     }

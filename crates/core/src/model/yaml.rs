@@ -1,7 +1,8 @@
-//! Parses YAML into JSON values, with limits on size, alias expansion and nesting for untrusted input.
+//! Parses YAML into JSON values, with limits on size, alias expansion and nesting for untrusted
+//! input.
 //!
-//! This is the only module that uses `serde_yaml`, and only for reading. Its serializer omits quotes around strings that
-//! other parsers would read as numbers or booleans.
+//! This is the only module that uses `serde_yaml`, and only for reading. Its serializer omits
+//! quotes around strings that other parsers would read as numbers or booleans.
 
 mod limits;
 
@@ -14,7 +15,8 @@ use serde_json::Value;
 
 use crate::failure::{Failure, refused};
 
-/// The size limit for a stream of manifests. The parsed values take about a hundred times as much memory.
+/// The size limit for a stream of manifests. The parsed values take about a hundred times as much
+/// memory.
 const MAX_MANIFEST_BYTES: usize = 4 << 20;
 /// The size limit for leeward's own files, such as `leeward.yaml`.
 pub const MAX_CONFIG_BYTES: usize = 1 << 20;
@@ -22,7 +24,8 @@ pub const MAX_CONFIG_BYTES: usize = 1 << 20;
 /// estimate is the worst case.
 const MAX_ESTIMATED_EXPANSION: usize = 16 * limits::MAX_ALIAS_EXPANSION;
 
-/// Parses the non-empty documents of a stream. Fails on invalid YAML, duplicate keys and input over the limits.
+/// Parses the non-empty documents of a stream. Fails on invalid YAML, duplicate keys and input over
+/// the limits.
 pub fn parse_documents(text: &str) -> Result<Vec<Value>, Failure> {
     let text = strip_bom(text);
     check_limits(text, MAX_MANIFEST_BYTES)?;
@@ -41,8 +44,8 @@ pub fn parse_documents(text: &str) -> Result<Vec<Value>, Failure> {
     Ok(values)
 }
 
-/// Parses the output of `kubectl get -o yaml`. If it is too large to parse at once, its list items are parsed
-/// separately, and the limits apply to each item.
+/// Parses the output of `kubectl get -o yaml`. If it is too large to parse at once, its list items
+/// are parsed separately, and the limits apply to each item.
 pub fn parse_kubectl_output(text: &str) -> Result<Vec<Value>, Failure> {
     static BOUNDARIES: LazyLock<[Regex; 4]> = LazyLock::new(|| {
         let document_start = r"(?m)^---(?:\s|$)";
@@ -97,10 +100,12 @@ pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Failure> {
     check_limits(text, MAX_CONFIG_BYTES)?;
     let to_failure = |error| syntax_failure(text, &error);
 
-    // Parsing into a plain value detects duplicate keys, which a typed map would silently overwrite.
+    // Parsing into a plain value detects duplicate keys, which a typed map would silently
+    // overwrite.
     let mut value: serde_yaml::Value = serde_yaml::from_str(text).map_err(to_failure)?;
 
-    // Deserialize from the text unless it has merge keys, because errors from a value have no line numbers.
+    // Deserialize from the text unless it has merge keys, because errors from a value have no line
+    // numbers.
     if !text.contains("<<") {
         return serde_yaml::from_str(text).map_err(to_failure);
     }

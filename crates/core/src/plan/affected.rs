@@ -1,4 +1,5 @@
-//! Finds the storages of a cluster that an incident affects. By default, these are all storages on the failed endpoint.
+//! Finds the storages of a cluster that an incident affects. By default, these are all storages on
+//! the failed endpoint.
 
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
@@ -29,7 +30,8 @@ pub fn storage_endpoint(cluster: &Cluster, storage: &str) -> Option<String> {
     cluster.backup.storages.get(storage).map(Storage::endpoint)
 }
 
-/// Returns the affected storages. Refuses if they are unused, or if binlogs would stay behind on their endpoint.
+/// Returns the affected storages. Refuses if they are unused, or if binlogs would stay behind on
+/// their endpoint.
 pub(super) fn find_affected(
     request: &StageRequest,
     subject: &PlanSubject,

@@ -1,4 +1,5 @@
-//! Finds the storage for a cluster's binlogs, even while an earlier incident has paused point-in-time recovery (PITR).
+//! Finds the storage for a cluster's binlogs, even while an earlier incident has paused
+//! point-in-time recovery (PITR).
 //!
 //! A new incident takes over such a pause. Otherwise, nothing would turn PITR on again.
 
@@ -17,7 +18,8 @@ enum CollectorState {
     Enabled,
     /// An earlier incident paused PITR, and its stage `resume` has not turned it on again yet.
     AwaitingResume,
-    /// An earlier incident moved backups to volumes, which is unsafe with PITR on (docs/operator.md 12.12).
+    /// An earlier incident moved backups to volumes, which is unsafe with PITR on (docs/operator.md
+    /// 12.12).
     PausedForBuffer,
 }
 
@@ -52,13 +54,15 @@ impl<'a> BinlogDestination<'a> {
         self.state == CollectorState::Enabled
     }
 
-    /// Returns whether a failover has to move the binlogs: their storage is affected, or a buffer has paused them.
+    /// Returns whether a failover has to move the binlogs: their storage is affected, or a buffer
+    /// has paused them.
     pub(super) fn must_move(&self, affected: &AffectedSet) -> bool {
         affected.contains(self.storage) || self.state == CollectorState::PausedForBuffer
     }
 }
 
-/// Returns whether the incident paused PITR and left it pointing at `storage`. A buffer keeps the original storage.
+/// Returns whether the incident paused PITR and left it pointing at `storage`. A buffer keeps the
+/// original storage.
 fn has_paused_pitr(incident: &Incident, storage: &str) -> bool {
     let destination = if incident.action == Action::Buffer {
         &incident.pitr.original_storage

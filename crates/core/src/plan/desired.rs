@@ -1,4 +1,5 @@
-//! The state that a cluster should have after a stage. The stages compute it, and the guards check it.
+//! The state that a cluster should have after a stage. The stages compute it, and the guards check
+//! it.
 
 use serde_json::Value;
 
@@ -19,7 +20,8 @@ pub(super) struct DesiredState {
     pub changes: Vec<BackupChange>,
 }
 
-/// A backup spec that is being edited, with the details that `incident.yaml` records about the edits.
+/// A backup spec that is being edited, with the details that `incident.yaml` records about the
+/// edits.
 #[derive(Debug, Clone)]
 pub(super) struct BackupDraft {
     /// The raw `spec.backup`.

@@ -11,7 +11,8 @@ use crate::suggestion::{Subcommand, SuggestedCommand};
 
 /// Returns a schedule that the incident moved, and that writes to the old storage again.
 ///
-/// `history` has the incidents of the cluster. One of them may have moved the schedule back on purpose.
+/// `history` has the incidents of the cluster. One of them may have moved the schedule back on
+/// purpose.
 pub fn find_returned_schedule<'a>(
     incident: &Incident,
     backup: &'a BackupSpec,

@@ -43,7 +43,8 @@ pub(super) fn move_to_target(
         .filter(|schedule| affected.contains(&schedule.storage))
         .collect();
 
-    // Backups that start in the same second overwrite each other if they share a location (docs/operator.md 12.2).
+    // Backups that start in the same second overwrite each other if they share a location
+    // (docs/operator.md 12.2).
     let needs_separate_storages =
         cluster_target.supports_subfolders() && can_any_coincide(&moved, subject, target.name());
     for schedule in &moved {
@@ -91,7 +92,8 @@ fn refuse_same_endpoint(
         .hint("choose a target on another endpoint"))
 }
 
-/// Returns whether a moved schedule can start in the same minute as another one, or as a schedule already on `storage`.
+/// Returns whether a moved schedule can start in the same minute as another one, or as a schedule
+/// already on `storage`.
 fn can_any_coincide(moved: &[&Schedule], subject: &PlanSubject, storage: &str) -> bool {
     let existing: Vec<&Schedule> = subject
         .without_overlay
@@ -158,7 +160,8 @@ fn is_equivalent(first: &Storage, second: &Storage) -> bool {
 
 /// Points a schedule at `storage`, renames it and makes its retention explicit.
 ///
-/// In a planned move, the schedule keeps its name and retention, so that its old backups are pruned one by one.
+/// In a planned move, the schedule keeps its name and retention, so that its old backups are pruned
+/// one by one.
 fn move_schedule(
     request: &StageRequest,
     subject: &PlanSubject,
@@ -213,7 +216,8 @@ fn move_schedule(
     Ok(())
 }
 
-/// Pauses point-in-time recovery and points it at the target if the binlogs must move. A buffer only pauses it.
+/// Pauses point-in-time recovery and points it at the target if the binlogs must move. A buffer
+/// only pauses it.
 fn move_pitr(
     request: &StageRequest,
     subject: &PlanSubject,

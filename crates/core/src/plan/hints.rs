@@ -3,7 +3,8 @@
 use crate::model::incident::{Action, Incident, IncidentCluster, Stage};
 use crate::suggestion::{ArgumentValue, Subcommand, SuggestedCommand, placeholder};
 
-/// Returns the command that proposes stage protect of an incident again. The incident records its storage and target.
+/// Returns the command that proposes stage protect of an incident again. The incident records its
+/// storage and target.
 pub fn protect_command(incident: &Incident) -> SuggestedCommand {
     // For a key rotation, `to.target` is the new Secret, or empty if the Secret keeps its name.
     let has_new_secret = incident.action == Action::Rotate && !incident.to.target.is_empty();
@@ -17,7 +18,8 @@ pub fn protect_command(incident: &Incident) -> SuggestedCommand {
         )
 }
 
-/// Returns the command that proposes the current stage of an incident again, which restores its overlay.
+/// Returns the command that proposes the current stage of an incident again, which restores its
+/// overlay.
 pub fn repair_command(incident: &Incident) -> SuggestedCommand {
     if incident.stage == Stage::Protect {
         return protect_command(incident);

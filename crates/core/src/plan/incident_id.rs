@@ -20,7 +20,8 @@ pub fn find_open_incident<'a>(
     matching.max_by(|a, b| a.opened_at.cmp(&b.opened_at))
 }
 
-/// Returns `<storage>-<MMDD>` for the UTC date, shortened to fit. If that is taken, `-2`, `-3` and so on is appended.
+/// Returns `<storage>-<MMDD>` for the UTC date, shortened to fit. If that is taken, `-2`, `-3` and
+/// so on is appended.
 pub fn generate_incident_id(
     storage: &str,
     now: Timestamp,

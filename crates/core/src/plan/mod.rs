@@ -1,7 +1,8 @@
 //! Plans one stage of an incident for a set of clusters, which all go into one commit.
 //!
-//! For each cluster, `stage` computes the desired backup spec, `changes` lists the differences, and `guard` checks that
-//! they are safe. A plan is about values only: [`crate::render`] turns it into files.
+//! For each cluster, `stage` computes the desired backup spec, `changes` lists the differences, and
+//! `guard` checks that they are safe. A plan is about values only: [`crate::render`] turns it into
+//! files.
 //!
 //! "The base" is the Git revision that the change will be merged into. It can already have an
 //! earlier stage of the incident. "The overlay" is the kustomize patch that holds all of the
@@ -65,7 +66,8 @@ pub struct ClusterPlan {
     pub state: Option<IncidentState>,
     /// All changes of the overlay, in the order of its patch.
     pub changes: Vec<BackupChange>,
-    /// The changes that the merge causes. They differ from `changes` if the base has an earlier stage.
+    /// The changes that the merge causes. They differ from `changes` if the base has an earlier
+    /// stage.
     pub effect: Vec<BackupChange>,
     /// The backup spec after the merge.
     pub desired: BackupSpec,
@@ -111,7 +113,8 @@ impl Plan {
     }
 }
 
-/// Plans the requested stage for each subject. `others` are the repository's remaining clusters, for conflict checks.
+/// Plans the requested stage for each subject. `others` are the repository's remaining clusters,
+/// for conflict checks.
 pub fn plan(request: &StageRequest, subjects: Vec<PlanSubject>, others: &[Cluster]) -> Plan {
     let targets: Vec<Option<Target>> = subjects
         .iter()
@@ -123,8 +126,8 @@ pub fn plan(request: &StageRequest, subjects: Vec<PlanSubject>, others: &[Cluste
         .collect();
 
     if matches!(request.stage, Stage::Protect | Stage::Resume) {
-        // Warnings are about existing conflicts. They are irrelevant to a cluster that could not be planned, and to the
-        // first stage of a planned move, which only adds a storage.
+        // Warnings are about existing conflicts. They are irrelevant to a cluster that could not be
+        // planned, and to the first stage of a planned move, which only adds a storage.
         let only_adds_storage = request.action == Action::Move && request.stage == Stage::Protect;
         for PlanFinding {
             plan_index,
@@ -151,7 +154,8 @@ pub fn plan(request: &StageRequest, subjects: Vec<PlanSubject>, others: &[Cluste
     }
 }
 
-/// Plans one cluster. A refusal becomes a finding instead of an error, so that the other clusters are still reported.
+/// Plans one cluster. A refusal becomes a finding instead of an error, so that the other clusters
+/// are still reported.
 fn plan_cluster(request: &StageRequest, subject: PlanSubject) -> ClusterPlan {
     let desired = match stage::desired_state(request, &subject) {
         Ok(desired) => desired,

@@ -60,7 +60,8 @@ pub struct PlanSubject {
     pub target: Option<Target>,
     /// The names of all targets in `leeward.yaml`, for suggestions.
     pub target_names: Vec<String>,
-    /// The path of the work tree's `leeward.yaml`, if it defines the target and the base revision does not.
+    /// The path of the work tree's `leeward.yaml`, if it defines the target and the base revision
+    /// does not.
     pub local_config_path: Option<String>,
     pub rules: VersionRules,
     /// The Flux or Argo CD objects that deploy the root.

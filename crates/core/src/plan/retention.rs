@@ -1,7 +1,8 @@
 //! Sets the retention of moved schedules.
 //!
-//! Every field is written explicitly. The schedules are an atomic list, so a field that the API server fills with its
-//! default would show up as a permanent difference from Git (docs/operator.md 10).
+//! Every field is written explicitly. The schedules are an atomic list, so a field that the API
+//! server fills with its default would show up as a permanent difference from Git (docs/operator.md
+//! 10).
 
 use serde_json::{Map, Value, json};
 
@@ -40,7 +41,8 @@ pub(super) fn restore_after_buffer(schedule: &mut Map<String, Value>, history: &
     }
 }
 
-/// Writes the retention in the form that the operator supports. `requested` overrides the number of backups.
+/// Writes the retention in the form that the operator supports. `requested` overrides the number of
+/// backups.
 pub(super) fn set_retention(
     schedule: &mut Map<String, Value>,
     action: Action,
@@ -88,8 +90,8 @@ fn write_retention_block(
         return;
     };
 
-    // A buffer must delete from storage. From 1.19 on, its volumes have no owner reference, so nothing else removes them
-    // (docs/operator.md 3).
+    // A buffer must delete from storage. From 1.19 on, its volumes have no owner reference, so
+    // nothing else removes them (docs/operator.md 3).
     let delete = if action == Action::Buffer {
         Value::Bool(true)
     } else {
@@ -104,7 +106,8 @@ fn write_retention_block(
     schedule.remove("keep");
 }
 
-/// Warns that old backups are pruned again after a failback, because the schedules get their original names back.
+/// Warns that old backups are pruned again after a failback, because the schedules get their
+/// original names back.
 pub(super) fn check_pruning_resumes(
     subject: &PlanSubject,
     desired: &DesiredState,

@@ -1,7 +1,8 @@
 //! Edits a backup spec for new access keys. The storage locations stay the same.
 //!
-//! If the Secret is updated in place, only the binlog collector has to restart, because backups read the Secret when they
-//! start (docs/operator.md 8). With a new Secret, point-in-time recovery (PITR) is paused until stage `resume`.
+//! If the Secret is updated in place, only the binlog collector has to restart, because backups
+//! read the Secret when they start (docs/operator.md 8). With a new Secret, point-in-time recovery
+//! (PITR) is paused until stage `resume`.
 
 use serde_json::{Value, json};
 

@@ -1,7 +1,7 @@
 //! Chooses new names for moved schedules.
 //!
-//! Retention counts backups by schedule name across all storages (docs/operator.md 5). Under its old name, a moved
-//! schedule would prune the backups on the failed storage.
+//! Retention counts backups by schedule name across all storages (docs/operator.md 5). Under its
+//! old name, a moved schedule would prune the backups on the failed storage.
 
 use crate::model::backup::BackupSpec;
 use crate::model::finding::Finding;
@@ -42,7 +42,8 @@ pub(super) fn shorten_name(name: &str, limit: usize) -> String {
     format!("{words}{checksum}")
 }
 
-/// Returns the names that existing backups can have: those of the current schedules and those in other incidents.
+/// Returns the names that existing backups can have: those of the current schedules and those in
+/// other incidents.
 fn used_names<'a>(backup: &'a BackupSpec, history: &'a [Incident]) -> Vec<&'a str> {
     let moved = history.iter().flat_map(|incident| &incident.schedules);
     let moved =
@@ -55,7 +56,8 @@ fn used_names<'a>(backup: &'a BackupSpec, history: &'a [Incident]) -> Vec<&'a st
         .collect()
 }
 
-/// Refuses a schedule that has never run because its name is too long. A shortened name would start it.
+/// Refuses a schedule that has never run because its name is too long. A shortened name would start
+/// it.
 pub(super) fn check_length(name: &str) -> Result<(), Finding> {
     if name.len() > SCHEDULE_NAME_MAX {
         let message = format!(

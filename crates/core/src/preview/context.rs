@@ -18,7 +18,8 @@ pub(crate) struct RootContext<'a> {
 }
 
 impl RootContext<'_> {
-    /// Returns whether the root creates the object's namespace, with a manifest or with `CreateNamespace=true`.
+    /// Returns whether the root creates the object's namespace, with a manifest or with
+    /// `CreateNamespace=true`.
     pub(crate) fn creates_namespace(&self, id: &ObjectId) -> bool {
         let is_namespace = |other: &ObjectId| {
             other.kind == "Namespace" && Some(&other.name) == id.namespace.as_ref()
@@ -27,7 +28,8 @@ impl RootContext<'_> {
             || self.controller.argo.has_option("CreateNamespace=true")
     }
 
-    /// Returns whether the root contains a CRD of the object's API group. Controllers apply CRDs first.
+    /// Returns whether the root contains a CRD of the object's API group. Controllers apply CRDs
+    /// first.
     pub(crate) fn creates_kind(&self, id: &ObjectId) -> bool {
         let suffix = format!(".{}", id.group);
         self.after
@@ -35,7 +37,8 @@ impl RootContext<'_> {
             .any(|other| other.kind == "CustomResourceDefinition" && other.name.ends_with(&suffix))
     }
 
-    /// Returns whether the root creates the object's namespace or CRD. A dry run of the object alone would miss those.
+    /// Returns whether the root creates the object's namespace or CRD. A dry run of the object
+    /// alone would miss those.
     pub(crate) fn creates_prerequisite(&self, id: &ObjectId) -> bool {
         self.creates_namespace(id) || self.creates_kind(id)
     }

@@ -72,7 +72,8 @@ pub(crate) fn find_reading<'a>(live: &'a LiveData, id: &ObjectId) -> Option<&'a 
             .map(|(_, reading)| reading)
     };
 
-    // If Git leaves the namespace to the controller, the result may be stored under an ID without one.
+    // If Git leaves the namespace to the controller, the result may be stored under an ID without
+    // one.
     let id_without_namespace = ObjectId {
         namespace: None,
         ..id.clone()

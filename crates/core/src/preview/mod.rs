@@ -1,7 +1,8 @@
 //! Predicts how Flux or Argo CD will change a cluster when a change in Git is merged.
 //!
-//! A *root* is a folder that a controller deploys. The *base* and *head* commits are the states of Git before and after
-//! the change. For each object in a root, the preview reports three separate differences:
+//! A *root* is a folder that a controller deploys. The *base* and *head* commits are the states of
+//! Git before and after the change. For each object in a root, the preview reports three separate
+//! differences:
 //!
 //! | Difference | From | To |
 //! |---|---|---|

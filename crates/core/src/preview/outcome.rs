@@ -1,4 +1,5 @@
-//! The result of a preview. These types are serialized as JSON output, so their field names must stay stable.
+//! The result of a preview. These types are serialized as JSON output, so their field names must
+//! stay stable.
 
 use serde::Serialize;
 use serde_json::Value;
@@ -46,7 +47,8 @@ pub struct FieldChange {
     /// The value after; `None` where there is none. Masked where it could be a secret.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub after: Option<Value>,
-    /// For drift: who wrote the live value and when, from `managedFields`: `kubectl-edit, 2026-11-20`.
+    /// For drift: who wrote the live value and when, from `managedFields`:
+    /// `kubectl-edit, 2026-11-20`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub by: Option<String>,
 }
@@ -67,13 +69,15 @@ pub struct ObjectPreview {
     /// The object's ID, with its namespace resolved.
     pub id: ObjectId,
     pub action: ObjectAction,
-    /// Why the action is unknown, or an error that did not prevent the prediction, such as a failed dry run.
+    /// Why the action is unknown, or an error that did not prevent the prediction, such as a failed
+    /// dry run.
     #[serde(rename = "trouble")]
     pub error: Option<RequestError>,
     pub basis: Basis,
     /// Changes from the base commit to the head commit.
     pub intended: Vec<FieldChange>,
-    /// Changes from the base commit to the live object, except defaults and fields that operators add.
+    /// Changes from the base commit to the live object, except defaults and fields that operators
+    /// add.
     pub drift: Vec<FieldChange>,
     /// Changes to the live object when the controller applies the head commit.
     pub effective: Vec<FieldChange>,
@@ -133,12 +137,14 @@ pub struct RootPreview {
     /// How the controller was identified, for display.
     #[serde(rename = "why")]
     pub detection_reason: String,
-    /// The Kustomization or Application that deploys the root, such as `Kustomization flux-system/pxc`.
+    /// The Kustomization or Application that deploys the root, such as
+    /// `Kustomization flux-system/pxc`.
     pub owner: Option<String>,
     /// Why the live owner, or a related object such as its source or project, was not read.
     #[serde(rename = "trouble")]
     pub read_error: Option<RequestError>,
-    /// Notes and warnings about the whole root, such as a suspended owner or settings that leeward does not evaluate.
+    /// Notes and warnings about the whole root, such as a suspended owner or settings that leeward
+    /// does not evaluate.
     pub findings: Vec<Finding>,
     /// The objects of both commits, and those that remain only in the controller's inventory.
     pub objects: Vec<ObjectPreview>,

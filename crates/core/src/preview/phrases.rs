@@ -1,8 +1,9 @@
 //! Fixed phrases of preview messages that are exempt from redaction.
 //!
-//! Every finished message is searched for known secrets. If a password is a common word such as "change", redacting it
-//! in "will not change" would garble the warning and give the password away. Matches that lie entirely inside one of
-//! these phrases are therefore kept. A phrase must not contain any name or value from the user's objects.
+//! Every finished message is searched for known secrets. If a password is a common word such as
+//! "change", redacting it in "will not change" would garble the warning and give the password away.
+//! Matches that lie entirely inside one of these phrases are therefore kept. A phrase must not
+//! contain any name or value from the user's objects.
 
 /// Defines a constant for each phrase, and `ALL`, which lists them.
 macro_rules! phrases {

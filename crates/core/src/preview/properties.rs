@@ -1,8 +1,9 @@
-//! Property tests of the preview's guarantees: no change gives an empty preview, unread objects are never reported as
-//! unchanged, and no secret appears in the result.
+//! Property tests of the preview's guarantees: no change gives an empty preview, unread objects are
+//! never reported as unchanged, and no secret appears in the result.
 //!
 //! Most tests run once for each apply method of Flux and Argo CD. `owner(method)` is the
-//! Kustomization or Application, and `applied` turns a manifest into the live object that it creates.
+//! Kustomization or Application, and `applied` turns a manifest into the live object that it
+//! creates.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +35,8 @@ fn any_value() -> impl Strategy<Value = Value> {
     ];
 
     leaf.prop_recursive(3, 20, 4, |inner| {
-        // Maps are never empty: an emptied map becomes null on the first apply and empty on the second.
+        // Maps are never empty: an emptied map becomes null on the first apply and empty on the
+        // second.
         prop::collection::btree_map("[a-d]", inner, 1..4)
             .prop_map(|map| Value::Object(map.into_iter().collect()))
     })
@@ -97,7 +99,8 @@ fn predict_apply(controller: &RootController, manifest: &Value, live: &Value) ->
     prediction::predict(&input).value
 }
 
-/// Updates `managedFields` and the last-applied annotation as a real apply would. Flux also replaces kubectl's entries.
+/// Updates `managedFields` and the last-applied annotation as a real apply would. Flux also
+/// replaces kubectl's entries.
 fn record_apply(method: ApplyMethod, manifest: &Value, mut after: Value) -> Value {
     let fresh = applied(manifest, method);
     let is_replaced = |entry: &Value| {
@@ -142,8 +145,9 @@ fn has_finding(preview: &RootPreview, id: &str) -> bool {
     preview.findings.iter().any(|finding| finding.id == id)
 }
 
-/// Previews a secret that changes from `old` to `new` in Git and was set to `manual` in the cluster.
-/// Returns the debug and JSON output, once with a readable owner and once with a read error.
+/// Previews a secret that changes from `old` to `new` in Git and was set to `manual` in the
+/// cluster. Returns the debug and JSON output, once with a readable owner and once with a read
+/// error.
 fn outputs_for_secret_change(
     [old, new, manual]: [&str; 3],
     method: ApplyMethod,
@@ -410,7 +414,8 @@ fn distinguishes_an_absent_owner_from_an_unread_one() {
     );
 }
 
-/// Returns objects that contain `secret` as Secret data, in a template and in an environment variable.
+/// Returns objects that contain `secret` as Secret data, in a template and in an environment
+/// variable.
 fn secret_objects(secret: &str) -> Vec<Value> {
     let manifest = |kind: &str, version: &str| json!({"apiVersion": version, "kind": kind, "metadata": {"name": "x", "namespace": "pxc"}});
     let with = |mut value: Value, parts: BTreeMap<&str, Value>| {

@@ -1,7 +1,7 @@
 //! Removes secrets from a preview, as its last step.
 //!
-//! The values of Secrets are replaced entirely. All other values and messages are searched for the secrets that any
-//! object in the run contains.
+//! The values of Secrets are replaced entirely. All other values and messages are searched for the
+//! secrets that any object in the run contains.
 
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use serde_json::Value;
@@ -54,7 +54,8 @@ impl PreviewRedactor {
         self.redact_messages(object.texts_mut());
     }
 
-    /// Redacts a change. If both sides then look the same, they are labelled `(before)` and `(after)`.
+    /// Redacts a change. If both sides then look the same, they are labelled `(before)` and
+    /// `(after)`.
     pub(crate) fn redact_change(&self, id: &ObjectId, change: &mut FieldChange) {
         let is_secret = is_secret_field(id, &change.pointer);
         let is_changed = change.before != change.after;

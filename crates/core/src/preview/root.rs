@@ -133,7 +133,8 @@ pub fn preview_among(
     }
 }
 
-/// Returns the objects to read for a preview: those in Git, and those that remain only in Flux's inventory.
+/// Returns the objects to read for a preview: those in Git, and those that remain only in Flux's
+/// inventory.
 pub fn objects_to_read(root_change: &RootChange, controller: &RootController) -> Vec<ObjectId> {
     let in_git: Vec<ObjectId> = pair_manifests(root_change)
         .iter()
@@ -145,7 +146,8 @@ pub fn objects_to_read(root_change: &RootChange, controller: &RootController) ->
     in_git.into_iter().chain(stale_objects).collect()
 }
 
-/// Returns the objects that the controller sends for the head commit, without hooks and excluded objects.
+/// Returns the objects that the controller sends for the head commit, without hooks and excluded
+/// objects.
 pub fn objects_to_dry_run(
     root_change: &RootChange,
     controller: &RootController,
@@ -199,7 +201,8 @@ fn root_findings(
     findings
 }
 
-/// Warns if the controller will not apply the merge automatically. `is_emptied` means that the root has no objects left.
+/// Warns if the controller will not apply the merge automatically. `is_emptied` means that the root
+/// has no objects left.
 fn paused_finding(controller: &RootController, is_emptied: bool) -> Option<Finding> {
     let owner = controller
         .owner

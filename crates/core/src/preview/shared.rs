@@ -26,7 +26,8 @@ pub(crate) struct ControlledRoot<'a> {
 /// The data that all roots of a preview share.
 pub struct SharedPreviewData<'a> {
     schemas: BTreeMap<SchemaKey, KindSchema>,
-    /// Knows the secrets of all roots, because an object in one root can repeat a secret from another.
+    /// Knows the secrets of all roots, because an object in one root can repeat a secret from
+    /// another.
     pub(crate) redactor: PreviewRedactor,
     pub(crate) roots: Vec<ControlledRoot<'a>>,
 }

@@ -59,7 +59,8 @@ fn effective(object: &ObjectPreview) -> Vec<String> {
         .collect()
 }
 
-/// Edits a live object with `change`, and returns the effects of applying the unchanged manifest again.
+/// Edits a live object with `change`, and returns the effects of applying the unchanged manifest
+/// again.
 fn reapply_after(method: ApplyMethod, change: impl Fn(Value) -> Value) -> Vec<String> {
     let manifest = cluster(3, &json!({"a": {"type": "s3"}}));
     let object = change(applied(&manifest, method));

@@ -1,6 +1,7 @@
 //! Generates the commands that update the key behind an `ExternalSecret`.
 //!
-//! They write each field to the store entry from which External Secrets Operator reads it, and then trigger a refresh.
+//! They write each field to the store entry from which External Secrets Operator reads it, and then
+//! trigger a refresh.
 //!
 //! The key is an S3 credential with two or three fields. An `Err(String)` tells the user why there
 //! is no command.
@@ -56,8 +57,8 @@ pub(super) fn update(
     Ok(steps)
 }
 
-/// Returns a string that is equal for two `ExternalSecret` objects if they read the secret access key
-/// from the same store entry.
+/// Returns a string that is equal for two `ExternalSecret` objects if they read the secret access
+/// key from the same store entry.
 ///
 /// The write command serves as that string, because it contains the entry's full address. If there
 /// is no such command, the store and the references are compared as they are written.
@@ -157,7 +158,8 @@ fn find_data<'a>(spec: &'a Value, name: &str) -> Option<&'a Value> {
         .rfind(|entry| entry["secretKey"] == name)
 }
 
-/// Returns the name of the fetched value that a template copies to a field, or `None` if it does more than copy.
+/// Returns the name of the fetched value that a template copies to a field, or `None` if it does
+/// more than copy.
 fn resolve_template<'a>(template: &'a Value, field: &'a str) -> Option<&'a str> {
     if template.get("templateFrom").is_some() {
         return None;
@@ -201,7 +203,8 @@ fn refresh_command(request: &DeliveryRequest<'_>, external: &Object) -> Result<S
 
 /// Returns the setting that keeps the operator from updating the Secret.
 fn find_refresh_blocker(spec: &Value) -> Option<&'static str> {
-    // An interval such as `0` or `0h0m` has no other digit than 0. A `$` variable may have any value.
+    // An interval such as `0` or `0h0m` has no other digit than 0. A `$` variable may have any
+    // value.
     let is_zero = |interval: &Value| {
         !interval
             .to_string()

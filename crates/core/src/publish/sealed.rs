@@ -41,9 +41,9 @@ pub(super) fn update(
         .map(|scope| format!(" --scope {scope}"))
         .unwrap_or_default();
 
-    // `--merge-into` drops the file's other objects. It also binds the value to the name and namespace
-    // in the file, so it may not decrypt if the build changes them, unless the scope is cluster-wide.
-    // In these cases, print the sealed values for the user to copy.
+    // `--merge-into` drops the file's other objects. It also binds the value to the name and
+    // namespace in the file, so it may not decrypt if the build changes them, unless the scope is
+    // cluster-wide. In these cases, print the sealed values for the user to copy.
     let is_renamed_by_build = written.id.name != deployed.id.name
         || written
             .id
@@ -94,7 +94,8 @@ fn seal(
         ))
     };
 
-    // A certificate in the repository's top folder may belong to any site, so prefer asking the site's controller.
+    // A certificate in the repository's top folder may belong to any site, so prefer asking the
+    // site's controller.
     let is_in_top_folder = |file: &RepoPath| !file.as_str().contains('/');
     let certificate = match &request.sealing.certificate {
         Some(file) if has_context && is_in_top_folder(file) => None,

@@ -1,6 +1,7 @@
 //! Generates the `sops` commands that store a key in an encrypted file.
 //!
-//! Recipients and rules come from the file's own metadata, because `.sops.yaml` may be missing or differ.
+//! Recipients and rules come from the file's own metadata, because `.sops.yaml` may be missing or
+//! differ.
 
 use regex::Regex;
 use serde_json::Value;
@@ -32,7 +33,8 @@ pub(super) fn is_encrypted(secret: &Object) -> bool {
         && values.all(|value| value.as_str().is_some_and(|text| text.starts_with("ENC[")))
 }
 
-/// Replaces the whole file if nothing is lost that way, because that needs no private key. Otherwise sets each value.
+/// Replaces the whole file if nothing is lost that way, because that needs no private key.
+/// Otherwise sets each value.
 ///
 /// A file that the build merges with another manifest is never replaced.
 pub(super) fn update_manifest(
@@ -133,8 +135,8 @@ fn set_values(
             None => continue,
         };
 
-        // sops addresses a value as `["section"]["field"]`, and a dotenv file has no sections. It reads
-        // the value as JSON, so `sed` wraps it in double quotes.
+        // sops addresses a value as `["section"]["field"]`, and a dotenv file has no sections. It
+        // reads the value as JSON, so `sed` wraps it in double quotes.
         let (section_path, encode_pipe) = match section {
             _ if format == SopsFormat::Dotenv => ("", ""),
             "data" => (r#"["data"]"#, r" | base64 | tr -d '\n'"),
@@ -153,7 +155,8 @@ fn set_values(
     .with_note("needs sops 3.11 and a key that decrypts the file")
 }
 
-/// Returns the command that encrypts the output of `kubectl create secret` like `secret`, if flags can express that.
+/// Returns the command that encrypts the output of `kubectl create secret` like `secret`, if flags
+/// can express that.
 fn encrypt_command(file: &RepoPath, secret: &Object) -> Option<String> {
     let metadata = &secret.value["sops"];
     let is_unset = |value: &Value| value.is_null() || value.as_array().is_some_and(Vec::is_empty);

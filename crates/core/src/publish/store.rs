@@ -1,4 +1,5 @@
-//! Commands that write one value to a secret store, at the address from which External Secrets reads it.
+//! Commands that write one value to a secret store, at the address from which External Secrets
+//! reads it.
 
 use std::fmt;
 
@@ -106,7 +107,8 @@ fn looks_like_service(server: &Endpoint) -> bool {
     )
 }
 
-/// Returns the mount and the path below it. External Secrets accepts a key with or without `MOUNT/` and `MOUNT/data/`.
+/// Returns the mount and the path below it. External Secrets accepts a key with or without `MOUNT/`
+/// and `MOUNT/data/`.
 fn split_vault_key<'a>(mount: Option<&'a str>, key: &'a str) -> Option<(&'a str, &'a str)> {
     let (mount, path) = match mount {
         Some(mount) => {

@@ -1,4 +1,5 @@
-//! Encodes secrets and decodes text, so that a secret is also found when it is escaped, URL-encoded or in base64.
+//! Encodes secrets and decodes text, so that a secret is also found when it is escaped, URL-encoded
+//! or in base64.
 
 use std::iter::once;
 
@@ -9,7 +10,8 @@ use serde_json::Value;
 use super::MIN_SECRET_LENGTH;
 use crate::model::percent;
 
-/// The most layers of encoding to remove. Layers add up when, for example, a URL is a parameter of another URL.
+/// The most layers of encoding to remove. Layers add up when, for example, a URL is a parameter of
+/// another URL.
 const MAX_LAYERS: usize = 3;
 /// JSON and HTML escapes of the characters that are common in access keys.
 const ESCAPES: [(&str, &str); 12] = [
@@ -27,7 +29,8 @@ const ESCAPES: [(&str, &str); 12] = [
     ("&amp;", "&"),
 ];
 
-/// Returns the forms in which a secret can appear: plain, escaped, split into lines, URL-encoded and in base64.
+/// Returns the forms in which a secret can appear: plain, escaped, split into lines, URL-encoded
+/// and in base64.
 pub(super) fn encodings(secret: &str) -> Vec<String> {
     let url_encoded = percent::encode_segment(secret);
     let base64 = STANDARD.encode(secret);
@@ -72,7 +75,8 @@ fn lowercase_percent_escapes(url_encoded: &str) -> String {
 
 /// Returns `text`, followed by the result of each decoding step.
 ///
-/// Intermediate results matter, because a secret can itself contain something that looks like an escape.
+/// Intermediate results matter, because a secret can itself contain something that looks like an
+/// escape.
 pub(super) fn decodings(text: &str) -> Vec<String> {
     let mut steps = vec![text.to_owned()];
     let mut current = text.to_owned();

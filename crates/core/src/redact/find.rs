@@ -1,7 +1,7 @@
 //! Finds all known secrets in a text in one pass, with an Aho-Corasick automaton.
 //!
-//! The author of a pull request controls both the text and the secrets, so time and memory must stay linear in the
-//! length of the text, however many matches overlap.
+//! The author of a pull request controls both the text and the secrets, so time and memory must
+//! stay linear in the length of the text, however many matches overlap.
 
 use std::ops::Range;
 
@@ -30,7 +30,8 @@ impl SecretFinder {
         let mut ranges: Vec<Range<usize>> = Vec::new();
 
         for mut found in self.longest_matches(text).filter(|found| !is_exempt(found)) {
-            // Matches arrive in the order of their ends, so a long one can absorb several earlier ones.
+            // Matches arrive in the order of their ends, so a long one can absorb several earlier
+            // ones.
             while let Some(last) = ranges.pop_if(|last| last.end > found.start) {
                 found.start = found.start.min(last.start);
             }
@@ -40,7 +41,8 @@ impl SecretFinder {
         ranges
     }
 
-    /// Returns the longest match that ends at each byte. Shorter matches with the same end lie inside it and add nothing.
+    /// Returns the longest match that ends at each byte. Shorter matches with the same end lie
+    /// inside it and add nothing.
     fn longest_matches(&self, text: &str) -> impl Iterator<Item = Range<usize>> {
         let Self(automaton) = self;
         let mut state = automaton

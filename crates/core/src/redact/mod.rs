@@ -1,7 +1,9 @@
-//! Removes secrets from everything that leeward outputs: reports, errors, saved evidence and pull requests.
+//! Removes secrets from everything that leeward outputs: reports, errors, saved evidence and pull
+//! requests.
 //!
-//! A [`Redactor`] holds the known secret values and finds them in various encodings. The [`mod@line`] module finds
-//! unknown secrets by pattern, for the output of other programs. When in doubt, text is redacted.
+//! A [`Redactor`] holds the known secret values and finds them in various encodings. The
+//! [`mod@line`] module finds unknown secrets by pattern, for the output of other programs. When in
+//! doubt, text is redacted.
 
 mod encoding;
 mod find;
@@ -24,7 +26,8 @@ pub use secrets::{FORGE_TOKENS, is_secret, is_sensitive_key, secret_values};
 
 /// The placeholder for a secret.
 pub const REDACTED: &str = "***";
-/// Secrets with fewer bytes than this only match a whole text, because they would occur in most sentences.
+/// Secrets with fewer bytes than this only match a whole text, because they would occur in most
+/// sentences.
 pub const MIN_SECRET_LENGTH: usize = 4;
 
 /// Replaces known secrets and the `user:password` part of URLs with [`REDACTED`].
@@ -89,8 +92,8 @@ impl Redactor {
         redact_lines(&self.replace_known(text, &[]))
     }
 
-    /// Redacts a message from another program, including anything that only looks like a credential.
-    /// The result is one line without control characters, truncated after `max_chars`.
+    /// Redacts a message from another program, including anything that only looks like a
+    /// credential. The result is one line without control characters, truncated after `max_chars`.
     pub fn external_message(&self, text: &str, max_chars: usize) -> String {
         // Use the most decoded form that contains a known secret, if there is one.
         let decoded = decodings(text)
@@ -104,7 +107,8 @@ impl Redactor {
         )
     }
 
-    /// Redacts a text and returns it as one line without control characters, truncated after `max_chars`.
+    /// Redacts a text and returns it as one line without control characters, truncated after
+    /// `max_chars`.
     pub fn single_line(&self, text: &str, max_chars: usize) -> String {
         let words: Vec<&str> = text
             .split(is_invisible)
@@ -135,8 +139,9 @@ impl Redactor {
         }
     }
 
-    /// Redacts the scalars of a YAML text, however they are quoted or wrapped, and keeps the rest of its formatting.
-    /// Returns an empty string for invalid YAML, which cannot be redacted reliably.
+    /// Redacts the scalars of a YAML text, however they are quoted or wrapped, and keeps the rest
+    /// of its formatting. Returns an empty string for invalid YAML, which cannot be redacted
+    /// reliably.
     pub fn redact_yaml(&self, text: &str) -> String {
         // The parser reports positions in characters, not bytes.
         let mut byte_offsets: Vec<usize> = text.char_indices().map(|(offset, _)| offset).collect();
@@ -215,12 +220,14 @@ impl std::fmt::Debug for Redactor {
     }
 }
 
-/// Redacts the `user:password` part of every URL in a text. For use where no secret values are known.
+/// Redacts the `user:password` part of every URL in a text. For use where no secret values are
+/// known.
 pub fn url_credentials(text: &str) -> String {
     Redactor::default().redact(text)
 }
 
-/// Returns whether a character is whitespace, a control character, or a zero-width or bidirectional formatting mark.
+/// Returns whether a character is whitespace, a control character, or a zero-width or bidirectional
+/// formatting mark.
 fn is_invisible(c: char) -> bool {
     c.is_whitespace()
         || c.is_control()

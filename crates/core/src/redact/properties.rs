@@ -40,7 +40,8 @@ proptest! {
         for form in ENCODINGS.iter().map(|encoding| encoding(&secret)).chain([secret.clone()]) {
             prop_assert!(!message.contains(&form), "{form} in {message}");
         }
-        // Only `external_message` handles double URL encoding (index 2) and the encodings from index 8 on.
+        // Only `external_message` handles double URL encoding (index 2) and the encodings from
+        // index 8 on.
         if encoding != 2 && encoding < 8 {
             let value = redactor.redact_json(&json!({"a": [text.as_str(), 1], text.as_str(): null}));
             prop_assert!(!redactor.redact(&text).contains(&secret) && !value.to_string().contains(&encoded));

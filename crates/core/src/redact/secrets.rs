@@ -1,6 +1,8 @@
-//! Heuristics that find plain-text secrets in Kubernetes objects, mostly by the names of fields, variables and options.
+//! Heuristics that find plain-text secrets in Kubernetes objects, mostly by the names of fields,
+//! variables and options.
 //!
-//! They favour false positives: a harmless value is merely redacted, but a missed secret is printed.
+//! They favour false positives: a harmless value is merely redacted, but a missed secret is
+//! printed.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -8,7 +10,8 @@ use serde_json::Value;
 
 use super::MIN_SECRET_LENGTH;
 
-/// Environment variables that hold a forge token. Among child processes only git needs them, for credential helpers.
+/// Environment variables that hold a forge token. Among child processes only git needs them, for
+/// credential helpers.
 pub const FORGE_TOKENS: [&str; 8] = [
     "GH_TOKEN",
     "GITHUB_TOKEN",
@@ -33,7 +36,8 @@ const VARIABLE_KEYWORDS: [&str; 8] = [
 /// Words in a normalized field name that make its value a secret.
 const FIELD_KEYWORDS: &str = "TOKEN PASS PWD SECRETKEY SECRETACCESSKEY ACCESSKEY PRIVATEKEY APIKEY CLIENTSECRET CREDENTIAL \
                          AUTHORIZATION BEARER";
-/// Suffixes of field names that refer to a secret or describe it, such as `secretName`, without holding it.
+/// Suffixes of field names that refer to a secret or describe it, such as `secretName`, without
+/// holding it.
 const REFERENCE_SUFFIXES: [&str; 9] = [
     "SECRET", "SECRETS", "NAME", "REF", "PATH", "FILE", "TYPE", "POLICY", "SECONDS",
 ];
@@ -50,15 +54,17 @@ pub fn is_sensitive_key(key: &str) -> bool {
     key.to_ascii_lowercase().contains("secret_") || has_field_keyword(&normalize_key(key))
 }
 
-/// Returns the possible secrets in an object: the data of Secrets and Secret templates, HTTP headers, credentials in
-/// endpoint URLs, and the values of variables, options and fields with a sensitive name.
+/// Returns the possible secrets in an object: the data of Secrets and Secret templates, HTTP
+/// headers, credentials in endpoint URLs, and the values of variables, options and fields with a
+/// sensitive name.
 pub fn secret_values(value: &Value) -> Vec<String> {
     let mut found = Vec::new();
     collect_from_value(value, &mut found);
     found
 }
 
-/// Collects the words of the strings below sensitive keys, or of all strings if `is_sensitive` is set.
+/// Collects the words of the strings below sensitive keys, or of all strings if `is_sensitive` is
+/// set.
 pub(super) fn collect_words(value: &Value, is_sensitive: bool, found: &mut Vec<String>) {
     match value {
         Value::String(text) if is_sensitive => {
@@ -109,8 +115,8 @@ fn collect_from_value(value: &Value, found: &mut Vec<String>) {
     }
 }
 
-/// Returns the `data` of a Secret, any `stringData`, and the `data` of templates such as that of an `ExternalSecret`.
-/// Outside a Secret, values with `{{` are template expressions and are skipped.
+/// Returns the `data` of a Secret, any `stringData`, and the `data` of templates such as that of an
+/// `ExternalSecret`. Outside a Secret, values with `{{` are template expressions and are skipped.
 fn secret_data(object: &Value) -> Vec<String> {
     let texts = |fields: &Value| -> Vec<String> {
         let fields = fields.as_object().into_iter().flatten();
@@ -142,7 +148,8 @@ fn secret_data(object: &Value) -> Vec<String> {
     found
 }
 
-/// Collects secrets from words of a command line: `--name=value`, `name=value`, and `--name value` in one item or two.
+/// Collects secrets from words of a command line: `--name=value`, `name=value`, and `--name value`
+/// in one item or two.
 fn collect_from_arguments(items: &[&str], found: &mut Vec<String>) {
     for (index, item) in items.iter().enumerate() {
         let ends_name = |c: char| c == '=' || (item.starts_with('-') && c.is_whitespace());
@@ -157,8 +164,8 @@ fn collect_from_arguments(items: &[&str], found: &mut Vec<String>) {
     }
 }
 
-/// Returns the value of an option with a sensitive name. For a header option, also returns the header's content,
-/// with and without a scheme such as `Bearer`.
+/// Returns the value of an option with a sensitive name. For a header option, also returns the
+/// header's content, with and without a scheme such as `Bearer`.
 fn option_secrets(name: &str, value: &str) -> Vec<String> {
     let is_header = name.to_ascii_uppercase().contains("HEADER") || name == "-H";
     let mut secrets: Vec<String> = variable_secret(name, value).into_iter().collect();
@@ -175,7 +182,8 @@ fn option_secrets(name: &str, value: &str) -> Vec<String> {
     secrets
 }
 
-/// Collects secrets inside a string: embedded JSON, bearer tokens, and options or settings in a script.
+/// Collects secrets inside a string: embedded JSON, bearer tokens, and options or settings in a
+/// script.
 fn collect_from_text(text: &str, found: &mut Vec<String>) {
     if text.starts_with(['{', '['])
         && let Ok(value) = serde_json::from_str::<Value>(text)

@@ -1,7 +1,9 @@
-//! Renders a shell script that copies backups to another storage with rclone and kubectl. The user runs it, not leeward.
+//! Renders a shell script that copies backups to another storage with rclone and kubectl. The user
+//! runs it, not leeward.
 //!
-//! The script copies the data first and the object that marks a backup as complete last. It then writes a manifest that
-//! restores the copy. It contains no access keys, but reads them when it runs.
+//! The script copies the data first and the object that marks a backup as complete last. It then
+//! writes a manifest that restores the copy. It contains no access keys, but reads them when it
+//! runs.
 
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -40,7 +42,8 @@ pub struct RcloneRemote {
     pub provider: &'static str,
     pub endpoint: String,
     pub region: String,
-    /// The Secret with the access keys. If empty, the script uses the credentials of its environment.
+    /// The Secret with the access keys. If empty, the script uses the credentials of its
+    /// environment.
     pub secret: String,
     /// A CA bundle to trust in addition to the system's.
     pub ca: Option<SecretKeyRef>,
@@ -81,8 +84,8 @@ pub struct Destinations {
     /// `BUCKET/PREFIX` that the script copies to.
     pub folder: String,
     pub manifest: String,
-    /// The folder that earlier releases of leeward copied to, which clusters with the same name share.
-    /// A copy there is reused if it equals the source.
+    /// The folder that earlier releases of leeward copied to, which clusters with the same name
+    /// share. A copy there is reused if it equals the source.
     pub legacy_folder: String,
     pub legacy_manifest: String,
 }

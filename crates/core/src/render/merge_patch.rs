@@ -2,8 +2,8 @@
 //! cluster's manifest.
 //!
 //! Nothing renders this patch again, so it must survive later edits of the manifest. It therefore
-//! uses no list index and tests no value.
-//! kustomize replaces a list of a custom resource as a whole, so a patch that moves one schedule lists all of them.
+//! uses no list index and tests no value. kustomize replaces a list of a custom resource as a
+//! whole, so a patch that moves one schedule lists all of them.
 
 use serde_json::{Value, json};
 
@@ -108,7 +108,8 @@ impl MergePatch {
         self.render_file(&operations.into(), cluster_name)
     }
 
-    /// Adds the patch to a file that [`Self::render`] wrote earlier. Returns `None` if its lines cannot be edited.
+    /// Adds the patch to a file that [`Self::render`] wrote earlier. Returns `None` if its lines
+    /// cannot be edited.
     pub fn extend_file(&self, file: &[u8], backup_source: &BackupSource) -> Option<Vec<u8>> {
         let mut file = YamlFile::parse(file)?;
         let [document] = file.documents() else {
@@ -143,7 +144,8 @@ fn split_pointer(backup_source: &BackupSource) -> Vec<&str> {
     backup_source.block.split('/').skip(1).collect()
 }
 
-/// Changes the fields of a schedule that differ between `old` and `new`. Later build steps may set the others.
+/// Changes the fields of a schedule that differ between `old` and `new`. Later build steps may set
+/// the others.
 fn move_schedule(schedules: &mut Value, old: &Schedule, new: &Schedule) -> Result<(), Failure> {
     let is_moved =
         |schedule: &&mut Value| schedule["name"] == old.name || schedule["name"] == new.name;
@@ -197,7 +199,8 @@ fn collect_operations(patch: &Value, target: &Value, pointer: &str, operations: 
                 );
             }
         }
-        // Add the field first, because `remove` alone would fail once the manifest no longer has it.
+        // Add the field first, because `remove` alone would fail once the manifest no longer has
+        // it.
         Value::Null => {
             operations.extend([
                 json!({"op": "add", "path": pointer, "value": {}}),

@@ -1,7 +1,8 @@
-//! Turns a recovery plan into files: the overlay, and the smallest edit of the user's files that activates it.
+//! Turns a recovery plan into files: the overlay, and the smallest edit of the user's files that
+//! activates it.
 //!
-//! [`proof`] then checks that the build of these files matches the plan. Nothing here uses Git, the network, the clock
-//! or the terminal.
+//! [`proof`] then checks that the build of these files matches the plan. Nothing here uses Git, the
+//! network, the clock or the terminal.
 
 pub mod copy;
 pub mod merge_patch;

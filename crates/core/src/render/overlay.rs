@@ -1,7 +1,8 @@
-//! Renders the overlay of one cluster: the files in its folder, and the kustomization entry that activates them.
+//! Renders the overlay of one cluster: the files in its folder, and the kustomization entry that
+//! activates them.
 //!
-//! The entry goes into the *root*, the kustomization that Flux or Argo CD deploys.
-//! The caller chooses the activation method, by building the result of each and checking it against the plan.
+//! The entry goes into the *root*, the kustomization that Flux or Argo CD deploys. The caller
+//! chooses the activation method, by building the result of each and checking it against the plan.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +26,8 @@ pub const OVERLAY_FILES: [&str; 3] = ["backup-patch.yaml", "incident.yaml", "kus
 pub enum ActivationMethod {
     /// A line in the root's `components`.
     Component,
-    /// The patch appended to the root's own `patches`, after the patches that would override a component.
+    /// The patch appended to the root's own `patches`, after the patches that would override a
+    /// component.
     Append,
 }
 
@@ -49,7 +51,8 @@ pub struct OverlayPlacement<'a> {
     pub target: PatchTarget,
 }
 
-/// Renders an overlay. `cluster` is the cluster at the point of the build where `method` applies the patch.
+/// Renders an overlay. `cluster` is the cluster at the point of the build where `method` applies
+/// the patch.
 ///
 /// # Errors
 /// Fails if a change does not apply to `cluster`, or if a template rejects a value.
@@ -97,7 +100,8 @@ pub fn render_overlay(
     Ok(Overlay { files, item })
 }
 
-/// Returns the target that selects `object`. kustomize reads the name and namespace as anchored regular expressions.
+/// Returns the target that selects `object`. kustomize reads the name and namespace as anchored
+/// regular expressions.
 pub fn patch_target(object: &ObjectId) -> PatchTarget {
     // Names may still contain Flux variables such as `${NAME}`.
     let escape = |text: &str| {
@@ -109,8 +113,8 @@ pub fn patch_target(object: &ObjectId) -> PatchTarget {
 
     PatchTarget {
         group: object.group.clone(),
-        // Leave out a version such as `v1-11-0`. Upgrading the operator to 1.12 changes it to `v1`, and
-        // the patch has to go on matching.
+        // Leave out a version such as `v1-11-0`. Upgrading the operator to 1.12 changes it to `v1`,
+        // and the patch has to go on matching.
         version: Some(object.version.clone()).filter(|version| version == "v1"),
         kind: object.kind.clone(),
         name: escape(&object.name),

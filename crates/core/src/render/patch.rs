@@ -1,11 +1,13 @@
-//! Renders the planned changes of a cluster as a JSON 6902 patch, with comments that explain each step to a reviewer.
+//! Renders the planned changes of a cluster as a JSON 6902 patch, with comments that explain each
+//! step to a reviewer.
 //!
-//! List indices and `test` values come from a partial build that stops where kustomize applies the patch. The final
-//! build cannot be used, because later steps may change these values. See "The overlay" in docs/architecture.md.
+//! List indices and `test` values come from a partial build that stops where kustomize applies the
+//! patch. The final build cannot be used, because later steps may change these values. See "The
+//! overlay" in docs/architecture.md.
 //!
-//! The patch belongs to an *overlay*: the folder that leeward adds for one incident and one cluster.
-//! If this cluster's kustomization includes another cluster's (a *shared base*), the other overlay
-//! runs first and may already have made some of the changes.
+//! The patch belongs to an *overlay*: the folder that leeward adds for one incident and one
+//! cluster. If this cluster's kustomization includes another cluster's (a *shared base*), the other
+//! overlay runs first and may already have made some of the changes.
 
 mod storage;
 
@@ -33,7 +35,8 @@ struct PatchStep {
 /// One operation; `kind` says which part of the template writes it.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 struct PatchOperation {
-    /// `test`, `replace`, `add`, `remove`, `add-s3`, `add-volume`, `add-retention`, `replace-retention`.
+    /// `test`, `replace`, `add`, `remove`, `add-s3`, `add-volume`, `add-retention`,
+    /// `replace-retention`.
     kind: &'static str,
     /// JSON pointer.
     path: String,
@@ -41,10 +44,12 @@ struct PatchOperation {
     value: Value,
 }
 
-/// Renders `backup-patch.yaml`. `cluster` is the cluster at the point of the build where the patch is applied.
+/// Renders `backup-patch.yaml`. `cluster` is the cluster at the point of the build where the patch
+/// is applied.
 ///
 /// # Errors
-/// Refuses to move a schedule that `cluster` lacks, or to add a storage that the template cannot write.
+/// Refuses to move a schedule that `cluster` lacks, or to add a storage that the template cannot
+/// write.
 pub fn render_backup_patch(
     incident: &Incident,
     changes: &[BackupChange],
@@ -185,8 +190,8 @@ impl PatchBuilder<'_> {
         }
     }
 
-    /// Adds a storage. If the overlay of a shared base already added it, it is replaced, because its location belongs
-    /// to another cluster.
+    /// Adds a storage. If the overlay of a shared base already added it, it is replaced, because
+    /// its location belongs to another cluster.
     fn add_storage(
         &mut self,
         name: &str,
@@ -270,8 +275,9 @@ impl PatchBuilder<'_> {
         let mut ops = Vec::new();
 
         if already_has_new_name {
-            // Setting the name below adds no operation, so test it here. The patch then fails if the list
-            // changes, or if the overlay of a shared base that renamed the schedule is removed.
+            // Setting the name below adds no operation, so test it here. The patch then fails if
+            // the list changes, or if the overlay of a shared base that renamed the schedule is
+            // removed.
             let path = format!("{}/schedule/{index}/name", self.spec_pointer);
             ops.push(PatchOperation {
                 kind: "test",
@@ -315,7 +321,8 @@ impl PatchBuilder<'_> {
             }
         }
 
-        // The template writes the `retention` mapping with parts of its own. `keep` is a plain number.
+        // The template writes the `retention` mapping with parts of its own. `keep` is a plain
+        // number.
         for op in &mut ops {
             op.kind = match (op.kind, op.value.is_object()) {
                 ("add", true) => "add-retention",
@@ -341,7 +348,8 @@ impl PatchBuilder<'_> {
         };
 
         let mut ops = self.create_parents(&["pitr"]);
-        // Set the value even if the overlay of a shared base already did, because that overlay changes independently.
+        // Set the value even if the overlay of a shared base already did, because that overlay
+        // changes independently.
         let set_again = || {
             vec![PatchOperation {
                 kind: "add",
@@ -358,7 +366,8 @@ impl PatchBuilder<'_> {
         self.cluster.backup.value.pointer(&pointer(path))
     }
 
-    /// Returns the operations that test the current value of a field and set it. Returns `None` if it is already `new`.
+    /// Returns the operations that test the current value of a field and set it. Returns `None` if
+    /// it is already `new`.
     fn set(&self, path: &[&str], new: &Value) -> Option<Vec<PatchOperation>> {
         let full_path = format!("{}{}", self.spec_pointer, pointer(path));
         let op = |kind, value: &Value| PatchOperation {
@@ -395,7 +404,8 @@ impl PatchBuilder<'_> {
         ]
     }
 
-    /// Returns the operations that create the missing mappings along `path`, which `add` does not do by itself.
+    /// Returns the operations that create the missing mappings along `path`, which `add` does not
+    /// do by itself.
     fn create_parents(&mut self, path: &[&str]) -> Vec<PatchOperation> {
         let mut ops = Vec::new();
         for length in 0..=path.len() {

@@ -1,4 +1,5 @@
-//! Checks that the build of the changed files matches the plan. Nothing is committed unless this proof passes.
+//! Checks that the build of the changed files matches the plan. Nothing is committed unless this
+//! proof passes.
 //!
 //! It compares the objects of two builds and does not rely on the content of the overlay's files.
 
@@ -207,7 +208,8 @@ fn referenced_secrets(storage: &Storage) -> Vec<String> {
         .collect()
 }
 
-/// Returns the names of the Secrets that a build creates in a namespace, directly or through a secrets operator.
+/// Returns the names of the Secrets that a build creates in a namespace, directly or through a
+/// secrets operator.
 pub fn produced_secrets(objects: &[&Object], namespace: Option<&str>) -> BTreeSet<String> {
     let is_in_namespace = |object: &&&Object| match (&object.id.namespace, namespace) {
         (Some(actual), Some(wanted)) => actual == wanted,

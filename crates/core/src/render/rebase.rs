@@ -1,8 +1,9 @@
 //! Adapts the JSON patch of a merged recovery (its overlay) after the user added, removed or
 //! reordered schedules, or changed a retention.
 //!
-//! The patch addresses schedules by index, so such edits break it. The adapted patch is never committed: it is built to
-//! recover the intended state, from which a later stage renders a new overlay.
+//! The patch addresses schedules by index, so such edits break it. The adapted patch is never
+//! committed: it is built to recover the intended state, from which a later stage renders a new
+//! overlay.
 
 use serde_json::{Value, json};
 
@@ -10,7 +11,8 @@ use crate::model::cluster::Cluster;
 use crate::model::incident::Incident;
 use crate::model::yaml;
 
-/// Returns the patch with the indices that its schedules have in `cluster`, which is built without the overlay.
+/// Returns the patch with the indices that its schedules have in `cluster`, which is built without
+/// the overlay.
 ///
 /// Returns `None` if a moved schedule may have been renamed, or if leeward did not write the patch.
 pub fn rebase_patch(patch: &[u8], incident: &Incident, cluster: &Cluster) -> Option<Vec<u8>> {
@@ -41,8 +43,9 @@ pub fn rebase_patch(patch: &[u8], incident: &Incident, cluster: &Cluster) -> Opt
             continue;
         }
 
-        // The group usually tests the name of its schedule. If it does not, use the incident's record,
-        // which lists the schedules in the same order. Every group consumes one entry of the record.
+        // The group usually tests the name of its schedule. If it does not, use the incident's
+        // record, which lists the schedules in the same order. Every group consumes one entry of
+        // the record.
         let tests = || {
             group
                 .iter()

@@ -1,13 +1,15 @@
-//! Renders `PerconaXtraDBClusterRestore` manifests for the user to review and apply. leeward never applies or commits them.
+//! Renders `PerconaXtraDBClusterRestore` manifests for the user to review and apply. leeward never
+//! applies or commits them.
 //!
-//! A restore refers to binlogs only if they are known to reach back to its backup, because the operator replays binlogs
-//! across a gap without an error (docs/operator.md 12.4).
+//! A restore refers to binlogs only if they are known to reach back to its backup, because the
+//! operator replays binlogs across a gap without an error (docs/operator.md 12.4).
 
 use serde::Serialize;
 
 use super::template;
 
-/// Limits the incident id in a restore's name, because the operator joins that name and the cluster's into Job names.
+/// Limits the incident id in a restore's name, because the operator joins that name and the
+/// cluster's into Job names.
 const MAX_INCIDENT_CHARS: usize = 10;
 
 /// A backup to restore.
@@ -25,7 +27,8 @@ pub struct RestoreManifest {
     pub no_binlogs_reason: String,
 }
 
-/// Returns `restore-LABEL-INCIDENT-CHECKSUM`. The checksum of the Backup's name keeps the names of restores distinct.
+/// Returns `restore-LABEL-INCIDENT-CHECKSUM`. The checksum of the Backup's name keeps the names of
+/// restores distinct.
 pub fn restore_name(label: &str, incident: &str, backup: &str) -> String {
     let short_id: String = incident.chars().take(MAX_INCIDENT_CHARS).collect();
     // Keep the top 20 of the 32 bits, which are five hexadecimal digits.
@@ -36,7 +39,8 @@ pub fn restore_name(label: &str, incident: &str, backup: &str) -> String {
     )
 }
 
-/// Renders the restores of a cluster as one file. All but the first are commented out, so applying it starts only one.
+/// Renders the restores of a cluster as one file. All but the first are commented out, so applying
+/// it starts only one.
 ///
 /// # Errors
 /// Fails if a value for a comment contains a line break or another control character.

@@ -1,7 +1,8 @@
 //! Renders the embedded templates of the files that leeward writes.
 //!
-//! Values are escaped so that they cannot change a file's structure: as JSON (which is valid YAML) in `*.yaml.j2`, and
-//! as one shell word in `*.sh.j2`. Never print a template error with `{:#}` or `{:?}`, which include the values.
+//! Values are escaped so that they cannot change a file's structure: as JSON (which is valid YAML)
+//! in `*.yaml.j2`, and as one shell word in `*.sh.j2`. Never print a template error with `{:#}` or
+//! `{:?}`, which include the values.
 
 use std::sync::LazyLock;
 

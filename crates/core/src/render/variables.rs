@@ -1,6 +1,7 @@
 //! Keeps Flux variables in rendered files.
 //!
-//! A plan is computed from substituted values. Written as it is, it would turn `count: ${KEEP}` into `count: 7`.
+//! A plan is computed from substituted values. Written as it is, it would turn `count: ${KEEP}`
+//! into `count: 7`.
 //!
 //! Here, *written* means the text in Git, before Flux substitutes the variables.
 
@@ -43,8 +44,9 @@ impl Variables<'_> {
         changes
     }
 
-    /// Restores the variables of a new storage. It copies its pod settings from the failed storages.
-    /// If the incident's target is another storage of the cluster, it also copies fields from that one.
+    /// Restores the variables of a new storage. It copies its pod settings from the failed
+    /// storages. If the incident's target is another storage of the cluster, it also copies fields
+    /// from that one.
     fn restore_storage(&self, storage: &mut Value, incident: &Incident) {
         let written_storage = |name: &str| &self.spec["storages"][self.storage_key(name)];
 
@@ -97,7 +99,8 @@ impl Variables<'_> {
         }
     }
 
-    /// Replaces each part of `value` with the same part of `written` if substitution makes them equal.
+    /// Replaces each part of `value` with the same part of `written` if substitution makes them
+    /// equal.
     fn restore_value(&self, value: &mut Value, written: &Value) {
         match value {
             Value::Object(fields) => {
@@ -140,7 +143,8 @@ impl Variables<'_> {
     }
 }
 
-/// Returns the variables that a schedule, a remaining storage or `pitr` uses in the spec `before`, but not in `after`.
+/// Returns the variables that a schedule, a remaining storage or `pitr` uses in the spec `before`,
+/// but not in `after`.
 pub fn find_replaced(before: &Value, after: &Value) -> BTreeSet<String> {
     // Pair each part of `before` with its counterpart: schedules by position, storages by name.
     let schedules = before["schedule"].as_array().into_iter().flatten();
@@ -163,7 +167,8 @@ pub fn find_replaced(before: &Value, after: &Value) -> BTreeSet<String> {
     replaced
 }
 
-/// Returns the names of the variables in a value. Their defaults are left out, since they may be secret.
+/// Returns the names of the variables in a value. Their defaults are left out, since they may be
+/// secret.
 fn list_variables(value: &Value) -> BTreeSet<String> {
     // `$$` is an escaped dollar sign, so `$${A}` is not a variable.
     let text = value.to_string().replace("$$", "");

@@ -77,7 +77,8 @@ pub struct RetainedBackupLine {
     pub destination: String,
     /// The total size of its objects; null if the storage was not listed.
     pub bytes: Option<u64>,
-    /// The reason why it is kept: `retention`, `on-demand`, `failed`, `schedule-gone`, `no-limit`, `legacy-labels`, `unfinished`, `deleting`.
+    /// The reason why it is kept: `retention`, `on-demand`, `failed`, `schedule-gone`, `no-limit`,
+    /// `legacy-labels`, `unfinished`, `deleting`.
     #[serde(rename = "kept")]
     pub retention_reason: &'static str,
     /// The number of further successful runs of its schedule after which retention deletes it.

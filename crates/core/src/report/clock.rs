@@ -117,13 +117,15 @@ pub(super) fn detail_lines(report: &ClockReport) -> Vec<String> {
         .collect()
 }
 
-/// Writes the clusters without a backup, the risk and deadline of the cluster with the least time, and every warning.
+/// Writes the clusters without a backup, the risk and deadline of the cluster with the least time,
+/// and every warning.
 pub(super) fn write_summary<'a>(
     writer: &mut TextWriter,
     clocks: impl IntoIterator<Item = &'a ClockReport>,
 ) {
     let clocks: Vec<&ClockReport> = clocks.into_iter().collect();
-    // A clock that was computed from Git alone knows no backups, which does not mean there are none.
+    // A clock that was computed from Git alone knows no backups, which does not mean there are
+    // none.
     let lacks_backup = |report: &&ClockReport| {
         report.clock.from != ClockFrom::Git && report.clock.restorable.is_none()
     };

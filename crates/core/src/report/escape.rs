@@ -1,6 +1,7 @@
 //! Escapes control characters and bidirectional marks.
 //!
-//! Names in a repository are untrusted. Unescaped, they could move a terminal's cursor or reorder the text on a page.
+//! Names in a repository are untrusted. Unescaped, they could move a terminal's cursor or reorder
+//! the text on a page.
 
 /// Replaces unsafe characters, including line breaks, with escapes such as `\u{1b}`.
 pub fn escaped(text: &str) -> String {
@@ -15,7 +16,8 @@ pub fn escaped(text: &str) -> String {
         .collect()
 }
 
-/// Replaces unsafe characters in pretty-printed JSON with JSON escapes. The line breaks between values stay.
+/// Replaces unsafe characters in pretty-printed JSON with JSON escapes. The line breaks between
+/// values stay.
 pub(super) fn escaped_json(text: String) -> String {
     let needs_escape = |c: char| c != '\n' && is_unsafe(c);
     if !text.contains(needs_escape) {

@@ -1,4 +1,5 @@
-//! JSON output: one object with `version` and `kind`. Fields can be added, but renaming one needs a new version.
+//! JSON output: one object with `version` and `kind`. Fields can be added, but renaming one needs a
+//! new version.
 
 use serde::Serialize;
 

@@ -1,4 +1,5 @@
-//! The report of `leeward key`: whether an access key works, and if not, which S3 call fails in which folder.
+//! The report of `leeward key`: whether an access key works, and if not, which S3 call fails in
+//! which folder.
 //!
 //! The report contains no part of the key.
 
@@ -14,7 +15,8 @@ use crate::suggestion::Hint;
 const MAX_LISTED_SECRETS: usize = 3;
 const HEADERS: [&str; 2] = ["CALL", "ANSWER"];
 
-/// The result of an S3 call. The inner error is the code of a refusal. The outer one says why there is no clear response.
+/// The result of an S3 call. The inner error is the code of a refusal. The outer one says why there
+/// is no clear response.
 type CallResult = Result<Result<(), String>, String>;
 
 /// The result of creating, testing or revoking a key.
@@ -91,7 +93,8 @@ impl KeyCall {
 }
 
 impl KeyReport {
-    /// Returns whether the key works, or `None` if no call was refused but some had no clear response.
+    /// Returns whether the key works, or `None` if no call was refused but some had no clear
+    /// response.
     pub fn verdict(folders: &[KeyFolder]) -> Option<bool> {
         let any_call_is = |answer: &str| {
             folders

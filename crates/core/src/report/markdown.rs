@@ -1,4 +1,5 @@
-//! Wraps reports in Markdown for pull requests and job summaries: the short text, then the details in a collapsed section.
+//! Wraps reports in Markdown for pull requests and job summaries: the short text, then the details
+//! in a collapsed section.
 //!
 //! Both are in code fences, so text from the repository cannot become a link, a mention or HTML.
 
@@ -9,7 +10,8 @@ use regex::Regex;
 /// Matches a run of backticks that would need a longer fence than `MARKUP_BYTES` allows for.
 static LONG_BACKTICK_RUN: LazyLock<Regex> =
     LazyLock::new(|| Regex::new("`{65,}").expect("the pattern is constant"));
-/// The bytes that are reserved in each part for the marker, the heading, the fences and the `details` element.
+/// The bytes that are reserved in each part for the marker, the heading, the fences and the
+/// `details` element.
 pub(super) const MARKUP_BYTES: usize = 400;
 const MIN_FENCE_LENGTH: usize = 3;
 const MIN_COMMENT_BYTES: usize = 2_000;
@@ -37,7 +39,8 @@ pub(super) fn page(heading: &str, short: &str, details: &str, limit: usize) -> S
     format!("## {heading}\n\n{}{notice}", parts.swap_remove(0))
 }
 
-/// Splits a report into comments of at most `limit` bytes. An HTML comment marks each one, so a later run can update it.
+/// Splits a report into comments of at most `limit` bytes. An HTML comment marks each one, so a
+/// later run can update it.
 pub(super) fn comments(
     command: &str,
     heading: &str,
@@ -56,7 +59,8 @@ pub(super) fn comments(
     parts.iter().enumerate().map(comment).collect()
 }
 
-/// Returns Markdown parts of at most `limit` bytes. The short text takes up to half of the first one.
+/// Returns Markdown parts of at most `limit` bytes. The short text takes up to half of the first
+/// one.
 fn paginate(short: &str, details: &str, limit: usize) -> Vec<String> {
     let short_parts = split(short, limit / 2);
     let mut first = fenced("text", &short_parts[0]);
@@ -82,8 +86,8 @@ fn paginate(short: &str, details: &str, limit: usize) -> Vec<String> {
     parts
 }
 
-/// Splits `text` between lines so that each part fits into `limit` bytes with its markup. Truncates longer lines.
-/// Always returns at least one part.
+/// Splits `text` between lines so that each part fits into `limit` bytes with its markup. Truncates
+/// longer lines. Always returns at least one part.
 fn split(text: &str, limit: usize) -> Vec<String> {
     let capacity = limit.saturating_sub(MARKUP_BYTES);
     let mut parts = vec![String::new()];

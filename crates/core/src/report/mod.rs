@@ -1,6 +1,7 @@
 //! The results of commands, and their text, Markdown and JSON forms.
 //!
-//! This module does not write to a terminal. It marks text with a [`Style`], and the caller picks the colours.
+//! This module does not write to a terminal. It marks text with a [`Style`], and the caller picks
+//! the colours.
 
 mod backups;
 mod clock;
@@ -57,7 +58,8 @@ pub trait Report: Serialize + Sized {
     /// Returns the heading of the Markdown form.
     fn heading(&self) -> String;
 
-    /// Returns the terminal output. Without details, it has the next decision and every refusal and warning.
+    /// Returns the terminal output. Without details, it has the next decision and every refusal and
+    /// warning.
     fn styled_text(&self, with_details: bool) -> StyledText;
 
     /// Returns the terminal output without styles.
@@ -78,7 +80,8 @@ pub trait Report: Serialize + Sized {
         )
     }
 
-    /// Returns the report as pull request comments of at most `max_bytes` each, marked with the name of `command`.
+    /// Returns the report as pull request comments of at most `max_bytes` each, marked with the
+    /// name of `command`.
     fn comments(&self, command: &str, max_bytes: usize) -> Vec<String> {
         markdown::comments(
             command,

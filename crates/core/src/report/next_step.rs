@@ -1,4 +1,5 @@
-//! Serializes the suggested next command of a report as two JSON fields: `next` for shells and `next_step` for programs.
+//! Serializes the suggested next command of a report as two JSON fields: `next` for shells and
+//! `next_step` for programs.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -52,7 +53,8 @@ pub(super) fn deserialize<'de, D: Deserializer<'de>>(
     Next::deserialize(deserializer).map(|fields| fields.next)
 }
 
-/// Returns `None` for a command with unknown effects, because an empty `writes` would claim that it only reads.
+/// Returns `None` for a command with unknown effects, because an empty `writes` would claim that it
+/// only reads.
 fn describe(command: &SuggestedCommand) -> Option<CommandDescription> {
     Some(CommandDescription {
         args: command.args(),

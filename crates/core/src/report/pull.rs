@@ -28,7 +28,8 @@ pub fn pull_title(report: &PlanReport) -> String {
     ))
 }
 
-/// Returns the body in at most `max_bytes`. If it is too long, the diffs of the objects are dropped first.
+/// Returns the body in at most `max_bytes`. If it is too long, the diffs of the objects are dropped
+/// first.
 pub fn pull_body(
     report: &PlanReport,
     preview: Option<&PreviewReport>,

@@ -1,4 +1,5 @@
-//! Text whose parts are marked with their meaning, so that a terminal can colour it without parsing it.
+//! Text whose parts are marked with their meaning, so that a terminal can colour it without parsing
+//! it.
 
 use std::fmt;
 

@@ -21,9 +21,11 @@ pub struct WithdrawalReport {
     pub local: Removal,
     /// The result for the remote branch; null if there is no remote.
     pub remote: Option<RemoteLine>,
-    /// The pull request that was closed, or the last one; null if there is none, or the forge was not asked.
+    /// The pull request that was closed, or the last one; null if there is none, or the forge was
+    /// not asked.
     pub pull_request: Option<PullRequestResult>,
-    /// If there was nothing to withdraw, the incidents with an open proposal, the most similar name first.
+    /// If there was nothing to withdraw, the incidents with an open proposal, the most similar name
+    /// first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub open: Vec<String>,
     #[serde(flatten, serialize_with = "next_step::serialize")]

@@ -192,7 +192,8 @@ impl TextWriter {
     }
 }
 
-/// Breaks `text` at spaces into lines of at most `width` characters. Each line keeps the indentation of the first.
+/// Breaks `text` at spaces into lines of at most `width` characters. Each line keeps the
+/// indentation of the first.
 pub(super) fn wrapped(text: &str, width: usize) -> Vec<String> {
     let content = text.trim_start_matches(' ');
     let indent = &text[..text.len() - content.len()];

@@ -143,7 +143,8 @@ impl SuggestedCommand {
         self
     }
 
-    /// Points a `leeward` or `git` command at a repository and a base revision, unless it already names them.
+    /// Points a `leeward` or `git` command at a repository and a base revision, unless it already
+    /// names them.
     pub fn in_repository(mut self, path: &Path, base: Option<&str>) -> Self {
         // The current directory is the default, so it needs no flag.
         let path = (path != Path::new(".")).then_some(path);

@@ -1,4 +1,5 @@
-//! The side effects of suggested commands. Pipelines use them to decide whether a command needs approval.
+//! The side effects of suggested commands. Pipelines use them to decide whether a command needs
+//! approval.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! Commands, flags and advice that leeward suggests to the user.
 //!
-//! A suggestion stays a value until it is printed, so callers can add flags to it and JSON reports can list its
-//! arguments and effects without parsing text.
+//! A suggestion stays a value until it is printed, so callers can add flags to it and JSON reports
+//! can list its arguments and effects without parsing text.
 
 mod arguments;
 mod command;

@@ -13,7 +13,8 @@ use crate::model::object::Object;
 use crate::model::shell::kubectl_command;
 use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 
-/// The state of the Flux or Argo CD object that deploys the cluster. The strings are its display name.
+/// The state of the Flux or Argo CD object that deploys the cluster. The strings are its display
+/// name.
 #[derive(Debug, Clone, Copy)]
 pub enum ControllerState<'a> {
     Flux(FluxKustomization<'a>),
@@ -32,7 +33,8 @@ pub enum ControllerState<'a> {
 }
 
 impl ControllerState<'_> {
-    /// Returns the commits in the controller's status. The caller looks up in Git which of them contain the change.
+    /// Returns the commits in the controller's status. The caller looks up in Git which of them
+    /// contain the change.
     pub fn commits(&self) -> Vec<String> {
         match self {
             Self::Flux(flux) => flux.commits(),
@@ -53,7 +55,8 @@ impl ControllerState<'_> {
     }
 }
 
-/// Runs the check. `commits` says for each of the controller's commits whether it contains the change.
+/// Runs the check. `commits` says for each of the controller's commits whether it contains the
+/// change.
 pub fn check_applied(
     controller: &ControllerState<'_>,
     commits: &BTreeMap<String, ContainsChange>,

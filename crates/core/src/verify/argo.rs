@@ -1,7 +1,7 @@
 //! The `applied` check for Argo CD, based on the revision of the last successful sync.
 //!
-//! The sync status alone is misleading. `Synced` may refer to an older revision, and an Application can remain
-//! `OutOfSync` after a successful sync (docs/gitops.md 1.3 and 1.6).
+//! The sync status alone is misleading. `Synced` may refer to an older revision, and an Application
+//! can remain `OutOfSync` after a successful sync (docs/gitops.md 1.3 and 1.6).
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -21,7 +21,8 @@ pub struct ArgoApplication<'a> {
     pub object: &'a Value,
     /// The folder of the Kustomize root. It selects the source of a multi-source Application.
     pub root: &'a str,
-    /// The name of the `PerconaXtraDBCluster`. A selective sync only counts if it includes this object.
+    /// The name of the `PerconaXtraDBCluster`. A selective sync only counts if it includes this
+    /// object.
     pub cluster: &'a str,
 }
 
@@ -70,7 +71,8 @@ impl<'a> ArgoApplication<'a> {
         };
         let revision = revision.filter(|revision| !revision.is_empty())?;
 
-        // With the source hydrator, the status names a generated commit. Map it back to the original one.
+        // With the source hydrator, the status names a generated commit. Map it back to the
+        // original one.
         let hydrated = &self.object["status"]["sourceHydrator"]["lastSuccessfulOperation"];
         if hydrated["hydratedSHA"] == revision {
             hydrated["drySHA"].as_str()
@@ -183,7 +185,8 @@ impl<'a> ArgoApplication<'a> {
         self.explain_not_applied(is_syncing, &revision_has_change)
     }
 
-    /// Returns whether the sync applied the cluster's object. A dry run or a selective sync may not have.
+    /// Returns whether the sync applied the cluster's object. A dry run or a selective sync may not
+    /// have.
     fn sync_includes_cluster(&self, operation: &Value) -> bool {
         if is_dry_run(operation) {
             return false;
@@ -225,7 +228,8 @@ impl<'a> ArgoApplication<'a> {
         Check::passed(CheckName::Applied, message)
     }
 
-    /// Returns the sync error as the end of a message. An error about the cluster's object takes precedence.
+    /// Returns the sync error as the end of a message. An error about the cluster's object takes
+    /// precedence.
     fn describe_sync_failure(&self, operation: &Value) -> String {
         let mut resources = operation
             .pointer("/syncResult/resources")

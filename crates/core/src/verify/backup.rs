@@ -1,7 +1,7 @@
 //! The `backup` check: has a backup succeeded on the new storage?
 //!
-//! A Backup stays `Running` until its Job has used up all retries, and then fails without a reason (docs/operator.md 2).
-//! The check therefore reports failing pods as soon as they appear.
+//! A Backup stays `Running` until its Job has used up all retries, and then fails without a reason
+//! (docs/operator.md 2). The check therefore reports failing pods as soon as they appear.
 
 use jiff::Timestamp;
 
@@ -108,7 +108,8 @@ fn with_list_hint(namespace: &str, check: Check) -> Check {
     )
 }
 
-/// Reports that there is no backup since the change. If the commit is dated in the future, only test backups can count.
+/// Reports that there is no backup since the change. If the commit is dated in the future, only
+/// test backups can count.
 fn no_backup_yet(storages: &[String], since: Option<Timestamp>, now: Timestamp) -> Check {
     let skew_note = match since {
         Some(since) if since > now => {

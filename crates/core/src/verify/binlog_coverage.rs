@@ -1,7 +1,7 @@
 //! Checks that the binlogs on the new storage of a planned move start before a backup there.
 //!
-//! A point-in-time restore silently skips transactions between the backup and the first binlog (docs/operator.md,
-//! section 12.4), so a running collector is not enough.
+//! A point-in-time restore silently skips transactions between the backup and the first binlog
+//! (docs/operator.md, section 12.4), so a running collector is not enough.
 
 use jiff::Timestamp;
 

@@ -1,8 +1,9 @@
-//! The `collector` check: is the binlog collector (the PITR Deployment) removed or running, as Git declares?
+//! The `collector` check: is the binlog collector (the PITR Deployment) removed or running, as Git
+//! declares?
 //!
-//! The operator only creates and updates the Deployment while the cluster is ready (docs/operator.md 5, 12.18).
-//! The collector exits on any storage error (docs/operator.md 9), so it has to stay up for a while to pass.
-//! Crashes before its current run do not count against it.
+//! The operator only creates and updates the Deployment while the cluster is ready
+//! (docs/operator.md 5, 12.18). The collector exits on any storage error (docs/operator.md 9), so
+//! it has to stay up for a while to pass. Crashes before its current run do not count against it.
 
 use jiff::SignedDuration;
 use serde_json::Value;
@@ -23,7 +24,8 @@ const CONNECTED_LOG_LINES: [&str; 3] = [
     // At each upload. The first letter is left out to match both "Reading" and "reading".
     "eading binlogs from pxc",
 ];
-/// How long the collector has to run to count as stable. This matches the kubelet's first restart delay.
+/// How long the collector has to run to count as stable. This matches the kubelet's first restart
+/// delay.
 pub const MIN_COLLECTOR_UPTIME: SignedDuration = SignedDuration::from_secs(10);
 
 /// The state of the collector that Git declares.
@@ -175,7 +177,8 @@ fn check_available(name: &str, storage: &Storage, pod: &CollectorPod) -> Check {
                  its storage refuses it"
             ))
         }
-        // The Deployment's status lags behind its pod. `check_unavailable` decides once it catches up.
+        // The Deployment's status lags behind its pod. `check_unavailable` decides once it catches
+        // up.
         CollectorPod::Down(Some(failure)) => waiting(format!("`{name}`: {}", failure.message)),
         CollectorPod::Down(None) => waiting(format!("`{name}` has a pod that is not running yet")),
         CollectorPod::None => waiting(format!(
@@ -221,7 +224,8 @@ fn outdated_setting(deployment: &Value, storage: &Storage) -> Option<String> {
         return Some("still uploads to another endpoint".to_owned());
     }
 
-    // The operator ignores `s3.prefix` for the collector (docs/operator.md 12.1), so only `bucket` is compared.
+    // The operator ignores `s3.prefix` for the collector (docs/operator.md 12.1), so only `bucket`
+    // is compared.
     let actual = env_field("S3_BUCKET_URL", "/value");
     let expected = bucket.unwrap_or_default();
     let is_same = actual.trim_end_matches('/') == expected.trim_end_matches('/');

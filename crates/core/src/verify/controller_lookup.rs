@@ -1,4 +1,5 @@
-//! Finds the Flux Kustomization or Argo CD Application that deploys a cluster, among the live objects that were read.
+//! Finds the Flux Kustomization or Argo CD Application that deploys a cluster, among the live
+//! objects that were read.
 
 use serde_json::Value;
 
@@ -45,7 +46,8 @@ fn non_empty(value: &Value) -> Option<&str> {
     value.as_str().filter(|text| !text.is_empty())
 }
 
-/// Returns the controller object that Git declares for the cluster, or else the one that the live cluster refers to.
+/// Returns the controller object that Git declares for the cluster, or else the one that the live
+/// cluster refers to.
 ///
 /// [`ControllerState`] only borrows its display name. If Git declares no controller, the name is
 /// generated here, and stored in `name_buffer` so that it outlives the call.

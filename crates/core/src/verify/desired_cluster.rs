@@ -42,7 +42,8 @@ impl DesiredCluster {
         ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, &self.namespace, self.name())
     }
 
-    /// Finds the backup settings that the live object lacks. `schemas` has the API server's schemas by API version.
+    /// Finds the backup settings that the live object lacks. `schemas` has the API server's schemas
+    /// by API version.
     pub fn compare_with_live(
         &self,
         live: &LiveData,
@@ -79,7 +80,8 @@ impl DesiredCluster {
         Ok(self.backup_drift(object.with_context(|| format!("the preview does not have `{id}`"))?))
     }
 
-    /// Returns the Flux or Argo CD objects that deploy the root. Prefers those that are active on this API server.
+    /// Returns the Flux or Argo CD objects that deploy the root. Prefers those that are active on
+    /// this API server.
     fn owner_manifests(&self, live: &LiveData) -> Vec<Value> {
         let is_active = |owner: &&Owner| {
             let object = live

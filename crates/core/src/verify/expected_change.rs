@@ -1,5 +1,5 @@
-//! The change that is being verified, and the expectations that follow from it: which backups prove it, which Secrets
-//! it needs, and how long its binlog collector may take to start.
+//! The change that is being verified, and the expectations that follow from it: which backups prove
+//! it, which Secrets it needs, and how long its binlog collector may take to start.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,8 @@ use crate::model::backup::BackupSpec;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::observed::BackupObject;
 
-/// For this long after the change was applied, errors may come from a binlog collector that is still starting.
+/// For this long after the change was applied, errors may come from a binlog collector that is
+/// still starting.
 const COLLECTOR_GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(5);
 
 /// One stage of an incident for one cluster, according to Git.
@@ -79,7 +80,8 @@ impl ExpectedChange<'_> {
         )
     }
 
-    /// Returns whether this is the stage of a planned move that sends the binlogs to the new storage.
+    /// Returns whether this is the stage of a planned move that sends the binlogs to the new
+    /// storage.
     pub fn is_planned_binlog_move(&self) -> bool {
         self.incident.action == Action::Move && self.stage == Stage::Resume
     }
@@ -88,7 +90,8 @@ impl ExpectedChange<'_> {
         self.incident.action.is_outage() && self.incident.from.storages.contains(&backup.storage)
     }
 
-    /// Returns the names of the Secrets that the new storages use, each with the keys that it needs.
+    /// Returns the names of the Secrets that the new storages use, each with the keys that it
+    /// needs.
     pub fn required_secrets(&self) -> BTreeMap<&str, BTreeSet<&str>> {
         let target = &self.incident.to;
         let mut secrets: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();

@@ -1,6 +1,7 @@
 //! The `applied` check for Flux, based on the revisions of the Kustomization and its source.
 //!
-//! The `Ready` condition alone is not enough, because it may refer to an older revision (docs/gitops.md 2.2).
+//! The `Ready` condition alone is not enough, because it may refer to an older revision
+//! (docs/gitops.md 2.2).
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -11,7 +12,8 @@ use super::verdict::{Check, CheckName};
 use crate::model::shell::is_safe_operand;
 use crate::suggestion::{Hint, SuggestedCommand};
 
-/// Reasons for `Ready=False` that occur after the objects were applied. Later checks examine those objects.
+/// Reasons for `Ready=False` that occur after the objects were applied. Later checks examine those
+/// objects.
 const FAILED_AFTER_APPLY: [&str; 2] = ["HealthCheckFailed", "PruneFailed"];
 /// Reasons for `Ready=False` that mean that the objects were not applied.
 const FAILED_TO_APPLY: [&str; 3] = ["BuildFailed", "ReconciliationFailed", "ValidationFailed"];
@@ -52,7 +54,8 @@ impl FluxKustomization<'_> {
             .collect()
     }
 
-    /// Returns the last applied revision. For an OCI artifact, prefers the Git revision that it was built from.
+    /// Returns the last applied revision. For an OCI artifact, prefers the Git revision that it was
+    /// built from.
     fn applied_revision(&self) -> &str {
         match text_at(self.object, "/status/lastAppliedOriginRevision") {
             "" => text_at(self.object, "/status/lastAppliedRevision"),

@@ -1,7 +1,7 @@
 //! The `intended` check: does the live `spec.backup` have every field that Git declares?
 //!
-//! The controller's status does not prove that. A field can be edited by hand, kept by another field manager, or patched
-//! during deployment.
+//! The controller's status does not prove that. A field can be edited by hand, kept by another
+//! field manager, or patched during deployment.
 
 use super::verdict::{Check, CheckName};
 use crate::model::live::RequestError;

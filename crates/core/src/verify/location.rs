@@ -1,7 +1,8 @@
 //! The `place` check: does a successful backup report the location that Git declares?
 //!
-//! The operator records the storage settings when the backup ends, so they may differ from those that the Job used
-//! (docs/operator.md 5, "wrong-endpoint recording"). The `objects` check therefore looks into the bucket too.
+//! The operator records the storage settings when the backup ends, so they may differ from those
+//! that the Job used (docs/operator.md 5, "wrong-endpoint recording"). The `objects` check
+//! therefore looks into the bucket too.
 
 use super::verdict::{Check, CheckName};
 use crate::model::backup::Storage;
@@ -59,7 +60,8 @@ pub fn check_location(backup: &BackupObject, storage: &Storage) -> Check {
     }
 }
 
-/// Describes how a backup's destination or endpoint differs from an S3 storage, as a phrase that follows its name.
+/// Describes how a backup's destination or endpoint differs from an S3 storage, as a phrase that
+/// follows its name.
 pub fn location_mismatch(
     destination: &str,
     endpoint: Option<String>,
@@ -109,7 +111,8 @@ mod tests {
     use super::*;
     use crate::verify::Outcome;
 
-    /// The backup reports `destination` and `endpoint`. The storage in Git has `bucket` and `prefix`.
+    /// The backup reports `destination` and `endpoint`. The storage in Git has `bucket` and
+    /// `prefix`.
     fn run_check(
         destination: &str,
         endpoint: &str,

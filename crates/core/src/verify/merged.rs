@@ -1,6 +1,7 @@
 //! The `merged` check: is the proposed change in the base branch?
 //!
-//! The state comes from the branch's content, so squash and rebase merges count and a reverted change does not.
+//! The state comes from the branch's content, so squash and rebase merges count and a reverted
+//! change does not.
 
 use super::verdict::{Check, CheckName};
 use crate::suggestion::{Hint, SuggestedCommand};

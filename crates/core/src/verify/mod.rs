@@ -1,7 +1,9 @@
-//! The checks of `leeward verify`, which follow a change from its merge to a backup on the new storage.
+//! The checks of `leeward verify`, which follow a change from its merge to a backup on the new
+//! storage.
 //!
-//! This module does no I/O and reads no clock. The caller supplies the state of Git, Kubernetes and S3, and each check
-//! turns it into a [`Check`]. A failed read makes a check inconclusive; it never counts as a pass or a failure.
+//! This module does no I/O and reads no clock. The caller supplies the state of Git, Kubernetes and
+//! S3, and each check turns it into a [`Check`]. A failed read makes a check inconclusive; it never
+//! counts as a pass or a failure.
 //!
 //! Start with [`CheckName`], which lists the checks in order. Each has a module of its own.
 

@@ -1,11 +1,13 @@
-//! Reads fields and conditions of Kubernetes objects, and makes their status messages safe to print.
+//! Reads fields and conditions of Kubernetes objects, and makes their status messages safe to
+//! print.
 
 use jiff::Timestamp;
 use serde_json::Value;
 
 const MAX_MESSAGE_CHARS: usize = 300;
 
-/// Shortens a status message to one line. A message about a Secret is withheld, because it may contain a value.
+/// Shortens a status message to one line. A message about a Secret is withheld, because it may
+/// contain a value.
 pub(super) fn quote_message(message: &str) -> String {
     let line = message.split_whitespace().collect::<Vec<_>>().join(" ");
     if line.contains("Secret/") || line.contains("Secret \"") || line.contains("secrets \"") {

@@ -1,7 +1,8 @@
 //! The `observed` check: has the operator reconciled the current version of the cluster?
 //!
-//! A failed reconcile does not advance `observedGeneration`, while status messages may be stale (docs/operator.md 12.26).
-//! A reconcile that panics does advance it (seen on 1.20.0), so settings known to cause a panic make the check inconclusive.
+//! A failed reconcile does not advance `observedGeneration`, while status messages may be stale
+//! (docs/operator.md 12.26). A reconcile that panics does advance it (seen on 1.20.0), so settings
+//! known to cause a panic make the check inconclusive.
 
 use jiff::Timestamp;
 
@@ -12,7 +13,8 @@ use crate::model::live::RequestError;
 use crate::model::observed::ClusterState;
 use crate::model::shell::kubectl_command;
 
-/// Parts of the status message for an invalid spec. The prefix `wrong PXC options` is only in the log (seen on 1.20.0).
+/// Parts of the status message for an invalid spec. The prefix `wrong PXC options` is only in the
+/// log (seen on 1.20.0).
 const VALIDATION_ERRORS: [&str; 2] = ["validate cr:", "has unsupported type"];
 
 #[derive(Debug, Clone, Copy)]
@@ -89,8 +91,8 @@ pub fn check_observed(input: &ObservedCheckInput<'_>) -> Check {
     Check::waiting(CheckName::Observed, message)
 }
 
-/// Fails if the collector's grace period is over, or if a validation error appeared after the merge.
-/// Any other error may clear with the next reconcile, so the check keeps waiting.
+/// Fails if the collector's grace period is over, or if a validation error appeared after the
+/// merge. Any other error may clear with the next reconcile, so the check keeps waiting.
 fn check_error_state(input: &ObservedCheckInput<'_>, generations: &str) -> Check {
     let cluster = input.cluster;
     let messages: Vec<String> = cluster

@@ -1,7 +1,7 @@
 //! Explains why a backup pod or a binlog collector pod is failing, from its status and its log.
 //!
-//! The operator retries failed pods. So a failure counts as permanent, which ends the wait, only if `diagnose` is
-//! certain of a cause that a retry cannot fix.
+//! The operator retries failed pods. So a failure counts as permanent, which ends the wait, only if
+//! `diagnose` is certain of a cause that a retry cannot fix.
 
 use super::FailingPod;
 use crate::diagnose::{Cause, Confidence, Evidence, Remedy, Scanner, diagnose};
@@ -18,7 +18,8 @@ pub enum PodHealth {
     CannotStart(FailingPod),
     /// The container exited with an error. [`explain_crash`] finds the cause in its log.
     Crashed {
-        /// Whether the container waits for a restart, so that the error is in the log of its previous run.
+        /// Whether the container waits for a restart, so that the error is in the log of its
+        /// previous run.
         is_restarting: bool,
     },
 }
@@ -74,7 +75,8 @@ fn has_crashed(state: &ContainerState) -> bool {
             .is_some_and(|(exit_code, _)| *exit_code != 0)
 }
 
-/// Tells reasons such as `ImagePullBackOff` from those of a normal start, such as `ContainerCreating`.
+/// Tells reasons such as `ImagePullBackOff` from those of a normal start, such as
+/// `ContainerCreating`.
 fn is_error_reason(reason: &str) -> bool {
     reason.contains("Error") || reason.contains("BackOff") || reason.contains("Invalid")
 }

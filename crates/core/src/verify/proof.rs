@@ -1,8 +1,9 @@
-//! Decides whether a backup proves that a change works. `status`, `verify` and the `resume` stage share this rule.
+//! Decides whether a backup proves that a change works. `status`, `verify` and the `resume` stage
+//! share this rule.
 //!
-//! The backup must be newer than the change, because a key rotation keeps the storage and all its old backups.
-//! A test backup has a label that names its change. For other backups, the creation time (by the API server's clock) is
-//! compared with the commit time (by the committer's clock).
+//! The backup must be newer than the change, because a key rotation keeps the storage and all its
+//! old backups. A test backup has a label that names its change. For other backups, the creation
+//! time (by the API server's clock) is compared with the commit time (by the committer's clock).
 
 use jiff::Timestamp;
 
@@ -31,7 +32,8 @@ impl ProofCriteria<'_> {
         backup.cluster == self.cluster && self.storages.contains(&backup.storage)
     }
 
-    /// Returns whether a backup is on the target and was made with the change in place. It may still run or have failed.
+    /// Returns whether a backup is on the target and was made with the change in place. It may
+    /// still run or have failed.
     pub fn covers(&self, backup: &BackupObject) -> bool {
         self.is_on_target(backup) && self.outdated_reason(backup).is_none()
     }
@@ -81,7 +83,8 @@ impl ProofCriteria<'_> {
             && storage.is_some_and(|storage| location_problem(backup, storage).is_some())
     }
 
-    /// Explains why a backup could not prove the change even if it succeeded, as a phrase that follows its name.
+    /// Explains why a backup could not prove the change even if it succeeded, as a phrase that
+    /// follows its name.
     pub fn unrelated_reason(&self, backup: &BackupObject) -> Option<String> {
         if backup.cluster != self.cluster {
             return Some(format!("belongs to cluster `{}`", backup.cluster));
@@ -98,7 +101,8 @@ impl ProofCriteria<'_> {
         self.outdated_reason(backup)
     }
 
-    /// Detects a backup that used another Secret, tested another version of the change, or predates it.
+    /// Detects a backup that used another Secret, tested another version of the change, or predates
+    /// it.
     fn outdated_reason(&self, backup: &BackupObject) -> Option<String> {
         let storage = self.spec.storages.get(&backup.storage);
         let expected = storage.and_then(Storage::credentials_secret);
@@ -154,7 +158,8 @@ mod tests {
         BackupSpec::from_value(&json!({"storages": {"b": {"type": "s3", "s3": s3}}})).unwrap()
     }
 
-    /// Sets the field at `pointer` in an otherwise valid backup and returns why that backup is rejected.
+    /// Sets the field at `pointer` in an otherwise valid backup and returns why that backup is
+    /// rejected.
     fn rejection(pointer: &str, value: &Value) -> Option<String> {
         let storages = ["b".to_owned()];
         let spec = spec();

@@ -1,5 +1,6 @@
-//! Selects the backups for `verify --restore-manifest`: one on the new storage and one on the failed storage.
-//! A restore includes point-in-time recovery (PITR) only if the binlogs are known to follow its backup without a gap.
+//! Selects the backups for `verify --restore-manifest`: one on the new storage and one on the
+//! failed storage. A restore includes point-in-time recovery (PITR) only if the binlogs are known
+//! to follow its backup without a gap.
 
 use jiff::Timestamp;
 
@@ -14,7 +15,8 @@ enum Pitr<'a> {
     Omitted { reason: String },
 }
 
-/// Returns up to two restores. On the new storage, `verified_backup` takes precedence over the newest backup.
+/// Returns up to two restores. On the new storage, `verified_backup` takes precedence over the
+/// newest backup.
 pub fn select_restores(
     change: &ExpectedChange<'_>,
     backups: &[BackupObject],
@@ -94,8 +96,8 @@ fn pitr_on_new_storage<'a>(
     }
 }
 
-/// PITR is always omitted here. The operator reports the time of the last binlog without checking that the binlogs
-/// reach back to the backup (docs/operator.md, sections 9 and 12.4).
+/// PITR is always omitted here. The operator reports the time of the last binlog without checking
+/// that the binlogs reach back to the backup (docs/operator.md, sections 9 and 12.4).
 fn pitr_on_failed_storage(change: &ExpectedChange<'_>, backup: &BackupObject) -> Pitr<'static> {
     let storage = change.incident.pitr.original_storage.as_str();
 

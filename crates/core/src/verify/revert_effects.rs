@@ -1,6 +1,8 @@
-//! Describes the harm done when a stage of an incident is reverted in Git by hand (docs/operator.md 5 and 9).
+//! Describes the harm done when a stage of an incident is reverted in Git by hand (docs/operator.md
+//! 5 and 9).
 //!
-//! The description is based on the current spec, so a cluster that has since moved to a third storage gets no warning.
+//! The description is based on the current spec, so a cluster that has since moved to a third
+//! storage gets no warning.
 
 use crate::model::backup::BackupSpec;
 use crate::model::incident::{Action, Incident, Stage};

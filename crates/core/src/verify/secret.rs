@@ -1,6 +1,8 @@
-//! The `secret` check: do the Secrets of the new storages exist, with the keys that backup pods need?
+//! The `secret` check: do the Secrets of the new storages exist, with the keys that backup pods
+//! need?
 //!
-//! Secrets are only read on request, and their values never reach this module. A successful backup also passes the check.
+//! Secrets are only read on request, and their values never reach this module. A successful backup
+//! also passes the check.
 
 use super::verdict::{Check, CheckName};
 use crate::model::live::RequestError;
@@ -26,11 +28,13 @@ pub enum SecretState {
     Unread(RequestError),
     /// The Secret exists. Only its metadata was read.
     Exists,
-    /// The Secret was read in full. Lists the required keys that are missing or empty, which may be none.
+    /// The Secret was read in full. Lists the required keys that are missing or empty, which may be
+    /// none.
     MissingKeys(Vec<String>),
 }
 
-/// Runs the check. Returns `None` if there are no Secrets. `successful_backup` names a backup that used them.
+/// Runs the check. Returns `None` if there are no Secrets. `successful_backup` names a backup that
+/// used them.
 pub fn check_secrets(secrets: &[ObservedSecret], successful_backup: Option<&str>) -> Option<Check> {
     if secrets.is_empty() {
         return None;
@@ -102,7 +106,8 @@ fn find_failure(secrets: &[ObservedSecret]) -> Option<Check> {
     None
 }
 
-/// Handles Secrets of which at least one was not read. Only a successful backup can pass the check then.
+/// Handles Secrets of which at least one was not read. Only a successful backup can pass the check
+/// then.
 fn check_unread(secrets: &[ObservedSecret], names: &str, successful_backup: Option<&str>) -> Check {
     if let Some(backup) = successful_backup {
         return Check::passed(

@@ -1,7 +1,7 @@
 //! Decides whether a verdict, fresh or saved, allows the next stage of an incident.
 //!
-//! No check may have failed or be waiting, and the checks in [`MUST_PASS`] must have passed. The others may be
-//! inconclusive, for example because of a missing permission.
+//! No check may have failed or be waiting, and the checks in [`MUST_PASS`] must have passed. The
+//! others may be inconclusive, for example because of a missing permission.
 
 use super::verdict::{CheckName, Outcome, Verdict};
 

@@ -1,8 +1,8 @@
 //! Chooses the backup that `verify` follows, and builds the manifest of a test backup.
 //!
-//! Test backups are labelled, so a rerun finds them again regardless of clock skew. A new one is needed if the last one
-//! failed or tested an earlier version of the change. It is only created once no other is in progress.
-//! Backups on other storages than the new ones are never chosen.
+//! Test backups are labelled, so a rerun finds them again regardless of clock skew. A new one is
+//! needed if the last one failed or tested an earlier version of the change. It is only created
+//! once no other is in progress. Backups on other storages than the new ones are never chosen.
 
 use serde_json::{Value, json};
 
@@ -18,7 +18,8 @@ const STAGE_LABEL: &str = "leeward/stage";
 const STARTING_DEADLINE_SECONDS: u64 = 300;
 /// How long the Job may wait for the cluster to become ready.
 const SUSPENDED_DEADLINE_SECONDS: u64 = 1200;
-/// How long the pod may take to start. The operator counts from the Job's creation, so this includes a suspension.
+/// How long the pod may take to start. The operator counts from the Job's creation, so this
+/// includes a suspension.
 const RUNNING_DEADLINE_SECONDS: u64 = SUSPENDED_DEADLINE_SECONDS + 600;
 /// How long the whole Job may take.
 const ACTIVE_DEADLINE_SECONDS: u64 = 14_400;
@@ -125,7 +126,8 @@ impl TestBackup<'_> {
             .collect()
     }
 
-    /// Returns an unused name. Other stages and clusters count too, because names are unique within a namespace.
+    /// Returns an unused name. Other stages and clusters count too, because names are unique within
+    /// a namespace.
     fn next_name(&self, backups: &[Value]) -> String {
         let highest = backups
             .iter()
@@ -152,7 +154,8 @@ impl TestBackup<'_> {
             && labels[STAGE_LABEL] == self.stage.as_str()
     }
 
-    /// Returns the newest backup on the new storages since the change, such as a scheduled one. Finished ones win.
+    /// Returns the newest backup on the new storages since the change, such as a scheduled one.
+    /// Finished ones win.
     fn best_existing_backup(&self, backups: &[Value]) -> Option<String> {
         let parsed = backups.iter().map(BackupObject::from_value);
         let is_candidate =
@@ -168,7 +171,8 @@ impl TestBackup<'_> {
     }
 
     fn name_prefix(&self) -> String {
-        // Old operators truncate Job names. If that cut off the number, two backups would share one Job.
+        // Old operators truncate Job names. If that cut off the number, two backups would share one
+        // Job.
         let mut incident = self.criteria.incident;
         if self.rules.has(Quirk::CutsJobNames) {
             incident = incident.get(..SHORT_INCIDENT_ID_LENGTH).unwrap_or(incident);
@@ -178,7 +182,8 @@ impl TestBackup<'_> {
 
     /// Returns the id and manifest of a test backup.
     ///
-    /// It has no finalizer, so deleting it keeps the data. Its annotations stop Flux and Argo CD from pruning it.
+    /// It has no finalizer, so deleting it keeps the data. Its annotations stop Flux and Argo CD
+    /// from pruning it.
     pub fn manifest(&self, name: &str) -> (ObjectId, Value) {
         let mut spec = json!({"pxcCluster": self.criteria.cluster, "storageName": self.storage});
         let deadlines = [

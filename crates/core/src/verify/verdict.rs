@@ -56,7 +56,8 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    /// Returns the exit code (docs/architecture.md, "Errors"). A check that is still waiting counts as a failure.
+    /// Returns the exit code (docs/architecture.md, "Errors"). A check that is still waiting counts
+    /// as a failure.
     pub fn exit_code(self) -> u8 {
         match self {
             Self::Passed => 0,
@@ -151,7 +152,8 @@ impl Check {
 /// The results of all checks for one cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Verdict {
-    /// In the order in which they ran. A check is omitted if it depends on one that failed or is waiting.
+    /// In the order in which they ran. A check is omitted if it depends on one that failed or is
+    /// waiting.
     pub checks: Vec<Check>,
 }
 

@@ -1,6 +1,7 @@
 //! Streams the relevant pod logs in parallel, and scans them as they arrive.
 //!
-//! No log is kept in memory. Each log that is missing or incomplete is reported as a gap in the evidence.
+//! No log is kept in memory. Each log that is missing or incomplete is reported as a gap in the
+//! evidence.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,8 @@
-//! Collects evidence from the live cluster: first its objects, then the logs that can explain failed backups.
+//! Collects evidence from the live cluster: first its objects, then the logs that can explain
+//! failed backups.
 //!
-//! Nothing is modified. A failed read is recorded as a gap in the evidence, and never counts as an absent object.
+//! Nothing is modified. A failed read is recorded as a gap in the evidence, and never counts as an
+//! absent object.
 
 mod logs;
 mod objects;

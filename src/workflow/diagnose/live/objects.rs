@@ -1,7 +1,7 @@
 //! Reads the Kubernetes objects that a diagnosis needs, with `get` and `list` only.
 //!
-//! Requests are sent in two parallel rounds. The results of the first round determine the requests of the second.
-//! A request that fails is recorded in the snapshot as a *gap* in the evidence.
+//! Requests are sent in two parallel rounds. The results of the first round determine the requests
+//! of the second. A request that fails is recorded in the snapshot as a *gap* in the evidence.
 
 use std::collections::BTreeSet;
 
@@ -29,7 +29,8 @@ struct ListQuery {
     destination: fn(&mut ClusterSnapshot) -> &mut Vec<Value>,
 }
 
-/// Fills `snapshot` with the objects of the cluster that it names. Refuses a cluster that does not exist.
+/// Fills `snapshot` with the objects of the cluster that it names. Refuses a cluster that does not
+/// exist.
 pub(super) fn read(
     client: &KubeClient,
     mut snapshot: ClusterSnapshot,
@@ -65,7 +66,8 @@ pub(super) fn read(
     Ok(snapshot)
 }
 
-/// The labels of backup Jobs and pods depend on `crVersion`, which is not known yet, so both sets are queried.
+/// The labels of backup Jobs and pods depend on `crVersion`, which is not known yet, so both sets
+/// are queried.
 fn initial_queries(namespace: &str, name: &str) -> Vec<ListQuery> {
     let list = |group, kind, selector: &str| ListRequest {
         label_selector: Some(selector.to_owned()).filter(|selector| !selector.is_empty()),
@@ -126,7 +128,8 @@ fn operator_query(listing: ListRequest) -> ListQuery {
     }
 }
 
-/// Gets the object `id` and runs the queries in parallel. Records the lists, or their errors, in the snapshot.
+/// Gets the object `id` and runs the queries in parallel. Records the lists, or their errors, in
+/// the snapshot.
 ///
 /// Returns the result for `id`, or `None` if no object was requested.
 fn read_round(
@@ -157,8 +160,8 @@ fn read_round(
     readings.remove(id?)
 }
 
-/// Runs the second round: volume claims, the pods of in-cluster storages, an operator in another namespace, and the
-/// backup Lease. Each is read only if it can matter.
+/// Runs the second round: volume claims, the pods of in-cluster storages, an operator in another
+/// namespace, and the backup Lease. Each is read only if it can matter.
 fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
     let observed = Observed::from_snapshot(snapshot);
     let mut queries = Vec::new();
@@ -250,7 +253,8 @@ fn is_operator_gap(gap: &FailedRead) -> bool {
     gap.label == PodRole::Operator.pods_label()
 }
 
-/// Returns the namespaces of the storages whose host may be a Service: `NAME`, `NAME.NAMESPACE` or `NAME.NAMESPACE.svc`.
+/// Returns the namespaces of the storages whose host may be a Service: `NAME`, `NAME.NAMESPACE` or
+/// `NAME.NAMESPACE.svc`.
 fn storage_namespaces(observed: &Observed) -> BTreeSet<String> {
     let storages = observed
         .backup_spec

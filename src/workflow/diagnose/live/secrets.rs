@@ -52,7 +52,8 @@ pub(super) fn read(client: &KubeClient, observed: &Observed) -> (StorageSecrets,
     (secrets, gaps)
 }
 
-/// Removes the session token if backups do not use it. Otherwise a probe could succeed with keys that fail for backups.
+/// Removes the session token if backups do not use it. Otherwise a probe could succeed with keys
+/// that fail for backups.
 fn remove_ignored_token(mut secret: Value, cr_version: &str) -> Value {
     let Ok(version) = Version::parse(cr_version) else {
         return secret;

@@ -1,7 +1,7 @@
 //! Chooses the S3 keys with which a storage is probed.
 //!
-//! A `--credentials` file comes first, then the storage's Secret. The environment comes last, because its keys may
-//! belong to something else.
+//! A `--credentials` file comes first, then the storage's Secret. The environment comes last,
+//! because its keys may belong to something else.
 
 use std::collections::BTreeMap;
 
@@ -54,7 +54,8 @@ pub(super) enum KeyChoice {
     Found(S3Credentials),
     /// The storage is probed without keys, for this reason.
     Anonymous(&'static str),
-    /// The storage's Secret is missing or incomplete. The message is worded like the event of a pod that needs it.
+    /// The storage's Secret is missing or incomplete. The message is worded like the event of a pod
+    /// that needs it.
     BrokenSecret(String),
 }
 
@@ -104,8 +105,8 @@ impl KeySources<'_> {
         })
     }
 
-    /// Default keys apply to the failing storage and to those that share its Secret. If the failing storage is unknown,
-    /// they apply only if all S3 storages share one Secret.
+    /// Default keys apply to the failing storage and to those that share its Secret. If the failing
+    /// storage is unknown, they apply only if all S3 storages share one Secret.
     fn defaults_apply_to(&self, storage: &Storage) -> bool {
         let secret = storage.credentials_secret();
         if let Some(failing) = self
@@ -130,7 +131,8 @@ mod tests {
 
     use super::*;
 
-    /// Returns the origin of the chosen keys, or the problem with the Secret `keys`. The environment always has keys.
+    /// Returns the origin of the chosen keys, or the problem with the Secret `keys`. The
+    /// environment always has keys.
     fn chosen_origin(
         file_origin: Option<&str>,
         secrets: &StorageSecrets,

@@ -6,7 +6,8 @@ use crate::diagnose::{Evidence, Log, PROBE_LOG_NAME, Side, diagnose, error_lines
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::probe::ProbeLog;
 
-/// Returns the storage whose endpoint the error lines mention. If several match, the bucket has to single one out.
+/// Returns the storage whose endpoint the error lines mention. If several match, the bucket has to
+/// single one out.
 pub(super) fn from_logs(spec: &BackupSpec, logs: &[Log]) -> Option<String> {
     let lines = error_lines(logs)?;
     let mut candidates: Vec<&Storage> = spec
@@ -36,8 +37,8 @@ pub(super) fn from_logs(spec: &BackupSpec, logs: &[Log]) -> Option<String> {
     }
 }
 
-/// Returns the storage with the most schedules among those whose probe failed. `probes` has a log for each name.
-/// In a tie, a storage that is in use wins, and then the first one.
+/// Returns the storage with the most schedules among those whose probe failed. `probes` has a log
+/// for each name. In a tie, a storage that is in use wins, and then the first one.
 pub(super) fn from_probes(spec: &BackupSpec, probes: &[(&str, ProbeLog)]) -> Option<String> {
     probes
         .iter()

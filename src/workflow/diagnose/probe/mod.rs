@@ -1,6 +1,8 @@
-//! Probes S3 storages from this machine with the requests that a backup makes. Each probe produces a log.
+//! Probes S3 storages from this machine with the requests that a backup makes. Each probe produces
+//! a log.
 //!
-//! Pods may reach a storage differently than this machine does, so the report lists probes and pod logs separately.
+//! Pods may reach a storage differently than this machine does, so the report lists probes and pod
+//! logs separately.
 
 mod credentials;
 mod failing_storage;
@@ -83,7 +85,8 @@ pub(super) fn probe_declared_cluster(
     )
 }
 
-/// Probes the storages of the live cluster. If its object could not be read, probes those in Git, if there are any.
+/// Probes the storages of the live cluster. If its object could not be read, probes those in Git,
+/// if there are any.
 pub(super) fn probe_live_cluster(
     observed: &Observed,
     git: &LazyRepository<'_>,

@@ -17,13 +17,15 @@ use crate::workflow::diagnose::{DiagnosisSubject, ProbeOptions};
 use crate::workflow::files::{decode_secret_entry, read_ca_file};
 
 enum PlannedProbe {
-    /// The index of the storage's request. Storages with the same location and keys share a request.
+    /// The index of the storage's request. Storages with the same location and keys share a
+    /// request.
     Request(usize),
     /// The storage cannot be probed, and this log says why.
     Skipped(ProbeLog),
 }
 
-/// Returns a probe log for each storage. Adds the failing storage to `subject`, if the logs or the probes reveal it.
+/// Returns a probe log for each storage. Adds the failing storage to `subject`, if the logs or the
+/// probes reveal it.
 ///
 /// # Errors
 /// Refuses unknown storage names, and files without keys.
@@ -167,7 +169,8 @@ fn plan_probe(
         }
     };
 
-    // The storage names a CA in a Secret. Use `--ca-file` for it, or else the Secret if it was read.
+    // The storage names a CA in a Secret. Use `--ca-file` for it, or else the Secret if it was
+    // read.
     if let TlsTrust::UnreadBundle { secret, key } = &location.trust {
         let ca_secret = sources.secrets.get(secret).and_then(Option::as_ref);
         if let Some(pem) = ca_pem
@@ -199,8 +202,8 @@ fn plan_probe(
     )))
 }
 
-/// Adds a request and returns its index. It is merged into one with the same location and keys, which then writes if
-/// either of them does.
+/// Adds a request and returns its index. It is merged into one with the same location and keys,
+/// which then writes if either of them does.
 fn add_request(requests: &mut Vec<StorageProbe>, request: StorageProbe) -> usize {
     let key_origin = |request: &StorageProbe| request.keys.clone().map(|keys| keys.origin);
     let is_same = |other: &StorageProbe| {

@@ -30,7 +30,8 @@ impl BrokenRoot {
 }
 
 impl BaseState<'_> {
-    /// Returns a broken root that may contain the cluster: its files mention the name, or cannot be listed.
+    /// Returns a broken root that may contain the cluster: its files mention the name, or cannot be
+    /// listed.
     pub(crate) fn find_broken_root(&self, cluster: &str) -> Option<&BrokenRoot> {
         // `cluster` has the form `[ROOT:][NAMESPACE/]NAME`.
         let name = cluster.rsplit(['/', ':']).next().unwrap_or(cluster);
@@ -44,7 +45,8 @@ impl BaseState<'_> {
         mentioning.or_else(|| self.broken.iter().find(has_unknown_files))
     }
 
-    /// Returns a finding for each skipped root. It is a warning if the root's files mention the failed storage.
+    /// Returns a finding for each skipped root. It is a warning if the root's files mention the
+    /// failed storage.
     pub(crate) fn describe_broken_roots(
         &self,
         broken: &[BrokenRoot],

@@ -47,7 +47,8 @@ pub fn load_fleet(tree: &Tree<'_>, builder: &Builder, config: Config) -> anyhow:
 }
 
 impl BaseState<'_> {
-    /// Warns about each configured context whose key matches no cluster, unless a cluster may be unread.
+    /// Warns about each configured context whose key matches no cluster, unless a cluster may be
+    /// unread.
     pub(crate) fn find_unused_contexts(&self) -> Vec<Finding> {
         let knows_all_clusters =
             self.has_all_roots && self.broken.is_empty() && self.inventory.unowned.is_empty();

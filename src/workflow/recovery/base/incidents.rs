@@ -18,7 +18,8 @@ use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::path::RepoPath;
 use crate::workflow::recovery::request::IncidentOptions;
 
-/// Returns the incidents in leeward's folders, and findings about files that only look like incidents.
+/// Returns the incidents in leeward's folders, and findings about files that only look like
+/// incidents.
 pub(super) fn parse_incidents(
     files: &[IncidentFile],
     roots: &[Root],
@@ -50,7 +51,8 @@ pub(super) fn parse_incidents(
     Ok((incidents, warnings))
 }
 
-/// Returns whether an incident's file is in leeward's folder: `<root>/recovery/<id>/` or one level below.
+/// Returns whether an incident's file is in leeward's folder: `<root>/recovery/<id>/` or one level
+/// below.
 pub fn is_overlay_folder(folder: &RepoPath, incident: &Incident) -> bool {
     let Ok(root) = RepoPath::parse(&incident.cluster.root) else {
         return false;
@@ -74,7 +76,8 @@ impl BaseState<'_> {
             .find(|cluster| incident.cluster.matches_id(&cluster.id))
     }
 
-    /// Returns the refusal for a merged incident whose root does not build, or no longer has the recorded cluster.
+    /// Returns the refusal for a merged incident whose root does not build, or no longer has the
+    /// recorded cluster.
     pub(crate) fn missing_cluster_error(&self) -> Option<Failure> {
         let requested_id = self.request.incident.id.as_ref();
         let mut merged = self
@@ -127,7 +130,8 @@ impl BaseState<'_> {
             .chain(self.branches.open.iter().map(|(_, incident)| incident))
     }
 
-    /// Returns the open incidents that the request could refer to. Without an id, later stages consider only merged ones.
+    /// Returns the open incidents that the request could refer to. Without an id, later stages
+    /// consider only merged ones.
     pub(crate) fn candidate_incidents(&self) -> Vec<&Incident> {
         let IncidentOptions { id, stage, .. } = &self.request.incident;
         if let Some(id) = id {

@@ -1,4 +1,5 @@
-//! The base: the Git revision that a recovery starts from, with its roots built and its clusters and incidents read.
+//! The base: the Git revision that a recovery starts from, with its roots built and its clusters
+//! and incidents read.
 //!
 //! A root is a folder that Flux or Argo CD deploys. It is "plain" if it has no kustomization.
 
@@ -40,7 +41,8 @@ pub(crate) struct BuiltRoot {
     pub built: BuildOutput,
     /// The positions of its clusters in [`BaseState::clusters`].
     clusters: Range<usize>,
-    /// Why this plain folder cannot get a kustomization. `built` then covers only the files with clusters.
+    /// Why this plain folder cannot get a kustomization. `built` then covers only the files with
+    /// clusters.
     conversion_refusal: Option<Failure>,
 }
 
@@ -124,7 +126,8 @@ impl BaseState<'_> {
             .collect()
     }
 
-    /// Returns the refusal for a plain folder for which a kustomization cannot be created, or was not requested.
+    /// Returns the refusal for a plain folder for which a kustomization cannot be created, or was
+    /// not requested.
     pub(crate) fn missing_kustomization_error(&self, root: &RepoPath) -> Option<Failure> {
         let BuiltRoot {
             root,
@@ -167,7 +170,8 @@ impl BaseState<'_> {
         Ok(discovery::resolve(self.files, &file)?.map_or(file, |resolved| resolved.real))
     }
 
-    /// Removes the changes that equal the base, and returns the original content of the remaining files.
+    /// Removes the changes that equal the base, and returns the original content of the remaining
+    /// files.
     pub(crate) fn drop_unchanged(
         &self,
         changes: &mut FileChanges,

@@ -1,4 +1,5 @@
-//! An index of the kustomizations that read each file. It finds the roots that a change affects without building them.
+//! An index of the kustomizations that read each file. It finds the roots that a change affects
+//! without building them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,12 +15,14 @@ use crate::model::path::RepoPath;
 pub(crate) struct ReaderIndex {
     /// For each path, the folders whose kustomizations refer to it directly.
     by_path: BTreeMap<RepoPath, BTreeSet<RepoPath>>,
-    /// Components and included kustomizations. They are not roots, unless a controller deploys them directly.
+    /// Components and included kustomizations. They are not roots, unless a controller deploys them
+    /// directly.
     included: BTreeSet<RepoPath>,
 }
 
 impl ReaderIndex {
-    /// Indexes all kustomizations. Skips those that cannot be parsed, since they cannot be built either.
+    /// Indexes all kustomizations. Skips those that cannot be parsed, since they cannot be built
+    /// either.
     pub(crate) fn index(files: &dyn Files, paths: &[(String, Entry)]) -> anyhow::Result<Self> {
         let has_links = paths
             .iter()
@@ -102,7 +105,8 @@ impl ReaderIndex {
     }
 }
 
-/// Collects every string in `value` that could be a path, including the `key=path` form of generators.
+/// Collects every string in `value` that could be a path, including the `key=path` form of
+/// generators.
 fn collect_paths(value: &Value, folder: &RepoPath, found: &mut BTreeSet<RepoPath>) {
     match value {
         Value::String(text) => {

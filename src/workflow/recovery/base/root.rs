@@ -33,7 +33,8 @@ pub(crate) struct LoadedRoot {
 }
 
 impl LoadedRoot {
-    /// Builds a root and reads its clusters. For a folder of plain manifests, it generates a kustomization first.
+    /// Builds a root and reads its clusters. For a folder of plain manifests, it generates a
+    /// kustomization first.
     pub(crate) fn load(
         files: &dyn Files,
         builder: &Builder,
@@ -92,7 +93,8 @@ impl LoadedRoot {
     }
 }
 
-/// Suggests `--load-restrictor none` if the root fails to build only because it reads files outside its folder.
+/// Suggests `--load-restrictor none` if the root fails to build only because it reads files outside
+/// its folder.
 fn explain_build_error(
     error: anyhow::Error,
     files: &dyn Files,
@@ -151,7 +153,8 @@ pub fn read_clusters(root: &Root, built: &BuildOutput) -> anyhow::Result<Vec<Clu
     Ok(clusters)
 }
 
-/// Returns a refusal if the cluster's name, namespace or backup spec uses a variable whose value is not in Git.
+/// Returns a refusal if the cluster's name, namespace or backup spec uses a variable whose value is
+/// not in Git.
 fn unresolved_variable_error(object: &Object) -> Option<Failure> {
     let pointers = ["/metadata/name", "/metadata/namespace", "/spec/backup"];
     let name = pointers

@@ -54,7 +54,8 @@ impl BaseState<'_> {
         }
 
         // The patches cannot be adapted. Going on without them is safe only if no cluster needs
-        // them: a failback would drop the new storages, and a cleanup would return to the failed one.
+        // them: a failback would drop the new storages, and a cleanup would return to the failed
+        // one.
         if unpatched_clusters
             .iter()
             .any(|cluster| self.needs_overlay(cluster))
@@ -101,10 +102,11 @@ impl BaseState<'_> {
         })
     }
 
-    /// Loads a root whose overlays no longer fit its manifests, so that this run can render them again.
+    /// Loads a root whose overlays no longer fit its manifests, so that this run can render them
+    /// again.
     ///
-    /// Returns `None` if the root does not build without them either, or if the stage needs their effect and it cannot
-    /// be reconstructed.
+    /// Returns `None` if the root does not build without them either, or if the stage needs their
+    /// effect and it cannot be reconstructed.
     pub(crate) fn load_with_stale_overlays(&mut self, root: &Root) -> Option<LoadedRoot> {
         let overlays: Vec<_> = self
             .incidents

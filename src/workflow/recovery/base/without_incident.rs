@@ -70,7 +70,8 @@ impl BaseWithoutIncident<'_> {
             return Ok(folder.join(name)?);
         }
 
-        // The dot is unambiguous: the operator uses a cluster's name in host names, so the name cannot contain one.
+        // The dot is unambiguous: the operator uses a cluster's name in host names, so the name
+        // cannot contain one.
         Ok(folder.join(&format!("{}.{name}", namespace.as_deref().unwrap_or("-")))?)
     }
 }
@@ -78,7 +79,8 @@ impl BaseWithoutIncident<'_> {
 impl BaseState<'_> {
     /// Removes the incident's overlays from the selected clusters, and rebuilds the affected roots.
     ///
-    /// Stage protect needs the original cluster, so it also removes overlays that are inherited from an included root.
+    /// Stage protect needs the original cluster, so it also removes overlays that are inherited
+    /// from an included root.
     pub(crate) fn without_incident(
         &self,
         id: &IncidentId,
@@ -161,9 +163,9 @@ impl BaseState<'_> {
         })
     }
 
-    /// Removes and returns the overlays of earlier incidents, if the overlay of `id` does not build without them.
-    /// A cleanup moves the changes of `id` into the manifests, and after that the earlier overlays
-    /// could no longer be cleaned up on their own.
+    /// Removes and returns the overlays of earlier incidents, if the overlay of `id` does not build
+    /// without them. A cleanup moves the changes of `id` into the manifests, and after that the
+    /// earlier overlays could no longer be cleaned up on their own.
     fn remove_prerequisite_overlays(
         &self,
         id: &IncidentId,
@@ -214,8 +216,8 @@ impl BaseState<'_> {
         Ok(prerequisites)
     }
 
-    /// Removes the overlays of later incidents that moved the same backups again, because a failback undoes the whole
-    /// chain. Incidents about other storages stay.
+    /// Removes the overlays of later incidents that moved the same backups again, because a
+    /// failback undoes the whole chain. Incidents about other storages stay.
     pub(crate) fn remove_later_overlays(
         &self,
         id: &IncidentId,
@@ -261,7 +263,8 @@ impl BaseState<'_> {
             .find(|merged| merged.incident.id == id.as_str())
     }
 
-    /// Explains why a root does not build without an incident, if a later incident may depend on it.
+    /// Explains why a root does not build without an incident, if a later incident may depend on
+    /// it.
     fn explain_removal_error(
         &self,
         id: &IncidentId,

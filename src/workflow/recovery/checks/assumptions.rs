@@ -50,7 +50,8 @@ pub(crate) fn note_unread_roots(
     Some(Finding::note("clusters-unread", message).hint("name the cluster without its root"))
 }
 
-/// Warns if the storage was inferred from an incident that is already merged. The user may mean a new failure.
+/// Warns if the storage was inferred from an incident that is already merged. The user may mean a
+/// new failure.
 pub(crate) fn warn_assumed_storage(
     state: &BaseState,
     selected: &[SelectedCluster],

@@ -1,4 +1,5 @@
-//! Checks a recovery again before it is committed or pushed, because the repository may have changed since planning.
+//! Checks a recovery again before it is committed or pushed, because the repository may have
+//! changed since planning.
 //!
 //! To "prove" files is to build them and compare the result with the plan.
 
@@ -50,7 +51,8 @@ impl Recovery {
 
     /// Refuses a branch whose merge result, `files`, does not match the plan.
     ///
-    /// `is_shared` means that other people committed to the branch, and allows their unrelated changes.
+    /// `is_shared` means that other people committed to the branch, and allows their unrelated
+    /// changes.
     pub fn prove_branch(
         &self,
         files: &dyn Files,

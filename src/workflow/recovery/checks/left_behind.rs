@@ -42,7 +42,8 @@ struct OldStorage<'a> {
     secrets: BTreeSet<&'a str>,
 }
 
-/// Returns the warnings about clusters that the plan does not cover. Those in `left_out` have a warning already.
+/// Returns the warnings about clusters that the plan does not cover. Those in `left_out` have a
+/// warning already.
 pub(crate) fn find_left_behind(
     state: &BaseState,
     selected: &[SelectedCluster],

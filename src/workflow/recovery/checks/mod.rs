@@ -1,4 +1,5 @@
-//! Checks beyond the plan of a single cluster: other roots, other sites, and later changes to the repository.
+//! Checks beyond the plan of a single cluster: other roots, other sites, and later changes to the
+//! repository.
 
 pub(super) mod assumptions;
 pub(super) mod branch;

@@ -188,7 +188,8 @@ impl Neighbour {
             .iter()
             .filter(|built| built.object.is_cluster())
         {
-            // The name is not validated, because it may contain a variable whose value is not in Git.
+            // The name is not validated, because it may contain a variable whose value is not in
+            // Git.
             let cluster = Cluster::from_partial_object(&self.root.path, &built.object, namespace)?;
             specs.insert(cluster.id, cluster.backup);
         }

@@ -13,7 +13,8 @@ use crate::plan::Plan;
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::request::RecoveryRequest;
 
-/// Refuses a root inside a folder that a controller applies file by file, because it would apply the overlay's files too.
+/// Refuses a root inside a folder that a controller applies file by file, because it would apply
+/// the overlay's files too.
 pub(crate) fn refuse_roots_in_plain_folders(state: &BaseState, plan: &Plan) -> anyhow::Result<()> {
     let planned: BTreeSet<&RepoPath> = plan
         .clusters
@@ -40,7 +41,8 @@ pub(crate) fn refuse_roots_in_plain_folders(state: &BaseState, plan: &Plan) -> a
     Ok(())
 }
 
-/// Returns the refusal, with a command that selects the nested clusters through the outer folder instead.
+/// Returns the refusal, with a command that selects the nested clusters through the outer folder
+/// instead.
 fn nested_roots_error(
     request: &RecoveryRequest,
     plan: &Plan,

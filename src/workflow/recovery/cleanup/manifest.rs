@@ -17,7 +17,8 @@ use crate::render::yaml_edit::{YamlFile, apply_difference};
 use crate::workflow::recovery::changes::{FileChanges, read_with_changes, with_changes};
 
 impl PermanentWriter<'_> {
-    /// Edits the manifest of each cluster, unless other roots read it or its lines cannot be edited.
+    /// Edits the manifest of each cluster, unless other roots read it or its lines cannot be
+    /// edited.
     ///
     /// The root is built once and each file is opened once, however many clusters they have.
     pub(super) fn edit_manifests(
@@ -96,8 +97,8 @@ impl PermanentWriter<'_> {
     }
 }
 
-/// Changes the backup spec of a cluster in its manifest. `before` and `after` are that spec in the build.
-/// Returns `None` if the manifest cannot be edited.
+/// Changes the backup spec of a cluster in its manifest. `before` and `after` are that spec in the
+/// build. Returns `None` if the manifest cannot be edited.
 fn edit_backup_spec(
     manifest: &mut YamlFile,
     id: &ClusterId,
@@ -115,10 +116,11 @@ fn edit_backup_spec(
     manifest.set_document(index, document, SCHEDULE_RENAMES)
 }
 
-/// Returns the index of the object that becomes the cluster `id`, or `None` if there is no single best match.
+/// Returns the index of the object that becomes the cluster `id`, or `None` if there is no single
+/// best match.
 ///
-/// A later step may add a prefix or suffix to the name and change the namespace. So the longest name that is part of
-/// the final name wins, and the namespace only breaks ties.
+/// A later step may add a prefix or suffix to the name and change the namespace. So the longest
+/// name that is part of the final name wins, and the namespace only breaks ties.
 fn find_cluster(objects: &[Value], id: &ClusterId) -> Option<usize> {
     let mut ranked = Vec::new();
     for (index, object) in objects

@@ -27,8 +27,8 @@ use crate::plan::{ClusterPlan, Plan, keep_storages};
 use storage_references::explain_kept_storages;
 use writer::{PermanentWriter, ProofFailed, WrittenCluster};
 
-/// Edits and proves every root of the plan. Updates the plan with findings about the edited files, and makes it keep
-/// any storage that a build still depends on.
+/// Edits and proves every root of the plan. Updates the plan with findings about the edited files,
+/// and makes it keep any storage that a build still depends on.
 pub(crate) fn prove_cleanup(
     state: &BaseState,
     without_incident: &BaseWithoutIncident,

@@ -92,7 +92,8 @@ impl PermanentWriter<'_> {
         Ok(())
     }
 
-    /// Deactivates the remaining overlays that move schedules of a cluster, and returns them, the oldest first.
+    /// Deactivates the remaining overlays that move schedules of a cluster, and returns them, the
+    /// oldest first.
     fn deactivate_open_overlays(
         &self,
         id: &ClusterId,
@@ -120,7 +121,8 @@ impl PermanentWriter<'_> {
         Ok(overlays)
     }
 
-    /// Adds `patch` to the file that an earlier cleanup left for the cluster, and returns that file.
+    /// Adds `patch` to the file that an earlier cleanup left for the cluster, and returns that
+    /// file.
     fn extend_existing_patch(
         &self,
         patch: &MergePatch,
@@ -135,7 +137,8 @@ impl PermanentWriter<'_> {
         )?;
 
         // Recognize the earlier patch by the `target` of its entry. The namespace may have moved
-        // into or out of the manifest since then, so accept every form that leeward could have written.
+        // into or out of the manifest since then, so accept every form that leeward could have
+        // written.
         let object = &patch_input.backup_source.object;
         let objects =
             [object.namespace.clone(), id.namespace.clone(), None].map(|namespace| ObjectId {

@@ -48,7 +48,8 @@ pub(crate) fn explain_kept_storages(
     ))
 }
 
-/// Returns the files of late build steps that mention one of the storages, or else the root's kustomization.
+/// Returns the files of late build steps that mention one of the storages, or else the root's
+/// kustomization.
 fn find_references(
     state: &BaseState,
     root: &RepoPath,
@@ -65,7 +66,8 @@ fn find_references(
             .filter_map(|field| kustomization.field(field).and_then(Value::as_array))
             .flatten()
         {
-            // A step is a file name, an object with a `path`, or written inline in the kustomization.
+            // A step is a file name, an object with a `path`, or written inline in the
+            // kustomization.
             let file = step
                 .as_str()
                 .or(step["path"].as_str())

@@ -19,21 +19,25 @@ use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::changes::FileChanges;
 use crate::workflow::recovery::overlay::editor::{ActivatedCluster, RootEditor};
 
-/// Where the changes are written. A strategy that does not apply to a cluster falls back to a patch.
+/// Where the changes are written. A strategy that does not apply to a cluster falls back to a
+/// patch.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Strategy {
     Manifest,
-    /// The manifest, but a patch removes storages, because other patches of the root still set their fields.
+    /// The manifest, but a patch removes storages, because other patches of the root still set
+    /// their fields.
     ManifestAndPatch,
     /// The patch of an earlier cleanup, so that the root has only one list of schedules.
     ExistingPatch,
     NewPatch,
-    /// A JSON 6902 patch, because a strategic merge also drops empty fields elsewhere in the cluster.
+    /// A JSON 6902 patch, because a strategic merge also drops empty fields elsewhere in the
+    /// cluster.
     JsonPatch,
 }
 
 impl Strategy {
-    /// Returns whether a change is written to the manifest, provided that the manifest can be edited.
+    /// Returns whether a change is written to the manifest, provided that the manifest can be
+    /// edited.
     pub(super) fn writes_to_manifest(self, change: &BackupChange) -> bool {
         match self {
             Self::Manifest => true,
@@ -76,7 +80,8 @@ pub(crate) struct PermanentWriter<'a> {
 }
 
 impl PermanentWriter<'_> {
-    /// Applies the first strategy that passes the proof. `changes` has the overlays removed, and is untouched on failure.
+    /// Applies the first strategy that passes the proof. `changes` has the overlays removed, and is
+    /// untouched on failure.
     pub(crate) fn write(&self, changes: &mut FileChanges) -> anyhow::Result<Vec<WrittenCluster>> {
         for strategy in [
             Strategy::Manifest,
@@ -162,8 +167,8 @@ impl PermanentWriter<'_> {
         Ok(all_edits)
     }
 
-    /// Returns whether another root reads a file. A kustomization that nothing includes counts too: its controller may be
-    /// configured elsewhere.
+    /// Returns whether another root reads a file. A kustomization that nothing includes counts too:
+    /// its controller may be configured elsewhere.
     pub(super) fn has_other_reader(&self, file: &RepoPath) -> bool {
         let BaseState {
             readers,

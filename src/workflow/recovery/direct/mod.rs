@@ -1,6 +1,8 @@
-//! The script of `plan --direct`, which makes a change with `kubectl` while the forge or the controller is down.
+//! The script of `plan --direct`, which makes a change with `kubectl` while the forge or the
+//! controller is down.
 //!
-//! leeward only prints the script. It is safe to run as a whole: the steps that belong after the merge are comments.
+//! leeward only prints the script. It is safe to run as a whole: the steps that belong after the
+//! merge are comments.
 
 mod contexts;
 mod kubectl;
@@ -46,10 +48,12 @@ pub struct DirectOptions<'a> {
 }
 
 impl Recovery {
-    /// Returns the lines of a script that suspends the controllers and changes the clusters as the plan does.
+    /// Returns the lines of a script that suspends the controllers and changes the clusters as the
+    /// plan does.
     ///
     /// # Errors
-    /// Refuses if a command could reach the wrong API server or show a secret, and if no cluster changes.
+    /// Refuses if a command could reach the wrong API server or show a secret, and if no cluster
+    /// changes.
     pub fn direct_script(
         &self,
         repository: &Repository,

@@ -1,7 +1,8 @@
 //! Finds the parent that deploys a Flux Kustomization or Argo CD Application, as in "app of apps".
 //!
 //! An installation is such an object (its `owner`) together with the site (API server) that it
-//! deploys to. Its parent is the installation that applies the file in which the object is declared.
+//! deploys to. Its parent is the installation that applies the file in which the object is
+//! declared.
 
 use std::collections::HashMap;
 
@@ -21,7 +22,8 @@ impl<'a> Parents<'a> {
         let mut by_file: HashMap<_, Vec<_>> = HashMap::new();
 
         for root in deployed {
-            // A root that cannot be read must not block a recovery. It counts like a parent in another repository.
+            // A root that cannot be read must not block a recovery. It counts like a parent in
+            // another repository.
             let included = if root.kustomization.is_some() {
                 discovery::list_build_inputs(files, &root.path).ok()
             } else {
@@ -51,8 +53,8 @@ impl<'a> Parents<'a> {
             .into_iter()
             .flatten()
             .copied();
-        // An object can apply its own file, and one file can be applied on several sites. The parent
-        // is another object whose copy of the child deploys to the child's site.
+        // An object can apply its own file, and one file can be applied on several sites. The
+        // parent is another object whose copy of the child deploys to the child's site.
         let parent = candidates.find(|parent| {
             parent.owner != child.owner && parent.site.destination_of(&child.owner) == child.site
         });

@@ -5,7 +5,8 @@ use serde_json::{Value, json};
 use crate::discovery::{Controller, Installation};
 use crate::model::object::{Object, ObjectId};
 
-/// Flux removes fields that the default field managers of `kubectl` wrote, but keeps those of this manager.
+/// Flux removes fields that the default field managers of `kubectl` wrote, but keeps those of this
+/// manager.
 pub(super) const FIELD_MANAGER: &str = "--field-manager=flux-client-side-apply";
 /// Flux does not apply an object whose live state has this annotation with the value `disabled`.
 pub(super) const FLUX_RECONCILE: &str = "kustomize.toolkit.fluxcd.io/reconcile";
@@ -36,7 +37,8 @@ impl<'a> Reconciler<'a> {
         patch
     }
 
-    /// Returns the merge patch that restores the values of Git, so a suspension that Git declares stays.
+    /// Returns the merge patch that restores the values of Git, so a suspension that Git declares
+    /// stays.
     pub(super) fn resume_patch(&self) -> Value {
         let declared = self.declared_suspension();
         let mut patch = match self.controller {
@@ -94,7 +96,8 @@ impl<'a> Reconciler<'a> {
         })
     }
 
-    /// Returns whether a Flux parent might reset the suspension. Such a parent can be in another repository.
+    /// Returns whether a Flux parent might reset the suspension. Such a parent can be in another
+    /// repository.
     fn needs_flux_annotation(&self) -> bool {
         self.controller == Controller::Flux
             || !self.declared_suspension().is_null()

@@ -28,7 +28,8 @@ pub(super) struct ScriptBlock {
     pub resume: Vec<String>,
 }
 
-/// Returns the lines of the script. A failure ends the block of one cluster and sets the exit status.
+/// Returns the lines of the script. A failure ends the block of one cluster and sets the exit
+/// status.
 pub(super) fn render_script(blocks: &[ScriptBlock], propose: &str) -> Vec<String> {
     let mut lines = vec!["leeward_failed=".to_owned()];
 

@@ -90,8 +90,8 @@ impl<'a> Suspender<'a> {
                 cluster_kubectl
             };
 
-            // Two sites often use the same names, so check that this reconciler deploys the expected
-            // folder. With `--timeout=0`, `kubectl wait` is an assertion.
+            // Two sites often use the same names, so check that this reconciler deploys the
+            // expected folder. With `--timeout=0`, `kubectl wait` is an assertion.
             for source in source_paths(&reconciler.object.value) {
                 // `kubectl wait` cannot compare with an empty value, or with one that contains `=`.
                 if !source.path.is_empty() && !source.path.contains('=') {
@@ -136,7 +136,8 @@ impl<'a> Suspender<'a> {
 
         while let Some((installation, is_child_remote)) = pending.pop_front() {
             let owner = &installation.owner;
-            // The script has contexts for only two API servers: the database's and the controller's.
+            // The script has contexts for only two API servers: the database's and the
+            // controller's.
             let is_on_third_server = is_child_remote && owner.deploys_remotely();
             if installation.is_generated || is_on_third_server {
                 let message = format!(
@@ -175,7 +176,8 @@ impl<'a> Suspender<'a> {
         })
     }
 
-    /// Protects the cluster object itself from Flux. Argo CD has no such switch, so the user has to suspend it.
+    /// Protects the cluster object itself from Flux. Argo CD has no such switch, so the user has to
+    /// suspend it.
     fn add_for_unknown_controller(
         &self,
         block: &mut ScriptBlock,

@@ -1,7 +1,8 @@
 //! Determines which backups can prove that an overlay (an incident's patch for a cluster) works:
 //! those taken since its storages and keys were merged into the base branch.
 //!
-//! Only Git is read, so the result does not depend on when or how often a controller applied the overlay.
+//! Only Git is read, so the result does not depend on when or how often a controller applied the
+//! overlay.
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -26,14 +27,15 @@ const PITR_ENABLED: &str = "/spec/backup/pitr/enabled";
 /// The limits for backups that prove a change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BackupBounds {
-    /// The commit time at which the current storages reached the base. A time in the future is not clamped to now,
-    /// because it would then differ from run to run.
+    /// The commit time at which the current storages reached the base. A time in the future is not
+    /// clamped to now, because it would then differ from run to run.
     pub since: Option<Timestamp>,
     /// A digest of the overlay's settings that decide where backups go.
     pub change: String,
 }
 
-/// Returns the bounds for the merged overlay in `folder`. They never start before the incident was opened.
+/// Returns the bounds for the merged overlay in `folder`. They never start before the incident was
+/// opened.
 pub fn find_backup_bounds(
     repository: &Repository,
     base: &Commit,
@@ -95,7 +97,8 @@ pub(crate) fn overlay_digest(
         digest.update(&content);
     }
 
-    // Sixteen hex digits fit into a label, and are enough to tell the versions of one overlay apart.
+    // Sixteen hex digits fit into a label, and are enough to tell the versions of one overlay
+    // apart.
     let digest = digest.finalize();
     let first = digest.first_chunk().expect("a digest has 32 bytes");
     Ok(format!("{:016x}", u64::from_be_bytes(*first)))
@@ -103,8 +106,9 @@ pub(crate) fn overlay_digest(
 
 /// Extracts the settings that decide where backups go from a file of an overlay.
 ///
-/// The stage and the cause are ignored, so a backup from stage protect still counts after stage resume. A planned move
-/// tests its storages before it switches the schedules, so only the storages count for it.
+/// The stage and the cause are ignored, so a backup from stage protect still counts after stage
+/// resume. A planned move tests its storages before it switches the schedules, so only the storages
+/// count for it.
 fn destination_settings(bytes: &[u8], action: Action) -> Option<Value> {
     let mut value = yaml::parse_documents(std::str::from_utf8(bytes).ok()?)
         .ok()?

@@ -1,4 +1,5 @@
-//! Tracks the storages that failed in other open incidents. Backups may move to one only with proof that it works again.
+//! Tracks the storages that failed in other open incidents. Backups may move to one only with proof
+//! that it works again.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -92,7 +93,8 @@ pub(crate) fn find_failed_storages<'a>(
     failed
 }
 
-/// Looks for a backup of `cluster` that succeeded on the failed storage after `incident` was opened.
+/// Looks for a backup of `cluster` that succeeded on the failed storage after `incident` was
+/// opened.
 ///
 /// # Errors
 /// Fails if the cluster cannot be read.

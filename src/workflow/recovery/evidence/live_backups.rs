@@ -1,4 +1,5 @@
-//! The live Backups of the clusters in a recovery. API servers are contacted only when a stage needs them.
+//! The live Backups of the clusters in a recovery. API servers are contacted only when a stage
+//! needs them.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -145,8 +146,9 @@ impl<'a> LiveBackups<'a> {
     }
 }
 
-/// Returns whether the live cluster makes backups, but not to every location in use in Git. It is then behind Git, and
-/// may still write to the old storage, or it is a cluster from another repository.
+/// Returns whether the live cluster makes backups, but not to every location in use in Git. It is
+/// then behind Git, and may still write to the old storage, or it is a cluster from another
+/// repository.
 fn writes_elsewhere(live: &BackupSpec, git: &BackupSpec) -> bool {
     let locations_in_use = |spec: &BackupSpec| -> BTreeSet<String> {
         let used = spec

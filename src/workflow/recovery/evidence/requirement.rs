@@ -1,9 +1,9 @@
-//! Decides whether a verdict (a saved report of `verify`) or a live Backup proves that a full backup
-//! succeeded on a storage.
+//! Decides whether a verdict (a saved report of `verify`) or a live Backup proves that a full
+//! backup succeeded on a storage.
 //!
-//! Point-in-time recovery stays off until there is such a proof. A verdict counts only if it matches the incident, the
-//! cluster, the storage and the current version of the overlay (the incident's patch), and if the
-//! required checks of `verify` passed.
+//! Point-in-time recovery stays off until there is such a proof. A verdict counts only if it
+//! matches the incident, the cluster, the storage and the current version of the overlay (the
+//! incident's patch), and if the required checks of `verify` passed.
 //!
 //! Each `find_*` function returns the reason for a rejection as the end of a sentence.
 
@@ -39,7 +39,8 @@ pub(crate) struct BackupRequirement<'a> {
 }
 
 impl BackupRequirement<'_> {
-    /// Checks the cluster's verdict. If `confirmed_backup` is given, the verdict has to be about that Backup.
+    /// Checks the cluster's verdict. If `confirmed_backup` is given, the verdict has to be about
+    /// that Backup.
     pub(crate) fn check_verdict(
         &self,
         verdicts: &[SavedVerdict],
@@ -144,8 +145,8 @@ impl BackupRequirement<'_> {
         None
     }
 
-    /// Rejects a verdict from before the overlay's storages or keys changed. For a verdict without a digest, the digest
-    /// is computed from its commit.
+    /// Rejects a verdict from before the overlay's storages or keys changed. For a verdict without
+    /// a digest, the digest is computed from its commit.
     fn find_change_mismatch(&self, verdict: &VerdictReport) -> anyhow::Result<Option<String>> {
         let commit = sanitize_line(&verdict.commit);
         let local_commit = self.repository.commit_by_id(&verdict.commit);
@@ -234,7 +235,8 @@ impl BackupRequirement<'_> {
         ))
     }
 
-    /// Rejects a Backup outside the expected S3 location. One on a volume does not show that binlogs can be stored.
+    /// Rejects a Backup outside the expected S3 location. One on a volume does not show that
+    /// binlogs can be stored.
     fn find_location_mismatch(&self, backup: &BackupLine) -> Option<String> {
         let BackupLine {
             storage,
@@ -272,9 +274,9 @@ impl BackupRequirement<'_> {
 
     /// Rejects a backup that is too old for a planned move.
     ///
-    /// The new storage starts with the binlogs that the nodes still have. A restore silently skips any gap between the
-    /// backup and those binlogs (docs/operator.md 12.4). The backup may be at most half as old as
-    /// the binlog expiry, which leaves the other half for review and merge.
+    /// The new storage starts with the binlogs that the nodes still have. A restore silently skips
+    /// any gap between the backup and those binlogs (docs/operator.md 12.4). The backup may be at
+    /// most half as old as the binlog expiry, which leaves the other half for review and merge.
     fn find_age_problem(&self, taken_at: Option<Timestamp>) -> Option<String> {
         let moves_binlogs =
             self.incident().action == Action::Move && self.incident().moves_binlogs();
@@ -322,7 +324,8 @@ impl BackupRequirement<'_> {
     }
 }
 
-/// Rejects a verdict in which a required check did not pass, or whose overall result contradicts its checks.
+/// Rejects a verdict in which a required check did not pass, or whose overall result contradicts
+/// its checks.
 fn find_check_problem(verdict: &VerdictReport) -> Option<String> {
     let checks: Vec<(CheckName, Outcome)> = verdict
         .checks

@@ -1,4 +1,5 @@
-//! Collects the input of the planner: its request, and a [`PlanSubject`] with everything that it needs about each cluster.
+//! Collects the input of the planner: its request, and a [`PlanSubject`] with everything that it
+//! needs about each cluster.
 
 mod secrets;
 mod target;
@@ -168,8 +169,9 @@ fn build_subject(
 
 /// Returns the operator's behaviour for a cluster, or refuses an invalid or unsupported version.
 ///
-/// The operator version is `requested`, or else comes from `leeward.yaml`. The resource's version is its `crVersion`.
-/// Without either, `apiVersion` is used, which contains the version in 1.10 and 1.11.
+/// The operator version is `requested`, or else comes from `leeward.yaml`. The resource's version
+/// is its `crVersion`. Without either, `apiVersion` is used, which contains the version in 1.10 and
+/// 1.11.
 pub fn resolve_operator_rules(
     requested: Option<Version>,
     config: &Config,

@@ -1,4 +1,5 @@
-//! Finds Secrets that the build contains, but not under the namespace or name that the cluster needs.
+//! Finds Secrets that the build contains, but not under the namespace or name that the cluster
+//! needs.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +7,8 @@ use crate::model::object::Object;
 use crate::model::target::Target;
 use crate::render::proof::produced_secrets;
 
-/// Returns the name and namespace of each Secret that the build produces outside the cluster's namespace.
+/// Returns the name and namespace of each Secret that the build produces outside the cluster's
+/// namespace.
 pub(super) fn secrets_in_other_namespaces(
     objects: &[&Object],
     cluster_namespace: Option<&str>,
@@ -27,8 +29,8 @@ pub(super) fn secrets_in_other_namespaces(
     secrets
 }
 
-/// Returns the original and the built name of each Secret of the target that gets a prefix or suffix.
-/// kustomize does not update the references to it in a cluster (docs/operator.md 8).
+/// Returns the original and the built name of each Secret of the target that gets a prefix or
+/// suffix. kustomize does not update the references to it in a cluster (docs/operator.md 8).
 pub(super) fn find_renamed_secrets(
     produced: &BTreeSet<String>,
     target: Option<&Target>,

@@ -17,7 +17,8 @@ use crate::workflow::recovery::selection::incident::ResolvedIncident;
 
 /// Returns the target of a cluster, or `None` if the stage needs none.
 ///
-/// The sources are, in order: the request, `leeward.yaml`, the merged overlay, and the cluster's existing storages.
+/// The sources are, in order: the request, `leeward.yaml`, the merged overlay, and the cluster's
+/// existing storages.
 pub(super) fn resolve_target(
     state: &BaseState,
     resolved: &ResolvedIncident,
@@ -88,7 +89,8 @@ pub(super) fn resolve_target(
     }
 }
 
-/// Suggests a new incident if the unsuitable action comes from the open one, and otherwise dropping `--action`.
+/// Suggests a new incident if the unsuitable action comes from the open one, and otherwise dropping
+/// `--action`.
 fn action_mismatch_hint(state: &BaseState, resolved: &ResolvedIncident, target: &str) -> Hint {
     let is_action_inherited = state.request.incident.action.is_none();
     let is_current =

@@ -2,8 +2,8 @@
 //! kustomization of their root (deployed folder). A "merged" overlay is an earlier version that the
 //! base branch already has.
 //!
-//! The entry can go into `components` or `patches`. Each method is tried in turn: the overlay is rendered, the root is
-//! built, and the first result that matches the plan is kept.
+//! The entry can go into `components` or `patches`. Each method is tried in turn: the overlay is
+//! rendered, the root is built, and the first result that matches the plan is kept.
 
 use anyhow::Context as _;
 
@@ -28,7 +28,8 @@ use crate::workflow::recovery::changes::{FileChanges, read_with_changes, with_ch
 #[derive(Clone, Copy)]
 struct Candidate {
     method: ActivationMethod,
-    /// Whether a merged entry stays ahead of entries that were added after it. Otherwise it goes last.
+    /// Whether a merged entry stays ahead of entries that were added after it. Otherwise it goes
+    /// last.
     keeps_position: bool,
 }
 
@@ -52,8 +53,8 @@ impl RootEditor<'_> {
     pub(crate) fn activate(&self) -> anyhow::Result<(Vec<ActivatedCluster>, FileChanges)> {
         let overlays = &self.root.overlays;
 
-        // Try a shortcut with fewer builds first. If it fails, the loop below finds the overlay that
-        // needs another method, or reports the error.
+        // Try a shortcut with fewer builds first. If it fails, the loop below finds the overlay
+        // that needs another method, or reports the error.
         if overlays.len() > 1
             && let Ok(Some(result)) = self.activate_together()
         {
@@ -68,7 +69,8 @@ impl RootEditor<'_> {
         Ok((activated, changes))
     }
 
-    /// Activates all overlays with the preferred method, in two builds. Returns `None` if it does not work for all of them.
+    /// Activates all overlays with the preferred method, in two builds. Returns `None` if it does
+    /// not work for all of them.
     fn activate_together(&self) -> anyhow::Result<Option<(Vec<ActivatedCluster>, FileChanges)>> {
         let overlays = &self.root.overlays;
         let method = *self.methods.first().context("no activation method")?;
@@ -114,7 +116,8 @@ impl RootEditor<'_> {
         Ok(Some((activated.collect(), changes)))
     }
 
-    /// Activates the last of `overlays` with the first candidate that also keeps the earlier ones in effect.
+    /// Activates the last of `overlays` with the first candidate that also keeps the earlier ones
+    /// in effect.
     fn activate_last(
         &self,
         overlays: &[PlannedOverlay],
@@ -231,8 +234,9 @@ impl RootEditor<'_> {
         )))
     }
 
-    /// Renders an overlay and its entry, and returns all resulting changes. `without_overlay` is `changes` with the
-    /// merged overlay removed. Returns `None` if the candidate keeps the position of an entry that does not exist.
+    /// Renders an overlay and its entry, and returns all resulting changes. `without_overlay` is
+    /// `changes` with the merged overlay removed. Returns `None` if the candidate keeps the
+    /// position of an entry that does not exist.
     fn add_overlay(
         &self,
         planned: &PlannedOverlay,

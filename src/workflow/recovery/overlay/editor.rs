@@ -101,7 +101,8 @@ impl RootEditor<'_> {
         )
     }
 
-    /// Builds the root with `changes`. A whole build also gets the controller's namespace and variables.
+    /// Builds the root with `changes`. A whole build also gets the controller's namespace and
+    /// variables.
     pub(crate) fn build(
         &self,
         changes: &FileChanges,

@@ -86,7 +86,8 @@ impl IneffectiveOverlays {
     }
 }
 
-/// Returns the merged incidents whose overlay an open branch repairs without changing their `incident.yaml`.
+/// Returns the merged incidents whose overlay an open branch repairs without changing their
+/// `incident.yaml`.
 pub(crate) fn find_proposed_repairs<'a>(
     state: &'a BaseState,
     branch: &str,
@@ -221,7 +222,8 @@ fn inspect_overlay(
     })
 }
 
-/// Builds a cluster with the patch of its overlay applied last. Returns `None` if that does not restore the effect.
+/// Builds a cluster with the patch of its overlay applied last. Returns `None` if that does not
+/// restore the effect.
 fn build_with_overlay(
     state: &BaseState,
     overlay: &FoundIncident,

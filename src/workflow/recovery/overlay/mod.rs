@@ -125,7 +125,8 @@ pub(crate) fn prove_overlays(
     })
 }
 
-/// Fails if a change is outside the overlay folders and the edited kustomizations. That would be a bug in leeward.
+/// Fails if a change is outside the overlay folders and the edited kustomizations. That would be a
+/// bug in leeward.
 fn check_changed_paths(
     state: &BaseState,
     plan: &Plan,

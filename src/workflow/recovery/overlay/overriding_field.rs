@@ -1,5 +1,6 @@
-//! Explains why an overlay (an incident's patch) has no effect. It builds the root (deployed folder)
-//! without each field of its kustomization in turn, to find the one that overrides the patch.
+//! Explains why an overlay (an incident's patch) has no effect. It builds the root (deployed
+//! folder) without each field of its kustomization in turn, to find the one that overrides the
+//! patch.
 
 use serde_json::Value;
 
@@ -127,7 +128,8 @@ fn is_next_mismatch(next: &Mismatch, before: &Mismatch) -> bool {
         && (next.condition != before.condition || next.path != before.path)
 }
 
-/// Returns the kustomization without `field`, or `None` if it has no such field. The result is JSON, for a trial build.
+/// Returns the kustomization without `field`, or `None` if it has no such field. The result is
+/// JSON, for a trial build.
 fn remove_field(kustomization: &Kustomization, field: &str) -> anyhow::Result<Option<Vec<u8>>> {
     let mut fields = kustomization.fields.clone();
     fields.retain(|name, _| !name.eq_ignore_ascii_case(field));

@@ -1,6 +1,7 @@
 //! Finds the "patch input": the form that a cluster has when kustomize applies a patch to it.
 //!
-//! Name prefixes, namespaces and Flux variables are applied later, so a patch cannot be written from the final build.
+//! Name prefixes, namespaces and Flux variables are applied later, so a patch cannot be written
+//! from the final build.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +23,8 @@ use crate::render::yaml_edit::PatchTarget;
 use crate::workflow::recovery::changes::{FileChanges, read_with_changes};
 
 impl RootEditor<'_> {
-    /// Returns the target of a new patch. It requires the namespace only if that tells clusters of the root apart.
+    /// Returns the target of a new patch. It requires the namespace only if that tells clusters of
+    /// the root apart.
     pub(crate) fn choose_target(&self, patch_input: &Cluster) -> PatchTarget {
         let object = &patch_input.backup_source.object;
         let ids = self
@@ -33,7 +35,8 @@ impl RootEditor<'_> {
             .iter()
             .map(|built| &built.object.id);
 
-        // kustomize also matches the name that an object had before it got a prefix, a suffix or the value of a variable.
+        // kustomize also matches the name that an object had before it got a prefix, a suffix or
+        // the value of a variable.
         let may_match = |name: &str| name.contains(&object.name) || object.name.contains('$');
         let namespaces: BTreeSet<_> = ids
             .filter(|id| id.kind == object.kind && may_match(&id.name))
@@ -63,7 +66,8 @@ impl RootEditor<'_> {
         Ok(Variables { spec, substitution }.restore(&plan.changes, incident))
     }
 
-    /// Builds the cluster as it is when `method` applies the patch. The inner error means that it cannot be identified.
+    /// Builds the cluster as it is when `method` applies the patch. The inner error means that it
+    /// cannot be identified.
     pub(crate) fn build_patch_input(
         &self,
         method: ActivationMethod,
@@ -94,7 +98,8 @@ impl RootEditor<'_> {
         Ok(objects.collect::<Result<_, _>>()?)
     }
 
-    /// Returns the candidate that becomes cluster `id`. The inner error means that it cannot be identified.
+    /// Returns the candidate that becomes cluster `id`. The inner error means that it cannot be
+    /// identified.
     pub(super) fn find_patch_input(
         &self,
         candidates: &[Cluster],
@@ -159,7 +164,8 @@ impl RootEditor<'_> {
     }
 }
 
-/// Reads a cluster whose Flux variables are not substituted yet, so that `pitr.enabled` may still be a string.
+/// Reads a cluster whose Flux variables are not substituted yet, so that `pitr.enabled` may still
+/// be a string.
 fn read_unsubstituted(root: &RepoPath, object: &Object) -> Result<Cluster, Failure> {
     // The parser expects a boolean there. Take the string out, and put it back after parsing.
     let mut object = object.clone();

@@ -31,7 +31,8 @@ pub(crate) fn prove_plans(
     })
 }
 
-/// Returns the Secrets that the plan's storages refer to. The user named them, so the build need not contain them.
+/// Returns the Secrets that the plan's storages refer to. The user named them, so the build need
+/// not contain them.
 fn declared_secrets(plan: &ClusterPlan) -> Vec<String> {
     let Some(incident) = &plan.incident else {
         return Vec::new();

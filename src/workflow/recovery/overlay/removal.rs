@@ -26,7 +26,8 @@ pub(crate) fn remove_overlay(
     Ok(())
 }
 
-/// Removes the entry of an overlay from the kustomization of its root. Returns whether there was one.
+/// Removes the entry of an overlay from the kustomization of its root. Returns whether there was
+/// one.
 pub(crate) fn deactivate_overlay(
     overlay: &FoundIncident,
     kustomization: &RepoPath,

@@ -22,7 +22,8 @@ use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::changes::with_changes;
 use crate::workflow::recovery::{Proven, group_by_root};
 
-/// Adds the removal of created kustomizations to a proven cleanup. Returns a finding for each one, removed or not.
+/// Adds the removal of created kustomizations to a proven cleanup. Returns a finding for each one,
+/// removed or not.
 pub(crate) fn remove_created_kustomizations(
     state: &BaseState,
     tree: &Tree<'_>,
@@ -93,7 +94,8 @@ fn find_created(state: &BaseState, plan: &Plan) -> anyhow::Result<Vec<RepoPath>>
     Ok(files)
 }
 
-/// Reads the created kustomization of `folder` from the commit that added `file` to the base, if the clone has that commit.
+/// Reads the created kustomization of `folder` from the commit that added `file` to the base, if
+/// the clone has that commit.
 fn read_when_added(
     state: &BaseState,
     plan: &Plan,

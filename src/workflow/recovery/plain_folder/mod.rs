@@ -43,7 +43,8 @@ pub fn build_manifests(
     )
 }
 
-/// Builds roots from the files of a proposal's branch, where a cleanup may have removed their kustomizations.
+/// Builds roots from the files of a proposal's branch, where a cleanup may have removed their
+/// kustomizations.
 pub(crate) fn build_branch_roots<'a>(
     files: &dyn Files,
     roots: impl Iterator<Item = &'a Root> + Clone,
@@ -116,7 +117,8 @@ pub(crate) struct Conversion {
 /// Creates the kustomization of a plain root, and compares its build with the manifests themselves.
 ///
 /// # Errors
-/// Refuses an ambiguous folder, and one in which a kustomization would add, drop or change an object.
+/// Refuses an ambiguous folder, and one in which a kustomization would add, drop or change an
+/// object.
 pub(crate) fn convert_root(
     files: &dyn Files,
     root: &Root,
@@ -142,8 +144,8 @@ pub(crate) fn convert_root(
     }
 }
 
-/// Refuses a plain root with an open incident in a subfolder. Once a kustomization includes that subfolder, it is no longer
-/// a root, and the incident could not reach its next stage.
+/// Refuses a plain root with an open incident in a subfolder. Once a kustomization includes that
+/// subfolder, it is no longer a root, and the incident could not reach its next stage.
 pub(crate) fn check_nested_incidents(files: &dyn Files, root: &Root) -> anyhow::Result<()> {
     let is_folder = |path: &RepoPath| {
         files
@@ -201,7 +203,8 @@ pub(crate) fn is_refusal(error: &anyhow::Error) -> bool {
     kind_of(error) == FailureKind::Refused
 }
 
-/// Tells the approver how the new kustomizations among `changes` affect the way in which their folders are deployed.
+/// Tells the approver how the new kustomizations among `changes` affect the way in which their
+/// folders are deployed.
 pub(crate) fn describe_conversions(state: &BaseState, changes: &FileChanges) -> Vec<Finding> {
     let created = state
         .created

@@ -1,7 +1,8 @@
 //! Reads the objects of a plain folder (manifests without a kustomization) from its files, and
 //! compares them with the build of a kustomization.
 //!
-//! No generated kustomization takes part in the reading, so the comparison shows every effect of adding or removing one.
+//! No generated kustomization takes part in the reading, so the comparison shows every effect of
+//! adding or removing one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -22,8 +23,8 @@ const LOCAL_CONFIG: &str = "config.kubernetes.io/local-config";
 /// The objects that a controller applies from a plain folder.
 pub(crate) struct PlainObjects {
     objects: BTreeMap<UnversionedKey<String>, PlainObject>,
-    /// Whether only Flux deploys the folder. Flux passes plain manifests through kustomize too, so their values cannot
-    /// differ from those of a kustomization that only lists them.
+    /// Whether only Flux deploys the folder. Flux passes plain manifests through kustomize too, so
+    /// their values cannot differ from those of a kustomization that only lists them.
     is_flux_only: bool,
 }
 
@@ -32,7 +33,8 @@ struct PlainObject {
     file: RepoPath,
 }
 
-/// A difference between a plain folder and a kustomization. It holds no field value, which could be a secret.
+/// A difference between a plain folder and a kustomization. It holds no field value, which could be
+/// a secret.
 pub(crate) enum Difference {
     OnlyInFolder {
         id: ObjectId,
@@ -52,7 +54,8 @@ impl PlainObjects {
     /// Reads the manifests of a plain root.
     ///
     /// # Errors
-    /// Refuses a document that is not a named Kubernetes object, and an object that is defined twice.
+    /// Refuses a document that is not a named Kubernetes object, and an object that is defined
+    /// twice.
     pub(crate) fn read(files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Result<Self> {
         let is_flux_only = root.owner.is_some()
             && root

@@ -1,4 +1,5 @@
-//! Selects the clusters to recover: the named ones, else those of the incident, else all that use the failed storage.
+//! Selects the clusters to recover: the named ones, else those of the incident, else all that use
+//! the failed storage.
 //!
 //! Errors also mention "unmanaged" clusters, which leeward cannot change (such as those from a Helm
 //! chart), because the user may have meant one of them.
@@ -156,8 +157,8 @@ fn skip_clusters_without_kustomization(
     Ok(selection)
 }
 
-/// Returns the clusters that the request names directly or through an incident, or the repository's only cluster.
-/// `None` selects every cluster on the failed storage.
+/// Returns the clusters that the request names directly or through an incident, or the repository's
+/// only cluster. `None` selects every cluster on the failed storage.
 fn find_named_clusters<'a>(state: &'a BaseState) -> Result<Option<Vec<&'a Cluster>>, Failure> {
     let options = &state.request.selection;
     let mut named: Vec<&Cluster> = Vec::new();
@@ -196,7 +197,8 @@ fn find_named_clusters<'a>(state: &'a BaseState) -> Result<Option<Vec<&'a Cluste
     Ok(if named.is_empty() { None } else { Some(named) })
 }
 
-/// Finds a cluster in the base. If it is missing, the error explains why it may not have been discovered.
+/// Finds a cluster in the base. If it is missing, the error explains why it may not have been
+/// discovered.
 fn find_by_name<'a>(state: &'a BaseState, name: &str) -> Result<&'a Cluster, Failure> {
     let found = select_one_cluster(&state.clusters, Some(name));
     // With one match this is the cluster, and with several the error needs no further explanation.

@@ -1,5 +1,5 @@
-//! A saved report of `leeward diagnose`. Its cause and evidence are recorded in the incident, and the plan gets a
-//! warning if it does not fit the diagnosis.
+//! A saved report of `leeward diagnose`. Its cause and evidence are recorded in the incident, and
+//! the plan gets a warning if it does not fit the diagnosis.
 
 use serde_json::Value;
 
@@ -233,7 +233,8 @@ fn is_host_of(host: &str, endpoint: &str) -> bool {
     host == endpoint || host.ends_with(&format!(".{endpoint}"))
 }
 
-/// Returns whether `text` names the cluster. If Git has no namespace for the cluster, any namespace matches.
+/// Returns whether `text` names the cluster. If Git has no namespace for the cluster, any namespace
+/// matches.
 fn matches_name(cluster: &ClusterId, text: &str) -> bool {
     let name = text.rsplit(['/', ':']).next().unwrap_or(text);
     cluster.matches_selector(text) || (cluster.namespace.is_none() && cluster.name == name)

@@ -1,4 +1,5 @@
-//! Decides which incident a run belongs to: the requested one, else an open one for the same failure, else a new one.
+//! Decides which incident a run belongs to: the requested one, else an open one for the same
+//! failure, else a new one.
 //!
 //! An incident has one action (failover, buffer on volumes, planned move, or key rotation) and goes
 //! through stages: protect, resume, failback and cleanup.
@@ -144,7 +145,8 @@ pub(crate) fn no_merged_incident_error() -> Failure {
         .hint(SuggestedCommand::leeward(Subcommand::Status))
 }
 
-/// Returns the cause from the request's diagnosis and reason, or else the one that the open incident recorded.
+/// Returns the cause from the request's diagnosis and reason, or else the one that the open
+/// incident recorded.
 fn resolve_cause(request: &RecoveryRequest, open: Option<&Incident>) -> IncidentCause {
     let recorded = open.map(|open| open.cause.clone()).unwrap_or_default();
     let diagnosed = request
@@ -183,7 +185,8 @@ fn may_be_same_failure(incident: &Incident, failed: &BTreeSet<&String>) -> bool 
             .any(|storage| failed.contains(storage))
 }
 
-/// Refuses a selection that omits clusters of the existing proposal, because their overlays would be removed from it.
+/// Refuses a selection that omits clusters of the existing proposal, because their overlays would
+/// be removed from it.
 fn refuse_dropping_clusters(
     state: &BaseState,
     id: &IncidentId,
@@ -242,7 +245,8 @@ fn refuse_dropping_clusters(
     Err(refused(message).hint(flags).into())
 }
 
-/// Reports the incident that this run continues, and any others that are open for the same endpoint.
+/// Reports the incident that this run continues, and any others that are open for the same
+/// endpoint.
 fn describe_open_incidents(
     known: &[Incident],
     open: Option<&Incident>,
@@ -323,8 +327,8 @@ pub(crate) fn target_action(state: &BaseState, cluster: &Cluster) -> Option<Acti
     })
 }
 
-/// Returns the endpoint of the failed storage. Ignores clusters without that storage, which the planner refuses later.
-/// The result is empty if no cluster has the storage.
+/// Returns the endpoint of the failed storage. Ignores clusters without that storage, which the
+/// planner refuses later. The result is empty if no cluster has the storage.
 pub(crate) fn find_failed_endpoint(
     state: &BaseState,
     selected: &[SelectedCluster],

@@ -1,5 +1,5 @@
-//! Determines which storage failed: the requested one, else that of the diagnosis or the open incident, else the only
-//! one in use.
+//! Determines which storage failed: the requested one, else that of the diagnosis or the open
+//! incident, else the only one in use.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -68,7 +68,8 @@ impl Outage {
         }
     }
 
-    /// Infers the failed storage. If that is ambiguous, returns the most used one and a question for the user.
+    /// Infers the failed storage. If that is ambiguous, returns the most used one and a question
+    /// for the user.
     pub(crate) fn find(
         state: &BaseState,
         clusters: &[&Cluster],
@@ -174,7 +175,8 @@ impl EndpointUsage {
     }
 }
 
-/// Returns the outage that the clusters' open incidents record, or `None` if there are none or they disagree.
+/// Returns the outage that the clusters' open incidents record, or `None` if there are none or they
+/// disagree.
 fn outage_of_open_incident(
     state: &BaseState,
     clusters: &[&Cluster],
@@ -244,7 +246,8 @@ fn outage_of_open_incident(
         .map(|storage| Outage { storage, endpoint }))
 }
 
-/// Returns the storages that clusters back up to, one for each endpoint, the one with the most schedules first.
+/// Returns the storages that clusters back up to, one for each endpoint, the one with the most
+/// schedules first.
 pub fn storages_in_use(clusters: &[&Cluster]) -> Vec<String> {
     rank_endpoints(clusters)
         .iter()
@@ -252,7 +255,8 @@ pub fn storages_in_use(clusters: &[&Cluster]) -> Vec<String> {
         .collect()
 }
 
-/// Returns the endpoints in use, the one with the most schedules first. If none is in use, returns all of them.
+/// Returns the endpoints in use, the one with the most schedules first. If none is in use, returns
+/// all of them.
 fn rank_endpoints(clusters: &[&Cluster]) -> Vec<EndpointUsage> {
     let is_used = |cluster: &Cluster, name: &String| cluster.backup.uses(name);
     let is_any_used = clusters.iter().any(|cluster| {
@@ -284,7 +288,8 @@ fn rank_endpoints(clusters: &[&Cluster]) -> Vec<EndpointUsage> {
     usages
 }
 
-/// Resolves the value of `--storage`. It may also be the target of a merged incident, because `status` shows that name.
+/// Resolves the value of `--storage`. It may also be the target of a merged incident, because
+/// `status` shows that name.
 pub(crate) fn resolve_storage_name(state: &BaseState, name: &str) -> String {
     if state
         .clusters

@@ -12,7 +12,8 @@ use crate::model::target_entry::{TargetEntry, TargetType};
 use crate::suggestion::{Arguments, placeholder};
 use crate::workflow::recovery::base::BaseState;
 
-/// Returns the name of the target, or `None` if the stage needs no target or the request defines an unnamed one.
+/// Returns the name of the target, or `None` if the stage needs no target or the request defines an
+/// unnamed one.
 ///
 /// # Errors
 /// Returns a question for the user unless exactly one target is suitable.
@@ -84,7 +85,8 @@ fn missing_target_question(action: Option<Action>) -> Question {
     }
 }
 
-/// Returns the target of the open incident that this run continues, if that target is still defined.
+/// Returns the target of the open incident that this run continues, if that target is still
+/// defined.
 fn target_of_open_incident(
     state: &BaseState,
     selected: &[SelectedCluster],
@@ -119,7 +121,8 @@ fn target_of_open_incident(
     is_defined.then(|| name.clone())
 }
 
-/// Returns the targets of one type that are configured for every cluster and are not on the failed endpoint.
+/// Returns the targets of one type that are configured for every cluster and are not on the failed
+/// endpoint.
 fn suitable_targets(
     state: &BaseState,
     selected: &[SelectedCluster],
@@ -172,7 +175,8 @@ fn suitable_targets(
     targets
 }
 
-/// Looks up a target in `leeward.yaml`. The cluster's own targets take precedence over the global ones.
+/// Looks up a target in `leeward.yaml`. The cluster's own targets take precedence over the global
+/// ones.
 fn find_configured_target<'a>(
     state: &'a BaseState,
     cluster: &Cluster,
@@ -193,7 +197,8 @@ fn describe_target(entry: &TargetEntry) -> String {
     }
 }
 
-/// Returns the target's name, or an error with every open question, including the one about the selection.
+/// Returns the target's name, or an error with every open question, including the one about the
+/// selection.
 pub(crate) fn choose_target(
     state: &BaseState,
     selected: &[SelectedCluster],

@@ -1,6 +1,7 @@
 //! Questions about options that the request omits and that cannot be inferred from Git.
 //!
-//! On a terminal, the user picks an answer and the command runs again. Otherwise one error lists all missing options.
+//! On a terminal, the user picks an answer and the command runs again. Otherwise one error lists
+//! all missing options.
 
 use crate::failure::{Failure, usage};
 use crate::suggestion::Arguments;

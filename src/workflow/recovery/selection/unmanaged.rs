@@ -1,5 +1,5 @@
-//! Messages about "unmanaged" clusters, which leeward cannot change, such as those that a Helm chart
-//! renders. The advice describes the steps that leeward's own plan would take.
+//! Messages about "unmanaged" clusters, which leeward cannot change, such as those that a Helm
+//! chart renders. The advice describes the steps that leeward's own plan would take.
 
 use std::collections::BTreeSet;
 
@@ -35,7 +35,8 @@ pub(crate) fn refuse_unmanaged(
     )
 }
 
-/// Adds the clusters that leeward cannot change to a failure to select clusters: the user may mean one of them.
+/// Adds the clusters that leeward cannot change to a failure to select clusters: the user may mean
+/// one of them.
 pub(crate) fn mention_unmanaged(state: &BaseState, mut failure: Failure) -> Failure {
     if let Some(refusal) = refuse_unmanaged(state, |_| true) {
         failure.message = format!("{}; {}", failure.message, refusal.message);

@@ -1,7 +1,7 @@
 //! How `diagnose` derives one cause from the Backups, Jobs, pods, events and logs of a cluster.
 //!
-//! In the JSON report, `over` lists resolved errors, `elsewhere` the failures of other storages, `site.not` the causes
-//! that were ruled out, and `site.since` the backups since the outage began.
+//! In the JSON report, `over` lists resolved errors, `elsewhere` the failures of other storages,
+//! `site.not` the causes that were ruled out, and `site.since` the backups since the outage began.
 //!
 //! `LiveCluster::during_outage` has an unreachable storage `minio-a`, a failed nightly backup, and
 //! a crashing binlog collector (the container `pitr`). The clock is at 10:00 on 2026-11-22.
@@ -161,7 +161,8 @@ fn the_latest_failed_backup_decides_the_cause() {
     assert_eq!(field(&run, "/site/since/failed"), 2);
 }
 
-/// Returns a cluster with the single Backup `b` and no logs. It has a pending pod if `pod_state` is given.
+/// Returns a cluster with the single Backup `b` and no logs. It has a pending pod if `pod_state` is
+/// given.
 fn cluster_with_backup(pod_state: Option<Value>, error: &str, state: &str) -> LiveCluster {
     let created = "2026-11-22T09:00:00Z";
     let mut live = ready_cluster_with_failed_backup();

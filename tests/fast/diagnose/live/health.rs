@@ -1,4 +1,5 @@
-//! When no backup has failed, `diagnose` reports `Healthy` only if the next backup is likely to succeed.
+//! When no backup has failed, `diagnose` reports `Healthy` only if the next backup is likely to
+//! succeed.
 //!
 //! The clock is at 10:00 on 2026-11-22. The collector is the pod that uploads binlogs.
 

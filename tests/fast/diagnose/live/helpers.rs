@@ -1,4 +1,5 @@
-//! Helpers that run `diagnose` against a fake API server, outside any repository, and read its JSON report.
+//! Helpers that run `diagnose` against a fake API server, outside any repository, and read its JSON
+//! report.
 
 use serde_json::Value;
 
@@ -20,7 +21,8 @@ impl LiveCluster {
     }
 }
 
-/// Runs `diagnose` with the server's kubeconfig. Probes are off, because the storages have made-up host names.
+/// Runs `diagnose` with the server's kubeconfig. Probes are off, because the storages have made-up
+/// host names.
 pub(super) fn diagnose_with_api(api: &FakeKubeApi, flags: &[&str]) -> Run {
     let kubeconfig = api.kubeconfig_path();
     let command = [
@@ -80,7 +82,8 @@ pub(super) fn diagnosed_cause(live: &LiveCluster) -> String {
     cause_and_confidence(&live.diagnose_json())
 }
 
-/// Diagnoses the cluster and returns the ids of the findings, which are problems other than the main cause.
+/// Diagnoses the cluster and returns the ids of the findings, which are problems other than the
+/// main cause.
 pub(super) fn finding_ids(live: &LiveCluster) -> Vec<String> {
     let findings = field(&live.diagnose_json(), "/site/findings");
     findings

@@ -1,5 +1,5 @@
-//! If a part of the cluster cannot be read, `diagnose` lists it as unchecked and never treats it as absent.
-//! The JSON report has that list in `site.unseen`.
+//! If a part of the cluster cannot be read, `diagnose` lists it as unchecked and never treats it as
+//! absent. The JSON report has that list in `site.unseen`.
 //!
 //! `LiveCluster::during_outage` has an unreachable storage `minio-a`, a failed nightly backup, and
 //! a crashing binlog collector (the container `pitr`).
@@ -171,7 +171,8 @@ fn a_hanging_api_server_does_not_delay_the_report_beyond_the_timeout() {
     };
     let started = Instant::now();
 
-    // One request may use four of the ten seconds, which leaves enough for the others even on a busy machine.
+    // One request may use four of the ten seconds, which leaves enough for the others even on a
+    // busy machine.
     let run = stalled(&job_urls()).diagnose(&["--timeout", "10"]);
     assert!(
         run.code == 0 && run.stdout.contains("Jobs of backups: "),

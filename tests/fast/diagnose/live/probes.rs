@@ -1,5 +1,6 @@
-//! `diagnose` also probes the storages of a live cluster from the user's machine, and compares the result with the
-//! errors that the pods logged. It uses the keys from the cluster's Secrets only with `--read-secrets`.
+//! `diagnose` also probes the storages of a live cluster from the user's machine, and compares the
+//! result with the errors that the pods logged. It uses the keys from the cluster's Secrets only
+//! with `--read-secrets`.
 //!
 //! In the JSON report, `places` has the result for each storage, `calls_for` the recommended
 //! action, and `site.unseen` what could not be read.

@@ -1,4 +1,5 @@
-//! Saving a cluster's objects with `--save`, replaying them with `--evidence`, and combining a cluster with log files.
+//! Saving a cluster's objects with `--save`, replaying them with `--evidence`, and combining a
+//! cluster with log files.
 
 use serde_json::json;
 

@@ -2,7 +2,8 @@
 
 use leeward::forge::ForgeKind;
 
-/// Returns the path of the only project: owner and repository, or on GitLab group, subgroup and repository.
+/// Returns the path of the only project: owner and repository, or on GitLab group, subgroup and
+/// repository.
 pub(crate) fn project_path(kind: ForgeKind) -> &'static str {
     if kind == ForgeKind::GitLab {
         "g/s/r"

@@ -1,7 +1,8 @@
 //! An in-memory GitHub, GitLab or Gitea server.
 //!
-//! It checks the headers, path and fields of each request against the published API. A panic in the server's thread
-//! would not fail the test, so it records violations, and [`FakeForge::state`] asserts that there are none.
+//! It checks the headers, path and fields of each request against the published API. A panic in the
+//! server's thread would not fail the test, so it records violations, and [`FakeForge::state`]
+//! asserts that there are none.
 
 pub(crate) mod endpoints;
 mod gitea;
@@ -63,7 +64,8 @@ impl FakeForge {
         connect(self.kind, &self.server)
     }
 
-    /// Opens or updates the pull request with a new client and default options, as one run of leeward does.
+    /// Opens or updates the pull request with a new client and default options, as one run of
+    /// leeward does.
     pub(crate) fn open_or_update(
         &self,
         spec: &PullRequestSpec,
@@ -100,7 +102,8 @@ impl FakeForge {
         self.state().pulls.remove(0)
     }
 
-    /// Sends `response` instead of executing the next request for `endpoint`, such as `GET /api/v3/user`.
+    /// Sends `response` instead of executing the next request for `endpoint`, such as
+    /// `GET /api/v3/user`.
     pub(crate) fn fail_next(&self, endpoint: &str, response: Response) {
         let entry = ResponseOverride {
             endpoint: endpoint.to_owned(),

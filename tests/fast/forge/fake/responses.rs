@@ -26,8 +26,8 @@ pub(crate) fn truncated_response() -> Response {
     Response::json(200, "[]").cut_in_body()
 }
 
-/// Returns an entry for the `Link` header. It points to a closed port, because the client must build the URL of the
-/// next page itself instead of sending its token wherever a link leads.
+/// Returns an entry for the `Link` header. It points to a closed port, because the client must
+/// build the URL of the next page itself instead of sending its token wherever a link leads.
 pub(crate) fn page_link(page: usize, relation: &str) -> String {
     static PORT: LazyLock<u16> = LazyLock::new(closed_port);
     format!(

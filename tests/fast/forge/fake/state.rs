@@ -1,4 +1,5 @@
-//! The pull requests, comments and labels that a fake forge stores. The token belongs to the user `bot`.
+//! The pull requests, comments and labels that a fake forge stores. The token belongs to the user
+//! `bot`.
 
 use crate::forge::fake::responses::error_response;
 use crate::support::http::{Request, Response};
@@ -82,7 +83,8 @@ pub(super) struct ResponseOverride {
 }
 
 impl ForgeState {
-    /// Allocates an id for a pull request, comment or label. Ids start at 101, so tests can use the lower ones.
+    /// Allocates an id for a pull request, comment or label. Ids start at 101, so tests can use the
+    /// lower ones.
     pub(super) fn next_id(&mut self) -> u64 {
         self.ids_used += 1;
         100 + self.ids_used

@@ -1,5 +1,5 @@
-//! Tests how a push uses the user's credentials, SSH settings and `PATH`. It must not prompt, leak a token, or run
-//! programs from the repository.
+//! Tests how a push uses the user's credentials, SSH settings and `PATH`. It must not prompt, leak
+//! a token, or run programs from the repository.
 //!
 //! Each push runs in a child process with its own environment. `value()` returns its outcome.
 

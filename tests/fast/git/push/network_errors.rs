@@ -1,4 +1,5 @@
-//! Tests pushes over connections that fail. leeward reads the remote branch again to learn whether the push arrived.
+//! Tests pushes over connections that fail. leeward reads the remote branch again to learn whether
+//! the push arrived.
 //!
 //! `publish(text)` fetches, commits a proposal whose overlay file contains `text`, and pushes it to
 //! `BRANCH`.

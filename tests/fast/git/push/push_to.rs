@@ -1,4 +1,5 @@
-//! Tests `--push-to`, which fast-forwards a branch such as `main` directly instead of pushing a proposal branch.
+//! Tests `--push-to`, which fast-forwards a branch such as `main` directly instead of pushing a
+//! proposal branch.
 
 use leeward::failure::FailureKind;
 use leeward::git::{CommitRequest, Publication, PushDestination, PushOutcome, Repository, Signing};

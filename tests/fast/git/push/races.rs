@@ -32,7 +32,8 @@ fn round_count() -> usize {
 enum Race {
     /// Commits to the branch just before `git push` starts.
     CommitBeforePush,
-    /// Commits to the branch after `git push` has compared it, but before the server accepts the update.
+    /// Commits to the branch after `git push` has compared it, but before the server accepts the
+    /// update.
     CommitDuringPush,
     DeleteBranch,
     CommitToBase,
@@ -47,7 +48,8 @@ const RACES: [Race; 5] = [
     Race::DeleteBranch,
 ];
 
-/// Makes the race happen once, during the next push. The channel then receives the colleague's commit, if any.
+/// Makes the race happen once, during the next push. The channel then receives the colleague's
+/// commit, if any.
 fn schedule_race(setup: &PushSetup, race: Race, round: usize) -> Receiver<Option<String>> {
     let (sender, receiver) = mpsc::channel();
     let colleague = setup.colleague_handle();
@@ -82,7 +84,8 @@ fn schedule_race(setup: &PushSetup, race: Race, round: usize) -> Receiver<Option
     receiver
 }
 
-/// Publishes the same change from all `clones` at once. Each run has its own time, and so its own commit id.
+/// Publishes the same change from all `clones` at once. Each run has its own time, and so its own
+/// commit id.
 fn publish_concurrently<'a>(clones: impl IntoIterator<Item = &'a TestRepo>) -> Vec<Publication> {
     thread::scope(|scope| {
         let mut runs = Vec::new();

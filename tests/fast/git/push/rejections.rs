@@ -1,4 +1,5 @@
-//! Tests pushes that the server rejects. leeward quotes the server, classifies the reason and gives a matching hint.
+//! Tests pushes that the server rejects. leeward quotes the server, classifies the reason and gives
+//! a matching hint.
 
 use leeward::git::{PushDestination, PushOutcome, PushRejection};
 

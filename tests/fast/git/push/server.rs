@@ -33,7 +33,8 @@ impl GitServer {
         let root = root.to_owned();
         let rule: Arc<Mutex<Rule>> = Arc::new(Mutex::new(Box::new(|_| ServerAction::Serve)));
 
-        // The handler lives until the process exits, and must not keep a rule's temporary directory alive.
+        // The handler lives until the process exits, and must not keep a rule's temporary directory
+        // alive.
         let weak_rule = Arc::downgrade(&rule);
         let http = Server::start(move |request| {
             let Some(rule) = weak_rule.upgrade() else {

@@ -1,5 +1,5 @@
-//! A remote with two clones, and helpers that publish the sample proposal. To publish means to fetch, commit and push,
-//! and to retry if the remote branch has moved in between.
+//! A remote with two clones, and helpers that publish the sample proposal. To publish means to
+//! fetch, commit and push, and to retry if the remote branch has moved in between.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -67,7 +67,8 @@ impl PushSetup {
         self.origin.sibling("colleague")
     }
 
-    /// Publishes the sample proposal from the local clone, with the given content in the overlay file.
+    /// Publishes the sample proposal from the local clone, with the given content in the overlay
+    /// file.
     pub(crate) fn publish(&self, overlay_text: &str) -> anyhow::Result<Publication> {
         publish(&self.local, overlay_text)
     }
@@ -108,7 +109,8 @@ pub(crate) fn commit_at(
     repository.commit(prepared, MESSAGE, time, Signing::Never)
 }
 
-/// Wraps a commit for publishing. It lists no input files, so no change of the base prevents a retry.
+/// Wraps a commit for publishing. It lists no input files, so no change of the base prevents a
+/// retry.
 pub(crate) fn candidate_without_inputs(commit: Commit) -> PushCandidate {
     PushCandidate {
         commit,

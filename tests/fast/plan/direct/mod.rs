@@ -1,4 +1,5 @@
-//! `plan --direct` prints the recovery as `kubectl` commands, for use when the forge or the GitOps controller is down.
+//! `plan --direct` prints the recovery as `kubectl` commands, for use when the forge or the GitOps
+//! controller is down.
 
 mod script;
 

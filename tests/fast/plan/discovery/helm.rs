@@ -1,5 +1,5 @@
-//! leeward cannot change clusters that come from Helm charts or templates. It reports them, names the file to edit, and
-//! explains how to edit it safely.
+//! leeward cannot change clusters that come from Helm charts or templates. It reports them, names
+//! the file to edit, and explains how to edit it safely.
 //!
 //! `OLD` is the failed endpoint. The cluster `wiki` comes from a chart, and `orders` is a plain
 //! manifest.
@@ -18,8 +18,9 @@ fn helm_release(mut spec: Value) -> Value {
     object("helm.toolkit.fluxcd.io/v2", "HelmRelease", "wiki", &spec)
 }
 
-/// Asserts that leeward points to `file` for the chart that `install` writes with the given values. Checks the chart
-/// alone, beside a plain cluster, and on a healthy endpoint, where no warning is due.
+/// Asserts that leeward points to `file` for the chart that `install` writes with the given values.
+/// Checks the chart alone, beside a plain cluster, and on a healthy endpoint, where no warning is
+/// due.
 #[track_caller]
 fn assert_names_values_file(file: &str, install: impl Fn(&TestRepo, &Value)) {
     let repo = TestRepo::empty();

@@ -1,4 +1,5 @@
-//! A plan warns about clusters that it does not move and that keep backing up to the failed endpoint.
+//! A plan warns about clusters that it does not move and that keep backing up to the failed
+//! endpoint.
 //!
 //! `OLD` is that endpoint. A cluster is named `ROOT:NAMESPACE/NAME`, where the root is the folder
 //! that gets deployed.

@@ -1,4 +1,5 @@
-//! Repositories in which clusters are deployed several times, or by something that leeward cannot change.
+//! Repositories in which clusters are deployed several times, or by something that leeward cannot
+//! change.
 
 mod controllers;
 mod helm;

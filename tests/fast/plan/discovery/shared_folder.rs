@@ -1,5 +1,6 @@
-//! If several sites deploy one folder, an overlay there would send all their backups to one location. leeward refuses that.
-//! The owner of a folder is the Flux Kustomization or Argo CD Application that deploys it.
+//! If several sites deploy one folder, an overlay there would send all their backups to one
+//! location. leeward refuses that. The owner of a folder is the Flux Kustomization or Argo CD
+//! Application that deploys it.
 
 use super::*;
 use crate::support::exit_code::REFUSED;
@@ -275,7 +276,8 @@ fn a_merged_incident_cannot_resume_but_can_fail_back() {
     deploy_on_two_sites(&repo);
     repo.commit("Deploy on a second site");
 
-    // The suggested failback needs a backup on the old storage first, so it cannot be followed automatically.
+    // The suggested failback needs a backup on the old storage first, so it cannot be followed
+    // automatically.
     let run_unchecked = |line: &str| {
         Run::from_output(
             repo.shell_command(&format!("leeward {line}"))

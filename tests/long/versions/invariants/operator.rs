@@ -1,4 +1,5 @@
-//! Invariants that protect against behaviour observed on a running operator (docs/operator.md 0, below the table).
+//! Invariants that protect against behaviour observed on a running operator (docs/operator.md 0,
+//! below the table).
 
 use std::collections::BTreeSet;
 
@@ -8,7 +9,8 @@ use crate::versions::built_root::{destination, text};
 use crate::versions::invariants::{FAILED_STORAGES, MergedStage, ensure};
 use crate::versions::scenario::{RecoveryKind, ScenarioStage};
 
-/// Retention counts backups by schedule name across storages. A moved schedule that kept its name would delete old backups.
+/// Retention counts backups by schedule name across storages. A moved schedule that kept its name
+/// would delete old backups.
 pub(crate) fn no_schedule_keeps_its_name(case: &MergedStage) -> Result<(), String> {
     let before: BTreeSet<&str> = case
         .before
@@ -39,7 +41,8 @@ pub(crate) fn no_schedule_keeps_its_name(case: &MergedStage) -> Result<(), Strin
     )
 }
 
-/// With point-in-time recovery on, a missing binlog storage or any use of volumes puts the cluster into state `error`.
+/// With point-in-time recovery on, a missing binlog storage or any use of volumes puts the cluster
+/// into state `error`.
 pub(crate) fn binlogs_go_to_s3(case: &MergedStage) -> Result<(), String> {
     let storages = case.after.storages();
     let storage_type = |name: &str| {
@@ -68,7 +71,8 @@ pub(crate) fn binlogs_go_to_s3(case: &MergedStage) -> Result<(), String> {
     )
 }
 
-/// The operator creates a volume for each backup from the storage's claim, so the claim must match `leeward.yaml`.
+/// The operator creates a volume for each backup from the storage's claim, so the claim must match
+/// `leeward.yaml`.
 pub(crate) fn volumes_are_as_declared(case: &MergedStage) -> Result<(), String> {
     let claim = json!({
         "storageClassName": "nfs-backup",
@@ -90,7 +94,8 @@ pub(crate) fn volumes_are_as_declared(case: &MergedStage) -> Result<(), String> 
     }
 }
 
-/// Backups that start in the same second at the same location overwrite each other. Binlogs need their own location too.
+/// Backups that start in the same second at the same location overwrite each other. Binlogs need
+/// their own location too.
 pub(crate) fn simultaneous_backups_do_not_collide(case: &MergedStage) -> Result<(), String> {
     let storages = case.after.storages();
     let location = |schedule: &Value| destination(storages.get(text(&schedule["storageName"]))?);
@@ -152,8 +157,9 @@ pub(crate) fn old_backups_stay_readable(case: &MergedStage) -> Result<(), String
     )
 }
 
-/// The operator names a Backup after the cron and the first 16 characters of the storage (docs/operator.md 12.5).
-/// A schedule name must fit into a label (docs/operator.md 12.31), and a storage name must be a DNS label.
+/// The operator names a Backup after the cron and the first 16 characters of the storage
+/// (docs/operator.md 12.5). A schedule name must fit into a label (docs/operator.md 12.31), and a
+/// storage name must be a DNS label.
 pub(crate) fn names_fit(case: &MergedStage) -> Result<(), String> {
     let mut seen = BTreeSet::new();
     for schedule in case.after.schedules() {
@@ -184,7 +190,8 @@ pub(crate) fn names_fit(case: &MergedStage) -> Result<(), String> {
     ensure(invalid.is_none(), format!("{invalid:?} is not a DNS label"))
 }
 
-/// Only the name and storage of a moved schedule change. `keep` may become `retention`, and a buffer keeps two backups.
+/// Only the name and storage of a moved schedule change. `keep` may become `retention`, and a
+/// buffer keeps two backups.
 pub(crate) fn schedules_keep_their_settings(case: &MergedStage) -> Result<(), String> {
     let old = case.before.schedules();
     let new = case.after.schedules();
@@ -226,8 +233,8 @@ pub(crate) fn schedules_keep_their_settings(case: &MergedStage) -> Result<(), St
     Ok(())
 }
 
-/// A successful backup confirms only its own endpoint, Secret and TLS settings. Binlogs must use the same ones
-/// (docs/operator.md 12.10).
+/// A successful backup confirms only its own endpoint, Secret and TLS settings. Binlogs must use
+/// the same ones (docs/operator.md 12.10).
 pub(crate) fn binlogs_connect_like_backups(case: &MergedStage) -> Result<(), String> {
     if !case.moves_binlogs() && case.stage == ScenarioStage::Protect {
         return Ok(());

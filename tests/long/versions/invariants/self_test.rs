@@ -1,4 +1,5 @@
-//! Tests the invariants themselves: each must fail when a correct result is damaged in the way that it guards against.
+//! Tests the invariants themselves: each must fail when a correct result is damaged in the way that
+//! it guards against.
 
 use serde_json::{Value, json};
 

@@ -1,6 +1,7 @@
 //! Generates a schema table: a compact OpenAPI document for embedding in leeward.
 //!
-//! It drops the keywords that leeward does not use, and replaces repeated object schemas with a `$ref`.
+//! It drops the keywords that leeward does not use, and replaces repeated object schemas with a
+//! `$ref`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -110,7 +111,8 @@ pub(crate) fn add_with_references(
     }
 }
 
-/// Turns object schemas that occur more than once into named definitions. Call `count` for all schemas, then `add`.
+/// Turns object schemas that occur more than once into named definitions. Call `count` for all
+/// schemas, then `add`.
 #[derive(Default)]
 pub(crate) struct Deduplicator {
     /// How often each object schema occurs, by its JSON text.

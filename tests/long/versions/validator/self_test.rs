@@ -1,11 +1,13 @@
-//! Tests the validator itself: it must find pruned fields and invalid values, and accept the operator's samples.
+//! Tests the validator itself: it must find pruned fields and invalid values, and accept the
+//! operator's samples.
 
 use serde_json::{Value, json};
 
 use crate::versions::samples::{ClusterCrd, SAMPLES, read_sample};
 use crate::versions::validator::validate;
 
-/// Returns a cluster with one S3 storage and one schedule. The fields of `schedule` are added to a valid default.
+/// Returns a cluster with one S3 storage and one schedule. The fields of `schedule` are added to a
+/// valid default.
 fn cluster(s3: &Value, schedule: &Value) -> Value {
     let mut full_schedule =
         json!({"name": "daily", "schedule": "0 0 * * *", "storageName": "minio-a"});

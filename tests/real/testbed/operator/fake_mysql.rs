@@ -1,7 +1,9 @@
-//! A fake MySQL server that responds just well enough for the operator to report a cluster as `ready`.
+//! A fake MySQL server that responds just well enough for the operator to report a cluster as
+//! `ready`.
 //!
-//! It accepts every login and statement, and stores no data. It implements the text part of protocol 4.1, without TLS
-//! or prepared statements. See "Client/Server Protocol" in the MySQL documentation.
+//! It accepts every login and statement, and stores no data. It implements the text part of
+//! protocol 4.1, without TLS or prepared statements. See "Client/Server Protocol" in the MySQL
+//! documentation.
 
 use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
@@ -10,7 +12,8 @@ use std::net::{TcpListener, TcpStream};
 pub(super) const PORTS: [u16; 2] = [33062, 3306];
 /// The version of the image in `cluster.yaml`.
 const VERSION: &str = "8.0.42-33.1";
-/// `CLIENT_` flags: `LONG_PASSWORD`, `CONNECT_WITH_DB`, `PROTOCOL_41`, `TRANSACTIONS`, `SECURE_CONNECTION`, `PLUGIN_AUTH`.
+/// `CLIENT_` flags: `LONG_PASSWORD`, `CONNECT_WITH_DB`, `PROTOCOL_41`, `TRANSACTIONS`,
+/// `SECURE_CONNECTION`, `PLUGIN_AUTH`.
 const CAPABILITIES: u32 = 0x1 | 0x8 | 0x200 | 0x2000 | 0x8000 | 0x8_0000;
 /// Ends the columns or the rows of a result set.
 const EOF_PACKET: [u8; 5] = [0xfe, 0, 0, 2, 0];
@@ -102,7 +105,8 @@ impl MysqlConnection {
     }
 }
 
-/// Returns the only row of a query's result. It is empty if there are no rows, and `None` if there is no result set.
+/// Returns the only row of a query's result. It is empty if there are no rows, and `None` if there
+/// is no result set.
 fn result_row(query: &str) -> Option<Vec<&str>> {
     let query = query.trim();
     let lower = query.to_ascii_lowercase();

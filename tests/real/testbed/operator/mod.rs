@@ -1,7 +1,7 @@
 //! Runs the real PXC operator on its own API server, with nodes and pods that `kwok` simulates.
 //!
-//! A simulated pod becomes ready but runs nothing. Tests set its log and its exit status with the methods in
-//! `simulate`, and `fake_mysql` responds to the operator's SQL queries.
+//! A simulated pod becomes ready but runs nothing. Tests set its log and its exit status with the
+//! methods in `simulate`, and `fake_mysql` responds to the operator's SQL queries.
 
 mod fake_mysql;
 mod nodes;
@@ -31,16 +31,19 @@ pub(crate) const START_TIMEOUT: Duration = Duration::from_mins(5);
 /// The number of namespaces whose database host names resolve to the fake MySQL server.
 const MAX_NAMESPACES: u16 = 64;
 const OPERATOR_NAMESPACE: &str = "pxc-operator";
-/// The operator also listens on all interfaces on other ports, so it runs only in a private network namespace.
+/// The operator also listens on all interfaces on other ports, so it runs only in a private network
+/// namespace.
 const HEALTH_PORT: u16 = 8081;
 /// The name of the `PerconaXtraDBCluster` in each namespace.
 pub(crate) const CLUSTER: &str = "db";
 /// The image in the operator's own Pod object.
 const IMAGE: &str = "percona/percona-xtradb-cluster-operator:1.20.0";
-/// Sets up the fixed paths that the operator uses, in a private mount namespace: `/etc/hosts` with the database host
-/// names, the namespace file of its service account, and an empty `/tmp` for its certificates.
+/// Sets up the fixed paths that the operator uses, in a private mount namespace: `/etc/hosts` with
+/// the database host names, the namespace file of its service account, and an empty `/tmp` for its
+/// certificates.
 ///
-/// The new `/tmp` would hide the sandbox, so the script parks it under `/var/run` and mounts it back.
+/// The new `/tmp` would hide the sandbox, so the script parks it under `/var/run` and mounts it
+/// back.
 const MOUNT_WRAPPER: &str = r#"
 set -e
 mount --bind "$SANDBOX/hosts" /etc/hosts
@@ -134,7 +137,8 @@ impl RunningOperator {
         self.process.lock().unwrap().log_tail()
     }
 
-    /// Returns the operator's complete log lines from byte `offset` on, and advances `offset` past them.
+    /// Returns the operator's complete log lines from byte `offset` on, and advances `offset` past
+    /// them.
     pub(crate) fn read_log_from(&self, offset: &mut u64) -> Result<String, String> {
         self.process.lock().unwrap().read_log_from(offset)
     }
@@ -242,7 +246,8 @@ fn operator_command(
         .env("OWN_NAMESPACE", OPERATOR_NAMESPACE)
         .env("KUBECONFIG", cluster.kubeconfig());
 
-    // Watch all namespaces. With one cache per namespace, the operator times out while it fills them.
+    // Watch all namespaces. With one cache per namespace, the operator times out while it fills
+    // them.
     operator
         .env("WATCH_NAMESPACE", "")
         .env("HOSTNAME", "operator");
@@ -256,7 +261,8 @@ fn operator_command(
     Ok(operator)
 }
 
-/// Returns an `/etc/hosts` that resolves the database services and pods of every test namespace to 127.0.0.1.
+/// Returns an `/etc/hosts` that resolves the database services and pods of every test namespace to
+/// 127.0.0.1.
 fn hosts_file() -> String {
     let mut hosts = "127.0.0.1 localhost\n".to_owned();
     for namespace in test_namespaces() {

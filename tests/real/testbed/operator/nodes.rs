@@ -1,6 +1,7 @@
 //! Simulates three nodes with `kwok`, and runs the real scheduler for them.
 //!
-//! `kwok` marks pods as ready, binds volume claims and serves pod logs from files. A Job's pod runs until a test ends it.
+//! `kwok` marks pods as ready, binds volume claims and serves pod logs from files. A Job's pod runs
+//! until a test ends it.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -126,7 +127,8 @@ fn read_file(path: &Path) -> Result<String, String> {
     std::fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))
 }
 
-/// Returns the `kwok` object that sets the log files of binlog collectors and of all other containers.
+/// Returns the `kwok` object that sets the log files of binlog collectors and of all other
+/// containers.
 fn default_logs(default: &Path, collector: &Path) -> serde_json::Value {
     let collector = json!({"containers": ["pitr"], "logsFile": collector, "follow": false});
     json!({
@@ -135,7 +137,8 @@ fn default_logs(default: &Path, collector: &Path) -> serde_json::Value {
     })
 }
 
-/// Makes the `pod-ready` stage skip pods that refer to [`MISSING_SECRET`]. Unlike a kubelet, `kwok` reads no Secrets.
+/// Makes the `pod-ready` stage skip pods that refer to [`MISSING_SECRET`]. Unlike a kubelet, `kwok`
+/// reads no Secrets.
 fn exclude_missing_secret(stage: &str) -> String {
     let condition = format!(
         "    - key: '{SECRET_NAMES_QUERY}'\n      operator: NotIn\n      values: [{MISSING_SECRET}]\n"
@@ -147,7 +150,8 @@ fn exclude_missing_secret(stage: &str) -> String {
     )
 }
 
-/// Returns a stage that reports `CreateContainerConfigError` for pods that refer to [`MISSING_SECRET`].
+/// Returns a stage that reports `CreateContainerConfigError` for pods that refer to
+/// [`MISSING_SECRET`].
 fn missing_secret_stage() -> serde_json::Value {
     let waiting = format!(
         "waiting: {{reason: CreateContainerConfigError, message: 'secret \"{MISSING_SECRET}\" not found'}}"
@@ -175,7 +179,8 @@ fn missing_secret_stage() -> serde_json::Value {
     })
 }
 
-/// Returns the `kwok` object that handles an `exec` in a binlog collector with the scripts in `programs`.
+/// Returns the `kwok` object that handles an `exec` in a binlog collector with the scripts in
+/// `programs`.
 fn collector_exec(programs: &Path) -> serde_json::Value {
     let local = json!({"envs": [{"name": "PATH", "value": programs}]});
     json!({
@@ -186,7 +191,8 @@ fn collector_exec(programs: &Path) -> serde_json::Value {
     })
 }
 
-/// Writes the `cat` and `rm` that the operator runs in a collector. They report that no gap or timeline file exists.
+/// Writes the `cat` and `rm` that the operator runs in a collector. They report that no gap or
+/// timeline file exists.
 fn write_collector_scripts(sandbox: &Sandbox) -> PathBuf {
     let folder = sandbox.folder("collector");
     for program in ["cat", "rm"] {
@@ -200,8 +206,8 @@ fn write_collector_scripts(sandbox: &Sandbox) -> PathBuf {
 
 fn node(number: usize) -> serde_json::Value {
     let capacity = json!({"cpu": "32", "memory": "256Gi", "pods": "110"});
-    // Unless a node has both types, kwok erases its addresses when it initializes the node a second time.
-    // `kubectl logs` and `exec` then fail.
+    // Unless a node has both types, kwok erases its addresses when it initializes the node a second
+    // time. `kubectl logs` and `exec` then fail.
     let addresses =
         ["InternalIP", "Hostname"].map(|kind| json!({"type": kind, "address": "127.0.0.1"}));
 

@@ -1,4 +1,5 @@
-//! Simulates the logs and exit status of backup pods and binlog collectors, which do not really run.
+//! Simulates the logs and exit status of backup pods and binlog collectors, which do not really
+//! run.
 //!
 //! The real operator and the real Job controller react to these changes.
 //! `kwok` stands in for the kubelet. Its `Logs` and `Exec` objects say how to respond for a pod.
@@ -154,7 +155,8 @@ impl RunningOperator {
     /// Makes a collector pod report a gap in the binlogs.
     pub(crate) fn report_binlog_gap(&self, pod: &Value) -> Result<(), String> {
         let (namespace, name) = namespace_and_name(pod);
-        // The operator reads the collector's gap file with `cat`. This `cat` prints a GTID range for it.
+        // The operator reads the collector's gap file with `cat`. This `cat` prints a GTID range
+        // for it.
         let programs = self.folder(&format!("gap-{namespace}"));
         let program = programs.join("cat");
         let text =

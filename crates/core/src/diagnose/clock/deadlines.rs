@@ -1,6 +1,7 @@
 //! Calculates when the backups and binlogs that a restore needs may expire.
 //!
-//! Each deadline is a lower bound: expiry often runs late, and does not run at all while a storage is down.
+//! Each deadline is a lower bound: expiry often runs late, and does not run at all while a storage
+//! is down.
 
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp, ToSpan as _};
@@ -49,7 +50,8 @@ pub struct ActBefore {
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum FirstLoss {
-    /// Nodes purge binlogs that were not collected: changes between the newest restorable point and the next full backup.
+    /// Nodes purge binlogs that were not collected: changes between the newest restorable point and
+    /// the next full backup.
     BinlogsPurged,
     /// A lifecycle rule deletes the newest good backup.
     NewestExpires,
@@ -69,8 +71,8 @@ pub(super) fn backup_expiries(
     })
 }
 
-/// Returns the earliest expiry of an object. Lifecycle rules count whole UTC days, excluding the day on which the
-/// object was written (docs/s3.md 4). Object lock can delay the expiry.
+/// Returns the earliest expiry of an object. Lifecycle rules count whole UTC days, excluding the
+/// day on which the object was written (docs/s3.md 4). Object lock can delay the expiry.
 fn earliest_expiry(facts: &ClockFacts<'_>, days: u32, written: Timestamp) -> Option<Timestamp> {
     let day = written
         .to_zoned(TimeZone::UTC)
@@ -101,7 +103,8 @@ pub(super) fn binlog_clock(
         .and_then(|seconds| i64::try_from(seconds).ok())
         .map(SignedDuration::from_secs);
     let safe_until = match (restorable, retention) {
-        // A binlog with changes after the restore point was closed after it, so it cannot expire sooner than this.
+        // A binlog with changes after the restore point was closed after it, so it cannot expire
+        // sooner than this.
         (Some(point), Some(retention)) => point.at.checked_add(retention).ok(),
         _ => None,
     };

@@ -1,4 +1,5 @@
-//! The input of the risk clock: backup settings from Git, Backup objects from the cluster, and bucket rules from the user.
+//! The input of the risk clock: backup settings from Git, Backup objects from the cluster, and
+//! bucket rules from the user.
 //!
 //! The risk clock estimates how much data would be lost now, and how much time is left to act.
 

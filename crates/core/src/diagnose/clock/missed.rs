@@ -1,7 +1,8 @@
 //! Counts the scheduled runs that produced no backup.
 //!
-//! The operator creates a Backup object within the minute in which a run is due. While the cluster is not ready it
-//! creates none (docs/operator.md 12.14), so such runs can only be found by comparing the cron with the Backups.
+//! The operator creates a Backup object within the minute in which a run is due. While the cluster
+//! is not ready it creates none (docs/operator.md 12.14), so such runs can only be found by
+//! comparing the cron with the Backups.
 
 use jiff::{SignedDuration, Timestamp};
 use schemars::JsonSchema;
@@ -17,7 +18,8 @@ const GRACE: SignedDuration = SignedDuration::from_mins(2);
 /// Bounds the work for a frequent schedule with a long outage.
 const MAX_RUNS: usize = 100_000;
 
-/// The runs that a schedule missed since its last successful backup, or since its first Backup if none succeeded.
+/// The runs that a schedule missed since its last successful backup, or since its first Backup if
+/// none succeeded.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MissedRuns {
     /// The start of the counted period.
@@ -93,7 +95,8 @@ pub(super) fn count_missed_runs(
     })
 }
 
-/// Returns the due times for which no Backup was created. `backups` must be sorted by creation time.
+/// Returns the due times for which no Backup was created. `backups` must be sorted by creation
+/// time.
 fn runs_without_backup(
     cron: &Cron,
     since: Timestamp,
@@ -112,7 +115,8 @@ fn runs_without_backup(
         let Some(due) = runs.next_if(|due| *due <= until) else {
             break;
         };
-        // A Backup belongs to this run if it was created within the grace period and before the next run.
+        // A Backup belongs to this run if it was created within the grace period and before the
+        // next run.
         let grace_end = due.saturating_add(GRACE).unwrap_or(Timestamp::MAX);
         let window_end = runs.peek().map_or(grace_end, |next| grace_end.min(*next));
 

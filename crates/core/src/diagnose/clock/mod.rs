@@ -1,5 +1,5 @@
-//! The risk clock, shown by `diagnose` and `status`: how much data would be lost now, which scheduled runs were missed,
-//! and when backups and binlogs expire.
+//! The risk clock, shown by `diagnose` and `status`: how much data would be lost now, which
+//! scheduled runs were missed, and when backups and binlogs expire.
 //!
 //! The result lists everything that was not checked as an unknown or an assumption.
 
@@ -22,14 +22,16 @@ use serde::{Deserialize, Serialize};
 use crate::model::backup::Schedule;
 use crate::model::cron::Cron;
 
-/// How much data is at risk and how much time is left to act. The field names are part of the JSON output.
+/// How much data is at risk and how much time is left to act. The field names are part of the JSON
+/// output.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RiskClock {
     /// When the clock was computed.
     pub at: Timestamp,
     /// The source of the data.
     pub from: ClockFrom,
-    /// The newest successful backup that is not being deleted. Null if there is none or the cluster was not read.
+    /// The newest successful backup that is not being deleted. Null if there is none or the cluster
+    /// was not read.
     pub newest_backup: Option<SuccessfulBackup>,
     /// The oldest such backup.
     pub oldest_backup: Option<SuccessfulBackup>,
@@ -43,7 +45,8 @@ pub struct RiskClock {
     pub restorable_without_failed: Option<RestorePoint>,
     /// The seconds since the newest restore point. Changes in this period would be lost.
     pub at_risk_seconds: Option<i64>,
-    /// The schedules in the order of `spec.backup`, followed by replaced schedules that missed runs.
+    /// The schedules in the order of `spec.backup`, followed by replaced schedules that missed
+    /// runs.
     pub schedules: Vec<ScheduleClock>,
     /// The names of backups that are being deleted.
     pub being_deleted: Vec<String>,
@@ -81,7 +84,8 @@ pub struct ScheduleClock {
     pub storage: String,
     /// Its cron.
     pub cron: String,
-    /// The next due time. Null if the cron is invalid or never due, the cluster is paused, or the schedule was replaced.
+    /// The next due time. Null if the cron is invalid or never due, the cluster is paused, or the
+    /// schedule was replaced.
     pub next: Option<Timestamp>,
     /// When its newest successful backup completed.
     pub last_good: Option<Timestamp>,
@@ -174,9 +178,11 @@ fn schedule_clock(
     }
 }
 
-/// Returns the backup that retention deletes after one more successful run. `backups` is sorted oldest first.
+/// Returns the backup that retention deletes after one more successful run. `backups` is sorted
+/// oldest first.
 ///
-/// Retention counts only successful backups, so an outage alone deletes nothing (docs/operator.md 0).
+/// Retention counts only successful backups, so an outage alone deletes nothing (docs/operator.md
+/// 0).
 fn next_evicted(keep_count: Option<u64>, backups: &[&SuccessfulBackup]) -> Option<String> {
     // Without a count, retention keeps everything.
     let keep_count = keep_count?;
@@ -186,7 +192,8 @@ fn next_evicted(keep_count: Option<u64>, backups: &[&SuccessfulBackup]) -> Optio
     backups.first().map(|oldest| oldest.name.clone())
 }
 
-/// Returns the status of a replaced schedule if it missed runs and its replacement has not yet made a backup.
+/// Returns the status of a replaced schedule if it missed runs and its replacement has not yet made
+/// a backup.
 fn replaced_schedule_clock(
     facts: &ClockFacts<'_>,
     replaced: &ReplacedSchedule,

@@ -76,7 +76,8 @@ fn backup_objects(start: &str, runs: &[Run]) -> Vec<BackupObject> {
     runs.iter().map(to_object).collect()
 }
 
-/// Counts the due runs without a Backup by checking every minute since the last success, or since the first Backup.
+/// Counts the due runs without a Backup by checking every minute since the last success, or since
+/// the first Backup.
 fn count_missed_by_brute_force(
     cron: &Cron,
     backups: &[BackupObject],

@@ -1,7 +1,7 @@
 //! Finds the points in time that a cluster can be restored to.
 //!
-//! A restore point is the end of a successful full backup, or a later time if the operator reports that binlogs follow
-//! the backup without a gap.
+//! A restore point is the end of a successful full backup, or a later time if the operator reports
+//! that binlogs follow the backup without a gap.
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -64,7 +64,8 @@ pub enum PitrState {
     On,
     /// Enabled, but no Backup reports a latest restorable time.
     Unknown,
-    /// The binlogs after the newest backup have a gap. Recovery is unavailable until the next full backup.
+    /// The binlogs after the newest backup have a gap. Recovery is unavailable until the next full
+    /// backup.
     Gap,
     Until,
 }
@@ -103,7 +104,8 @@ pub(super) fn newest_on_working_storage(
         .cloned()
 }
 
-/// Returns the newest restore point and, if that needs a failed storage, the newest one that does not.
+/// Returns the newest restore point and, if that needs a failed storage, the newest one that does
+/// not.
 pub(super) fn newest_restore_points(
     facts: &ClockFacts<'_>,
 ) -> (Option<RestorePoint>, Option<RestorePoint>) {

@@ -581,7 +581,8 @@ fn reports_restore_points_with_and_without_the_failed_storage() {
 
     let newest = "2026-11-21T03:07:00Z".to_owned();
     let name = "minio-a".to_owned();
-    // The binlogs are on the failed storage, so the older backup can only be restored to its own end.
+    // The binlogs are on the failed storage, so the older backup can only be restored to its own
+    // end.
     let fallback = Some("2026-11-20T03:07:00Z".to_owned());
     assert_eq!(
         restore_points(std::slice::from_ref(&name)),

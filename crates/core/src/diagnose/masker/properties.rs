@@ -1,5 +1,5 @@
-//! Property tests for masking: no part of a secret appears in the masked log or in the scan result, the masked log
-//! scans like the original, and masking it again changes nothing.
+//! Property tests for masking: no part of a secret appears in the masked log or in the scan result,
+//! the masked log scans like the original, and masking it again changes nothing.
 
 use proptest::prelude::*;
 
@@ -146,7 +146,8 @@ fn scan(log: &[u8], block_size: usize) -> Vec<String> {
     scanner.finish().sightings.iter().map(describe).collect()
 }
 
-/// Inserts `secret` into `template`. Directly after `://`, slashes are replaced, because they would start the URL's path.
+/// Inserts `secret` into `template`. Directly after `://`, slashes are replaced, because they would
+/// start the URL's path.
 fn fill_template(template: &str, secret: &str) -> String {
     let follows_scheme = template.contains("://{}");
     template.replace(
@@ -159,8 +160,8 @@ fn fill_template(template: &str, secret: &str) -> String {
     )
 }
 
-/// Checks the three properties. With an overlong line, the quoted text is not compared, because masking shifts the
-/// part of the line that is read.
+/// Checks the three properties. With an overlong line, the quoted text is not compared, because
+/// masking shifts the part of the line that is read.
 fn check_masking(log: &str, secret: &str, block_size: usize) -> Result<(), TestCaseError> {
     let masked = mask(log.as_bytes(), block_size);
     let matches = scan(log.as_bytes(), block_size);

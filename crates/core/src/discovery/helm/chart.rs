@@ -1,5 +1,5 @@
-//! Finds the Helm charts in the repository that create a database cluster, with their own template or through a
-//! dependency on Percona's chart.
+//! Finds the Helm charts in the repository that create a database cluster, with their own template
+//! or through a dependency on Percona's chart.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -110,8 +110,8 @@ impl LocalCharts {
         self.0.get(&RepoPath::parse(&release.chart).ok()?)
     }
 
-    /// Returns releases for the charts that none of `known` installs: one with the defaults, and one for each further
-    /// values file in the chart's folder.
+    /// Returns releases for the charts that none of `known` installs: one with the defaults, and
+    /// one for each further values file in the chart's folder.
     pub(super) fn implied_releases(
         &self,
         scan: &TreeScan<'_>,

@@ -1,6 +1,7 @@
 //! Finds the Helm releases that Flux and Argo CD install.
 //!
-//! A release is read once for every build that contains it, because each overlay can patch in different values.
+//! A release is read once for every build that contains it, because each overlay can patch in
+//! different values.
 
 use std::collections::{BTreeMap, BTreeSet};
 

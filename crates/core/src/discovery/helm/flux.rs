@@ -32,7 +32,8 @@ pub(super) struct HelmReleaseReader<'a> {
     config: ConfigObjects<'a>,
     /// The chart of each source that `chartRef` can name, by `KIND/NAME`.
     chart_sources: BTreeMap<String, String>,
-    /// Maps the text of Helm values to the files that contain it, either as their whole content or in a `ConfigMap`.
+    /// Maps the text of Helm values to the files that contain it, either as their whole content or
+    /// in a `ConfigMap`.
     files_by_text: BTreeMap<String, Vec<&'a RepoPath>>,
 }
 
@@ -72,7 +73,8 @@ impl<'a> HelmReleaseReader<'a> {
         }
     }
 
-    /// Reads the `HelmRelease` `object`, which is defined in `file`, with its values in order of precedence.
+    /// Reads the `HelmRelease` `object`, which is defined in `file`, with its values in order of
+    /// precedence.
     pub(super) fn read(
         &mut self,
         object: &Object,
@@ -115,8 +117,8 @@ impl<'a> HelmReleaseReader<'a> {
             }
         }
 
-        // Find the patches that may have changed the inline values. A merge patch names the release.
-        // A JSON patch does not, so any with a `/values` path counts.
+        // Find the patches that may have changed the inline values. A merge patch names the
+        // release. A JSON patch does not, so any with a `/values` path counts.
         let patches = build
             .patches
             .iter()
@@ -148,7 +150,8 @@ impl<'a> HelmReleaseReader<'a> {
             .unwrap_or(referenced)
     }
 
-    /// Reads an entry of `valuesFrom`, preferably from the same build. The content of a Secret is never read.
+    /// Reads an entry of `valuesFrom`, preferably from the same build. The content of a Secret is
+    /// never read.
     fn read_values_from(
         &mut self,
         entry: &Value,
@@ -187,8 +190,8 @@ impl<'a> HelmReleaseReader<'a> {
             )));
         };
 
-        // A generated ConfigMap has no file of its own, so look for the build input with the same text.
-        // If there are several, prefer the file that defines the ConfigMap.
+        // A generated ConfigMap has no file of its own, so look for the build input with the same
+        // text. If there are several, prefer the file that defines the ConfigMap.
         let same_text = self.files_by_text.get(text).into_iter().flatten().copied();
         let file = same_text
             .filter(|file| build.files.contains(*file))

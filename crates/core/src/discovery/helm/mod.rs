@@ -1,5 +1,5 @@
-//! Finds the clusters that Helm creates, and the files that have their backup settings. Values are merged as Helm
-//! merges them; charts are never rendered.
+//! Finds the clusters that Helm creates, and the files that have their backup settings. Values are
+//! merged as Helm merges them; charts are never rendered.
 
 mod argo;
 mod chart;
@@ -25,7 +25,8 @@ use release::Release;
 /// Percona's chart for a cluster.
 pub(super) const CHART: &str = "pxc-db";
 
-/// Matches the chart outside comments, as in `chart = "pxc-db"` or `helm install db percona/pxc-db`.
+/// Matches the chart outside comments, as in `chart = "pxc-db"` or
+/// `helm install db percona/pxc-db`.
 static CHART_REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
     let before = r#"(?:chart(?:_ref|Name)?["']? *[:=] *["']?(?:[!-~]*/)?|percona/|helm .*/)"#;
     Regex::new(&format!(r"(?m)^[^#\n]*{before}{CHART}(?:[^a-z0-9/.-]|$)"))
@@ -48,8 +49,8 @@ pub(super) fn is_candidate(text: &str) -> bool {
     markers.iter().any(|marker| text.contains(marker))
 }
 
-/// Returns the clusters of all releases. `templates` are the chart templates that have a cluster, and `scripts` the
-/// files of other languages that may install a chart.
+/// Returns the clusters of all releases. `templates` are the chart templates that have a cluster,
+/// and `scripts` the files of other languages that may install a chart.
 pub(super) fn find_clusters(
     tree: &IndexedTree<'_>,
     templates: &[RepoPath],
@@ -104,7 +105,8 @@ fn mentions_backup_settings(text: &str) -> bool {
     text.contains("storageName") && text.contains("storages")
 }
 
-/// Returns the clusters of a file that belongs to no known release, such as Terraform code or its values.
+/// Returns the clusters of a file that belongs to no known release, such as Terraform code or its
+/// values.
 fn clusters_without_release(file: &RepoPath, text: &str) -> Vec<UnmanagedCluster> {
     let mut clusters = Vec::new();
     if mentions_backup_settings(text) {

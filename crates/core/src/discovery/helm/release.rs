@@ -16,7 +16,8 @@ use crate::model::object::child_pointer;
 use crate::model::path::RepoPath;
 use crate::model::yaml;
 
-/// Percona Server's chart. Its backup values look the same, but it uses another operator and is skipped.
+/// Percona Server's chart. Its backup values look the same, but it uses another operator and is
+/// skipped.
 const SIMILAR_CHART: &str = "ps-db";
 
 /// One source of values.
@@ -131,7 +132,8 @@ impl Release {
             .extend(relevant.map(|field| ValuesLayer::unread(format!("`{field}`"))));
     }
 
-    /// Returns the clusters that the release creates. `chart` is its chart, if that is in the repository.
+    /// Returns the clusters that the release creates. `chart` is its chart, if that is in the
+    /// repository.
     pub(super) fn clusters(&self, chart: Option<&LocalChart>) -> Vec<UnmanagedCluster> {
         let values = merge_all(self.layers.iter().map(|layer| &layer.values));
         let origin = match self.chart_name() {
@@ -203,7 +205,8 @@ impl Release {
         clusters
     }
 
-    /// Describes the cluster whose backup settings are at the JSON `pointer` in the merged `values`.
+    /// Describes the cluster whose backup settings are at the JSON `pointer` in the merged
+    /// `values`.
     fn cluster_at(&self, values: &Value, pointer: &str, origin: ClusterOrigin) -> UnmanagedCluster {
         let contributing = self
             .layers
@@ -216,7 +219,8 @@ impl Release {
         let settings = values
             .pointer(pointer)
             .filter(|settings| settings["enabled"] != false);
-        // A chart with the same name may take other values. Enabled backups without storages go to an unknown location.
+        // A chart with the same name may take other values. Enabled backups without storages go to
+        // an unknown location.
         let has_known_shape = settings.is_none_or(|settings| settings["storages"].is_object());
         let backup = if has_known_shape {
             BackupSpec::from_value(settings.unwrap_or(&Value::Null)).ok()
@@ -247,7 +251,8 @@ fn merge_all<'a>(layers: impl IntoIterator<Item = &'a Value>) -> Value {
     merged
 }
 
-/// Returns pointers to the values that have the shape of `spec.backup`. This finds forks and wrappers of the chart.
+/// Returns pointers to the values that have the shape of `spec.backup`. This finds forks and
+/// wrappers of the chart.
 fn find_backup_values(value: &Value, pointer: &str) -> Vec<String> {
     let mut writers = items(&value["schedule"]).iter().chain([&value["pitr"]]);
     if value["storages"].is_object() && writers.any(|writer| writer["storageName"].is_string()) {

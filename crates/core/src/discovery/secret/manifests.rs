@@ -1,5 +1,6 @@
-//! Indexes the objects that provide Secrets: Secret manifests, generators, external secret stores and the Sealed Secrets
-//! controller. Each is kept both as written in its file and as deployed after the build.
+//! Indexes the objects that provide Secrets: Secret manifests, generators, external secret stores
+//! and the Sealed Secrets controller. Each is kept both as written in its file and as deployed
+//! after the build.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,8 +33,8 @@ pub(super) enum SecretRole {
     SealingController,
 }
 
-/// Objects that are deployed together: one root folder as built for one Flux or Argo CD owner, or a single file that is
-/// not part of any build.
+/// Objects that are deployed together: one root folder as built for one Flux or Argo CD owner, or a
+/// single file that is not part of any build.
 pub(super) struct DeployUnit {
     /// The root, or the folder of the file.
     pub(super) path: RepoPath,
@@ -102,8 +103,8 @@ impl Manifests {
                 continue;
             }
 
-            // Build once per owner, because each has its own namespace and variables. A root without
-            // an owner is built once, with `None`.
+            // Build once per owner, because each has its own namespace and variables. A root
+            // without an owner is built once, with `None`.
             let other_owners = root.other_owners.iter().cloned().map(Some);
             for owner in std::iter::once(root.owner.clone()).chain(other_owners) {
                 let root = Root {
@@ -267,7 +268,8 @@ impl Candidate<'_> {
                 .is_none_or(|(actual, wanted)| actual == wanted)
     }
 
-    /// Returns the controller object, if its patches or components may change this object after the build.
+    /// Returns the controller object, if its patches or components may change this object after the
+    /// build.
     pub(super) fn patching_owner(&self) -> Option<&Owner> {
         let owner = self.unit.owner.as_ref()?;
         let spec = &owner.manifest["spec"];
@@ -352,7 +354,8 @@ fn list_roles(object: &Object) -> BTreeSet<SecretRole> {
         "HelmRelease" if object.string_at("/spec/chart/spec/chart") == Some("sealed-secrets") => {
             [SecretRole::SealingController].into()
         }
-        // The schema of another operator is not known, so any name in its object may be that of the Secret.
+        // The schema of another operator is not known, so any name in its object may be that of the
+        // Secret.
         kind if kind == "OnePasswordItem"
             || (kind.contains("Secret") && !kind.ends_with("PushSecret")) =>
         {

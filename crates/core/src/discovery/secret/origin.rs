@@ -1,5 +1,5 @@
-//! Traces a deployed Secret back to the file that holds its key. Overlays can rename and patch a Secret, so the file is
-//! recognized by its (usually encrypted) values.
+//! Traces a deployed Secret back to the file that holds its key. Overlays can rename and patch a
+//! Secret, so the file is recognized by its (usually encrypted) values.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -98,7 +98,8 @@ pub(super) fn trace(manifests: &Manifests, candidate: Candidate<'_>) -> Option<S
     Some(source(generators.first()?.file, SecretForm::Generator))
 }
 
-/// Returns the raw values of the access key and the secret key, without decoding or decrypting them.
+/// Returns the raw values of the access key and the secret key, without decoding or decrypting
+/// them.
 fn read_key(object: &Object) -> [Option<&Value>; 2] {
     let sections = ["/stringData", "/data", "/spec/encryptedData"];
     KEY_FIELDS.map(|field| {

@@ -1,8 +1,10 @@
-//! Decides whether two folders are deployed to the same site (Kubernetes cluster), to match a Secret to its database.
+//! Decides whether two folders are deployed to the same site (Kubernetes cluster), to match a
+//! Secret to its database.
 //!
-//! Comparing [`Site`](crate::discovery::Site) values is not enough for this: separate files in one bootstrap folder can
-//! be different `Site`s, and a folder without a Flux or Argo CD object has none. This module groups entry points by
-//! folder, also uses kubeconfig contexts and cluster names, and can answer "unknown".
+//! Comparing [`Site`](crate::discovery::Site) values is not enough for this: separate files in one
+//! bootstrap folder can be different `Site`s, and a folder without a Flux or Argo CD object has
+//! none. This module groups entry points by folder, also uses kubeconfig contexts and cluster
+//! names, and can answer "unknown".
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +24,8 @@ pub(super) enum SiteRelation {
     Unknown,
 }
 
-/// The start of a chain of Flux or Argo CD objects. Everything that it deploys is expected to run on one site.
+/// The start of a chain of Flux or Argo CD objects. Everything that it deploys is expected to run
+/// on one site.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct EntryPoint {
     /// The folder of the topmost controller object.
@@ -92,8 +95,8 @@ impl SiteMap {
             }
         }
 
-        // A site has one context, and its owners and clusters have unique names. An entry point that leads to two
-        // different values for one of these must serve several sites.
+        // A site has one context, and its owners and clusters have unique names. An entry point
+        // that leads to two different values for one of these must serve several sites.
         let mut seen = BTreeMap::new();
         for (root, owner) in owners() {
             let entry_points = map.find_entry_points(owner);
@@ -140,7 +143,8 @@ impl SiteMap {
             return self.relate_root(cluster, &unit.path, &entry_points);
         }
 
-        // A file that no build reads belongs to the root beside it. In a subfolder, it may be meant for any site.
+        // A file that no build reads belongs to the root beside it. In a subfolder, it may be meant
+        // for any site.
         let Some(root) = ancestors(&unit.path).find(|folder| self.roots.contains_key(folder))
         else {
             return SiteRelation::Unknown;
@@ -158,7 +162,8 @@ impl SiteMap {
         })
     }
 
-    /// Returns whether a folder holds the root or entry point of this cluster, and none of another site's cluster.
+    /// Returns whether a folder holds the root or entry point of this cluster, and none of another
+    /// site's cluster.
     pub(super) fn is_exclusive_folder(&self, cluster: &ClusterId, folder: &RepoPath) -> bool {
         let is_inside = |root: &RepoPath, site: &SiteEvidence| {
             root.is_in(folder)

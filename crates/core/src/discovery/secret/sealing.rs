@@ -1,6 +1,7 @@
 //! Finds the Sealed Secrets certificate and controller of a site (Kubernetes cluster).
 //!
-//! Each controller has its own key, so a certificate is only used if it clearly belongs to that site.
+//! Each controller has its own key, so a certificate is only used if it clearly belongs to that
+//! site.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +11,8 @@ use crate::kustomize::files::Entry;
 use crate::model::cluster::ClusterId;
 use crate::model::path::RepoPath;
 
-/// Words that are expected in a certificate's file name. Any other word could be the name of a different site.
+/// Words that are expected in a certificate's file name. Any other word could be the name of a
+/// different site.
 const GENERIC_WORDS: [&str; 11] = [
     "cert",
     "controller",

@@ -1,4 +1,5 @@
-//! Tests for listing the files that a build reads, including symbolic links and paths that leave the repository.
+//! Tests for listing the files that a build reads, including symbolic links and paths that leave
+//! the repository.
 
 use super::*;
 

@@ -1,4 +1,5 @@
-//! Tests that a root with an unreadable file is skipped with a warning and does not affect other roots.
+//! Tests that a root with an unreadable file is skipped with a warning and does not affect other
+//! roots.
 //!
 //! A root is a folder that is deployed as a unit, and its owner is the object that deploys it.
 

@@ -1,6 +1,7 @@
 //! Parses one field of a cron expression into the set of numbers that it matches.
 //!
-//! This follows `getField` and `getRange` of robfig/cron v3, which the operator uses, including their quirks.
+//! This follows `getField` and `getRange` of robfig/cron v3, which the operator uses, including
+//! their quirks.
 
 use std::ops::RangeInclusive;
 
@@ -9,7 +10,8 @@ use std::ops::RangeInclusive;
 pub(super) struct CronField {
     /// Bit `n` is set if the field matches `n`.
     bits: u64,
-    /// Whether the field has a `*` or `?` without a step. This decides how day of month and day of week combine.
+    /// Whether the field has a `*` or `?` without a step. This decides how day of month and day of
+    /// week combine.
     pub(super) is_wildcard: bool,
 }
 

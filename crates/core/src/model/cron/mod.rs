@@ -1,7 +1,8 @@
 //! Cron expressions in the operator's dialect, which is `ParseStandard` of robfig/cron v3.
 //!
-//! This module computes when runs are due, whether two schedules can start together, and whether an expression breaks
-//! the operator. Two backups that start in the same second can destroy each other (docs/operator.md 12.2).
+//! This module computes when runs are due, whether two schedules can start together, and whether an
+//! expression breaks the operator. Two backups that start in the same second can destroy each other
+//! (docs/operator.md 12.2).
 
 mod field;
 
@@ -38,7 +39,8 @@ const MIN_FIVE_DIGIT_CHECKSUM: u32 = 32_u32.pow(4);
 pub enum CronHazard {
     /// `@every` makes the operator panic (docs/operator.md 12.32).
     Every,
-    /// The expression's checksum has fewer digits than the operator takes for backup names (docs/operator.md 12.32).
+    /// The expression's checksum has fewer digits than the operator takes for backup names
+    /// (docs/operator.md 12.32).
     ShortChecksum,
     /// The operator cannot parse the expression.
     Unreadable,
@@ -58,8 +60,8 @@ pub struct Cron {
 }
 
 impl Cron {
-    /// Parses an expression, or returns `None` if it is invalid or has an unknown time zone. The default zone is UTC,
-    /// as in the operator's container.
+    /// Parses an expression, or returns `None` if it is invalid or has an unknown time zone. The
+    /// default zone is UTC, as in the operator's container.
     pub fn parse(expression: &str) -> Option<Self> {
         let (zone, fields) = split_zone_prefix(expression)?;
         let time_zone = zone.map_or(Some(TimeZone::UTC), find_time_zone)?;
@@ -93,7 +95,8 @@ impl Cron {
         self.zone.as_deref()
     }
 
-    /// Returns whether runs are due on a local date. If both day fields are restricted, matching one is enough.
+    /// Returns whether runs are due on a local date. If both day fields are restricted, matching
+    /// one is enough.
     fn matches_date(&self, date: Date) -> bool {
         let day = self.day.contains(date.day());
         let weekday = self
@@ -108,8 +111,8 @@ impl Cron {
         self.month.contains(date.month()) && matches_day
     }
 
-    /// Returns the due times after `after` in order, to the minute. The exact second is unknown, because it depends on
-    /// when the operator registered the schedule.
+    /// Returns the due times after `after` in order, to the minute. The exact second is unknown,
+    /// because it depends on when the operator registered the schedule.
     pub fn runs_after(&self, after: Timestamp) -> impl Iterator<Item = Timestamp> {
         // Some expressions never match, such as 31 February, so the search has to give up.
         let mut days_without_run = 0;
@@ -155,8 +158,8 @@ impl Cron {
     }
 }
 
-/// Converts a local time as robfig/cron does: a time that daylight saving skips has no timestamp, and a repeated time
-/// has two.
+/// Converts a local time as robfig/cron does: a time that daylight saving skips has no timestamp,
+/// and a repeated time has two.
 fn to_timestamps(
     time_zone: &TimeZone,
     local_time: DateTime,
@@ -172,8 +175,9 @@ fn to_timestamps(
         .filter_map(move |offset| offset.to_timestamp(local_time).ok())
 }
 
-/// Looks up a time zone as Go does: names are case-sensitive, and an empty name is UTC. The bundled database gives the
-/// same result on every machine, though the operator's container may have another one.
+/// Looks up a time zone as Go does: names are case-sensitive, and an empty name is UTC. The bundled
+/// database gives the same result on every machine, though the operator's container may have
+/// another one.
 fn find_time_zone(name: &str) -> Option<TimeZone> {
     if matches!(name, "" | "UTC") {
         return Some(TimeZone::UTC);
@@ -196,7 +200,8 @@ pub fn can_coincide(first: &str, second: &str) -> bool {
     }
 }
 
-/// Returns why the operator cannot run an expression. An expression with an unresolved Flux variable is not checked.
+/// Returns why the operator cannot run an expression. An expression with an unresolved Flux
+/// variable is not checked.
 pub fn find_hazard(expression: &str) -> Option<CronHazard> {
     if expression.contains("${") {
         return None;
@@ -214,7 +219,8 @@ pub fn find_hazard(expression: &str) -> Option<CronHazard> {
     (checksum < MIN_FIVE_DIGIT_CHECKSUM).then_some(CronHazard::ShortChecksum)
 }
 
-/// Splits an expression into its optional time zone and its fields. Returns `None` if no space follows the zone.
+/// Splits an expression into its optional time zone and its fields. Returns `None` if no space
+/// follows the zone.
 fn split_zone_prefix(expression: &str) -> Option<(Option<&str>, &str)> {
     let zoned = expression
         .strip_prefix("CRON_TZ=")

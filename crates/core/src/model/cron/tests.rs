@@ -156,7 +156,8 @@ fn daylight_saving_skips_or_repeats_a_run() {
     assert_eq!(first_runs(nightly, "2026-10-23T12:00:00Z", 4), autumn);
 }
 
-/// Includes unusual offsets, a half-hour daylight saving shift, a shift at midnight and a skipped day.
+/// Includes unusual offsets, a half-hour daylight saving shift, a shift at midnight and a skipped
+/// day.
 const ZONES: [&str; 8] = [
     "",
     "TZ=UTC ",

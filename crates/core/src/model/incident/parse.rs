@@ -1,7 +1,7 @@
 //! Parses and validates `incident.yaml`.
 //!
-//! The file is untrusted, because anyone may push a branch. Its values end up in reports, suggested commands and new
-//! commits, so values that leeward would not have written are rejected.
+//! The file is untrusted, because anyone may push a branch. Its values end up in reports, suggested
+//! commands and new commits, so values that leeward would not have written are rejected.
 
 use jiff::Timestamp;
 use serde::Deserialize;

@@ -10,7 +10,8 @@ use super::{Meta, find_condition, parse_time, string_or_empty};
 use crate::model::location::canonical_endpoint_in_region;
 use crate::model::version::{Quirk, Version, VersionRules};
 
-/// From crVersion 1.16 on, this label has the value `<5-digit checksum>-<schedule>` (docs/operator.md 2).
+/// From crVersion 1.16 on, this label has the value `<5-digit checksum>-<schedule>`
+/// (docs/operator.md 2).
 const SCHEDULE_LABEL: &str = "percona.com/backup-ancestor";
 const LEGACY_SCHEDULE_LABEL: &str = "ancestor";
 /// Scheduled Backups have the value `cron`.
@@ -30,7 +31,8 @@ pub struct BackupObject {
     pub cluster: String,
     /// `spec.storageName`.
     pub storage: String,
-    /// The schedule that created the Backup. `None` for an on-demand Backup, and empty if the name is unknown.
+    /// The schedule that created the Backup. `None` for an on-demand Backup, and empty if the name
+    /// is unknown.
     pub schedule: Option<String>,
     /// Whether its schedule is named only by the label of crVersion 1.15 and older.
     pub has_legacy_labels: bool,
@@ -41,7 +43,8 @@ pub struct BackupObject {
     pub error: String,
     /// `status.completed`.
     pub completed: Option<Timestamp>,
-    /// `status.destination`: `s3://bucket/prefix/name`, `pvc/name`, `azure://…`; empty until it is known.
+    /// `status.destination`: `s3://bucket/prefix/name`, `pvc/name`, `azure://…`; empty until it is
+    /// known.
     pub destination: String,
     /// `status.latestRestorableTime`.
     pub latest_restorable_time: Option<Timestamp>,
@@ -99,8 +102,8 @@ impl fmt::Display for BackupState {
 }
 
 impl BackupObject {
-    /// Returns the position of the finalizer that makes the operator delete the data with the object. Without `rules`,
-    /// the finalizer of any operator version counts.
+    /// Returns the position of the finalizer that makes the operator delete the data with the
+    /// object. Without `rules`, the finalizer of any operator version counts.
     pub fn data_finalizer(&self, rules: Option<&VersionRules>) -> Option<usize> {
         let honours_legacy = rules.is_none_or(|rules| rules.has(Quirk::HonoursLegacyFinalizer));
         let deletes_data = |name: &String| {
@@ -145,8 +148,9 @@ impl BackupObject {
         }
     }
 
-    /// Parses the Backups of a namespace. Up to 1.19, the operator can write one cluster's restorable time into another
-    /// cluster's Backup (docs/operator.md 9), so these times are dropped if the namespace has several clusters.
+    /// Parses the Backups of a namespace. Up to 1.19, the operator can write one cluster's
+    /// restorable time into another cluster's Backup (docs/operator.md 9), so these times are
+    /// dropped if the namespace has several clusters.
     pub fn from_namespace_list(objects: &[Value], cr_version: &str) -> Vec<Self> {
         let mut backups: Vec<Self> = objects.iter().map(Self::from_value).collect();
         let has_several_clusters = backups

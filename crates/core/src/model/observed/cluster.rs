@@ -9,9 +9,11 @@ use crate::model::backup::BackupSpec;
 #[derive(Debug, Clone, PartialEq)]
 pub struct ClusterState {
     pub meta: Meta,
-    /// `status.state`: `ready`, `error`, `initializing`, `paused` or `stopping`. Empty before the first reconciliation.
+    /// `status.state`: `ready`, `error`, `initializing`, `paused` or `stopping`. Empty before the
+    /// first reconciliation.
     pub state: String,
-    /// `status.message`. It is written when the state becomes `error`, so it may be stale (docs/operator.md 12.26).
+    /// `status.message`. It is written when the state becomes `error`, so it may be stale
+    /// (docs/operator.md 12.26).
     pub messages: Vec<String>,
     /// `status.observedGeneration`, or 0. Only a reconciliation without errors updates it.
     pub observed_generation: i64,
@@ -19,7 +21,8 @@ pub struct ClusterState {
     pub is_paused: bool,
     /// `spec.crVersion`, or empty.
     pub cr_version: String,
-    /// `spec.unsafeFlags.backupIfUnhealthy`, which the older `spec.allowUnsafeConfigurations` implies.
+    /// `spec.unsafeFlags.backupIfUnhealthy`, which the older `spec.allowUnsafeConfigurations`
+    /// implies.
     pub backs_up_unhealthy: bool,
     pub value: Value,
 }
@@ -46,7 +49,8 @@ impl ClusterState {
         BackupSpec::from_value(&self.value["spec"]["backup"])
     }
 
-    /// Returns whether the operator has reconciled the current generation without an error (docs/operator.md 12.26).
+    /// Returns whether the operator has reconciled the current generation without an error
+    /// (docs/operator.md 12.26).
     pub fn is_observed(&self) -> bool {
         self.meta.generation > 0 && self.observed_generation == self.meta.generation
     }

@@ -1,6 +1,7 @@
 //! Typed views of a live cluster and its Backups, Jobs, pods, leases, events and volume claims.
 //!
-//! Parsing never fails and never guesses: a field that is missing or has an unexpected type becomes `None` or empty.
+//! Parsing never fails and never guesses: a field that is missing or has an unexpected type becomes
+//! `None` or empty.
 
 mod backup;
 mod claim;

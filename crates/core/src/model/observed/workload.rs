@@ -22,7 +22,8 @@ pub struct JobState {
     pub failed: u32,
     /// `spec.backoffLimit`.
     pub backoff_limit: Option<u32>,
-    /// The reason of the condition `Failed` if it is true, such as `BackoffLimitExceeded` or `DeadlineExceeded`.
+    /// The reason of the condition `Failed` if it is true, such as `BackoffLimitExceeded` or
+    /// `DeadlineExceeded`.
     pub failure: Option<String>,
     /// Whether the condition `Complete` is true.
     pub is_complete: bool,
@@ -52,7 +53,8 @@ pub struct ContainerState {
     pub started_at: Option<Timestamp>,
     /// The reason, such as `CrashLoopBackOff`, and the message of a waiting container.
     pub waiting: Option<(String, String)>,
-    /// The exit code and reason of the latest termination, even if the container has been restarted since.
+    /// The exit code and reason of the latest termination, even if the container has been restarted
+    /// since.
     pub terminated: Option<(i64, String)>,
     pub terminated_at: Option<Timestamp>,
 }
@@ -79,8 +81,8 @@ pub struct LeaseState {
 }
 
 impl JobState {
-    /// Returns a command that stops a Job by shortening its deadline. Deleting the Job or its Backup is unsafe
-    /// (docs/operator.md 12.9).
+    /// Returns a command that stops a Job by shortening its deadline. Deleting the Job or its
+    /// Backup is unsafe (docs/operator.md 12.9).
     pub fn stop_command(job: &str, namespace: &str) -> Option<SuggestedCommand> {
         let patch = kubectl_command("patch", "job", job, Some(namespace))?;
         Some(
@@ -219,7 +221,8 @@ impl LeaseState {
         self.holder == format!("{}-{}", backup.meta.name, backup.meta.uid)
     }
 
-    /// Returns a command that deletes the lease. Deleting its Backup instead could delete the backup's data.
+    /// Returns a command that deletes the lease. Deleting its Backup instead could delete the
+    /// backup's data.
     pub fn release_command(&self, namespace: &str) -> Option<SuggestedCommand> {
         kubectl_command("delete", "lease", &self.meta.name, Some(namespace))
     }

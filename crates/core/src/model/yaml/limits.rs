@@ -8,7 +8,8 @@ use saphyr_parser::{Event, Parser};
 
 use crate::failure::{Failure, refused};
 
-/// The total size that aliases may add to a stream. Each node and each byte of a scalar counts as one.
+/// The total size that aliases may add to a stream. Each node and each byte of a scalar counts as
+/// one.
 pub(super) const MAX_ALIAS_EXPANSION: usize = 1 << 20;
 
 const MAX_DEPTH: usize = 500;
@@ -34,7 +35,8 @@ struct ExpansionCounter {
 }
 
 impl ExpansionCounter {
-    /// Counts one parser event. Fails on a recursive alias, or when the total exceeds [`MAX_ALIAS_EXPANSION`].
+    /// Counts one parser event. Fails on a recursive alias, or when the total exceeds
+    /// [`MAX_ALIAS_EXPANSION`].
     fn record(&mut self, event: &Event<'_>, line: usize) -> Result<(), Failure> {
         match event {
             Event::Scalar(value, _, anchor, _) => self.finish_node(*anchor, 1 + value.len()),
@@ -50,7 +52,8 @@ impl ExpansionCounter {
                 }
             }
             Event::Alias(anchor) => {
-                // An anchor without a size belongs to an unfinished node, which contains this alias.
+                // An anchor without a size belongs to an unfinished node, which contains this
+                // alias.
                 let recursive = || refused(format!("line {line}: the alias refers to itself"));
                 let size = *self.anchor_sizes.get(anchor).ok_or_else(recursive)?;
                 self.expansion = self.expansion.saturating_add(size);

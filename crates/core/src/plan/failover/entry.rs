@@ -4,8 +4,8 @@
 //! `minio-b-binlogs` at `BUCKET/prod/cluster1/binlogs`. `prod` is the cluster's root: the folder
 //! of the kustomization that deploys it.
 //!
-//! Only pod settings are copied from the failed storage. Prefixes are always written into `bucket`, because the binlog
-//! collector ignores `s3.prefix` (docs/operator.md 12.1).
+//! Only pod settings are copied from the failed storage. Prefixes are always written into `bucket`,
+//! because the binlog collector ignores `s3.prefix` (docs/operator.md 12.1).
 
 use serde_json::{Map, Value, json};
 
@@ -88,7 +88,8 @@ impl<'a> ClusterTarget<'a> {
         matches!(self, Self::Listed(_))
     }
 
-    /// Returns a separate storage for the schedule `dedicated_to`, or else the storage that all schedules share.
+    /// Returns a separate storage for the schedule `dedicated_to`, or else the storage that all
+    /// schedules share.
     pub(super) fn schedule_storage(
         &self,
         dedicated_to: Option<&str>,
@@ -136,7 +137,8 @@ impl<'a> ClusterTarget<'a> {
     }
 }
 
-/// Returns `TARGET-SUBFOLDER`. The subfolder is shortened if that makes the name fit into a DNS label.
+/// Returns `TARGET-SUBFOLDER`. The subfolder is shortened if that makes the name fit into a DNS
+/// label.
 fn entry_name(target: &str, subfolder: &str) -> String {
     const DNS_LABEL_MAX: usize = 63;
 
@@ -150,7 +152,8 @@ fn entry_name(target: &str, subfolder: &str) -> String {
     }
 }
 
-/// Refuses a target that the base revision does not define. The hint points to a local definition or a similar name.
+/// Refuses a target that the base revision does not define. The hint points to a local definition
+/// or a similar name.
 fn missing_target_finding(subject: &PlanSubject, name: &str) -> Finding {
     if let Some(config) = &subject.local_config_path {
         let message = format!(
@@ -189,8 +192,8 @@ fn cluster_path(target: &S3Target, cluster: &ClusterId, has_name_clash: bool) ->
     ])
 }
 
-/// Returns `root/[namespace/]name`, which is unique in the repository. The namespace is only added if the root has
-/// several clusters with this name.
+/// Returns `root/[namespace/]name`, which is unique in the repository. The namespace is only added
+/// if the root has several clusters with this name.
 pub(super) fn cluster_folder(cluster: &ClusterId, has_name_clash: bool) -> String {
     let namespace = if has_name_clash {
         cluster.namespace.as_deref().unwrap_or_default()
@@ -214,7 +217,8 @@ fn join_path(parts: &[&str]) -> String {
         .join("/")
 }
 
-/// Replaces characters that could break the operator's scripts. A checksum keeps different paths distinct.
+/// Replaces characters that could break the operator's scripts. A checksum keeps different paths
+/// distinct.
 fn sanitize_path(path: &str) -> String {
     let is_safe = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | '/');
     if path.chars().all(is_safe) {
@@ -227,7 +231,8 @@ fn sanitize_path(path: &str) -> String {
     format!("{replaced}-{:08x}", crc32fast::hash(path.as_bytes()))
 }
 
-/// Converts a schedule name to the characters of a DNS label, and avoids the folder that is reserved for binlogs.
+/// Converts a schedule name to the characters of a DNS label, and avoids the folder that is
+/// reserved for binlogs.
 fn schedule_folder(name: &str) -> String {
     let lower = name.to_ascii_lowercase();
     let label = lower
@@ -262,7 +267,8 @@ fn s3_value(target: &S3Target, path: &str, failed: &Storage) -> Value {
     value
 }
 
-/// Returns a filesystem storage, for which the operator creates one volume per backup (docs/operator.md 3).
+/// Returns a filesystem storage, for which the operator creates one volume per backup
+/// (docs/operator.md 3).
 fn volume_value(target: &FilesystemTarget, failed: &Storage) -> Value {
     let mut claim = Map::new();
     if let Some(class) = &target.storage_class {

@@ -1,6 +1,7 @@
 //! Reconstructs an incident's target from the patch in its overlay.
 //!
-//! A target that was given with flags is recorded nowhere else. This lets the user propose the incident again without them.
+//! A target that was given with flags is recorded nowhere else. This lets the user propose the
+//! incident again without them.
 
 use serde_json::Value;
 
@@ -9,7 +10,8 @@ use crate::model::cluster::ClusterId;
 use crate::model::incident::Incident;
 use crate::model::target_entry::{CaEntry, TargetEntry, TargetType};
 
-/// Returns the target that a JSON patch moves backups to, or `None` if the patch adds no storage in leeward's layout.
+/// Returns the target that a JSON patch moves backups to, or `None` if the patch adds no storage in
+/// leeward's layout.
 pub fn target_from_patch(
     patch: &Value,
     incident: &Incident,

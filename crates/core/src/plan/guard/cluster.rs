@@ -61,8 +61,8 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     findings
 }
 
-/// Returns a shell line that lists the Backups and stops the Job of one. Deleting the Backup itself would be unsafe
-/// (docs/operator.md 12.7, 12.9).
+/// Returns a shell line that lists the Backups and stops the Job of one. Deleting the Backup itself
+/// would be unsafe (docs/operator.md 12.7, 12.9).
 fn unblock_hint(cluster: &Cluster, failed_jobs_block: bool) -> String {
     let namespace = quoted(cluster.id.namespace.as_deref().unwrap_or("NAMESPACE"));
     let delete = if failed_jobs_block {
@@ -75,7 +75,8 @@ fn unblock_hint(cluster: &Cluster, failed_jobs_block: bool) -> String {
     )
 }
 
-/// Tells the user which Secrets to update or keep, since a commit only changes the reference to a Secret.
+/// Tells the user which Secrets to update or keep, since a commit only changes the reference to a
+/// Secret.
 fn check_rotated_secrets(context: &GuardContext) -> Vec<Finding> {
     let subject = context.subject;
     let secret_name = |cluster: &Cluster| {

@@ -18,7 +18,8 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     findings
 }
 
-/// Warns if a failed storage was removed or given another endpoint, because its backups are still on the old one.
+/// Warns if a failed storage was removed or given another endpoint, because its backups are still
+/// on the old one.
 fn check_failed_storages(context: &GuardContext, merged: &Incident) -> Vec<Finding> {
     let cluster = &context.subject.without_overlay;
     let mut findings = Vec::new();

@@ -5,7 +5,8 @@
 use crate::model::backup::BackupSpec;
 use crate::model::finding::{Finding, Level};
 
-/// Adds a refusal for each used storage without a bucket, container or volume claim, unless the plan is already refused.
+/// Adds a refusal for each used storage without a bucket, container or volume claim, unless the
+/// plan is already refused.
 pub(in crate::plan) fn require_locations(backup: &BackupSpec, findings: &mut Vec<Finding>) {
     if findings
         .iter()

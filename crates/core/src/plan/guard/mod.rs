@@ -1,7 +1,7 @@
 //! Guards are the safety checks on a plan. Each one returns findings and never changes the plan.
 //!
-//! Most guards check a single cluster. The `shared_*` modules check for conflicts between clusters. A condition that
-//! only the API server could confirm is reported as not checked.
+//! Most guards check a single cluster. The `shared_*` modules check for conflicts between clusters.
+//! A condition that only the API server could confirm is reported as not checked.
 
 mod cluster;
 mod merged_incident;
@@ -58,7 +58,8 @@ pub(super) struct PlanFinding {
     pub finding: Finding,
 }
 
-/// Checks the planned clusters against each other and the repository's `others`. `targets` has one item per plan.
+/// Checks the planned clusters against each other and the repository's `others`. `targets` has one
+/// item per plan.
 pub(super) fn check_conflicts(
     plans: &[ClusterPlan],
     targets: &[Option<Target>],

@@ -1,4 +1,5 @@
-//! Guards for known bugs in operator versions and in their combinations with a `crVersion` (docs/operator.md 13).
+//! Guards for known bugs in operator versions and in their combinations with a `crVersion`
+//! (docs/operator.md 13).
 //!
 //! This module also reports when the plan had to assume a version.
 
@@ -115,14 +116,16 @@ fn prunes_nothing(context: &GuardContext) -> Option<Level> {
     (moves_schedules && !context.subject.rules.prunes()).then_some(Level::Warn)
 }
 
-/// Without retention or a quota, a buffer keeps creating volumes until their backing storage is full.
+/// Without retention or a quota, a buffer keeps creating volumes until their backing storage is
+/// full.
 fn fills_buffer(context: &GuardContext) -> Option<Level> {
     let has_no_quota = context.request.action == Action::Buffer
         && target_quota(context.subject.target.as_ref()).is_none();
     (has_no_quota && !context.subject.rules.prunes()).then_some(Level::Refuse)
 }
 
-/// From 1.18 on, the binlog collector starts with a script that init images before 1.15 do not have.
+/// From 1.18 on, the binlog collector starts with a script that init images before 1.15 do not
+/// have.
 fn lacks_init_script(context: &GuardContext) -> Option<Level> {
     let rules = context.subject.rules;
     let cluster = &context.subject.without_overlay;
@@ -175,7 +178,8 @@ fn names_too_long(context: &GuardContext) -> Option<Level> {
     })
 }
 
-/// Returns a target storage whose name is too long for operator 1.16.0 to start scheduled backups on it.
+/// Returns a target storage whose name is too long for operator 1.16.0 to start scheduled backups
+/// on it.
 fn find_overlong_storage<'a>(context: &'a GuardContext) -> Option<&'a Storage> {
     const MAX_NAME_LENGTH: usize = 63;
     // The part of a backup's name that comes from neither the cluster nor the storage.
@@ -207,7 +211,8 @@ fn find_overlong_storage<'a>(context: &'a GuardContext) -> Option<&'a Storage> {
     })
 }
 
-/// Returns the operator release in an image tag such as `1.15.0-pxc8.0-backup`. Tags such as `8.0.35` have none.
+/// Returns the operator release in an image tag such as `1.15.0-pxc8.0-backup`. Tags such as
+/// `8.0.35` have none.
 fn operator_release(image: &str) -> Option<Version> {
     let (_, tag) = image.rsplit_once(':')?;
     Version::parse(tag)
@@ -215,7 +220,8 @@ fn operator_release(image: &str) -> Option<Version> {
         .filter(|version| version.major == 1)
 }
 
-/// Reports an operator version or `crVersion` that was assumed, or that is newer than leeward knows.
+/// Reports an operator version or `crVersion` that was assumed, or that is newer than leeward
+/// knows.
 fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
     let rules = context.subject.rules;
     if rules.is_newer_than_known() {
@@ -245,7 +251,8 @@ fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
             };
             let message = format!("assuming operator {}, because of `{field}`", rules.operator);
 
-            // The real operator may be newer, and then `prunes_nothing` or `lacks_init_script` applies.
+            // The real operator may be newer, and then `prunes_nothing` or `lacks_init_script`
+            // applies.
             let (level, risk) = match rules.cr.minor {
                 ..=14 => (
                     Level::Warn,

@@ -1,7 +1,7 @@
 //! Guards for point-in-time recovery (PITR).
 //!
-//! A binlog collector that cannot reach its storage stops every backup, and a paused one leaves a gap in the binlogs
-//! (docs/operator.md 9, 12).
+//! A binlog collector that cannot reach its storage stops every backup, and a paused one leaves a
+//! gap in the binlogs (docs/operator.md 9, 12).
 //!
 //! Stage `protect` moves backups to the new storage (the target) and pauses PITR. Stage `resume`
 //! turns it on again, once a backup has succeeded there. Some checks run in both stages, at a more
@@ -18,9 +18,11 @@ use crate::plan::hints::test_backup_command;
 use crate::plan::request::BackupProof;
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 
-/// The default of `pitr.timeoutSeconds` (docs/operator.md 1), which is long enough to upload all binlogs.
+/// The default of `pitr.timeoutSeconds` (docs/operator.md 1), which is long enough to upload all
+/// binlogs.
 const DEFAULT_TIMEOUT_SECONDS: f64 = 3600.0;
-/// The default of `pitr.timeBetweenUploads` in seconds. From 1.14 to 1.16, it is also the collector's time limit.
+/// The default of `pitr.timeBetweenUploads` in seconds. From 1.14 to 1.16, it is also the
+/// collector's time limit.
 const DEFAULT_UPLOAD_INTERVAL: f64 = 60.0;
 const RECOMMENDED_UPLOAD_INTERVAL: f64 = 300.0;
 
@@ -48,7 +50,8 @@ fn check_ignored_prefix(context: &GuardContext) -> Option<Finding> {
     Some(Finding::warn("pitr-prefix-ignored", message).hint("bucket: BUCKET/PREFIX"))
 }
 
-/// Refuses binlogs on volumes: the cluster's reconcile fails and no backup runs (docs/operator.md 0).
+/// Refuses binlogs on volumes: the cluster's reconcile fails and no backup runs (docs/operator.md
+/// 0).
 fn check_binlogs_on_volumes(context: &GuardContext) -> Option<Finding> {
     let backup = &context.desired.backup;
     let storage = backup
@@ -63,8 +66,8 @@ fn check_binlogs_on_volumes(context: &GuardContext) -> Option<Finding> {
     })
 }
 
-/// Refuses a schedule on volumes while PITR is on, or warns if the cluster already had one. From 1.19 on, a binlog gap
-/// then fails every reconciliation (docs/operator.md 12.12).
+/// Refuses a schedule on volumes while PITR is on, or warns if the cluster already had one. From
+/// 1.19 on, a binlog gap then fails every reconciliation (docs/operator.md 12.12).
 fn check_schedule_on_volumes(context: &GuardContext) -> Option<Finding> {
     if !context.subject.rules.has(Quirk::MarksGaps) {
         return None;
@@ -231,7 +234,8 @@ fn check_resume(context: &GuardContext) -> Vec<Finding> {
     findings
 }
 
-/// Requires a successful Backup on the target, because PITR on a broken bucket stops every backup (docs/operator.md 9).
+/// Requires a successful Backup on the target, because PITR on a broken bucket stops every backup
+/// (docs/operator.md 9).
 fn check_backup_proof(context: &GuardContext) -> Finding {
     let to = &context.desired.incident.to;
     let target_storages = if to.storages.is_empty() {
@@ -279,7 +283,8 @@ fn check_backup_proof(context: &GuardContext) -> Finding {
     }
 }
 
-/// Notes the assumption of a planned move, since Git does not show which binlogs the database nodes still have.
+/// Notes the assumption of a planned move, since Git does not show which binlogs the database nodes
+/// still have.
 fn note_assumed_binlogs(context: &GuardContext) -> Option<Finding> {
     let incident = &context.desired.incident;
     let is_moved = incident.action == Action::Move && incident.moves_binlogs();
@@ -287,12 +292,14 @@ fn note_assumed_binlogs(context: &GuardContext) -> Option<Finding> {
     is_moved.then(|| Finding::note("binlogs-assumed", message))
 }
 
-/// Refuses a binlog storage whose connection settings differ from those of the successful backup (docs/operator.md 12.10).
+/// Refuses a binlog storage whose connection settings differ from those of the successful backup
+/// (docs/operator.md 12.10).
 fn check_matches_proven_storage(context: &GuardContext) -> Option<Finding> {
     let backup = &context.desired.backup;
     let to = &context.desired.incident.to;
 
-    // A rotation changes only the Secret: the collector has already worked with its own bucket and TLS settings.
+    // A rotation changes only the Secret: the collector has already worked with its own bucket and
+    // TLS settings.
     let is_rotation = context.desired.incident.action == Action::Rotate;
     let proven = backup.storages.get(to.storages.first()?)?;
     let binlogs = backup.storages.get(backup.active_pitr_storage()?)?;
@@ -323,7 +330,8 @@ fn check_matches_proven_storage(context: &GuardContext) -> Option<Finding> {
     )
 }
 
-/// Warns if new keys were proven in another bucket than that of the binlogs, where they may lack permissions.
+/// Warns if new keys were proven in another bucket than that of the binlogs, where they may lack
+/// permissions.
 fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
     let incident = &context.desired.incident;
     let backup = &context.desired.backup;
@@ -366,7 +374,8 @@ fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
     Some(Finding::warn("binlogs-unproven", message).hint(hint))
 }
 
-/// Reports a binlog storage without a Secret. Unlike backups, the collector cannot use the node's role (docs/operator.md 8).
+/// Reports a binlog storage without a Secret. Unlike backups, the collector cannot use the node's
+/// role (docs/operator.md 8).
 fn check_credentials(context: &GuardContext, level: Level) -> Option<Finding> {
     let name = &context.desired.incident.to.binlogs;
     let storage = context
@@ -386,7 +395,8 @@ fn check_credentials(context: &GuardContext, level: Level) -> Option<Finding> {
     )
 }
 
-/// Warns about a timeout that the first upload of all binlogs may not fit in (docs/operator.md 12.11).
+/// Warns about a timeout that the first upload of all binlogs may not fit in (docs/operator.md
+/// 12.11).
 fn check_timeout(context: &GuardContext) -> Option<Finding> {
     // Without PITR, no collector runs.
     context.desired.backup.active_pitr_storage()?;

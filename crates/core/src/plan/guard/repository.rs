@@ -1,4 +1,5 @@
-//! Guards for the rest of the repository: missing Secrets, and Flux or Argo CD settings that interfere with the change.
+//! Guards for the rest of the repository: missing Secrets, and Flux or Argo CD settings that
+//! interfere with the change.
 //!
 //! "The build" is the output of kustomize. An owner is the Flux Kustomization or Argo CD
 //! Application that deploys it.
@@ -124,7 +125,8 @@ fn referenced_secrets(change: &BackupChange) -> Vec<String> {
     }
 }
 
-/// Reports changes that the controller makes after the build, because they can undo or break the recovery.
+/// Reports changes that the controller makes after the build, because they can undo or break the
+/// recovery.
 fn check_transforms(context: &GuardContext) -> Vec<Finding> {
     let mut findings = Vec::new();
     for owner in &context.subject.owners {

@@ -1,4 +1,5 @@
-//! Guards for schedules: colliding backup names, cron expressions that break the operator, and changes to retention.
+//! Guards for schedules: colliding backup names, cron expressions that break the operator, and
+//! changes to retention.
 
 use serde_json::Value;
 
@@ -9,7 +10,8 @@ use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Stage};
 use crate::model::version::{Quirk, VersionRules};
 
-/// The operator truncates cluster and storage names to this length in a backup's name (docs/operator.md 2).
+/// The operator truncates cluster and storage names to this length in a backup's name
+/// (docs/operator.md 2).
 const NAME_PREFIX_LENGTH: usize = 16;
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
@@ -43,8 +45,8 @@ fn moved_schedules<'a>(context: &'a GuardContext) -> impl Iterator<Item = &'a Sc
         .filter(move |schedule| is_moving && context.desired.affected.contains(&schedule.storage))
 }
 
-/// Reports schedules whose backups get the same name, because the operator silently drops one of them
-/// (docs/operator.md 12.5). Only new collisions are refused.
+/// Reports schedules whose backups get the same name, because the operator silently drops one of
+/// them (docs/operator.md 12.5). Only new collisions are refused.
 fn check_backup_names(context: &GuardContext) -> Vec<Finding> {
     let before = colliding_pairs(&context.subject.without_overlay.backup);
     let after = colliding_pairs(&context.desired.backup);
@@ -79,7 +81,8 @@ fn colliding_pairs(backup: &BackupSpec) -> Vec<(&Schedule, &Schedule)> {
     pairs
 }
 
-/// Returns whether two schedules produce the same backup names, given that their clusters have the same name prefix.
+/// Returns whether two schedules produce the same backup names, given that their clusters have the
+/// same name prefix.
 pub(super) fn backup_names_collide(first: &Schedule, second: &Schedule) -> bool {
     first.cron == second.cron
         && backup_name_prefix(&first.storage) == backup_name_prefix(&second.storage)
@@ -90,7 +93,8 @@ pub(super) fn backup_name_prefix(name: &str) -> String {
     name.chars().take(NAME_PREFIX_LENGTH).collect()
 }
 
-/// Warns about a cron expression that the operator cannot run. leeward never changes these expressions.
+/// Warns about a cron expression that the operator cannot run. leeward never changes these
+/// expressions.
 fn check_cron(schedule: &Schedule, rules: VersionRules) -> Option<Finding> {
     let reason = match find_hazard(&schedule.cron)? {
         CronHazard::Every if !rules.has(Quirk::PanicsOnEvery) => return None,
@@ -129,7 +133,8 @@ fn warn_pruning_stops(context: &GuardContext) -> Option<Finding> {
     (!names.is_empty()).then(|| Finding::warn("retention-frozen", message))
 }
 
-/// Warns that a planned move prunes backups on the old storage, since the schedules keep their names.
+/// Warns that a planned move prunes backups on the old storage, since the schedules keep their
+/// names.
 fn warn_pruning_continues(context: &GuardContext) -> Option<Finding> {
     let prunes = |schedule: &&Schedule| schedule.prunes_data();
     let names: Vec<&str> = moved_schedules(context)

@@ -1,7 +1,8 @@
-//! Detects clusters whose backups would get the same name, which makes the operator silently drop one of them.
+//! Detects clusters whose backups would get the same name, which makes the operator silently drop
+//! one of them.
 //!
-//! This happens within a namespace, because a backup's name has only the start of the cluster and storage names
-//! (docs/operator.md 12.5).
+//! This happens within a namespace, because a backup's name has only the start of the cluster and
+//! storage names (docs/operator.md 12.5).
 
 use std::collections::BTreeMap;
 
@@ -52,7 +53,8 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
                 break;
             };
 
-            // Clusters with the same namespace and name must be on different API servers, so they cannot collide.
+            // Clusters with the same namespace and name must be on different API servers, so they
+            // cannot collide.
             for second in group[index + 1..]
                 .iter()
                 .filter(|second| first.cluster.id.name != second.cluster.id.name)

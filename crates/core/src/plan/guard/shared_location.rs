@@ -1,7 +1,9 @@
-//! Detects schedules and binlog collectors that write to the same location, across all clusters of the repository.
+//! Detects schedules and binlog collectors that write to the same location, across all clusters of
+//! the repository.
 //!
-//! Backups that start in the same second overwrite each other (docs/operator.md 12.2), and the binlogs of two clusters
-//! get mixed up. A conflict that the plan introduces is refused. One that already exists gets a warning.
+//! Backups that start in the same second overwrite each other (docs/operator.md 12.2), and the
+//! binlogs of two clusters get mixed up. A conflict that the plan introduces is refused. One that
+//! already exists gets a warning.
 
 use std::collections::BTreeMap;
 
@@ -12,12 +14,14 @@ use crate::model::cron;
 use crate::model::finding::{Finding, Level};
 use crate::plan::ClusterPlan;
 
-/// Limits how many clusters each cluster is compared with, because a whole fleet may share one location.
+/// Limits how many clusters each cluster is compared with, because a whole fleet may share one
+/// location.
 const MAX_COMPARED: usize = 10;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct WriterId {
-    /// The index of the cluster. Planned clusters come first, so for them it is also the index of the plan.
+    /// The index of the cluster. Planned clusters come first, so for them it is also the index of
+    /// the plan.
     cluster: usize,
     /// The position among the cluster's writers.
     position: usize,
@@ -118,7 +122,8 @@ fn check_location(
         // Comparing all pairs would take quadratic time, so use a window of the next few clusters.
         let window_end = sharers.len().min(index + 1 + MAX_COMPARED);
 
-        // Only a new writer causes a refusal, so add a few clusters beyond the window that have one.
+        // Only a new writer causes a refusal, so add a few clusters beyond the window that have
+        // one.
         let first_beyond_window = with_new_writers.partition_point(|&other| other < window_end);
         let beyond_window = &with_new_writers[first_beyond_window..];
         let extra = &beyond_window[..beyond_window.len().min(MAX_COMPARED)];
@@ -160,7 +165,8 @@ fn compare_clusters(
         let level = match clash.kind {
             _ if is_new => Level::Refuse,
             ClashKind::Overwrite => Level::Warn,
-            // Many clusters already keep backups and binlogs together, so this is not worth a warning.
+            // Many clusters already keep backups and binlogs together, so this is not worth a
+            // warning.
             ClashKind::Mix => continue,
         };
 
@@ -229,7 +235,8 @@ fn describe_clash(clash: &Clash, location: &str, level: Level) -> Finding {
     Finding::new("place-shared", level, message).hint(hint)
 }
 
-/// Collects the writers of all clusters. `select` returns the backup spec and the binlog storage to use for a plan.
+/// Collects the writers of all clusters. `select` returns the backup spec and the binlog storage to
+/// use for a plan.
 fn writers_by_location<'a>(
     plans: &'a [ClusterPlan],
     others: &'a [Cluster],
@@ -303,7 +310,8 @@ fn writers_by_location<'a>(
     locations
 }
 
-/// Returns the storage that binlogs will go to, even if point-in-time recovery is still paused at this stage.
+/// Returns the storage that binlogs will go to, even if point-in-time recovery is still paused at
+/// this stage.
 fn planned_binlogs(plan: &ClusterPlan) -> Option<&str> {
     let planned = plan
         .incident

@@ -1,4 +1,5 @@
-//! Guards for storage settings that the operator would misread or ignore, and for targets that have failed before.
+//! Guards for storage settings that the operator would misread or ignore, and for targets that have
+//! failed before.
 
 use std::collections::BTreeSet;
 
@@ -62,7 +63,8 @@ fn is_target(context: &GuardContext, storage: &Storage) -> bool {
         .any(|target| target.name == storage.name)
 }
 
-/// Checks one storage. A problem is a refusal if the incident depends on the storage, and otherwise a warning.
+/// Checks one storage. A problem is a refusal if the incident depends on the storage, and otherwise
+/// a warning.
 fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
     let level = if is_target(context, storage) {
         Level::Refuse
@@ -135,7 +137,8 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
     findings
 }
 
-/// Refuses location and TLS settings that this operator version or `crVersion` ignores (docs/operator.md 1).
+/// Refuses location and TLS settings that this operator version or `crVersion` ignores
+/// (docs/operator.md 1).
 fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
     let rules = context.subject.rules;
     let mut used_fields = Vec::new();
@@ -193,7 +196,8 @@ fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Findin
         .collect()
 }
 
-/// Warns about a target without a region, because the default may be wrong for its server (docs/operator.md 1).
+/// Warns about a target without a region, because the default may be wrong for its server
+/// (docs/operator.md 1).
 fn check_region(context: &GuardContext) -> Option<Finding> {
     if !context.subject.rules.has(Quirk::AssumesRegion) {
         return None;
@@ -238,7 +242,8 @@ fn check_copied_options(context: &GuardContext) -> Option<Finding> {
     Some(Finding::note("container-options-copied", message))
 }
 
-/// Warns about secrets in the copied pod settings. They are already in Git, and would be committed a second time.
+/// Warns about secrets in the copied pod settings. They are already in Git, and would be committed
+/// a second time.
 fn check_copied_secrets(context: &GuardContext) -> Option<Finding> {
     let has_secret = |storage: &&Storage| {
         context.is_new(&storage.name) && !secret_values(&storage.value).is_empty()
@@ -255,7 +260,8 @@ fn check_copied_secrets(context: &GuardContext) -> Option<Finding> {
     )
 }
 
-/// Refuses a target that failed in another open incident, unless a backup has succeeded there since.
+/// Refuses a target that failed in another open incident, unless a backup has succeeded there
+/// since.
 fn check_failed_before(context: &GuardContext) -> Option<Finding> {
     // A rotation does not move backups.
     if context.request.action == Action::Rotate {
@@ -322,7 +328,8 @@ fn check_failed_endpoint(context: &GuardContext) -> Option<Finding> {
     Some(Finding::warn("target-endpoint-failed-before", message))
 }
 
-/// Refuses a reference to a storage that does not exist, which makes the operator reject the whole cluster object.
+/// Refuses a reference to a storage that does not exist, which makes the operator reject the whole
+/// cluster object.
 fn check_storage_references(context: &GuardContext) -> Vec<Finding> {
     let backup = &context.desired.backup;
     let mut findings = Vec::new();

@@ -1,4 +1,5 @@
-//! Guards for filesystem storages, where the operator creates one volume claim per backup (docs/operator.md 3, 12.15-17).
+//! Guards for filesystem storages, where the operator creates one volume claim per backup
+//! (docs/operator.md 3, 12.15-17).
 
 use serde_json::Value;
 

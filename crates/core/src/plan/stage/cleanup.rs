@@ -1,7 +1,8 @@
 //! Stage `cleanup` moves an incident's changes from its overlay (leeward's kustomize patch) into
 //! the user's own manifests, so that the overlay can be deleted.
 //!
-//! The only change to the running cluster is the removal of storages that no schedule and no Backup needs any more.
+//! The only change to the running cluster is the removal of storages that no schedule and no Backup
+//! needs any more.
 
 use std::collections::BTreeSet;
 
@@ -113,7 +114,8 @@ pub(super) fn desired_state(
     })
 }
 
-/// Changes a cleanup plan so that it removes no storage. `current` is the backup spec with the overlay.
+/// Changes a cleanup plan so that it removes no storage. `current` is the backup spec with the
+/// overlay.
 pub fn keep_storages(plan: &mut ClusterPlan, current: &BackupSpec) {
     plan.changes
         .retain(|change| !matches!(change, BackupChange::RemoveStorage { .. }));
@@ -138,7 +140,8 @@ pub fn keep_storages(plan: &mut ClusterPlan, current: &BackupSpec) {
         .retain(|finding| finding.id != "secret-unused");
 }
 
-/// Refuses to make a temporary state permanent. This checks the current spec, which a later incident may have changed.
+/// Refuses to make a temporary state permanent. This checks the current spec, which a later
+/// incident may have changed.
 fn refuse_unfinished(merged: &Incident, subject: &PlanSubject) -> Result<(), Finding> {
     let without_overlay = &subject.without_overlay.backup;
     let current = &subject.current.backup;
@@ -191,8 +194,8 @@ fn refuse_unfinished(merged: &Incident, subject: &PlanSubject) -> Result<(), Fin
     Err(Finding::refuse("cleanup-early", message).hint(hint))
 }
 
-/// Returns the storages that backups moved away from: the original ones or, after a failback, those of the target.
-/// Without an incident, these are the storages that the user selected.
+/// Returns the storages that backups moved away from: the original ones or, after a failback, those
+/// of the target. Without an incident, these are the storages that the user selected.
 fn find_vacated_storages(
     request: &StageRequest,
     subject: &PlanSubject,
@@ -248,7 +251,8 @@ fn find_vacated_storages(
     Ok(vacated)
 }
 
-/// Reports storages that have to stay, Secrets that become unused, and other incidents that end with this one.
+/// Reports storages that have to stay, Secrets that become unused, and other incidents that end
+/// with this one.
 pub(in crate::plan) fn check(
     request: &StageRequest,
     subject: &PlanSubject,

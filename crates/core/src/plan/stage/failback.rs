@@ -1,8 +1,9 @@
 //! Stage `failback` returns a cluster to the storages and keys that it had before the incident.
 //!
-//! The storages that the incident added stay until no Backup needs them. Binlogs normally return with the schedules,
-//! because a full backup has already succeeded on the original storage (docs/operator.md 12.20). If that is unsafe,
-//! point-in-time recovery (PITR) stays off until the stage is proposed a second time.
+//! The storages that the incident added stay until no Backup needs them. Binlogs normally return
+//! with the schedules, because a full backup has already succeeded on the original storage
+//! (docs/operator.md 12.20). If that is unsafe, point-in-time recovery (PITR) stays off until the
+//! stage is proposed a second time.
 
 use serde_json::Value;
 
@@ -82,8 +83,9 @@ pub(super) fn desired_state(
 
 /// Returns whether PITR has to stay off until another backup succeeds on the original storage.
 ///
-/// A binlog collector with bad keys stops every backup (docs/operator.md 9). After a buffer, the operator marks the
-/// binlog gap on the newest backup, and fails every reconciliation if that is on a volume (docs/operator.md 12.12).
+/// A binlog collector with bad keys stops every backup (docs/operator.md 9). After a buffer, the
+/// operator marks the binlog gap on the newest backup, and fails every reconciliation if that is on
+/// a volume (docs/operator.md 12.12).
 fn must_pause_pitr(merged: &Incident, subject: &PlanSubject) -> bool {
     let is_second_failback = merged.stage == Stage::Failback;
     if is_second_failback || !subject.without_overlay.backup.pitr.enabled {
@@ -100,14 +102,16 @@ fn must_pause_pitr(merged: &Incident, subject: &PlanSubject) -> bool {
     has_untested_keys || (is_paused && had_volumes)
 }
 
-/// Returns whether this failback switches the storages back to their old Secret, which cannot be tested before the merge.
+/// Returns whether this failback switches the storages back to their old Secret, which cannot be
+/// tested before the merge.
 fn restores_old_secret(merged: &Incident) -> bool {
     // For a rotation, `to.target` is the new Secret, or empty if the Secret kept its name.
     let has_switched_secret = merged.action == Action::Rotate && !merged.to.target.is_empty();
     has_switched_secret && merged.stage != Stage::Failback
 }
 
-/// Checks that the original storage and its keys work, and warns about backups that will be deleted.
+/// Checks that the original storage and its keys work, and warns about backups that will be
+/// deleted.
 pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> Vec<Finding> {
     let mut findings = match &subject.incident_in_base {
         Some(merged) if restores_old_secret(merged) => secret_switch_warnings(merged, subject),

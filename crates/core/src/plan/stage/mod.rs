@@ -27,8 +27,8 @@ pub(super) fn desired_state(
     }
 }
 
-/// Refuses to go back to an earlier stage, except to repair the overlay. For example, `protect` after `resume` would
-/// turn point-in-time recovery off again.
+/// Refuses to go back to an earlier stage, except to repair the overlay. For example, `protect`
+/// after `resume` would turn point-in-time recovery off again.
 fn refuse_passed_stage(request: &StageRequest, subject: &PlanSubject) -> Result<(), Finding> {
     let Some(merged) = &subject.incident_in_base else {
         return Ok(());

@@ -1,6 +1,7 @@
 //! Stage `protect` gets backups working again, on another storage or with other keys.
 //!
-//! If binlogs need a new storage or Secret, point-in-time recovery is paused until a backup has shown that it works.
+//! If binlogs need a new storage or Secret, point-in-time recovery is paused until a backup has
+//! shown that it works.
 
 use serde_json::json;
 
@@ -34,7 +35,8 @@ pub(super) fn desired_state(
     let draft = match request.action {
         Action::Rotate => rotate_keys(request, subject, &affected, draft)?,
         Action::Failover | Action::Buffer => move_to_target(request, subject, &affected, draft)?,
-        // A planned move only adds the storages at this stage. The rest follows once a backup has succeeded there.
+        // A planned move only adds the storages at this stage. The rest follows once a backup has
+        // succeeded there.
         Action::Move => {
             let mut moved = move_to_target(request, subject, &affected, draft)?;
             let storages = moved.block["storages"].take();
@@ -69,7 +71,8 @@ pub(super) fn desired_state(
     })
 }
 
-/// Annotates each target storage with the expiry date of its key, so that `leeward status` can warn in time.
+/// Annotates each target storage with the expiry date of its key, so that `leeward status` can warn
+/// in time.
 ///
 /// If the request has no date, a date that this incident set earlier is kept. Failing that, an
 /// existing annotation describes the old key, and is overwritten with `never`.
@@ -112,8 +115,8 @@ fn annotate_key_expiry(
     draft
 }
 
-/// Refuses to change the target of a merged incident. Its schedules would keep their names, so retention would delete
-/// their backups on the first target (docs/operator.md 5).
+/// Refuses to change the target of a merged incident. Its schedules would keep their names, so
+/// retention would delete their backups on the first target (docs/operator.md 5).
 fn refuse_other_target(subject: &PlanSubject, draft: &BackupDraft) -> Result<(), Finding> {
     let Some(merged) = &subject.incident_in_base else {
         return Ok(());
@@ -134,8 +137,8 @@ fn refuse_other_target(subject: &PlanSubject, draft: &BackupDraft) -> Result<(),
     Err(Finding::refuse("incident-moved", message).hint(Hint::flag("--storage", storage)))
 }
 
-/// Refuses a second in-place rotation in a merged incident. The annotation that restarts the binlog collector holds the
-/// incident id, so it would not change.
+/// Refuses a second in-place rotation in a merged incident. The annotation that restarts the binlog
+/// collector holds the incident id, so it would not change.
 fn refuse_repeated_rotation(
     subject: &PlanSubject,
     backup: &BackupSpec,
@@ -187,7 +190,8 @@ pub(super) fn new_incident(
         opened_at: request.opened_at.clone(),
         cluster: IncidentCluster {
             root: cluster.id.root.as_str().to_owned(),
-            // Keep the recorded namespace, because branches and verdicts identify the incident by it.
+            // Keep the recorded namespace, because branches and verdicts identify the incident by
+            // it.
             namespace: match &subject.incident_in_base {
                 Some(merged) => merged.cluster.namespace.clone(),
                 None => cluster.id.namespace.clone().unwrap_or_default(),

@@ -1,7 +1,8 @@
-//! Stage `resume` turns point-in-time recovery on again. In a planned move, it switches schedules and binlogs to the target.
+//! Stage `resume` turns point-in-time recovery on again. In a planned move, it switches schedules
+//! and binlogs to the target.
 //!
-//! Binlogs may only go to the storage that a backup has tested, because a broken binlog storage stops every backup
-//! (docs/operator.md 9, 12.10).
+//! Binlogs may only go to the storage that a backup has tested, because a broken binlog storage
+//! stops every backup (docs/operator.md 9, 12.10).
 //!
 //! Throughout, `merged` is the incident's record on the deployed branch, and `current` is the
 //! backup spec there. Most functions refuse a `current` that has changed since stage `protect`.
@@ -95,7 +96,8 @@ pub(super) fn desired_state(
     })
 }
 
-/// Returns the moved schedules of an outage without those that were deleted from the manifests since.
+/// Returns the moved schedules of an outage without those that were deleted from the manifests
+/// since.
 fn remaining_schedules(merged: &Incident, subject: &PlanSubject) -> Vec<MovedSchedule> {
     let current = &subject.current.backup;
     let mut remaining = merged.schedules.clone();
@@ -119,7 +121,8 @@ fn remaining_schedules(merged: &Incident, subject: &PlanSubject) -> Vec<MovedSch
     }
 }
 
-/// Refuses to resume again while a moved schedule is back on the failed storage: this stage would leave it there.
+/// Refuses to resume again while a moved schedule is back on the failed storage: this stage would
+/// leave it there.
 fn refuse_returned_schedule(
     merged: &Incident,
     current: &BackupSpec,

@@ -1,7 +1,7 @@
 //! Tests of the guards for paused clusters, blocked backups and rotated Secrets.
 //!
-//! In the fixture, the affected storage is `minio-a`, with Secret `a-keys`. `PlanCase::rotate` takes
-//! the name of the new Secret, or `None` to keep the name. An expected `""` means no finding.
+//! In the fixture, the affected storage is `minio-a`, with Secret `a-keys`. `PlanCase::rotate`
+//! takes the name of the new Secret, or `None` to keep the name. An expected `""` means no finding.
 
 use super::fixture::PlanCase;
 

@@ -1,4 +1,5 @@
-//! Tests of stage failback, which restores schedules and binlogs once a backup has succeeded on the original storage.
+//! Tests of stage failback, which restores schedules and binlogs once a backup has succeeded on the
+//! original storage.
 //!
 //! In the fixture, incident `inc1` moves backups from `minio-a` (Secret `a-keys`) to `minio-b`, or
 //! to volumes in `PlanCase::buffer`. `merged()` simulates merging the requested stage.

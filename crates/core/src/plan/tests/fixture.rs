@@ -1,4 +1,5 @@
-//! A builder for planning tests. It starts from one standard cluster, which tests adjust with YAML merge patches.
+//! A builder for planning tests. It starts from one standard cluster, which tests adjust with YAML
+//! merge patches.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +17,8 @@ use crate::model::version::{Version, VersionRules};
 use crate::model::yaml;
 use crate::plan::{BackupProof, ClusterPlan, PlanSubject, StageRequest, StorageScope, plan};
 
-/// A cluster with one storage that fails, one that does not, a schedule on each, and point-in-time recovery.
+/// A cluster with one storage that fails, one that does not, a schedule on each, and point-in-time
+/// recovery.
 const CLUSTER: &str = "
 apiVersion: pxc.percona.com/v1
 kind: PerconaXtraDBCluster
@@ -78,7 +80,8 @@ impl PlanCase {
         case
     }
 
-    /// Returns stage resume of a failover whose stage protect is in the base, confirmed by a Backup.
+    /// Returns stage resume of a failover whose stage protect is in the base, confirmed by a
+    /// Backup.
     pub(super) fn resume() -> Self {
         Self::failover().merged().confirm_resume()
     }
@@ -149,7 +152,8 @@ impl PlanCase {
         self
     }
 
-    /// Patches `spec.backup` in the user's own manifest, which affects the cluster with and without the overlay.
+    /// Patches `spec.backup` in the user's own manifest, which affects the cluster with and without
+    /// the overlay.
     pub(super) fn patch_manifest(mut self, patch: &str) -> Self {
         for cluster in [&mut self.subject.without_overlay, &mut self.subject.current] {
             cluster.backup = patched_spec(&cluster.backup, patch);
@@ -157,7 +161,8 @@ impl PlanCase {
         self
     }
 
-    /// Patches `spec.backup` only in the cluster with the overlay, as if someone had edited the overlay.
+    /// Patches `spec.backup` only in the cluster with the overlay, as if someone had edited the
+    /// overlay.
     pub(super) fn patch_overlay(mut self, patch: &str) -> Self {
         self.subject.current.backup = patched_spec(&self.subject.current.backup, patch);
         self
@@ -227,7 +232,8 @@ impl PlanCase {
         lines.collect::<Vec<_>>().join("\n")
     }
 
-    /// Asserts the output of [`Self::findings`]. An empty string means that there is no finding with this id.
+    /// Asserts the output of [`Self::findings`]. An empty string means that there is no finding
+    /// with this id.
     #[track_caller]
     pub(super) fn assert_findings(&self, id: &str, expected: &str) {
         assert_eq!(self.findings(id), expected, "{:#?}", self.plan().findings);

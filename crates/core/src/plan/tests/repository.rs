@@ -1,4 +1,5 @@
-//! Tests of the guards for missing Secrets and for controller settings that interfere with a change.
+//! Tests of the guards for missing Secrets and for controller settings that interfere with a
+//! change.
 //!
 //! In the fixture, a cluster in `pxc-a` fails over from `minio-a` to a storage with Secret `b-keys`
 //! or, in `PlanCase::listed`, with `archive-keys`. An expected `""` means no finding.
@@ -9,7 +10,8 @@ use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
 use crate::plan::PlanSubject;
 
-/// Returns a failover of a cluster that a Flux Kustomization deploys. `change` adjusts that Kustomization.
+/// Returns a failover of a cluster that a Flux Kustomization deploys. `change` adjusts that
+/// Kustomization.
 fn deployed_by_flux(change: impl FnOnce(&mut Owner)) -> PlanCase {
     let mut owner = Owner {
         controller: Controller::Flux,

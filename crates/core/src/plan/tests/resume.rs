@@ -1,4 +1,5 @@
-//! Tests of stage resume, which turns point-in-time recovery on only for a storage that a backup has tested.
+//! Tests of stage resume, which turns point-in-time recovery on only for a storage that a backup
+//! has tested.
 //!
 //! In the fixture, incident `inc1` (opened on 2026-11-22) moves backups from `minio-a` at `a:9000`
 //! to `minio-b`, and the user names `manual-1` as the successful Backup. `patch_overlay` simulates

@@ -7,7 +7,8 @@
 use super::fixture::PlanCase;
 use crate::model::path::RepoPath;
 
-/// Returns a failover in a repository with a second cluster whose name has the same first 16 characters.
+/// Returns a failover in a repository with a second cluster whose name has the same first 16
+/// characters.
 fn with_similar_cluster(patch: &str) -> PlanCase {
     PlanCase::failover()
         .with_subject(|subject| rename(subject, "pxc-production-1"))

@@ -8,7 +8,8 @@ use super::fixture::PlanCase;
 const SCHEDULED: bool = true;
 const UNSCHEDULED: bool = false;
 
-/// Returns a failover of a cluster that also has the filesystem storage `local`. `volume` is appended to its YAML.
+/// Returns a failover of a cluster that also has the filesystem storage `local`. `volume` is
+/// appended to its YAML.
 fn with_local_storage(volume: &str, is_scheduled: bool) -> PlanCase {
     let case = PlanCase::failover().patch_manifest(&format!(
         "storages: {{local: {{type: filesystem{volume}}}}}"

@@ -1,4 +1,5 @@
-//! Behaviour of built-in Kubernetes kinds that their OpenAPI schemas do not describe, loaded from `builtin.yaml`.
+//! Behaviour of built-in Kubernetes kinds that their OpenAPI schemas do not describe, loaded from
+//! `builtin.yaml`.
 //!
 //! This includes the API server's defaults and the empty structs that Go clients always serialize.
 //! Defaults that depend on anything outside the object are not modelled.
@@ -113,7 +114,8 @@ fn insert_into_containers(pod: &mut Value, fields: &Value) {
     }
 }
 
-/// Recursively inserts the `fields` that are missing or null. Does nothing unless `target` is a map.
+/// Recursively inserts the `fields` that are missing or null. Does nothing unless `target` is a
+/// map.
 fn insert_missing(target: Option<&mut Value>, fields: &Value) {
     let (Some(Value::Object(map)), Value::Object(fields)) = (target, fields) else {
         return;

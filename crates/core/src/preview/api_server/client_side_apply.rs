@@ -1,7 +1,9 @@
-//! Simulates a client-side apply: a three-way merge of the last applied manifest, the new one and the live object.
+//! Simulates a client-side apply: a three-way merge of the last applied manifest, the new one and
+//! the live object.
 //!
-//! Custom resources use JSON merge patch (RFC 7386). Built-in kinds use strategic merge patch, which merges some lists
-//! item by item. A field is only removed if the last apply sent it, or if it is set to null.
+//! Custom resources use JSON merge patch (RFC 7386). Built-in kinds use strategic merge patch,
+//! which merges some lists item by item. A field is only removed if the last apply sent it, or if
+//! it is set to null.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +15,8 @@ use crate::preview::schema::{ListMerge, SchemaNode};
 
 /// Returns the object after applying `sent`.
 ///
-/// `last` is the last applied manifest, or null if unknown. `node` is the schema, given for built-in kinds only.
+/// `last` is the last applied manifest, or null if unknown. `node` is the schema, given for
+/// built-in kinds only.
 pub(crate) fn three_way_merge(
     last: &Value,
     sent: &Value,

@@ -1,8 +1,9 @@
-//! Checks a prediction against the API server's response to a dry run. Where they differ, the response wins and a
-//! finding reports the difference.
+//! Checks a prediction against the API server's response to a dry run. Where they differ, the
+//! response wins and a finding reports the difference.
 //!
 //! A controller first takes over the fields of some other managers, such as kubectl. A dry run does
-//! not, so its response is compared with `Prediction::dry_run`, which is computed without that step.
+//! not, so its response is compared with `Prediction::dry_run`, which is computed without that
+//! step.
 
 use serde_json::Value;
 
@@ -66,7 +67,8 @@ pub(crate) fn verify_creation(
     correct_prediction(differing, value, preview);
 }
 
-/// Returns the response to the object's dry run. If the dry run failed, records the error in `preview`.
+/// Returns the response to the object's dry run. If the dry run failed, records the error in
+/// `preview`.
 fn find_response<'a>(
     id: &ObjectId,
     live: &'a LiveData,
@@ -90,8 +92,8 @@ fn find_response<'a>(
 
 /// Returns whether the dry run produces the same object as the controller's request.
 ///
-/// A dry run is a server-side apply. A client-side apply can remove more, such as the old entry of a renumbered port,
-/// and so succeed where the dry run fails.
+/// A dry run is a server-side apply. A client-side apply can remove more, such as the old entry of
+/// a renumbered port, and so succeed where the dry run fails.
 pub(crate) fn is_representative(input: &ApplyInput<'_>, prediction: &Prediction) -> bool {
     let matches_prediction = |expected: &Value| {
         differences(

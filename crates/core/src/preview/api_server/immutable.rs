@@ -50,8 +50,8 @@ fn is_refused(id: &ObjectId, live: &Value, change: &FieldChange) -> bool {
         || (is_claim && is_claim_change_refused(live, change))
 }
 
-/// The spec of a PVC is immutable, except that a bound claim may grow or change its volume attributes class,
-/// and a claim without a storage class may get one.
+/// The spec of a PVC is immutable, except that a bound claim may grow or change its volume
+/// attributes class, and a claim without a storage class may get one.
 fn is_claim_change_refused(live: &Value, change: &FieldChange) -> bool {
     let is_bound = live.pointer("/status/phase").and_then(Value::as_str) == Some("Bound");
     let is_size = is_within(&change.pointer, "/spec/resources/requests");

@@ -26,7 +26,8 @@ pub(crate) enum PathElement {
 /// A set of field paths, stored as a tree.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct FieldSet {
-    /// Whether the path to this node is itself in the set. `fieldsV1` writes that as `.` or as an empty leaf.
+    /// Whether the path to this node is itself in the set. `fieldsV1` writes that as `.` or as an
+    /// empty leaf.
     pub(crate) is_member: bool,
     pub(crate) children: BTreeMap<PathElement, Self>,
 }
@@ -98,14 +99,16 @@ impl FieldSet {
         }
     }
 
-    /// Returns whether a direct child is in the set. A field that the schema declares also counts if a descendant is.
+    /// Returns whether a direct child is in the set. A field that the schema declares also counts
+    /// if a descendant is.
     pub(crate) fn has_child(&self, step: &PathElement, is_declared: bool) -> bool {
         self.children
             .get(step)
             .is_some_and(|child| child.is_member || (is_declared && !child.children.is_empty()))
     }
 
-    /// Returns whether the set has the path, a descendant of it, or an ancestor that is owned as a whole.
+    /// Returns whether the set has the path, a descendant of it, or an ancestor that is owned as a
+    /// whole.
     pub(crate) fn touches(&self, steps: &[String]) -> bool {
         let Some((first, rest)) = steps.split_first() else {
             return self.is_member || !self.children.is_empty();
@@ -179,7 +182,8 @@ fn canonical_json(keys: &BTreeMap<String, Value>) -> String {
     format!("{{{}}}", fields.join(","))
 }
 
-/// Returns the element that identifies a list item. `None` if the list is atomic or the item has no merge key.
+/// Returns the element that identifies a list item. `None` if the list is atomic or the item has no
+/// merge key.
 pub(crate) fn item_key(item: &Value, merge: &ListMerge) -> Option<PathElement> {
     match merge {
         ListMerge::Atomic => None,
@@ -187,7 +191,8 @@ pub(crate) fn item_key(item: &Value, merge: &ListMerge) -> Option<PathElement> {
         ListMerge::Map(keys) => {
             let mut key_values = BTreeMap::new();
             for key in keys {
-                // The protocol of a port is the only merge key in built-in kinds that has a default.
+                // The protocol of a port is the only merge key in built-in kinds that has a
+                // default.
                 let default = (key == "protocol").then(|| Value::from("TCP"));
                 if let Some(value) = item.get(key).cloned().or(default) {
                     key_values.insert(key.clone(), value);
@@ -198,7 +203,8 @@ pub(crate) fn item_key(item: &Value, merge: &ListMerge) -> Option<PathElement> {
     }
 }
 
-/// Returns the field managers of an object. `None` means that ownership is unknown, not that fields have no owner.
+/// Returns the field managers of an object. `None` means that ownership is unknown, not that fields
+/// have no owner.
 pub(crate) fn field_managers(live: &Value) -> Option<Vec<FieldManager>> {
     let entries = live.pointer("/metadata/managedFields")?.as_array()?;
     (!entries.is_empty()).then(|| entries.iter().map(parse_manager).collect())

@@ -1,4 +1,5 @@
-//! A model of the Kubernetes API server: how it merges an apply, which defaults it sets, and which requests it refuses.
+//! A model of the Kubernetes API server: how it merges an apply, which defaults it sets, and which
+//! requests it refuses.
 
 pub(super) mod builtin;
 pub(super) mod client_side_apply;

@@ -1,7 +1,8 @@
 //! Detects null fields that make the apply of a custom resource fail.
 //!
-//! A field becomes null if Git sets it to null, or empties a map whose entries the controller owned. Unless the field
-//! is nullable or has a default, the API server responds with "must be of type object" (observed on Kubernetes 1.34).
+//! A field becomes null if Git sets it to null, or empties a map whose entries the controller
+//! owned. Unless the field is nullable or has a default, the API server responds with "must be of
+//! type object" (observed on Kubernetes 1.34).
 
 use serde_json::Value;
 

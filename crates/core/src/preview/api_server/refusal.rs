@@ -1,6 +1,7 @@
 //! Handles an apply that the API server refuses.
 //!
-//! The object then stays unchanged, unless a force option makes the controller delete and recreate it.
+//! The object then stays unchanged, unless a force option makes the controller delete and recreate
+//! it.
 
 use super::builtin;
 use crate::model::finding::Finding;
@@ -21,12 +22,14 @@ pub(crate) struct ApplyRefusal {
     /// The ID of the finding that reports it.
     id: &'static str,
     why: String,
-    /// Whether the object fails validation. Controllers recreate such objects, but not those that admission denies.
+    /// Whether the object fails validation. Controllers recreate such objects, but not those that
+    /// admission denies.
     is_invalid: bool,
 }
 
 impl ApplyRefusal {
-    /// Returns the first reason that applies, in the order of the parameters. The slices hold field paths.
+    /// Returns the first reason that applies, in the order of the parameters. The slices hold field
+    /// paths.
     pub(crate) fn first_reason(
         undeclared: &[String],
         immutable: &[String],

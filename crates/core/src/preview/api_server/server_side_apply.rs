@@ -1,7 +1,7 @@
 //! Simulates a server-side apply.
 //!
-//! The sent manifest is merged into the live object. Then fields that the controller owned and no longer sends are
-//! removed. Fields that another manager owns, or that have no owner, stay.
+//! The sent manifest is merged into the live object. Then fields that the controller owned and no
+//! longer sends are removed. Fields that another manager owns, or that have no owner, stay.
 
 use std::collections::BTreeMap;
 
@@ -140,7 +140,8 @@ fn first_indexes(steps: &[PathElement]) -> BTreeMap<&PathElement, usize> {
         .collect()
 }
 
-/// Removes the fields that the controller `owned`, unless they are `kept`: sent again, or owned by another manager.
+/// Removes the fields that the controller `owned`, unless they are `kept`: sent again, or owned by
+/// another manager.
 fn remove_released(value: &Value, owned: &FieldSet, kept: &FieldSet, node: &SchemaNode) -> Value {
     let empty = FieldSet::default();
     // Returns what remains of a map entry or list item, or `None` if all of it is removed.
@@ -184,7 +185,8 @@ fn remove_released(value: &Value, owned: &FieldSet, kept: &FieldSet, node: &Sche
         _ => return value.clone(),
     };
 
-    // A map that loses its last key is null to the API server, and so is a list that loses its last item.
+    // A map that loses its last key is null to the API server, and so is a list that loses its last
+    // item.
     if is_empty(&remaining) && !is_empty(value) {
         Value::Null
     } else {

@@ -1,7 +1,8 @@
 //! Handles manifest fields that the schema of their kind does not declare.
 //!
-//! They make a server-side apply fail. The outcome is unknown with a client-side apply, or with an embedded schema,
-//! which may differ from the cluster's. A kind without any schema has no undeclared fields.
+//! They make a server-side apply fail. The outcome is unknown with a client-side apply, or with an
+//! embedded schema, which may differ from the cluster's. A kind without any schema has no
+//! undeclared fields.
 
 use serde_json::Value;
 
@@ -32,8 +33,8 @@ fn is_refusal_certain(sent: &Value, schema: &KindSchema, controller: &RootContro
     is_server_side && !schema.is_embedded()
 }
 
-/// Returns the undeclared fields that make the apply fail.
-/// There are none if a dry run succeeded, or if the root itself provides the object's CRD or namespace.
+/// Returns the undeclared fields that make the apply fail. There are none if a dry run succeeded,
+/// or if the root itself provides the object's CRD or namespace.
 pub(crate) fn refused_fields(
     id: &ObjectId,
     sent: &Value,
@@ -50,7 +51,8 @@ pub(crate) fn refused_fields(
     }
 }
 
-/// Marks the outcome as unknown if the object has undeclared fields that the API server may either refuse or drop.
+/// Marks the outcome as unknown if the object has undeclared fields that the API server may either
+/// refuse or drop.
 pub(crate) fn mark_unknown_outcome(
     sent: &Value,
     live: Option<&Value>,

@@ -1,7 +1,8 @@
 //! Fallbacks for when `argocd-cm`, the global configuration of Argo CD, was not read.
 //!
-//! That ConfigMap sets the resource tracking method and the differences that all Applications ignore.
-//! An unread ConfigMap is not the same as an empty one, so the preview reports its assumptions.
+//! That ConfigMap sets the resource tracking method and the differences that all Applications
+//! ignore. An unread ConfigMap is not the same as an empty one, so the preview reports its
+//! assumptions.
 
 use serde_json::Value;
 
@@ -22,7 +23,8 @@ pub(crate) fn config_map_id(namespace: Option<&str>) -> ObjectId {
     )
 }
 
-/// Infers the tracking method from live objects, and returns findings about the settings that remain unknown.
+/// Infers the tracking method from live objects, and returns findings about the settings that
+/// remain unknown.
 pub(crate) fn infer_global_settings<'a>(
     argo: &mut ArgoSettings,
     error: &RequestError,

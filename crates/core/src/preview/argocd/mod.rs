@@ -1,7 +1,8 @@
 //! Predicts how an Argo CD sync changes an object, whether the sync is automated or manual.
 //!
-//! Argo CD uses client-side apply by default. Sync options select a forced server-side apply or a replacement instead.
-//! Hooks are skipped, and so are ignored fields if `RespectIgnoreDifferences=true` is set.
+//! Argo CD uses client-side apply by default. Sync options select a forced server-side apply or a
+//! replacement instead. Hooks are skipped, and so are ignored fields if
+//! `RespectIgnoreDifferences=true` is set.
 
 pub(super) mod global_config;
 pub(super) mod project;
@@ -56,8 +57,8 @@ fn is_replaced(input: &ApplyInput<'_>) -> bool {
 
 /// Returns whether the sync deletes and recreates an object that it cannot update.
 ///
-/// A server-side apply never does, nor does the replacement of a kind whose deletion cascades to other objects.
-/// `Force` only has an effect on the object, not on the Application.
+/// A server-side apply never does, nor does the replacement of a kind whose deletion cascades to
+/// other objects. `Force` only has an effect on the object, not on the Application.
 pub(crate) fn is_forced(input: &ApplyInput<'_>) -> bool {
     let supports_force = if is_replaced(input) {
         !["CustomResourceDefinition", "Namespace"].contains(&input.id.kind.as_str())
@@ -67,7 +68,8 @@ pub(crate) fn is_forced(input: &ApplyInput<'_>) -> bool {
     supports_force && has_object_option(input, "Force=true")
 }
 
-/// Returns the apply method for one object. Its sync options override the `method` of the Application.
+/// Returns the apply method for one object. Its sync options override the `method` of the
+/// Application.
 pub(crate) fn apply_method_for(sent: &Value, method: ApplyMethod) -> ApplyMethod {
     let options = annotation(sent, SYNC_OPTIONS).unwrap_or_default();
     let value = options
@@ -159,7 +161,8 @@ fn predict_server_side(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
 
 /// Returns whether a server-side apply takes over the fields of `manager`.
 ///
-/// It takes over from the manager of the last client-side apply, and from kubectl unless migration is off.
+/// It takes over from the manager of the last client-side apply, and from kubectl unless migration
+/// is off.
 fn is_migrated(manager: &FieldManager, is_kubectl_migrated: bool) -> bool {
     let path = ["metadata", "annotations", LAST_APPLIED].map(str::to_owned);
     let is_client_side_manager =
@@ -271,7 +274,8 @@ mod tests {
             deployment
         };
 
-        // Git drops `replicas`, which resets it to its default. `paused` is the optional other change.
+        // Git drops `replicas`, which resets it to its default. `paused` is the optional other
+        // change.
         let action = |method: ApplyMethod, has_other_change: bool| {
             let before = deployment(&json!(2), false);
             let after = deployment(&Value::Null, has_other_change);

@@ -1,4 +1,5 @@
-//! Restrictions of an Argo CD `AppProject` that can block a sync: sync windows and required commit signatures.
+//! Restrictions of an Argo CD `AppProject` that can block a sync: sync windows and required commit
+//! signatures.
 //!
 //! The time of the merge is unknown, so windows are listed without checking whether they are open.
 
@@ -65,7 +66,8 @@ pub(crate) fn findings(controller: &RootController, live: &LiveData) -> Vec<Find
     windows.into_iter().chain(signatures).collect()
 }
 
-/// Returns whether a window selects the Application: by any of its non-empty lists, or by all with `andOperator`.
+/// Returns whether a window selects the Application: by any of its non-empty lists, or by all with
+/// `andOperator`.
 fn window_applies(window: &Value, settings: &ArgoSettings) -> bool {
     let names: Vec<&str> = settings.name().into_iter().collect();
     let namespaces: Vec<&str> = settings.namespace.iter().map(String::as_str).collect();
@@ -130,7 +132,8 @@ mod tests {
     };
     use crate::preview::{ApplyMethod, preview};
 
-    /// Returns the ID and message of each finding, given the project's `spec`. `None` leaves the project unread.
+    /// Returns the ID and message of each finding, given the project's `spec`. `None` leaves the
+    /// project unread.
     fn findings_for_project(spec: Option<Value>) -> Vec<(&'static str, String)> {
         let before = cluster(3, &json!({}));
         let after = cluster(4, &json!({}));

@@ -1,6 +1,7 @@
 //! Reads the settings that affect a sync from an Argo CD `Application` and from `argocd-cm`.
 //!
-//! Settings that can change objects but that leeward does not evaluate are listed in `not_modelled`.
+//! Settings that can change objects but that leeward does not evaluate are listed in
+//! `not_modelled`.
 
 use serde_json::Value;
 
@@ -175,7 +176,8 @@ impl ArgoSettings {
         self.has_option_for(&Value::Null, option)
     }
 
-    /// Returns whether a sync option is in effect for `object`, whose annotation overrides the Application.
+    /// Returns whether a sync option is in effect for `object`, whose annotation overrides the
+    /// Application.
     pub(crate) fn has_option_for(&self, object: &Value, option: &str) -> bool {
         let key = option.split('=').next();
         let object_options = annotation(object, SYNC_OPTIONS)

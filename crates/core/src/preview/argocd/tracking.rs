@@ -49,7 +49,8 @@ impl Tracking {
         }
     }
 
-    /// Infers the method from a live object. Returns `None` unless the Application `name` tracks the object.
+    /// Infers the method from a live object. Returns `None` unless the Application `name` tracks
+    /// the object.
     pub(crate) fn infer(live: &Value, name: &str) -> Option<Self> {
         let by_annotation = annotation(live, TRACKING_ID)
             .is_some_and(|tracking_id| names_application(tracking_id, name));

@@ -32,7 +32,8 @@ pub struct ChangedRoot {
 }
 
 impl ChangedRoot {
-    /// Returns one entry per owner, because owners can apply a root to different clusters or with different settings.
+    /// Returns one entry per owner, because owners can apply a root to different clusters or with
+    /// different settings.
     pub fn per_owner(
         in_base: Option<&Root>,
         in_head: Option<&Root>,

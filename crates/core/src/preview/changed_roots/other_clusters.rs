@@ -1,7 +1,8 @@
 //! Removes the roots that are applied to a different Kubernetes cluster than the one being read.
 //!
-//! A repository can deploy to many clusters, often through Flux Kustomizations or Argo CD Applications with the same
-//! name. Without this check, the objects of another cluster would be reported as missing.
+//! A repository can deploy to many clusters, often through Flux Kustomizations or Argo CD
+//! Applications with the same name. Without this check, the objects of another cluster would be
+//! reported as missing.
 //!
 //! A root is a deployed folder, and its owner is the Kustomization or Application that applies it.
 
@@ -64,7 +65,8 @@ fn is_applied_to_other_cluster(changed: &ChangedRoot, owner: &Owner, live: &Live
             is_different_owner(owner_in_base, found) || has_remote_destination(changed, owner, live)
         }
         Some(ReadResult::Absent(_)) => match owner.controller {
-            // Without `spec.kubeConfig`, a Kustomization applies to the cluster that it is stored in.
+            // Without `spec.kubeConfig`, a Kustomization applies to the cluster that it is stored
+            // in.
             Controller::Flux => owner
                 .manifest
                 .pointer("/spec/kubeConfig")
@@ -76,7 +78,8 @@ fn is_applied_to_other_cluster(changed: &ChangedRoot, owner: &Owner, live: &Live
     }
 }
 
-/// Returns whether an Application deploys outside of Argo CD's own cluster, and has no objects in this one.
+/// Returns whether an Application deploys outside of Argo CD's own cluster, and has no objects in
+/// this one.
 fn has_remote_destination(changed: &ChangedRoot, owner: &Owner, live: &LiveData) -> bool {
     let differs_from = |pointer: &str, local: &str| {
         owner
@@ -90,7 +93,8 @@ fn has_remote_destination(changed: &ChangedRoot, owner: &Owner, live: &LiveData)
     owner.controller == Controller::ArgoCd && is_remote && has_no_live_objects(changed, owner, live)
 }
 
-/// Returns whether each object of the base revision is known to be absent or to belong to another Application.
+/// Returns whether each object of the base revision is known to be absent or to belong to another
+/// Application.
 fn has_no_live_objects(changed: &ChangedRoot, owner: &Owner, live: &LiveData) -> bool {
     let before = &changed.built.before;
     let is_absent = |object: &Object| match live.objects.get(&object.id) {

@@ -1,7 +1,7 @@
 //! Warns about changes to the Flux Kustomization or Argo CD Application that owns a root.
 //!
-//! Deleting an owner can delete everything it applied, and editing it changes how the root is applied. Neither effect
-//! shows in the root's own objects.
+//! Deleting an owner can delete everything it applied, and editing it changes how the root is
+//! applied. Neither effect shows in the root's own objects.
 
 use std::collections::{BTreeMap, BTreeSet};
 

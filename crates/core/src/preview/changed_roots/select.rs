@@ -1,7 +1,7 @@
 //! Narrows a preview to the database clusters that the user selected.
 //!
-//! If an object moves between two roots, both are previewed. One alone would show a deletion that does not happen,
-//! or hide one that does.
+//! If an object moves between two roots, both are previewed. One alone would show a deletion that
+//! does not happen, or hide one that does.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,8 @@ use crate::model::name::closest_cluster_name;
 use crate::model::object::Object;
 use crate::suggestion::Hint;
 
-/// Keeps the roots of the clusters in `names` and those that they exchange objects with. No names selects all roots.
+/// Keeps the roots of the clusters in `names` and those that they exchange objects with. No names
+/// selects all roots.
 ///
 /// # Errors
 /// Fails if a name matches no cluster in a changed root.
@@ -91,7 +92,8 @@ fn add_related_roots(changed: &[ChangedRoot], mut is_kept: Vec<bool>) -> Vec<boo
     is_kept
 }
 
-/// The group, kind and name of an object. The controller may change the namespace, so that is not known yet.
+/// The group, kind and name of an object. The controller may change the namespace, so that is not
+/// known yet.
 type MoveKey<'a> = (&'a str, &'a str, &'a str);
 
 /// The objects that leave or enter one root.

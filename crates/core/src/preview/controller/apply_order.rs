@@ -1,7 +1,8 @@
-//! The order in which controllers apply objects, and which objects are blocked when the API server refuses one.
+//! The order in which controllers apply objects, and which objects are blocked when the API server
+//! refuses one.
 //!
-//! Flux dry-runs a whole stage before applying it, so a refusal stops that stage, later stages and pruning.
-//! Argo CD still applies the rest of the refused object's sync wave, but no later wave.
+//! Flux dry-runs a whole stage before applying it, so a refusal stops that stage, later stages and
+//! pruning. Argo CD still applies the rest of the refused object's sync wave, but no later wave.
 
 use crate::model::finding::Finding;
 use crate::model::object::ObjectId;
@@ -10,7 +11,8 @@ use crate::preview::diff::normalize::annotation;
 use crate::preview::identity::ManifestPair;
 use crate::preview::{ObjectAction, ObjectPreview, RootController};
 
-/// Returns the stage in which Flux applies an object: cluster definitions, then classes, then everything else.
+/// Returns the stage in which Flux applies an object: cluster definitions, then classes, then
+/// everything else.
 fn flux_stage(id: &ObjectId) -> u8 {
     match id.kind.as_str() {
         "CustomResourceDefinition" | "Namespace" | "ClusterRole" => 0,
@@ -19,8 +21,8 @@ fn flux_stage(id: &ObjectId) -> u8 {
     }
 }
 
-/// Marks the objects that the first refused apply blocks as unchanged, and returns a warning for the root.
-/// `pairs` and `objects` are in the same order.
+/// Marks the objects that the first refused apply blocks as unchanged, and returns a warning for
+/// the root. `pairs` and `objects` are in the same order.
 pub(crate) fn stop_after_refusal(
     controller: &RootController,
     pairs: &[ManifestPair<'_>],

@@ -1,6 +1,7 @@
 //! Turns a built manifest into the object that the controller sends to the API server.
 //!
-//! Both controllers add tracking metadata. Flux also substitutes variables and adds `spec.commonMetadata`.
+//! Both controllers add tracking metadata. Flux also substitutes variables and adds
+//! `spec.commonMetadata`.
 
 use serde_json::Value;
 
@@ -21,7 +22,8 @@ pub(crate) struct DesiredObject {
     pub(crate) unsure: Vec<UnsureField>,
 }
 
-/// Returns the object that the controller sends. Metadata that the settings do not determine is copied from `live`.
+/// Returns the object that the controller sends. Metadata that the settings do not determine is
+/// copied from `live`.
 pub(crate) fn desired_object(
     value: &Value,
     id: &ObjectId,
@@ -166,7 +168,8 @@ fn prepare_for_argo(
             .unwrap_or_default();
         let text = format!("{name}:{}/{}:{namespace}/{}", id.group, id.kind, id.name);
 
-        // If the live object already has a tracking ID of this Application, Argo CD wrote it, so keep it.
+        // If the live object already has a tracking ID of this Application, Argo CD wrote it, so
+        // keep it.
         let live_id = live
             .and_then(|live| annotation(live, TRACKING_ID))
             .filter(|live_id| names_application(live_id, name));

@@ -1,5 +1,6 @@
-//! Rules that tell a controller to ignore fields: `spec.ignore` in Flux, and `ignoreDifferences` in an Argo CD
-//! Application or in `argocd-cm`. leeward does not evaluate jq expressions, and warns about rules that use them.
+//! Rules that tell a controller to ignore fields: `spec.ignore` in Flux, and `ignoreDifferences` in
+//! an Argo CD Application or in `argocd-cm`. leeward does not evaluate jq expressions, and warns
+//! about rules that use them.
 
 use serde_json::Value;
 
@@ -28,7 +29,8 @@ pub(crate) struct IgnoreRule {
 }
 
 impl IgnoreRule {
-    /// Parses a rule. Flux and Argo CD list the JSON pointers under different keys, hence `paths_key`.
+    /// Parses a rule. Flux and Argo CD list the JSON pointers under different keys, hence
+    /// `paths_key`.
     fn parse(field: String, target: TargetSelector, entry: &Value, paths_key: &str) -> Self {
         Self {
             field,
@@ -137,7 +139,8 @@ pub(crate) struct FilteredManifest {
     pub(crate) findings: Vec<Finding>,
 }
 
-/// Replaces the ignored fields of the manifest with their live values, so that the apply does not change them.
+/// Replaces the ignored fields of the manifest with their live values, so that the apply does not
+/// change them.
 pub(crate) fn apply_ignore_rules(input: &ApplyInput<'_>) -> FilteredManifest {
     let mut sent = input.sent.clone();
     let mut skip_reason = None;

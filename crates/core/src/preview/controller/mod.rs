@@ -1,7 +1,8 @@
-//! Finds the GitOps controller that applies a root, and its settings. This is the first step of a preview.
+//! Finds the GitOps controller that applies a root, and its settings. This is the first step of a
+//! preview.
 //!
-//! The *owner* of a root is the Flux `Kustomization` or Argo CD `Application` that deploys it. Settings come from the
-//! live owner if possible. If they come from Git instead, a finding says so.
+//! The *owner* of a root is the Flux `Kustomization` or Argo CD `Application` that deploys it.
+//! Settings come from the live owner if possible. If they come from Git instead, a finding says so.
 
 pub(super) mod apply_order;
 pub(super) mod desired;
@@ -61,7 +62,8 @@ impl RootController {
         self
     }
 
-    /// Returns the JSON pointers of the labels and annotations with which the controller tracks its objects.
+    /// Returns the JSON pointers of the labels and annotations with which the controller tracks its
+    /// objects.
     pub(crate) fn tracking_pointers(&self) -> Vec<String> {
         let pointer = |section: &str, key: &str| {
             FieldPath::default()
@@ -99,7 +101,8 @@ struct TrackedOwner {
     evidence: String,
 }
 
-/// Returns the objects that hold the controller's settings: the owner, its source or project, and `argocd-cm`.
+/// Returns the objects that hold the controller's settings: the owner, its source or project, and
+/// `argocd-cm`.
 pub fn controller_objects_to_read(
     root_change: &RootChange,
     git_owner: Option<&Value>,
@@ -132,7 +135,8 @@ pub fn controller_objects_to_read(
     wanted
 }
 
-/// Identifies the controller of a root. `forced` is the method that the user chose with `--controller`.
+/// Identifies the controller of a root. `forced` is the method that the user chose with
+/// `--controller`.
 pub fn find_controller(
     git_owners: &[Value],
     live: &LiveData,
@@ -149,7 +153,8 @@ pub fn find_controller(
         .map(|tracked| tracked.id.clone())
         .filter(|id| is_candidate_owner(id, forced));
 
-    // Prefer the owner in Git, unless the live objects show that the other kind of controller applied them.
+    // Prefer the owner in Git, unless the live objects show that the other kind of controller
+    // applied them.
     let id = match (&owner, tracked_id) {
         (Some(owner), Some(tracked)) if owner.id.group != tracked.group => Some(tracked),
         (Some(owner), _) => Some(owner.id.clone()),

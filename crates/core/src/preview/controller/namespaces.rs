@@ -1,4 +1,5 @@
-//! Resolves the namespace and name that each object gets in the cluster, so that the right live object is read.
+//! Resolves the namespace and name that each object gets in the cluster, so that the right live
+//! object is read.
 //!
 //! Flux's `spec.targetNamespace` overrides every namespace, and its variables can be part of names.
 //! Argo CD's `spec.destination.namespace` only fills in missing namespaces.
@@ -9,8 +10,9 @@ use crate::model::live::ResourceScope;
 use crate::model::object::{Object, ObjectId};
 use crate::model::substitution::Substitution;
 
-/// Applies the namespace settings and variables of `owner`, a Kustomization or Application, to `objects`.
-/// An object whose kind has an unknown `scope` keeps the namespace that it has in Git, if any.
+/// Applies the namespace settings and variables of `owner`, a Kustomization or Application, to
+/// `objects`. An object whose kind has an unknown `scope` keeps the namespace that it has in Git,
+/// if any.
 pub fn resolve_namespaces(
     objects: Vec<Object>,
     owner: Option<&Value>,

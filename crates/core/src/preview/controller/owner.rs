@@ -1,4 +1,5 @@
-//! Looks up the owner of a root (its Kustomization or Application) in the cluster, and falls back to Git.
+//! Looks up the owner of a root (its Kustomization or Application) in the cluster, and falls back
+//! to Git.
 //!
 //! An owner that could not be read is reported differently from one that does not exist.
 
@@ -96,7 +97,8 @@ fn unread_finding(id: &ObjectId, error: &RequestError, is_in_git: bool) -> Findi
     read_error_finding("owner-not-read", message, error)
 }
 
-/// Reports an unread object: as a warning if the read failed, and as a note if it was not requested.
+/// Reports an unread object: as a warning if the read failed, and as a note if it was not
+/// requested.
 pub(crate) fn read_error_finding(
     id: &'static str,
     message: String,

@@ -1,5 +1,5 @@
-//! Objects that affect an apply in addition to the Kustomization or Application: the Flux `GitRepository`, the
-//! Argo CD `AppProject`, and `argocd-cm`.
+//! Objects that affect an apply in addition to the Kustomization or Application: the Flux
+//! `GitRepository`, the Argo CD `AppProject`, and `argocd-cm`.
 
 use super::RootController;
 use super::owner::find_live_object;

@@ -65,7 +65,8 @@ impl TargetSelector {
 
     /// Parses an entry of Argo CD's `ignoreDifferences`.
     ///
-    /// Group and kind are globs, and a missing group means the core group. Name and namespace are optional and exact.
+    /// Group and kind are globs, and a missing group means the core group. Name and namespace are
+    /// optional and exact.
     pub(crate) fn from_ignore_differences(entry: &Value) -> Self {
         let text = |name: &str| entry.get(name).and_then(Value::as_str).unwrap_or_default();
         let mut patterns = Vec::new();
@@ -88,7 +89,8 @@ impl TargetSelector {
         Self::Fields(patterns)
     }
 
-    /// Parses an entry of `patches`. Without a `target`, it selects the object that the patch itself names.
+    /// Parses an entry of `patches`. Without a `target`, it selects the object that the patch
+    /// itself names.
     pub(crate) fn from_patch(entry: &Value) -> Self {
         if entry.get("target").is_some() {
             return Self::from_target(entry.get("target"));

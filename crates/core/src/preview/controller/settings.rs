@@ -33,7 +33,8 @@ impl UnmodelledSetting {
         }
     }
 
-    /// Describes a Kustomize option without a target, such as `images` or `namePrefix`, in the field `parent`.
+    /// Describes a Kustomize option without a target, such as `images` or `namePrefix`, in the
+    /// field `parent`.
     pub(crate) fn kustomize_option(parent: &str, option: &str) -> Self {
         Self {
             field: format!("{parent}.{option}"),

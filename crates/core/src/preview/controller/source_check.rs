@@ -1,6 +1,7 @@
 //! Checks that the controller follows the branch that the change is merged into.
 //!
-//! If it follows another branch, a tag, a commit or another repository, the merge has no effect on the cluster.
+//! If it follows another branch, a tag, a commit or another repository, the merge has no effect on
+//! the cluster.
 
 use serde_json::Value;
 
@@ -22,7 +23,8 @@ use crate::suggestion::SuggestedCommand;
 /// How the controller's Git source relates to the target of the merge.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum SourceCheck {
-    /// They match, as far as is known. The finding reports an obstacle, such as a suspended or unread source.
+    /// They match, as far as is known. The finding reports an obstacle, such as a suspended or
+    /// unread source.
     Matches(Option<Finding>),
     OtherRevision(Finding),
     /// The source URL matches no remote. It could still be a mirror of this repository.
@@ -205,7 +207,8 @@ pub(crate) fn discard_unreached_effects(source: &SourceCheck, objects: &mut [Obj
         object.effective.clear();
         object.findings.clear();
         if !may_be_mirror {
-            // The cluster runs another revision, so differences from the base commit are not manual changes.
+            // The cluster runs another revision, so differences from the base commit are not manual
+            // changes.
             object.drift.clear();
             object.unsure.clear();
         }

@@ -1,7 +1,7 @@
 //! The cluster and folders that an owner (a Kustomization or Application) deploys.
 //!
-//! A repository can hold owners with the same name for several clusters. Two owners count as different only if both
-//! specify a setting and the values disagree.
+//! A repository can hold owners with the same name for several clusters. Two owners count as
+//! different only if both specify a setting and the values disagree.
 
 use std::collections::BTreeMap;
 
@@ -45,8 +45,8 @@ impl DeployTarget {
         self.after = after.map(source_folders).unwrap_or_default();
     }
 
-    /// Returns whether two owners certainly deploy to different clusters.
-    /// Names are unique within a cluster, so the same name with different folders also implies two clusters.
+    /// Returns whether two owners certainly deploy to different clusters. Names are unique within a
+    /// cluster, so the same name with different folders also implies two clusters.
     pub(crate) fn is_other_cluster(&self, other: &Self, same_owner_name: bool) -> bool {
         let folders_differ =
             are_disjoint(&self.before, &other.before) || are_disjoint(&self.after, &other.after);
@@ -60,7 +60,8 @@ fn clusters_differ(first: &ClusterSettings, second: &ClusterSettings) -> bool {
         .any(|(name, value)| second.get(name).is_some_and(|second| second != value))
 }
 
-/// Returns whether a `live` owner only shares its name with the one in Git: its folders or target cluster differ.
+/// Returns whether a `live` owner only shares its name with the one in Git: its folders or target
+/// cluster differ.
 pub fn is_different_owner(base: &Value, live: &Value) -> bool {
     are_disjoint(&source_folders(base), &source_folders(live))
         || clusters_differ(&target_cluster(base), &target_cluster(live))
@@ -95,7 +96,8 @@ fn target_cluster(owner: &Value) -> ClusterSettings {
     };
 
     match Object::new(owner.clone()).id.group.as_str() {
-        // Without `kubeConfig`, Flux applies to the cluster that it runs in. Null stands for that cluster.
+        // Without `kubeConfig`, Flux applies to the cluster that it runs in. Null stands for that
+        // cluster.
         FLUX_GROUP if owner.get("spec").is_some() => [(
             "kubeConfig",
             setting("/spec/kubeConfig").unwrap_or_default(),

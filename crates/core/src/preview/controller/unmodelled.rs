@@ -1,6 +1,8 @@
-//! Reports controller settings that leeward does not evaluate, such as patches in a Flux Kustomization.
+//! Reports controller settings that leeward does not evaluate, such as patches in a Flux
+//! Kustomization.
 //!
-//! The outcome is unknown for every object that such a setting may change. In doubt, an object counts as affected.
+//! The outcome is unknown for every object that such a setting may change. In doubt, an object
+//! counts as affected.
 
 use serde_json::Value;
 
@@ -50,7 +52,8 @@ pub(crate) fn settings_affecting(
 
 /// Explains why `RespectIgnoreDifferences=true` may make the sync of this object fail.
 ///
-/// Argo CD patches custom resources using their schema, and fails on a map of objects (observed on 3.2.0).
+/// Argo CD patches custom resources using their schema, and fails on a map of objects (observed on
+/// 3.2.0).
 pub(crate) fn possible_sync_failure(
     id: &ObjectId,
     value: &Value,
@@ -64,7 +67,8 @@ pub(crate) fn possible_sync_failure(
     is_affected.then(|| why.to_owned())
 }
 
-/// Returns whether `value` contains a map from arbitrary keys to objects, such as `spec.backup.storages`.
+/// Returns whether `value` contains a map from arbitrary keys to objects, such as
+/// `spec.backup.storages`.
 fn holds_map_of_objects(value: &Value, node: &SchemaNode) -> bool {
     let Value::Object(fields) = value else {
         return false;

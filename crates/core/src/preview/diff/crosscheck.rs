@@ -169,7 +169,8 @@ impl Crosscheck<'_> {
     }
 }
 
-/// Returns whether part of a removed value is still in `found`. Additional map keys belong to other managers.
+/// Returns whether part of a removed value is still in `found`. Additional map keys belong to other
+/// managers.
 fn any_part_remains(before: &Value, found: &Value) -> bool {
     match (before, found) {
         (Value::Object(before), Value::Object(found)) => before.iter().any(|(key, value)| {
@@ -181,7 +182,8 @@ fn any_part_remains(before: &Value, found: &Value) -> bool {
     }
 }
 
-/// Returns whether `found` contains all of `wanted`. Maps and non-atomic lists may have additional entries.
+/// Returns whether `found` contains all of `wanted`. Maps and non-atomic lists may have additional
+/// entries.
 pub(crate) fn is_subset(wanted: &Value, found: &Value, node: &SchemaNode) -> bool {
     match (wanted, found) {
         (Value::Object(wanted), Value::Object(fields)) => wanted.iter().all(|(key, value)| {

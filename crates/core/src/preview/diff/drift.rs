@@ -1,6 +1,7 @@
 //! Detects drift: differences between the base commit and the live object, typically manual edits.
 //!
-//! Defaults are not drift. Neither are fields added by the GitOps controller, an operator or Kubernetes itself.
+//! Defaults are not drift. Neither are fields added by the GitOps controller, an operator or
+//! Kubernetes itself.
 
 use serde_json::Value;
 
@@ -34,7 +35,8 @@ struct Attribution<'a> {
     controller_name: &'a str,
 }
 
-/// Returns the drift of one object. `before` is the manifest that the controller sent for the base commit.
+/// Returns the drift of one object. `before` is the manifest that the controller sent for the base
+/// commit.
 pub(crate) fn detect_drift(
     id: &ObjectId,
     before: &Value,
@@ -103,10 +105,11 @@ impl Attribution<'_> {
         })
     }
 
-    /// Returns whether a manager is neither the GitOps controller, a Kubernetes component nor other automation.
+    /// Returns whether a manager is neither the GitOps controller, a Kubernetes component nor other
+    /// automation.
     ///
-    /// A manager that writes `status` counts as an operator. One that writes `scale` counts as an autoscaler, for
-    /// `spec.replicas` only. kubectl always counts as manual.
+    /// A manager that writes `status` counts as an operator. One that writes `scale` counts as an
+    /// autoscaler, for `spec.replicas` only. kubectl always counts as manual.
     fn is_manual_editor(self, manager: &FieldManager, path: &FieldPath) -> bool {
         let shows_automation = |other: &FieldManager| {
             let is_automated = match other.subresource.as_str() {
@@ -124,7 +127,8 @@ impl Attribution<'_> {
             && !TABLES.components.contains(&manager.name)
     }
 
-    /// Describes the last write to a field that was not the controller's, such as `kubectl-edit, 2026-11-20`.
+    /// Describes the last write to a field that was not the controller's, such as
+    /// `kubectl-edit, 2026-11-20`.
     fn last_writer(self, path: &FieldPath) -> Option<String> {
         let wrote = |manager: &&FieldManager| {
             manager.name != self.controller_name && manager.fields.touches(path.steps())
@@ -142,7 +146,8 @@ impl Attribution<'_> {
         Some(day.map_or_else(|| last.name.clone(), |day| format!("{}, {day}", last.name)))
     }
 
-    /// Collects manual additions at a `path` that Git lacks. A subtree with only manual edits is one change.
+    /// Collects manual additions at a `path` that Git lacks. A subtree with only manual edits is
+    /// one change.
     fn collect_additions(self, path: &FieldPath, value: &Value, changes: &mut Vec<FieldChange>) {
         let (editors, automated): (Vec<&FieldManager>, Vec<&FieldManager>) = self
             .managers
@@ -153,8 +158,8 @@ impl Attribution<'_> {
             return;
         }
 
-        // If automation also writes into a map, check each entry. An empty map has no entries, so it
-        // is reported itself if an editor owns it.
+        // If automation also writes into a map, check each entry. An empty map has no entries, so
+        // it is reported itself if an editor owns it.
         let is_manual_empty_map = value.as_object().is_some_and(serde_json::Map::is_empty)
             && editors
                 .iter()
@@ -185,7 +190,8 @@ fn classify_without_managers(
     let path = FieldPath::parse(&difference.pointer);
     let is_sent = last.as_ref().is_some_and(|last| path.get(last).is_some());
 
-    // The last-applied annotation lists the controller's fields, and the schema the defaults. The rest is drift.
+    // The last-applied annotation lists the controller's fields, and the schema the defaults. The
+    // rest is drift.
     match last {
         Some(_) if is_sent => {}
         Some(_) if schema.source != SchemaSource::Unknown => drift.changes.push(difference),

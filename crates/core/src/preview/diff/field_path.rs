@@ -1,4 +1,5 @@
-//! Paths to the fields of an object, convertible to JSON pointers (RFC 6901) and to dotted notation.
+//! Paths to the fields of an object, convertible to JSON pointers (RFC 6901) and to dotted
+//! notation.
 
 use serde_json::Value;
 
@@ -54,7 +55,8 @@ impl FieldPath {
         value.pointer(&self.pointer())
     }
 
-    /// Sets the field, creating missing parent maps. Does nothing if a parent is a scalar or a missing list item.
+    /// Sets the field, creating missing parent maps. Does nothing if a parent is a scalar or a
+    /// missing list item.
     pub(crate) fn set(&self, value: &mut Value, new: Value) {
         let target = self.0.iter().try_fold(value, |parent, step| match parent {
             Value::Object(_) | Value::Null => Some(&mut parent[step.as_str()]),

@@ -15,7 +15,8 @@ use crate::preview::FieldChange;
 use crate::preview::identity::is_built_in;
 use crate::preview::schema::SchemaNode;
 
-/// Returns the fields that differ in meaning. For example, the quantities `1Gi` and `1024Mi` are equal.
+/// Returns the fields that differ in meaning. For example, the quantities `1Gi` and `1024Mi` are
+/// equal.
 pub(crate) fn differences(before: &Value, after: &Value, node: &SchemaNode) -> Vec<FieldChange> {
     let mut changes = Vec::new();
     compare(
@@ -108,7 +109,8 @@ pub(crate) fn change_at(
     }
 }
 
-/// Strips an object down to its type, name and namespace. Creations and deletions are compared with this.
+/// Strips an object down to its type, name and namespace. Creations and deletions are compared with
+/// this.
 pub(crate) fn identity_only(value: &Value) -> Value {
     let metadata =
         json!({"name": value["metadata"]["name"], "namespace": value["metadata"]["namespace"]});

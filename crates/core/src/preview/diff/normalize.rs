@@ -9,7 +9,8 @@ use crate::redact::is_secret;
 /// The annotation in which a client-side apply stores its manifest.
 pub(crate) const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
-/// Returns a copy without generated fields such as `status`, and with a Secret's `stringData` folded into `data`.
+/// Returns a copy without generated fields such as `status`, and with a Secret's `stringData`
+/// folded into `data`.
 pub(crate) fn normalized(value: &Value) -> Value {
     let mut value = value.clone();
     for (pointer, generated) in &TABLES.generated {

@@ -1,4 +1,5 @@
-//! Compares Git with Flux's inventory, the list of applied objects in the status of a Kustomization.
+//! Compares Git with Flux's inventory, the list of applied objects in the status of a
+//! Kustomization.
 //!
 //! Flux can prune an object in its inventory even if neither of the compared commits contains it.
 
@@ -9,7 +10,8 @@ use crate::model::object::{ObjectId, UnversionedKey};
 use crate::preview::controller::unmodelled;
 use crate::preview::{RootChange, RootController};
 
-/// Returns the inventory entries that are in neither commit, or nothing if the inventory is not comparable with Git.
+/// Returns the inventory entries that are in neither commit, or nothing if the inventory is not
+/// comparable with Git.
 pub(crate) fn stale_objects<'a>(
     in_git: &'a [ObjectId],
     root_change: &RootChange,
@@ -52,7 +54,8 @@ fn incomparable_reason(
     }
 }
 
-/// Notes that Flux may prune objects that the preview omits, because the inventory is not comparable with Git.
+/// Notes that Flux may prune objects that the preview omits, because the inventory is not
+/// comparable with Git.
 pub(crate) fn omitted_objects_finding(
     in_git: &[ObjectId],
     root_change: &RootChange,

@@ -1,7 +1,8 @@
 //! Predicts how Flux changes an object.
 //!
-//! Flux takes over the fields that kubectl wrote, and then forces a server-side apply as `kustomize-controller`.
-//! It skips objects that are excluded by a label or annotation, and those in which it detects no change.
+//! Flux takes over the fields that kubectl wrote, and then forces a server-side apply as
+//! `kustomize-controller`. It skips objects that are excluded by a label or annotation, and those
+//! in which it detects no change.
 
 pub(super) mod inventory;
 pub(super) mod settings;
@@ -29,7 +30,8 @@ const REMOVED_ANNOTATIONS: [&str; 3] = [
     "fluxcd.io/sync-checksum",
 ];
 
-/// Returns whether the label or annotation `kustomize.toolkit.fluxcd.io/<name>` is `wanted`, ignoring case.
+/// Returns whether the label or annotation `kustomize.toolkit.fluxcd.io/<name>` is `wanted`,
+/// ignoring case.
 pub(crate) fn has_policy(value: &Value, name: &str, wanted: &str) -> bool {
     let key = format!("{FLUX_GROUP}/{name}");
     let matches = |text: Option<&str>| text.is_some_and(|text| text.eq_ignore_ascii_case(wanted));
@@ -138,7 +140,8 @@ fn remove_annotations(live: &mut Value) -> bool {
     annotations.len() != before
 }
 
-/// Returns whether Flux detects a change. Within `metadata`, it only compares labels and annotations.
+/// Returns whether Flux detects a change. Within `metadata`, it only compares labels and
+/// annotations.
 fn detects_change(input: &ApplyInput<'_>, predicted: &Value) -> bool {
     let is_compared = |pointer: &str| {
         let is_label_or_annotation =

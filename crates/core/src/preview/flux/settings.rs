@@ -1,6 +1,7 @@
 //! Reads the settings that affect an apply from a Flux `Kustomization`.
 //!
-//! Settings that can change objects but that leeward does not evaluate are listed in `not_modelled`.
+//! Settings that can change objects but that leeward does not evaluate are listed in
+//! `not_modelled`.
 
 use std::collections::BTreeMap;
 
@@ -45,7 +46,8 @@ pub(crate) struct FluxSettings {
     pub(crate) decryption: Option<String>,
     /// `spec.path`, without the dots and slashes around it.
     pub(crate) path: Option<String>,
-    /// The objects that Flux has applied. `None` if `status.inventory` is missing or cannot be parsed.
+    /// The objects that Flux has applied. `None` if `status.inventory` is missing or cannot be
+    /// parsed.
     pub(crate) inventory: Option<Vec<ObjectId>>,
     /// `spec.sourceRef`.
     pub(crate) source: Option<ObjectId>,

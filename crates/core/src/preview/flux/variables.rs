@@ -1,6 +1,7 @@
 //! Flux variables that cannot be substituted, and their effect on a preview.
 //!
-//! Flux substitutes variables in all objects before it applies any, so one error blocks the whole root.
+//! Flux substitutes variables in all objects before it applies any, so one error blocks the whole
+//! root.
 
 use crate::model::finding::Finding;
 use crate::model::live::{ErrorReason, RequestError};
@@ -21,9 +22,11 @@ impl RootPreview {
     }
 }
 
-/// Returns warnings about variables that fail the build or may fail it, and marks the affected objects as unknown.
+/// Returns warnings about variables that fail the build or may fail it, and marks the affected
+/// objects as unknown.
 ///
-/// Predicted changes and deletions stay visible: Flux before 2.9 applies them despite an unset variable.
+/// Predicted changes and deletions stay visible: Flux before 2.9 applies them despite an unset
+/// variable.
 pub(crate) fn check_variables(
     substitution: &Substitution,
     pairs: &[ManifestPair<'_>],
@@ -67,7 +70,8 @@ fn check_name(name: &str) -> Option<Finding> {
     Some(Finding::warn(INVALID_ID, message).hint("spec.postBuild.substitute"))
 }
 
-/// Reports the first unset variable of an object, or else the first unknown one that the change introduces.
+/// Reports the first unset variable of an object, or else the first unknown one that the change
+/// introduces.
 fn check_object(substitution: &Substitution, pair: ManifestPair<'_>) -> Option<Finding> {
     let mut after = pair.after?.clone();
     let unresolved = substitution.apply(&mut after);

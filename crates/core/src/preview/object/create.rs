@@ -66,7 +66,8 @@ pub(crate) fn preview_creation(
     );
 }
 
-/// Reports a missing namespace or kind: as a note if the root creates it, and otherwise as a warning.
+/// Reports a missing namespace or kind: as a note if the root creates it, and otherwise as a
+/// warning.
 fn check_prerequisites(
     id: &ObjectId,
     absence: Absence,

@@ -1,9 +1,10 @@
-//! Previews one object: decides whether it is created, updated, moved or pruned, and computes its differences.
+//! Previews one object: decides whether it is created, updated, moved or pruned, and computes its
+//! differences.
 //!
 //! An object that was not read is reported as unknown, never as unchanged.
 //!
-//! A root is a folder that a controller deploys. The differences are *intended* (base commit to head
-//! commit), *drift* (base commit to live object) and *effective* (what the apply changes).
+//! A root is a folder that a controller deploys. The differences are *intended* (base commit to
+//! head commit), *drift* (base commit to live object) and *effective* (what the apply changes).
 
 pub(super) mod create;
 pub(super) mod moved;
@@ -110,7 +111,8 @@ impl ObjectPreviewer<'_> {
         }
     }
 
-    /// Returns the result of reading the object. Without `--secrets`, a Secret counts as unread even if it is available.
+    /// Returns the result of reading the object. Without `--secrets`, a Secret counts as unread
+    /// even if it is available.
     fn reading(&self) -> Result<&ReadResult, RequestError> {
         let id = self.pair.id;
         if id.is_secret() && self.context.options.secrets == SecretReading::NotRead {
@@ -135,7 +137,8 @@ impl ObjectPreviewer<'_> {
         }
     }
 
-    /// Explains which controller settings make the outcome for this object unpredictable, if any do.
+    /// Explains which controller settings make the outcome for this object unpredictable, if any
+    /// do.
     fn unmodelled_reason(&self) -> Option<String> {
         let value = self.pair.after.or(self.pair.before)?;
         let id = self.pair.id;
@@ -156,7 +159,8 @@ impl ObjectPreviewer<'_> {
     fn preview_existing(&self, live: &Value, preview: &mut ObjectPreview) {
         let controller = self.context.controller;
         let id = self.pair.id;
-        // The API server applies defaults on every read, but an object loaded from a file may lack them.
+        // The API server applies defaults on every read, but an object loaded from a file may lack
+        // them.
         let mut defaulted = live.clone();
         builtin::apply_defaults(id, &self.schema, &mut defaulted);
         let live = &defaulted;

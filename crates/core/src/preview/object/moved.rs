@@ -1,7 +1,7 @@
 //! Previews an object that moves from one root (deployed folder) to another in the same change.
 //!
-//! The controller of the old root may prune the object before the controller of the new root adopts it.
-//! If nothing fixes the order of the two, the outcome is reported as unknown.
+//! The controller of the old root may prune the object before the controller of the new root adopts
+//! it. If nothing fixes the order of the two, the outcome is reported as unknown.
 
 use serde_json::Value;
 
@@ -127,7 +127,8 @@ enum HandoverOrder {
 
 /// Returns `None` if nothing fixes the order of the two controllers.
 fn handover_order(old: &RootController, new: &RootController) -> Option<HandoverOrder> {
-    // Flux and Argo CD keep each other's tracking metadata, so the old controller prunes the object in any case.
+    // Flux and Argo CD keep each other's tracking metadata, so the old controller prunes the object
+    // in any case.
     if old.method.is_flux() != new.method.is_flux() {
         return Some(HandoverOrder::Pruned);
     }
@@ -150,7 +151,8 @@ fn handover_order(old: &RootController, new: &RootController) -> Option<Handover
     }
 }
 
-/// Returns whether Flux applies `dependent` only after `dependency` has applied the same revision of the same source.
+/// Returns whether Flux applies `dependent` only after `dependency` has applied the same revision
+/// of the same source.
 fn depends_on(dependent: &RootController, dependency: &RootController) -> bool {
     let is_listed = dependency
         .flux
@@ -183,7 +185,8 @@ pub(crate) fn preview_recreation(
     preview.effective = differences(&identity_only(&value), &normalized(&value), &schema.root);
 }
 
-/// Reports the move, as a warning if the object may be deleted. `direction` is the start of the message.
+/// Reports the move, as a warning if the object may be deleted. `direction` is the start of the
+/// message.
 pub(crate) fn finding(direction: &str, root: &RepoPath, handover: &PruneOutcome) -> Finding {
     let message = |why: &str| format!("{direction}`{root}`: {why}");
     match handover {

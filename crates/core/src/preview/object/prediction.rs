@@ -1,4 +1,5 @@
-//! The input and result of predicting one apply, and the steps that Flux and Argo CD have in common.
+//! The input and result of predicting one apply, and the steps that Flux and Argo CD have in
+//! common.
 
 use serde_json::Value;
 
@@ -14,7 +15,8 @@ use crate::preview::identity::is_built_in;
 use crate::preview::schema::KindSchema;
 use crate::preview::{FieldChange, UnsureField, argocd, flux};
 
-/// An object that exists both in the cluster and in Git, with everything needed to predict its apply.
+/// An object that exists both in the cluster and in Git, with everything needed to predict its
+/// apply.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ApplyInput<'a> {
     pub(crate) id: &'a ObjectId,
@@ -32,8 +34,9 @@ pub(crate) struct ApplyInput<'a> {
 pub(crate) struct Prediction {
     /// The object after the apply.
     pub(crate) value: Value,
-    /// The expected response to a server-side dry run, which takes over no field managers and so can differ from `value`.
-    /// `None` if a dry run is not comparable with the controller's request.
+    /// The expected response to a server-side dry run, which takes over no field managers and so
+    /// can differ from `value`. `None` if a dry run is not comparable with the controller's
+    /// request.
     pub(crate) dry_run: Option<Value>,
     /// Fields whose outcome is unknown.
     pub(crate) unsure: Vec<UnsureField>,
@@ -84,7 +87,8 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
     }
 }
 
-/// Predicts an apply without `managedFields`, assuming that the controller owns the fields of the base commit.
+/// Predicts an apply without `managedFields`, assuming that the controller owns the fields of the
+/// base commit.
 pub(crate) fn predict_without_managers(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
     let owned = input
         .before

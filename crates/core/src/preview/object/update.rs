@@ -1,7 +1,8 @@
 //! Previews an update: the object exists in the cluster, and is in Git after the merge.
 //!
-//! The predicted result is checked against the API server's dry run, if there is one, and against the change in Git.
-//! Changes in Git are *intended*, and predicted changes to the live object are *effective*.
+//! The predicted result is checked against the API server's dry run, if there is one, and against
+//! the change in Git. Changes in Git are *intended*, and predicted changes to the live object are
+//! *effective*.
 
 use serde_json::Value;
 
@@ -43,7 +44,8 @@ pub(crate) fn preview_update(
     preview.unsure.dedup();
 }
 
-/// Sets the effective changes and the action, and warns where they differ from the intended changes.
+/// Sets the effective changes and the action, and warns where they differ from the intended
+/// changes.
 fn record_changes(
     input: &ApplyInput<'_>,
     prediction: Prediction,
@@ -116,7 +118,8 @@ fn find_refusal(
     let immutable =
         immutable::changed_fields(input.id, input.live, &prediction.value, input.schema);
     if prediction.skip_reason.is_some() {
-        // The schema check and the dry run cover the whole manifest, but the controller does not send all of it.
+        // The schema check and the dry run cover the whole manifest, but the controller does not
+        // send all of it.
         return ApplyRefusal::first_reason(&[], &immutable, &prediction.nulls, None);
     }
 
@@ -139,8 +142,8 @@ fn find_refusal(
 
 /// Marks the removal of a scalar field as unsure, unless a dry run confirms it.
 ///
-/// Built-in kinds have defaults that their schema does not list, so the API server may put the field back.
-/// If the object is recreated, the same holds for maps and lists.
+/// Built-in kinds have defaults that their schema does not list, so the API server may put the
+/// field back. If the object is recreated, the same holds for maps and lists.
 fn mark_possible_defaults(
     schema: &KindSchema,
     dry_run_result: Option<&Value>,
@@ -199,7 +202,8 @@ fn mark_delayed_defaults(input: &ApplyInput<'_>, preview: &mut ObjectPreview) {
     );
 }
 
-/// Moves the matching changes from `effective` to `unsure`. Records `error` if that leaves no certain change.
+/// Moves the matching changes from `effective` to `unsure`. Records `error` if that leaves no
+/// certain change.
 fn mark_unsure(
     preview: &mut ObjectPreview,
     is_unsure: impl Fn(&FieldChange) -> bool,

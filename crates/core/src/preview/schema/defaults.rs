@@ -1,4 +1,5 @@
-//! Applies a schema to a custom resource as the API server does: sets defaults, drops nulls and finds unknown fields.
+//! Applies a schema to a custom resource as the API server does: sets defaults, drops nulls and
+//! finds unknown fields.
 
 use serde_json::Value;
 
@@ -43,7 +44,8 @@ pub(super) fn remove_nulls(value: &mut Value, node: &SchemaNode) {
     for_each_child(value, node, &remove_nulls);
 }
 
-/// Collects the paths of fields that the schema neither declares nor preserves. List items appear as `[]`.
+/// Collects the paths of fields that the schema neither declares nor preserves. List items appear
+/// as `[]`.
 pub(super) fn collect_undeclared(
     value: &Value,
     node: &SchemaNode,

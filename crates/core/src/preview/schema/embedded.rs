@@ -1,6 +1,7 @@
 //! OpenAPI documents embedded in leeward, for use when the cluster's own were not read.
 //!
-//! They cover common Kubernetes kinds and the Percona operator's. `tables/SOURCE.md` explains how they are generated.
+//! They cover common Kubernetes kinds and the Percona operator's. `tables/SOURCE.md` explains how
+//! they are generated.
 
 use std::sync::LazyLock;
 

@@ -11,8 +11,9 @@ use super::node::{SchemaNode, ValueType};
 impl SchemaNode {
     /// Returns whether two values mean the same to the API server.
     ///
-    /// Quantities are compared numerically (`1Gi` equals `1024Mi`), `1` equals `1.0`, and a null field equals a missing one
-    /// unless it is nullable. List order matters, even in sets. Except in a quantity, `"80"` differs from `80`.
+    /// Quantities are compared numerically (`1Gi` equals `1024Mi`), `1` equals `1.0`, and a null
+    /// field equals a missing one unless it is nullable. List order matters, even in sets. Except
+    /// in a quantity, `"80"` differs from `80`.
     pub fn are_equivalent(&self, first: &Value, second: &Value) -> bool {
         first == second || normalize(first, Some(self)) == normalize(second, Some(self))
     }

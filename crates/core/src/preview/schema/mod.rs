@@ -1,7 +1,8 @@
 //! The schema of a Kubernetes kind: field types, defaults, and merge strategies for lists and maps.
 //!
-//! A schema comes from the cluster's OpenAPI document, from a CRD, or from a document embedded in leeward. Nothing is
-//! guessed from field names. Without a schema, lists are atomic, maps merge by key, and there are no defaults.
+//! A schema comes from the cluster's OpenAPI document, from a CRD, or from a document embedded in
+//! leeward. Nothing is guessed from field names. Without a schema, lists are atomic, maps merge by
+//! key, and there are no defaults.
 
 mod defaults;
 mod embedded;
@@ -96,7 +97,8 @@ impl KindSchema {
         })
     }
 
-    /// Returns the embedded schema of a common Kubernetes kind, or of a Percona kind at the given `operator` version.
+    /// Returns the embedded schema of a common Kubernetes kind, or of a Percona kind at the given
+    /// `operator` version.
     pub fn embedded(id: &ObjectId, operator: Option<&str>) -> Option<Self> {
         let (root, title) = embedded::find_schema(id, operator)?;
         Some(Self {
@@ -112,7 +114,8 @@ impl KindSchema {
         defaults::remove_nulls(value, &self.root);
     }
 
-    /// Returns the paths of fields that the schema neither declares nor preserves, such as `spec.list[].name`.
+    /// Returns the paths of fields that the schema neither declares nor preserves, such as
+    /// `spec.list[].name`.
     pub fn undeclared_fields(&self, value: &Value) -> Vec<String> {
         let mut found = Vec::new();
         defaults::collect_undeclared(value, &self.root, "", &mut found);

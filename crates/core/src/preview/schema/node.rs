@@ -1,4 +1,5 @@
-//! The nodes of a parsed schema. They hold types, defaults and merge strategies, but no descriptions or validation rules.
+//! The nodes of a parsed schema. They hold types, defaults and merge strategies, but no
+//! descriptions or validation rules.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
@@ -55,7 +56,8 @@ pub struct SchemaNode {
     pub default: Option<Value>,
     /// How a server-side apply merges the list.
     pub server_merge: ListMerge,
-    /// How a client-side apply (a strategic merge patch) merges the list. Only built-in kinds specify this.
+    /// How a client-side apply (a strategic merge patch) merges the list. Only built-in kinds
+    /// specify this.
     pub client_merge: ListMerge,
     pub nullable: bool,
 }

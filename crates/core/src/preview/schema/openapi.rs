@@ -1,7 +1,7 @@
 //! Parses an OpenAPI v3 document, or the schema of a CRD, into a tree of schema nodes.
 //!
-//! Only the references that API servers emit are resolved: `$ref`, and `allOf` around a single `$ref`.
-//! A schema that cannot be understood allows any value.
+//! Only the references that API servers emit are resolved: `$ref`, and `allOf` around a single
+//! `$ref`. A schema that cannot be understood allows any value.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -135,8 +135,9 @@ impl<'a> SchemaParser<'a> {
         };
 
         self.in_progress.push(name);
-        // An API server only refers to Go types, which have dotted names (`io.k8s.api.…`). leeward's
-        // embedded documents also refer to parts of custom resources, by names without a dot.
+        // An API server only refers to Go types, which have dotted names (`io.k8s.api.…`).
+        // leeward's embedded documents also refer to parts of custom resources, by names without a
+        // dot.
         let origin = if name.contains('.') {
             DefinitionOrigin::Compiled
         } else {

@@ -1,4 +1,5 @@
-//! Property tests: defaulting is idempotent, and semantic equality is an equivalence relation that defaulting preserves.
+//! Property tests: defaulting is idempotent, and semantic equality is an equivalence relation that
+//! defaulting preserves.
 
 use proptest::prelude::*;
 use proptest::sample::select;

@@ -1,7 +1,8 @@
 //! Redacts log lines by pattern, when the secret values are not known.
 //!
-//! The patterns cover values after sensitive names, request signatures, credentials in URLs, and arguments of clients.
-//! Messages that say a secret is missing are kept, because they help with the diagnosis.
+//! The patterns cover values after sensitive names, request signatures, credentials in URLs, and
+//! arguments of clients. Messages that say a secret is missing are kept, because they help with the
+//! diagnosis.
 
 mod multiline;
 mod rule;
@@ -44,7 +45,8 @@ static RULE_SET: LazyLock<bytes::RegexSet> = LazyLock::new(|| {
         .build();
     set.expect("the rules are constants that the tests compile")
 });
-/// The individual rules, compiled on first use. They only need ASCII mode, which is many times faster than Unicode.
+/// The individual rules, compiled on first use. They only need ASCII mode, which is many times
+/// faster than Unicode.
 static COMPILED_RULES: LazyLock<Vec<OnceLock<bytes::Regex>>> =
     LazyLock::new(|| RULES.iter().map(|_| OnceLock::new()).collect());
 /// Error messages that follow the name of an unset variable.
@@ -268,7 +270,8 @@ fn is_object(value: &str) -> bool {
         .is_some_and(|rest| rest.trim_start_matches('\\').starts_with('"'))
 }
 
-/// Returns whether the word after `secret:` continues a sentence: `failed to get secret: secrets "x" not found`.
+/// Returns whether the word after `secret:` continues a sentence:
+/// `failed to get secret: secrets "x" not found`.
 fn is_prose(line: &str, matched: &Range<usize>, range: &Range<usize>) -> bool {
     let name = line[matched.start..matched.end].trim_end();
     let follows_word_secret = name.to_ascii_lowercase().trim_start_matches(['_', '-']) == "secret:"
@@ -280,7 +283,8 @@ fn is_prose(line: &str, matched: &Range<usize>, range: &Range<usize>) -> bool {
         && line[range.clone()].chars().all(|c| c.is_ascii_alphabetic())
 }
 
-/// Returns whether a word looks like a base64-encoded key. A word with many slashes is more likely a path.
+/// Returns whether a word looks like a base64-encoded key. A word with many slashes is more likely
+/// a path.
 fn looks_like_encoded_key(word: &str) -> bool {
     let body = word.trim_end_matches('=');
     let is_base64 = body

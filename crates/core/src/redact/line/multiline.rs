@@ -1,6 +1,8 @@
-//! Redacts secrets that span lines: private keys, YAML block scalars, quoted values, and a `value:` below its `name:`.
+//! Redacts secrets that span lines: private keys, YAML block scalars, quoted values, and a `value:`
+//! below its `name:`.
 //!
-//! A small state machine carries the context from line to line, so memory use does not depend on the size of the log.
+//! A small state machine carries the context from line to line, so memory use does not depend on
+//! the size of the log.
 
 use std::sync::LazyLock;
 
@@ -128,7 +130,8 @@ impl MultilineRedactor {
             processed_to = offset;
         }
 
-        // A variable name or an open quote only affects the next line, so only the last line matters.
+        // A variable name or an open quote only affects the next line, so only the last line
+        // matters.
         if processed_to < lines.len() {
             self.advance(&decode_log_line(last_line(&lines[processed_to..])));
         }
@@ -158,7 +161,8 @@ fn last_line(lines: &[u8]) -> &[u8] {
     &whole[memrchr(b'\n', whole).map_or(0, |end| end + 1)..]
 }
 
-/// Returns the quote character if the line ends inside a quoted secret, as in a shell trace of a multi-line value.
+/// Returns the quote character if the line ends inside a quoted secret, as in a shell trace of a
+/// multi-line value.
 fn unclosed_quote(line: &str) -> Option<char> {
     if !line.contains("='") && !line.contains("=$'") && !line.contains("=\"") {
         return None;

@@ -1,10 +1,11 @@
 //! The patterns that indicate a secret in a log line.
 //!
-//! Each rule is a regular expression, and a [`SecretExtent`] that says which text to redact when it matches.
-//! To cover a new format, add a rule or extend `SENSITIVE_NAMES`.
+//! Each rule is a regular expression, and a [`SecretExtent`] that says which text to redact when it
+//! matches. To cover a new format, add a rule or extend `SENSITIVE_NAMES`.
 //!
-//! Logs often quote JSON or URLs, so several fragments recur: `\\*["']` is a quote behind any number
-//! of backslashes, `%(?:25)*3d` is `=` URL-encoded once or more, and `\\+u003d` is its JSON escape.
+//! Logs often quote JSON or URLs, so several fragments recur: `\\*["']` is a quote behind any
+//! number of backslashes, `%(?:25)*3d` is `=` URL-encoded once or more, and `\\+u003d` is its JSON
+//! escape.
 
 use std::sync::LazyLock;
 
@@ -17,7 +18,8 @@ pub(super) enum SecretExtent {
     ValueUnlessProse,
     /// A value, if it looks machine-generated.
     Generated,
-    /// The value of `-p`, if it follows a database client. Other programs use that option for a port or a prefix.
+    /// The value of `-p`, if it follows a database client. Other programs use that option for a
+    /// port or a prefix.
     ClientPassword,
     /// A value of the form `user:password`.
     UserAndPassword,
@@ -110,7 +112,8 @@ fn name_rules() -> Vec<(String, SecretExtent)> {
             ),
             SecretExtent::Value,
         ),
-        // <SecretAccessKey>value, also when escaped. The signed strings in an S3 error contain the access key too.
+        // <SecretAccessKey>value, also when escaped. The signed strings in an S3 error contain the
+        // access key too.
         (
             format!(
                 r"(?i)(?:<|&lt;|\\+u003c)(?:[\w.-]+:)?[\w.-]*(?:{SENSITIVE_NAMES}|SignatureProvided|StringToSign|StringToSignBytes|CanonicalRequest|CanonicalRequestBytes)(?:\s[^<>]*)?(?:>|&gt;|\\+u003e)"
@@ -126,10 +129,12 @@ pub(super) const VARIABLE_KEYWORDS: &str = "(?:key|secret|token|pass|pwd|credent
 /// Returns the rules for programs that take credentials as arguments.
 fn program_rules() -> Vec<(String, SecretExtent)> {
     vec![
-        // CREATE USER … IDENTIFIED BY 'value', IDENTIFIED WITH plugin AS 'value', SET PASSWORD FOR x = 'value'.
+        // CREATE USER … IDENTIFIED BY 'value', IDENTIFIED WITH plugin AS 'value', SET PASSWORD FOR
+        // x = 'value'.
         (r"(?i)\bidentified\s+(?:with\s+\S+\s+)?(?:by|as)\s+(?:password\s+)?".to_owned(), SecretExtent::Value),
         (r"(?i)\bset\s+password\s+for\s+\S+\s*(?:=|to)\s*".to_owned(), SecretExtent::Value),
-        // mc alias set NAME URL KEY SECRET, mc config host add NAME URL KEY SECRET, mc admin user add NAME KEY SECRET.
+        // mc alias set NAME URL KEY SECRET, mc config host add NAME URL KEY SECRET, mc admin user
+        // add NAME KEY SECRET.
         (
             format!(r#"(?i)\b(?:alias{GAP}set|hosts?{GAP}add){GAP}[^\s"',]+{GAP}[^\s"',]+://[^\s"',]+{GAP}"#),
             SecretExtent::TwoArguments,

@@ -1,4 +1,5 @@
-//! Tests that secrets in log lines are redacted, and that error messages about credentials are kept.
+//! Tests that secrets in log lines are redacted, and that error messages about credentials are
+//! kept.
 
 use proptest::prelude::*;
 
@@ -80,7 +81,8 @@ fn leaves_sentences_about_keys_as_they_are() {
 proptest! {
     #[test]
     fn redacts_generated_passwords_after_a_sensitive_name(
-        // The alphabet of the operator's password generator, which has no quotes, backslash or slash.
+        // The alphabet of the operator's password generator, which has no quotes, backslash or
+        // slash.
         password in r"[A-Za-z0-9!#$%&()*+,.:;<=>?@^_{|}~\[\]-]{8,24}",
         before in prop::sample::select(&["MYSQL_PWD=", "--password=", "xtrabackup_password = ", "root_password: ", "password='"][..]),
     ) {

@@ -1,4 +1,5 @@
-//! Finds the userinfo (`user:password@`) of URLs, even if the password has characters that should have been escaped.
+//! Finds the userinfo (`user:password@`) of URLs, even if the password has characters that should
+//! have been escaped.
 //!
 //! If a URL has several `@`, the userinfo is taken to end at the last one.
 
@@ -23,8 +24,9 @@ pub(super) fn find_userinfo(line: &str, found: &mut Vec<Range<usize>>) {
 
 /// Returns the offset of the `@` that ends the userinfo, given the text after `://`.
 ///
-/// A password can contain slashes and quotes, and a path can contain `@`. The URL therefore counts as having userinfo
-/// if the part before the first slash contains `@` or is not a plausible `host:port`.
+/// A password can contain slashes and quotes, and a path can contain `@`. The URL therefore counts
+/// as having userinfo if the part before the first slash contains `@` or is not a plausible
+/// `host:port`.
 fn userinfo_end(after_scheme: &str) -> Option<usize> {
     // `word` reaches to the next whitespace. `url` also stops at a quote or at the next URL, which
     // is too early if that character belongs to a password.
@@ -47,7 +49,8 @@ fn userinfo_end(after_scheme: &str) -> Option<usize> {
         return url.rfind('@');
     }
 
-    // The authority may list several hosts. A "port" that is not a number is the start of a password.
+    // The authority may list several hosts. A "port" that is not a number is the start of a
+    // password.
     let has_path = authority.len() < url.len();
     let is_port =
         |port: &str| port.chars().all(|c| c.is_ascii_digit()) && !(port.is_empty() && has_path);
@@ -64,7 +67,8 @@ fn userinfo_end(after_scheme: &str) -> Option<usize> {
     has_userinfo.then_some(end)
 }
 
-/// Returns whether a text starts with `host:port` or a dotted host name, as opposed to a version such as `v1`.
+/// Returns whether a text starts with `host:port` or a dotted host name, as opposed to a version
+/// such as `v1`.
 fn starts_with_host(text: &str) -> bool {
     let host = text
         .split(['/', '?', '#', '"', '\''])

@@ -1,8 +1,10 @@
-//! Finds the end of a secret value in a log line. The value may be unquoted, quoted, or quoted and escaped repeatedly.
+//! Finds the end of a secret value in a log line. The value may be unquoted, quoted, or quoted and
+//! escaped repeatedly.
 //!
 //! A value with an unclosed quote extends to the end of the line.
 
-/// A quote ends an unquoted value only if one of these bytes follows. Otherwise the quote is part of the value.
+/// A quote ends an unquoted value only if one of these bytes follows. Otherwise the quote is part
+/// of the value.
 const AFTER_QUOTE: &[u8] = b" \t\r,;:}])>&|\\\"'`";
 
 /// Returns the end of the value that starts at `offset`, including its closing quote.
@@ -29,10 +31,11 @@ fn count_backslashes(bytes: &[u8], offset: usize) -> usize {
         .count()
 }
 
-/// Returns the end of a quoted value. `from` is just after the opening quote, which had `escapes` backslashes.
+/// Returns the end of a quoted value. `from` is just after the opening quote, which had `escapes`
+/// backslashes.
 ///
-/// Each round of escaping turns n backslashes before a quote into 2n + 1, so a quote inside the value has more of them
-/// than the closing quote.
+/// Each round of escaping turns n backslashes before a quote into 2n + 1, so a quote inside the
+/// value has more of them than the closing quote.
 fn quoted_end(bytes: &[u8], from: usize, quote: u8, escapes: usize) -> usize {
     let mut offset = from;
     let mut backslashes = 0;
@@ -73,7 +76,8 @@ fn quote_escape_length(after: &[u8], quote: u8, is_value_empty: bool) -> Option<
     }
 }
 
-/// Returns the end of an unquoted value: the next whitespace, or the closing quote of a string that encloses it.
+/// Returns the end of an unquoted value: the next whitespace, or the closing quote of a string that
+/// encloses it.
 fn unquoted_end(text: &str, from: usize) -> usize {
     let bytes = text.as_bytes();
     for (index, c) in text[from..].char_indices() {

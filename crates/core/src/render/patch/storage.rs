@@ -1,6 +1,7 @@
 //! Converts a storage into the context that `backup-patch.yaml.j2` expects.
 //!
-//! Known fields are passed by name and the others as a list. A field that the template would drop is refused.
+//! Known fields are passed by name and the others as a list. A field that the template would drop
+//! is refused.
 
 use serde_json::{Map, Value, json};
 

@@ -1,7 +1,8 @@
 //! Turns the difference between the old and the new value of a document into edits of its text.
 //!
-//! Both values are walked together with the outline of the text, so only the entries that differ are touched.
-//! The functions return `None` if an entry cannot be located, or if replacing it would lose a comment.
+//! Both values are walked together with the outline of the text, so only the entries that differ
+//! are touched. The functions return `None` if an entry cannot be located, or if replacing it would
+//! lose a comment.
 
 use std::collections::BTreeMap;
 
@@ -14,14 +15,16 @@ use super::write::{
     Indentation, format_block_entry, format_flow_entry, format_scalar, has_entries,
 };
 
-/// If a mapping loses the key `from` and gains `to`, the new field takes the position and comments of the old one.
+/// If a mapping loses the key `from` and gains `to`, the new field takes the position and comments
+/// of the old one.
 #[derive(Debug, Clone, Copy)]
 pub struct KeyRename {
     pub from: &'static str,
     pub to: &'static str,
 }
 
-/// Edits `text`, a document with the value `old`, to have the value `new`. The caller must check the result.
+/// Edits `text`, a document with the value `old`, to have the value `new`. The caller must check
+/// the result.
 pub(super) fn edit_document(
     text: &str,
     old: &Value,
@@ -122,8 +125,8 @@ impl DiffWriter<'_> {
         format: EntryFormat,
     ) -> Option<EntryChanges<'v>> {
         let mut changes = EntryChanges::default();
-        // `pending` starts with all new and changed fields. The loop takes out those that it writes over
-        // an existing entry, and the rest are appended.
+        // `pending` starts with all new and changed fields. The loop takes out those that it writes
+        // over an existing entry, and the rest are appended.
         let changed_fields = new
             .iter()
             .filter(|(key, value)| old.get(*key) != Some(value));
@@ -165,9 +168,9 @@ impl DiffWriter<'_> {
 
     /// Updates the items that stay in a list, and returns those to remove and to append.
     ///
-    /// Items are matched by position. A list that shrinks loses the items just before its unchanged tail.
-    /// For example, from `[a, b, c, d]` to `[x, d]`, the tail is `d`: `a` becomes `x`, and `b` and `c`
-    /// are removed.
+    /// Items are matched by position. A list that shrinks loses the items just before its unchanged
+    /// tail. For example, from `[a, b, c, d]` to `[x, d]`, the tail is `d`: `a` becomes `x`, and
+    /// `b` and `c` are removed.
     fn update_items<'v>(
         &mut self,
         entries: &[EntrySpan],
@@ -204,7 +207,8 @@ impl DiffWriter<'_> {
         Some(changes)
     }
 
-    /// Edits inside the value if it stays a mapping or stays a list, and replaces the value otherwise.
+    /// Edits inside the value if it stays a mapping or stays a list, and replaces the value
+    /// otherwise.
     fn update_entry(
         &mut self,
         entry: &EntrySpan,
@@ -238,7 +242,8 @@ impl DiffWriter<'_> {
         self.update_collection(&children, old, new, indentation)
     }
 
-    /// Replaces the value of an entry. Where possible, the key and the spacing stay as they are written.
+    /// Replaces the value of an entry. Where possible, the key and the spacing stay as they are
+    /// written.
     fn replace_value(
         &mut self,
         entry: &EntrySpan,
@@ -259,7 +264,8 @@ impl DiffWriter<'_> {
         Some(())
     }
 
-    /// Replaces the key and the value of an entry. A comment after the old value ends up on the first new line.
+    /// Replaces the key and the value of an entry. A comment after the old value ends up on the
+    /// first new line.
     fn replace_entry(
         &mut self,
         entry: &EntrySpan,

@@ -47,7 +47,8 @@ pub(super) struct TextEditor<'a> {
 }
 
 impl TextEditor<'_> {
-    /// Returns the edited text. Insertions at the same offset keep their order, and deletions may overlap.
+    /// Returns the edited text. Insertions at the same offset keep their order, and deletions may
+    /// overlap.
     pub(super) fn finish(mut self) -> String {
         self.replacements.sort_by_key(|(range, _)| range.start);
 
@@ -79,7 +80,8 @@ impl TextEditor<'_> {
         self.replace(range, "");
     }
 
-    /// Inserts lines, indented to `column`, before the line at `offset`. They get the line ending of the line above.
+    /// Inserts lines, indented to `column`, before the line at `offset`. They get the line ending
+    /// of the line above.
     pub(super) fn insert_lines(&mut self, offset: usize, column: usize, new_lines: &[String]) {
         let ending = lines::last_ending(&self.text[..offset]);
         let indentation = " ".repeat(column);
@@ -120,8 +122,9 @@ impl TextEditor<'_> {
 
     /// Removes an entry of a block collection whose keys or dashes are in `column`.
     ///
-    /// An entry that holds a collection takes along the comments inside it and its description directly above it.
-    /// The comments around a scalar stay, because they often apply to the neighbouring fields too.
+    /// An entry that holds a collection takes along the comments inside it and its description
+    /// directly above it. The comments around a scalar stay, because they often apply to the
+    /// neighbouring fields too.
     pub(super) fn remove_block_entry(&mut self, entry: &EntrySpan, column: usize) {
         let text = self.text;
         let holds_scalar = entry.children(text).is_none();
@@ -139,7 +142,8 @@ impl TextEditor<'_> {
         self.delete(start - description_length..self.end_of_block_entry(entry, column));
     }
 
-    /// Returns the start of the line after an entry. Comments that are indented deeper than `column` are part of it.
+    /// Returns the start of the line after an entry. Comments that are indented deeper than
+    /// `column` are part of it.
     pub(super) fn end_of_block_entry(&self, entry: &EntrySpan, column: usize) -> usize {
         let mut end = lines::next_line_start(self.text, entry.end);
         for (offset, line) in lines::with_offsets(self.text, end..self.text.len()) {
@@ -152,9 +156,11 @@ impl TextEditor<'_> {
         end
     }
 
-    /// Removes the entries at the sorted indices `removed` from a flow collection, and appends `added`.
+    /// Removes the entries at the sorted indices `removed` from a flow collection, and appends
+    /// `added`.
     ///
-    /// The result has a trailing comma only if the original has one, because JSON does not allow it.
+    /// The result has a trailing comma only if the original has one, because JSON does not allow
+    /// it.
     pub(super) fn edit_flow(
         &mut self,
         collection: &Collection,
@@ -181,7 +187,8 @@ impl TextEditor<'_> {
             }
         }
 
-        // The last remaining entry needs a comma if entries follow or the original had a trailing one.
+        // The last remaining entry needs a comma if entries follow or the original had a trailing
+        // one.
         let is_removed = |index: &usize| removed.binary_search(index).is_ok();
         let last_kept = (0..entries.len()).rfind(|index| !is_removed(index));
         if let Some(index) = last_kept {

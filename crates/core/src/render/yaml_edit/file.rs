@@ -1,6 +1,7 @@
 //! Changes values in a YAML file that may have many documents.
 //!
-//! An edit reads and checks only its own document, so editing all documents takes time linear in the size of the file.
+//! An edit reads and checks only its own document, so editing all documents takes time linear in
+//! the size of the file.
 
 #[cfg(test)]
 mod tests;
@@ -51,7 +52,8 @@ impl YamlFile {
 
     /// Gives the document at `index` a new value by editing only the entries that differ.
     ///
-    /// Returns `None` and changes nothing if that is not possible, for example because an alias would change too.
+    /// Returns `None` and changes nothing if that is not possible, for example because an alias
+    /// would change too.
     #[must_use]
     pub fn set_document(
         &mut self,
@@ -69,8 +71,8 @@ impl YamlFile {
         Some(())
     }
 
-    /// Returns the edited file in its original encoding. As a last check, it parses the whole text, and
-    /// returns `None` if the values differ from [`Self::documents`].
+    /// Returns the edited file in its original encoding. As a last check, it parses the whole text,
+    /// and returns `None` if the values differ from [`Self::documents`].
     pub fn to_bytes(&self) -> Option<Vec<u8>> {
         let text = self.texts.concat();
         (yaml::parse_documents(&text).ok()? == self.values)
@@ -105,10 +107,12 @@ fn split_documents(text: &str) -> Vec<String> {
     documents
 }
 
-/// Makes the same changes to `target` that turn `before` into `after`, and leaves its other values alone.
+/// Makes the same changes to `target` that turn `before` into `after`, and leaves its other values
+/// alone.
 ///
-/// This carries a change of a built object back to its source file, which lacks the values that patches add.
-/// A list whose length changes is replaced as a whole. Returns `None` if `target` has an incompatible structure.
+/// This carries a change of a built object back to its source file, which lacks the values that
+/// patches add. A list whose length changes is replaced as a whole. Returns `None` if `target` has
+/// an incompatible structure.
 #[must_use]
 pub fn apply_difference(target: &mut Value, before: &Value, after: &Value) -> Option<()> {
     match (before, after) {

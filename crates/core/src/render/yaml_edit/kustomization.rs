@@ -29,7 +29,8 @@ const CREATED_MARKER: &str = "# added by leeward";
 /// Returns the file unchanged if it already lists the item.
 ///
 /// # Errors
-/// Refuses invalid YAML, several documents, a list that is shared through an anchor, and `components` in flow style.
+/// Refuses invalid YAML, several documents, a list that is shared through an anchor, and
+/// `components` in flow style.
 pub fn insert_item(file: &[u8], item: &KustomizationItem) -> Result<Vec<u8>, Failure> {
     let is_hidden = |c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}' | '\u{feff}');
     if item.lines().concat().contains(is_hidden) {
@@ -74,10 +75,12 @@ pub fn insert_item(file: &[u8], item: &KustomizationItem) -> Result<Vec<u8>, Fai
 
 /// Returns `file` without the entry for `path`, or `None` if there is no such entry.
 ///
-/// The entry is found by its value, so a tool may have reformatted the file since [`insert_item`] wrote it.
+/// The entry is found by its value, so a tool may have reformatted the file since [`insert_item`]
+/// wrote it.
 ///
 /// # Errors
-/// Refuses a file that is not one mapping, or in which other values would change too, for example through an alias.
+/// Refuses a file that is not one mapping, or in which other values would change too, for example
+/// through an alias.
 pub fn remove_item(file: &[u8], path: &str) -> Result<Option<Vec<u8>>, Failure> {
     let text = encoding::text(file).map_err(refused)?;
     let document = parse_mapping(&text)?;
@@ -101,7 +104,8 @@ pub fn remove_item(file: &[u8], path: &str) -> Result<Option<Vec<u8>>, Failure> 
     Ok(None)
 }
 
-/// Returns the text with `item` at the end of the list `key`, provided that it parses to `expected`.
+/// Returns the text with `item` at the end of the list `key`, provided that it parses to
+/// `expected`.
 fn append_to_list(
     source: &SourceText,
     key: &str,
@@ -114,8 +118,8 @@ fn append_to_list(
 
     let list = field_index.and_then(|index| root.entries[index].children(text));
     if let Some(list) = list.filter(|list| list.style == CollectionStyle::Flow) {
-        // Adding to `[...]` changes a line that the user wrote, so it is the last resort. Refuse it for
-        // a component, because the caller can then try an entry in `patches` instead.
+        // Adding to `[...]` changes a line that the user wrote, so it is the last resort. Refuse it
+        // for a component, because the caller can then try an entry in `patches` instead.
         if item.key() == item::COMPONENTS {
             return None;
         }
@@ -150,7 +154,8 @@ fn append_to_list(
     None
 }
 
-/// Returns the text without the entry at `index` of the list `key`, provided that the rest of `document` is unchanged.
+/// Returns the text without the entry at `index` of the list `key`, provided that the rest of
+/// `document` is unchanged.
 fn remove_from_list(
     source: &SourceText,
     mut document: Value,
@@ -167,9 +172,10 @@ fn remove_from_list(
     let removed = document[key].as_array_mut()?.remove(index);
     let is_only_entry = list.entries.len() == 1;
 
-    // Remove the key with its last entry if leeward created it. The marker comment shows that, but a
-    // formatter may have dropped it. So if the entry was reformatted, a key without any comment
-    // counts as created too. A wrong guess is harmless, because an empty list means the same as none.
+    // Remove the key with its last entry if leeward created it. The marker comment shows that, but
+    // a formatter may have dropped it. So if the entry was reformatted, a key without any comment
+    // counts as created too. A wrong guess is harmless, because an empty list means the same as
+    // none.
     let is_reformatted =
         !is_as_inserted(&text[entry.start..entry.end], &removed, root.is_json(text));
     let key_line = text[field.start..].lines().next()?.trim_end();
@@ -258,7 +264,8 @@ fn cannot_insert_error(text: &str, item: &KustomizationItem) -> Failure {
             "write `{key}:` as a block list, one `- …` per line"
         ))
     } else {
-        // If the file ends inside a block scalar, a new line ending would become part of that value.
+        // If the file ends inside a block scalar, a new line ending would become part of that
+        // value.
         failure.hint("end the last line of the file with a line break")
     }
 }

@@ -1,6 +1,7 @@
 //! Finds and classifies the lines of a YAML text. All offsets are in bytes.
 //!
-//! Each line is judged alone, so a line inside a multi-line string can be mistaken for a comment or a list item.
+//! Each line is judged alone, so a line inside a multi-line string can be mistaken for a comment or
+//! a list item.
 
 use std::ops::Range;
 
@@ -76,7 +77,8 @@ pub(super) fn is_commented_out_item(line: &str) -> bool {
     is_comment(line) && line.trim_start_matches([' ', '#']).starts_with("- ")
 }
 
-/// Returns whether a line is a comment with indented text, like the second line of a commented-out block.
+/// Returns whether a line is a comment with indented text, like the second line of a commented-out
+/// block.
 pub(super) fn is_commented_out_continuation(line: &str) -> bool {
     is_comment(line) && line.trim_start().trim_start_matches('#').starts_with("  ")
 }

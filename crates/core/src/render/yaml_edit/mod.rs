@@ -2,10 +2,12 @@
 //!
 //! There are two entry points:
 //! - [`YamlFile`] changes any values, for example in a manifest.
-//! - [`insert_item`] and [`remove_item`] add an entry to a kustomization, and later remove exactly those bytes.
+//! - [`insert_item`] and [`remove_item`] add an entry to a kustomization, and later remove exactly
+//!   those bytes.
 //!
-//! Both locate entries with `outline` and change their text with `editor`. The outline is not a full YAML parser and can
-//! be wrong, so every result is parsed and compared with the expected value. If they differ, the edit is refused.
+//! Both locate entries with `outline` and change their text with `editor`. The outline is not a
+//! full YAML parser and can be wrong, so every result is parsed and compared with the expected
+//! value. If they differ, the edit is refused.
 
 mod diff;
 mod editor;

@@ -1,6 +1,7 @@
 //! Locates the entries of YAML mappings and lists, one nesting level at a time.
 //!
-//! The outline follows indentation and brackets only, and expects valid YAML. All offsets are in bytes.
+//! The outline follows indentation and brackets only, and expects valid YAML. All offsets are in
+//! bytes.
 
 use std::ops::Range;
 use std::sync::LazyLock;
@@ -34,7 +35,8 @@ pub(super) struct EntrySpan {
     pub start: usize,
     /// The offset after the colon or the dash.
     pub value_start: usize,
-    /// The end of the value. In block style, this includes a comment on its last line, but not the line ending.
+    /// The end of the value. In block style, this includes a comment on its last line, but not the
+    /// line ending.
     pub end: usize,
     /// The offset of the comma that follows the entry in flow style.
     pub comma: Option<usize>,
@@ -65,7 +67,8 @@ impl Collection {
         Self::parse(text, start?..text.len())
     }
 
-    /// Locates the collection in `text[range]`. Returns `None` for a scalar, an alias or an empty value.
+    /// Locates the collection in `text[range]`. Returns `None` for a scalar, an alias or an empty
+    /// value.
     pub(super) fn parse(text: &str, range: Range<usize>) -> Option<Self> {
         let is_anchor_or_tag = |token: &Range<usize>| text[token.start..].starts_with(['&', '!']);
         let start = scan_tokens(text, range.clone())
@@ -92,8 +95,8 @@ impl Collection {
         {
             let span = offset + indent(line)..offset + lines::strip_ending(line).len();
 
-            // A line in the same column can still belong to the previous entry: a mapping's value may have
-            // its dashes or its closing bracket directly below the key.
+            // A line in the same column can still belong to the previous entry: a mapping's value
+            // may have its dashes or its closing bracket directly below the key.
             let has_dash = lines::is_list_item(line);
             let looks_like_entry = if is_list { has_dash } else { !has_dash };
             let closes_bracket = line.trim_start().starts_with([']', '}']);

@@ -1,4 +1,5 @@
-//! Formats new values as a person would write them in a manifest: the usual fields first, and few quotes.
+//! Formats new values as a person would write them in a manifest: the usual fields first, and few
+//! quotes.
 
 use serde_json::{Map, Value};
 
@@ -33,7 +34,8 @@ impl Indentation {
         list: 0,
     };
 
-    /// Measures the first nested mapping and the first nested list in `text`. Uses `fallback` where there is none.
+    /// Measures the first nested mapping and the first nested list in `text`. Uses `fallback` where
+    /// there is none.
     pub(super) fn detect(text: &str, fallback: Self) -> Self {
         let content = text.lines().filter(|line| lines::is_content(line));
         let mut mapping = None;
@@ -117,7 +119,8 @@ fn format_block(value: &Value, indentation: Indentation) -> Vec<String> {
     }
 }
 
-/// Formats a field in flow style, or only the value if there is no `key`. String values are always quoted.
+/// Formats a field in flow style, or only the value if there is no `key`. String values are always
+/// quoted.
 pub(super) fn format_flow_entry(key: Option<&str>, value: &Value, is_json: bool) -> String {
     let text = match value {
         Value::Object(fields) => {

@@ -91,7 +91,8 @@ pub struct DiagnosisReport {
 /// Whether backups can move to a storage.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TargetLine {
-    /// Whether everything that backups, retention and the binlog collector do was allowed and worked.
+    /// Whether everything that backups, retention and the binlog collector do was allowed and
+    /// worked.
     pub works: bool,
     /// The region to write into the storage.
     pub region: String,
@@ -207,7 +208,8 @@ impl DiagnosisReport {
             .is_some_and(|found| found.kind == Mismatch::OnlyTheLogs);
         let is_write_untested =
             cause == Cause::Healthy && leading.confidence == Confidence::Possible;
-        // If the evidence is too weak to act on, advise a further check instead of the usual remedy.
+        // If the evidence is too weak to act on, advise a further check instead of the usual
+        // remedy.
         let (remedy, advice) = match cause.remedy() {
             _ if only_logs_fail => (Remedy::LookFurther, ADVICE_PROBE_SUCCEEDED),
             Remedy::Failover if leading.is_only_possible_from_here() => {
@@ -275,7 +277,8 @@ impl DiagnosisReport {
         }
     }
 
-    /// Adds the clusters and storages in question: the named storage, then those that the cluster has on the same endpoint.
+    /// Adds the clusters and storages in question: the named storage, then those that the cluster
+    /// has on the same endpoint.
     pub fn set_subject(&mut self, clusters: &[String], storage: Option<&String>) {
         let mut storages: Vec<String> = storage.into_iter().cloned().collect();
         let on_same_endpoint = self.site.iter().flat_map(|site| &site.storages);
@@ -291,7 +294,8 @@ impl DiagnosisReport {
         };
     }
 
-    /// Records the result of `--as-target`. No backups are on that storage yet, so a failover is not the remedy.
+    /// Records the result of `--as-target`. No backups are on that storage yet, so a failover is
+    /// not the remedy.
     pub fn set_target_result(&mut self, region: String) {
         if matches!(self.remedy, Remedy::Failover | Remedy::Buffer) {
             self.remedy = Remedy::FixWiring;

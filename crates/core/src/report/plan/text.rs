@@ -2,7 +2,8 @@
 //!
 //! A plan covers one stage of a recovery. `protect` redirects the backups, and `resume` turns
 //! point-in-time recovery on again. For a planned `move`, `protect` only adds the storage and
-//! `resume` redirects the backups. `failback` returns them, and `cleanup` makes the result permanent.
+//! `resume` redirects the backups. `failback` returns them, and `cleanup` makes the result
+//! permanent.
 
 use std::collections::BTreeSet;
 use std::slice;
@@ -94,7 +95,8 @@ fn write_summary(writer: &mut TextWriter, report: &PlanReport) {
     );
     clock::write_summary(writer, &report.clock);
 
-    // Notes are only counted, except those about the size of backup volumes and about skipped checks.
+    // Notes are only counted, except those about the size of backup volumes and about skipped
+    // checks.
     let mut capacities = BTreeSet::new();
     let mut notes = BTreeSet::new();
     for (_, finding) in findings {

@@ -1,7 +1,8 @@
 //! The report of `leeward preview`.
 //!
-//! It keeps three diffs of each object apart: *intended* (the change in Git), *drift* (manual changes in the cluster) and
-//! *effective* (the change that the controller will make). An object that could not be read is reported as unknown.
+//! It keeps three diffs of each object apart: *intended* (the change in Git), *drift* (manual
+//! changes in the cluster) and *effective* (the change that the controller will make). An object
+//! that could not be read is reported as unknown.
 
 mod difference;
 #[cfg(test)]

@@ -1,5 +1,5 @@
-//! Property tests of the preview report with arbitrary text from the repository: comments stay within their size
-//! limit, and the text cannot inject Markdown or terminal escapes.
+//! Property tests of the preview report with arbitrary text from the repository: comments stay
+//! within their size limit, and the text cannot inject Markdown or terminal escapes.
 
 use proptest::collection::vec;
 use proptest::option;

@@ -45,7 +45,8 @@ impl PreviewSummary {
             summary.differs |= has_warning(&object.findings);
             summary.differs |= match object.action {
                 ObjectAction::Unchanged => !object.effective.is_empty(),
-                // Secrets are read only on request. One that Git does not change is not a difference.
+                // Secrets are read only on request. One that Git does not change is not a
+                // difference.
                 ObjectAction::CannotTell if is_skipped_secret(object) => {
                     !object.intended.is_empty()
                 }
@@ -125,7 +126,8 @@ fn is_skipped_secret(object: &ObjectPreview) -> bool {
     object.id.is_secret() && is_skipped
 }
 
-/// Describes the controllers and the basis of the prediction: `controller flux (…), predicted without a dry run`.
+/// Describes the controllers and the basis of the prediction:
+/// `controller flux (…), predicted without a dry run`.
 pub(super) fn describe_controllers(report: &PreviewReport) -> String {
     let count = |basis| {
         report

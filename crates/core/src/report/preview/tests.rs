@@ -174,7 +174,8 @@ fn failover() -> PreviewReport {
     )])
 }
 
-/// Returns a preview with every action, a failed read, and Markdown and terminal escapes in its values.
+/// Returns a preview with every action, a failed read, and Markdown and terminal escapes in its
+/// values.
 fn mixed() -> PreviewReport {
     let mut created = object(id("v1", "ConfigMap", "tuning"), ObjectAction::Create);
     created.intended = vec![change(

@@ -40,7 +40,8 @@ impl FollowUp {
             code_block(&[&self.plan_command]),
         ];
 
-        // The clusters share the action and the stage. They differ only in whether they use point-in-time recovery.
+        // The clusters share the action and the stage. They differ only in whether they use
+        // point-in-time recovery.
         let (paused, others): (Vec<_>, Vec<_>) = self
             .clusters
             .iter()

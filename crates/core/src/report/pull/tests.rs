@@ -1,4 +1,5 @@
-//! Tests of the pull request body: its advice at each stage, and how it is shortened to fit a forge.
+//! Tests of the pull request body: its advice at each stage, and how it is shortened to fit a
+//! forge.
 
 use proptest::prelude::*;
 

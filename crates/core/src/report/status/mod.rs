@@ -67,7 +67,8 @@ pub enum IncidentGitState {
 pub struct IncidentLine {
     /// The id of the incident.
     pub incident: String,
-    /// The cluster: `namespace/name`, with its root in front if that is not unique; null if its file cannot be read.
+    /// The cluster: `namespace/name`, with its root in front if that is not unique; null if its
+    /// file cannot be read.
     pub cluster: Option<String>,
     /// The kind of recovery.
     pub action: Option<Action>,
@@ -152,9 +153,11 @@ pub struct LiveLine {
     pub is_observed: bool,
     /// Its newest Backups, the newest first.
     pub backups: Vec<LiveBackup>,
-    /// The newest Backup that proves the new storage: complete, in the location that Git names, and made for the change in the base.
+    /// The newest Backup that proves the new storage: complete, in the location that Git names, and
+    /// made for the change in the base.
     pub confirmed_backup: Option<String>,
-    /// Whether the cluster has the change and the base does not: the controller undoes it, unless the change is merged first.
+    /// Whether the cluster has the change and the base does not: the controller undoes it, unless
+    /// the change is merged first.
     #[serde(default)]
     #[serde(rename = "is_ahead")]
     pub is_ahead_of_git: bool,
@@ -221,7 +224,8 @@ impl IncidentLine {
             .join(", ")
     }
 
-    /// Returns, for example, `minio-a +1 → minio-b`, where `+1` counts the other storages on the same endpoint.
+    /// Returns, for example, `minio-a +1 → minio-b`, where `+1` counts the other storages on the
+    /// same endpoint.
     fn describe_route(&self) -> String {
         let more = self.from.len().saturating_sub(1);
         let more = if more == 0 {

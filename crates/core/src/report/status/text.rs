@@ -191,7 +191,8 @@ fn write_details(writer: &mut TextWriter, line: &IncidentLine) {
     writer.unwrapped_rows("next", line.next.as_ref().map(ToString::to_string));
 }
 
-/// Lists the backups on the storages that an incident left, with the command that shows their details.
+/// Lists the backups on the storages that an incident left, with the command that shows their
+/// details.
 fn describe_old_backups(live: &LiveLine) -> Option<String> {
     let command = live.old_backups_shown_by.as_ref()?;
     Some(format!(

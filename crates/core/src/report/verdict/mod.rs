@@ -1,4 +1,5 @@
-//! The report of `leeward verify`. `propose --verdict FILE` reads its JSON form as the proof for the next stage.
+//! The report of `leeward verify`. `propose --verdict FILE` reads its JSON form as the proof for
+//! the next stage.
 
 mod text;
 
@@ -81,7 +82,8 @@ pub struct BackupLine {
 }
 
 impl VerdictReport {
-    /// Adds the checks and redacts them, because their messages quote controllers, the operator and forges.
+    /// Adds the checks and redacts them, because their messages quote controllers, the operator and
+    /// forges.
     #[must_use]
     pub fn with_checks(mut self, verdict: &Verdict) -> Self {
         self.verdict = verdict.outcome();
@@ -126,7 +128,8 @@ struct SavedVerdict {
 /// Parses a saved verdict.
 ///
 /// # Errors
-/// Refuses another kind or version of report. Also refuses an invalid backup name or time, because both are written to Git.
+/// Refuses another kind or version of report. Also refuses an invalid backup name or time, because
+/// both are written to Git.
 pub fn parse_verdict(text: &str) -> Result<VerdictReport, Failure> {
     let hint = &Hint::from(
         SuggestedCommand::leeward(Subcommand::Verify).flag("--verdict-out", placeholder("FILE")),

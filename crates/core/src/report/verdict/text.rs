@@ -1,4 +1,5 @@
-//! The text output of `leeward verify`. Without details, it lists the backup and the checks that did not pass.
+//! The text output of `leeward verify`. Without details, it lists the backup and the checks that
+//! did not pass.
 
 use jiff::Timestamp;
 

@@ -1,7 +1,9 @@
-//! Property test: an intended change that has no effect always produces a warning, whoever owns the field.
+//! Property test: an intended change that has no effect always produces a warning, whoever owns the
+//! field.
 //!
-//! Otherwise a changed reference to a Secret could silently fail to apply. The test replays the effective changes on
-//! the live object, so that it does not depend on the code that produces the warning.
+//! Otherwise a changed reference to a Secret could silently fail to apply. The test replays the
+//! effective changes on the live object, so that it does not depend on the code that produces the
+//! warning.
 
 use proptest::prelude::*;
 use serde_json::{Value, json};

@@ -15,7 +15,8 @@ use crate::preview::{
     SharedPreviewData, preview_among,
 };
 
-/// Returns an owner that deploys the folder `name`. The live objects of the fixtures belong to `pxc`.
+/// Returns an owner that deploys the folder `name`. The live objects of the fixtures belong to
+/// `pxc`.
 fn owner(method: ApplyMethod, name: &str) -> Value {
     let mut owner = crate::preview::fixtures::owner(method);
     owner["metadata"]["name"] = name.into();
@@ -121,7 +122,8 @@ fn outcome_is_unknown_if_the_controllers_can_run_in_either_order() {
         assert_eq!(reasons, [Some(ErrorReason::Undecided); 2], "{method:?}");
         assert!(!reports_deletion(&old) && old.effective.is_empty() && new.effective.is_empty());
 
-        // The intended change is relative to the old root, so it is the size and not the whole object.
+        // The intended change is relative to the old root, so it is the size and not the whole
+        // object.
         assert_eq!(
             new.intended
                 .iter()
@@ -429,7 +431,8 @@ fn roots_of_two_clusters_hand_nothing_over() {
     // Nothing shows that the clusters differ, so this may be a move.
     assert_eq!(actions(None, false), (ObjectAction::CannotTell, true));
 
-    // Two owners with the same name and different folders in one commit must be on different clusters.
+    // Two owners with the same name and different folders in one commit must be on different
+    // clusters.
     assert_eq!(actions(None, true), (ObjectAction::Delete, false));
 
     // So must two owners of which only one has a `kubeConfig`.

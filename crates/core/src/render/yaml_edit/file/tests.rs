@@ -1,4 +1,5 @@
-//! Examples of files before and after their values change, and a property test over several formats.
+//! Examples of files before and after their values change, and a property test over several
+//! formats.
 
 use proptest::prelude::*;
 
@@ -55,7 +56,8 @@ fn edit_backup(text: &str, change: impl Fn(&mut Value)) -> Option<String> {
     edit_last_document(text, |cluster| change(&mut cluster["spec"]["backup"]))
 }
 
-/// Asserts that giving `before` the value of `after` results in exactly that text, with either line ending.
+/// Asserts that giving `before` the value of `after` results in exactly that text, with either line
+/// ending.
 #[track_caller]
 fn assert_edit(before: &str, after: &str) {
     let value = yaml::parse_documents(after).unwrap().pop().unwrap();

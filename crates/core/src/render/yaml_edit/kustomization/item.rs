@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 pub(super) const COMPONENTS: &str = "components";
 pub(super) const PATCHES: &str = "patches";
 
-/// Selects the objects that a patch applies to. The caller anchors and escapes the fields that are regular expressions.
+/// Selects the objects that a patch applies to. The caller anchors and escapes the fields that are
+/// regular expressions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PatchTarget {
@@ -38,7 +39,8 @@ impl KustomizationItem {
         }
     }
 
-    /// Returns the entry in block style, without indentation and line endings. Every value is quoted.
+    /// Returns the entry in block style, without indentation and line endings. Every value is
+    /// quoted.
     pub(super) fn lines(&self) -> Vec<String> {
         let quote = |text: &str| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
         let Some(target) = &self.target else {

@@ -1,4 +1,5 @@
-//! Chooses the line and the column of a new list item, so that nearby comments stay with the lines they describe.
+//! Chooses the line and the column of a new list item, so that nearby comments stay with the lines
+//! they describe.
 
 use crate::model::yaml::indent;
 use crate::render::yaml_edit::lines;
@@ -7,9 +8,11 @@ use crate::render::yaml_edit::outline::{Collection, EntrySpan};
 /// Limits the offsets that are tried, because the file is parsed once for each.
 const MAX_CANDIDATES: usize = 20;
 
-/// Returns the offsets at which lines could be inserted after the top-level `field`, the best first.
+/// Returns the offsets at which lines could be inserted after the top-level `field`, the best
+/// first.
 ///
-/// There are several because the blank lines and comments after the field may really be part of a block scalar.
+/// There are several because the blank lines and comments after the field may really be part of a
+/// block scalar.
 pub(super) fn find_offsets(text: &str, field: &EntrySpan, is_new_list: bool) -> Vec<usize> {
     let key_column = field.start - lines::line_start(text, field.start);
     let start = lines::next_line_start(text, field.end);
@@ -35,7 +38,8 @@ pub(super) fn find_offsets(text: &str, field: &EntrySpan, is_new_list: bool) -> 
     offsets
 }
 
-/// Returns the dash column of the last top-level list up to the field at `index`, or else of the first one after it.
+/// Returns the dash column of the last top-level list up to the field at `index`, or else of the
+/// first one after it.
 pub(super) fn find_dash_column(text: &str, root: &Collection, index: usize) -> Option<usize> {
     let (above, below) = root.entries.split_at(index + 1);
     let values = above
@@ -48,7 +52,8 @@ pub(super) fn find_dash_column(text: &str, root: &Collection, index: usize) -> O
         .find_map(|list| list.column())
 }
 
-/// Counts the comments directly after a list that belong to it: indented comments and commented-out items.
+/// Counts the comments directly after a list that belong to it: indented comments and commented-out
+/// items.
 fn count_list_comments(trailing: &[&str], key_column: usize) -> usize {
     let belongs_to_list = |index: usize, line: &str| {
         (lines::is_comment(line) && indent(line) > key_column)
@@ -62,8 +67,9 @@ fn count_list_comments(trailing: &[&str], key_column: usize) -> usize {
         .count()
 }
 
-/// Counts the lines at the end of a document that stay above a new field: the comments directly after the last field,
-/// and all commented-out items, which must return to their own list when they are uncommented.
+/// Counts the lines at the end of a document that stay above a new field: the comments directly
+/// after the last field, and all commented-out items, which must return to their own list when they
+/// are uncommented.
 fn count_lines_above_new_field(trailing: &[&str]) -> usize {
     let after_items = trailing
         .iter()

@@ -1,4 +1,5 @@
-//! Property tests of inserting and removing items, on generated kustomizations with unusual formatting.
+//! Property tests of inserting and removing items, on generated kustomizations with unusual
+//! formatting.
 //!
 //! A repeated entry in a list of choices makes that choice more likely.
 
@@ -170,7 +171,8 @@ fn body() -> impl Strategy<Value = Vec<String>> {
     })
 }
 
-/// Returns a kustomization with its line endings, byte order mark, and perhaps without a last line ending.
+/// Returns a kustomization with its line endings, byte order mark, and perhaps without a last line
+/// ending.
 fn kustomization() -> impl Strategy<Value = String> {
     let endings = prop_oneof![
         2 => Just(vec!["\n"]),

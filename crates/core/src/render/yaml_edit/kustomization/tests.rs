@@ -24,7 +24,8 @@ fn patch() -> KustomizationItem {
     }
 }
 
-/// Asserts the result of inserting `item`, that a second insertion changes nothing, and that removal restores the file.
+/// Asserts the result of inserting `item`, that a second insertion changes nothing, and that
+/// removal restores the file.
 fn assert_round_trip(item: &KustomizationItem, before: &str, after: &str) {
     let edited = insert_item(before.as_bytes(), item).unwrap();
     assert_eq!(String::from_utf8_lossy(&edited), after);
