@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use leeward::kubernetes::{KubeClient, KubeOptions, ReadDetail};
 use leeward::model::live::{Absence, ErrorReason, ReadResult, RequestError};
+use leeward::suggestion::Hint;
 use serde_json::json;
 
 use super::fixtures::{
@@ -372,7 +373,8 @@ fn the_deadline_keeps_finished_reads_and_stops_new_ones() {
     assert!(started.elapsed() < Duration::from_secs(5));
 
     let message = "it was not read within the time limit for all reads, 1 s";
-    let timed_out = RequestError::new(ErrorReason::TimedOut, message).hint("--timeout 2");
+    let timed_out =
+        RequestError::new(ErrorReason::TimedOut, message).hint(Hint::flag("--timeout", 2));
     assert_eq!(
         results,
         [

@@ -146,13 +146,12 @@ fn each_refusal_of_a_dry_run_has_its_own_error() {
             None,
         ),
     ] {
-        let expected = RequestError {
-            reason,
-            message: message.to_owned(),
-            hint: hint.map(Into::into),
-        };
         let (_api, result) = dry_run(response);
-        assert_eq!(result, Err(expected));
+
+        let error = result.unwrap_err();
+        assert_eq!(error.reason, reason);
+        assert_eq!(error.message, message);
+        assert_eq!(error.hint_text().as_deref(), hint);
     }
 }
 

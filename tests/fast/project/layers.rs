@@ -120,7 +120,9 @@ fn only_adapters_use_network_libraries() {
 
 #[test]
 fn suggested_commands_and_flags_are_not_written_as_strings() {
-    assert_absent(r#"hint\((format!\()?"(--|git |leeward )"#, |_| true);
+    assert_absent(r#"hint\((format!\()?"(--|git |kubectl |leeward )"#, |_| {
+        true
+    });
     // The examples in `--help` are fixed text.
     assert_absent(
         r#""leeward (backups|build|diagnose|key|plan|preview|propose|status|verify|withdraw)\b"#,

@@ -83,7 +83,9 @@ fn a_shallow_clone_must_be_deepened_to_continue_a_branch() {
     let refused = propose(&repo, &flags);
     assert_eq!(refused.code, REFUSED, "{refused:?}");
     assert!(
-        refused.stderr.ends_with("git fetch --unshallow\n"),
+        refused
+            .stderr
+            .ends_with(&format!("git -C {clone} fetch --unshallow\n")),
         "{refused:?}"
     );
 

@@ -25,6 +25,12 @@ impl ArgumentValue {
         value.map_or_else(|| placeholder(name), Into::into)
     }
 
+    /// Returns whether the value would be read as another flag if it were a separate word. `-`
+    /// (stdin) and `-/NAME` (a cluster without a namespace) are accepted as values.
+    fn looks_like_flag(&self) -> bool {
+        self.text.starts_with('-') && self.text != "-" && !self.text.starts_with("-/")
+    }
+
     pub(super) fn text_mut(&mut self) -> &mut String {
         &mut self.text
     }
@@ -137,8 +143,7 @@ impl Arguments {
             match argument {
                 Argument::Switch(name) => words.push(name.clone()),
                 Argument::Operand(value) => words.push(value.text.clone()),
-                // A separate word that starts with a dash would be read as another flag.
-                Argument::Flag(name, value) if value.text.starts_with('-') && value.text != "-" => {
+                Argument::Flag(name, value) if value.looks_like_flag() => {
                     words.push(format!("{name}={}", value.text));
                 }
                 Argument::Flag(name, value) => words.extend([name.clone(), value.text.clone()]),

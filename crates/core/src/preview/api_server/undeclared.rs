@@ -14,6 +14,7 @@ use crate::preview::context::RootContext;
 use crate::preview::controller::RootController;
 use crate::preview::schema::KindSchema;
 use crate::preview::{ApplyMethod, Basis, ObjectAction, ObjectPreview};
+use crate::suggestion::{SuggestedCommand, placeholder};
 
 /// Returns the undeclared fields. A field that the live object has counts as declared.
 fn undeclared_fields(sent: &Value, live: Option<&Value>, schema: &KindSchema) -> Vec<String> {
@@ -77,8 +78,12 @@ pub(crate) fn mark_unknown_outcome(
         quote_paths(&fields),
         schema.source
     );
-    let error = RequestError::new(ErrorReason::NotModelled, message)
-        .hint("kubectl apply --dry-run=server --validate=strict -f FILE");
+    let error = RequestError::new(ErrorReason::NotModelled, message).hint(
+        SuggestedCommand::kubectl("apply")
+            .switch("--dry-run=server")
+            .switch("--validate=strict")
+            .flag("-f", placeholder("FILE")),
+    );
     preview.error.get_or_insert(error);
     preview.action = ObjectAction::CannotTell;
     preview.basis = Basis::Nothing;

@@ -35,6 +35,7 @@ use crate::preview::diff::field_path::FieldPath;
 use crate::preview::diff::normalize::{annotation, label};
 use crate::preview::flux::settings::{FLUX_GROUP, FluxSettings};
 use crate::preview::{ApplyMethod, RootChange};
+use crate::suggestion::{Hint, placeholder};
 
 /// The controller of one root, with its settings.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -294,7 +295,10 @@ fn controller_without_owner(
     let mut findings = Vec::new();
     if forced.is_none() && detected.is_none() {
         let message = "no Flux or Argo CD object is known that applies this root: choose flux, argocd or argocd-ssa";
-        findings.push(Finding::warn("controller-unknown", message).hint("--controller CONTROLLER"));
+        findings.push(
+            Finding::warn("controller-unknown", message)
+                .hint(Hint::flag("--controller", placeholder("CONTROLLER"))),
+        );
     }
 
     RootController {

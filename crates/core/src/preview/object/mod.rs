@@ -34,6 +34,7 @@ use crate::preview::phrases::{
 use crate::preview::schema::KindSchema;
 use crate::preview::shared::ControlledRoot;
 use crate::preview::{Basis, FieldChange, ObjectAction, ObjectPreview, SecretReading, UnsureField};
+use crate::suggestion::Hint;
 
 /// The inputs for the preview of one object.
 struct ObjectPreviewer<'a> {
@@ -118,7 +119,7 @@ impl ObjectPreviewer<'_> {
         if id.is_secret() && self.context.options.secrets == SecretReading::NotRead {
             let error =
                 RequestError::new(ErrorReason::NotAsked, format!("`{id}`{SECRET_NOT_READ}"));
-            return Err(error.hint("--secrets metadata"));
+            return Err(error.hint(Hint::flag("--secrets", "metadata")));
         }
         let not_read = || RequestError::new(ErrorReason::NotAsked, format!("`{id}` was not read"));
         find_reading(self.context.live, id).ok_or_else(not_read)

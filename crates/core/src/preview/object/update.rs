@@ -21,6 +21,7 @@ use crate::preview::identity::is_built_in;
 use crate::preview::phrases::{DEFAULT_MAY_BE_DELAYED, MAY_GET_DEFAULT, TAKEN_OVER};
 use crate::preview::schema::KindSchema;
 use crate::preview::{ApplyMethod, Basis, FieldChange, ObjectAction, ObjectPreview};
+use crate::suggestion::Hint;
 
 /// Fills in `preview` for an existing object that the controller applies.
 pub(crate) fn preview_update(
@@ -181,7 +182,8 @@ fn mark_possible_defaults(
     mark_unsure(
         preview,
         is_unsure,
-        RequestError::new(ErrorReason::NotModelled, MAY_GET_DEFAULT).hint("--dry-run server"),
+        RequestError::new(ErrorReason::NotModelled, MAY_GET_DEFAULT)
+            .hint(Hint::flag("--dry-run", "server")),
     );
 }
 
