@@ -21,6 +21,8 @@ mod fleet;
     reason = "the benchmark may use only a part of this module"
 )]
 mod git;
+#[path = "../support/programs.rs"]
+mod programs;
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};

@@ -33,7 +33,7 @@ pub(crate) fn try_run(dir: &Path, args: &[&str]) -> Output {
     reason = "tests find programs through the environment"
 )]
 pub(crate) fn command(dir: &Path) -> Command {
-    let mut command = Command::new("git");
+    let mut command = super::programs::command("git");
     command
         .current_dir(dir)
         .env_clear()

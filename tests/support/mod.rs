@@ -17,6 +17,7 @@ pub(crate) mod kustomize_input;
 pub(crate) mod leaks;
 pub(crate) mod live_cluster;
 pub(crate) mod merged_incident;
+pub(crate) mod programs;
 pub(crate) mod random;
 pub(crate) mod refusal;
 pub(crate) mod repo;

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use serde_json::Value;
 use tempfile::TempDir;
 
+use crate::support::programs;
 use crate::support::{git, suggestions};
 
 /// The path of the binary under test.
@@ -339,7 +340,7 @@ impl TestRepo {
 
 /// Prepares a command that inherits only `PATH` from the environment and has a fixed Git identity.
 pub(crate) fn isolated_command(program: impl AsRef<OsStr>, home: &Path) -> Command {
-    let mut command = Command::new(program);
+    let mut command = programs::command(program);
     command
         .env_clear()
         .env("PATH", search_path())
@@ -361,14 +362,10 @@ pub(crate) fn search_path_with_leeward() -> OsString {
     std::env::join_paths(directories).unwrap()
 }
 
-fn is_installed(program: &str) -> bool {
-    std::env::split_paths(&search_path()).any(|directory| directory.join(program).is_file())
-}
-
 /// Builds a kustomization with the installed `kustomize` or `kubectl`, independently of leeward's
 /// builder.
 pub(crate) fn kustomize_build(folder: &Path) -> String {
-    let (program, subcommand) = if is_installed("kustomize") {
+    let (program, subcommand) = if programs::find("kustomize").is_some() {
         ("kustomize", "build")
     } else {
         ("kubectl", "kustomize")
