@@ -46,18 +46,14 @@ pub(super) async fn run(
         .and_then(|response| response.etag.clone());
     exchanges.push(part);
 
+    let mut is_complete = false;
     if let Some(etag) = etag {
-        exchanges.push(
-            send(
-                client,
-                signer.complete_upload(key, &upload_id, &etag),
-                deadline,
-            )
-            .await,
-        );
+        let request = signer.complete_upload(key, &upload_id, &etag);
+        let completion = send(client, request, deadline).await;
+        is_complete = completion.is_ok();
+        exchanges.push(completion);
     }
 
-    let is_complete = exchanges.iter().all(Exchange::is_ok);
     let removal = if is_complete {
         signer.delete(key, None)
     } else {

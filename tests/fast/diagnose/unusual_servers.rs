@@ -182,3 +182,30 @@ fn a_web_page_is_not_suggested_as_a_target() {
         "{run:?}"
     );
 }
+
+#[test]
+fn a_completed_upload_is_deleted_even_if_list_objects_v1_fails() {
+    // The only GET after the download of the marker is `ListObjects` (v1).
+    let mut is_marker_read = false;
+    let storage = FakeS3::start()
+        .with_rule(move |request| {
+            if is_marker_read && request.method == "GET" {
+                return Some(s3_error(501, "NotImplemented"));
+            }
+            is_marker_read |= reads_marker(request);
+            None
+        })
+        .on(
+            starts_with("PUT"),
+            Response::new(200, "").with_header("etag", "e"),
+        );
+
+    let (run, _) = probe_json(&storage.probe_url(), &["--as-target"]);
+
+    let last = storage.request_lines().pop().unwrap();
+    assert!(
+        last.starts_with("DELETE") && last.contains("-parts"),
+        "{last}: {run:?}"
+    );
+    assert!(!last.contains("uploadId"), "{last}");
+}
