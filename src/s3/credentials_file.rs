@@ -63,7 +63,10 @@ impl Profile {
             name => name.strip_prefix("env").unwrap_or(name),
         };
 
-        self.values.insert(name.to_owned(), value.into());
+        // `ENV` normalizes to "", which in `KEY_NAMES` means that there is no token.
+        if !name.is_empty() {
+            self.values.insert(name.to_owned(), value.into());
+        }
     }
 
     /// Returns the name that selects the profile. An `mc` alias or an IAM user name comes first.
@@ -537,6 +540,14 @@ mod tests {
         assert_eq!(
             read("Access key ID,Secret access key\nsesame,b\nsesame,d\n"),
             "it has 2 accounts, and none is `default`: `line 2`, `line 3`"
+        );
+    }
+
+    #[test]
+    fn a_variable_named_env_is_not_a_session_token() {
+        assert_eq!(
+            read("ENV=prod\nMINIO_ROOT_USER=a\nMINIO_ROOT_PASSWORD=b\n"),
+            "a b"
         );
     }
 }
