@@ -100,12 +100,15 @@ impl Repository {
             .with_context(|| format!("failed to read commit `{id}`"))
     }
 
-    /// Resolves `rev` locally. If that fails, tries `REMOTE/rev` before it reports the local error.
+    /// Resolves `rev` locally. Tries `REMOTE/rev` only if the name is unknown locally.
     fn resolve_local_or_remote(&self, rev: &str) -> anyhow::Result<Base> {
         let local = self.resolve_local(rev);
-        let is_unresolved = local.as_ref().is_err_and(anyhow::Error::is::<Failure>);
+        let is_unknown = local.is_err()
+            && self.raw.revparse_single(rev).is_err_and(|error| {
+                error.code() == ErrorCode::InvalidSpec || is_unknown_name(&error)
+            });
         let may_be_remote_branch =
-            is_unresolved && git2::Reference::is_valid_name(&format!("refs/heads/{rev}"));
+            is_unknown && git2::Reference::is_valid_name(&format!("refs/heads/{rev}"));
         if !may_be_remote_branch {
             return local;
         }
@@ -146,21 +149,15 @@ impl Repository {
     }
 
     fn revision_error(&self, error: git2::Error) -> Failure {
-        // libgit2 also reports `NotFound` for an object that a damaged repository has lost. These
-        // classes mean that the name itself is unknown.
-        let is_unknown_name = matches!(
-            error.class(),
-            ErrorClass::Reference | ErrorClass::Invalid | ErrorClass::Config
-        );
         match error.code() {
             ErrorCode::Ambiguous => {
                 refused("several objects start with these characters").hint(hints::choose_base())
             }
             ErrorCode::InvalidSpec => refused("it is not a revision").hint(self.base_hint()),
-            ErrorCode::NotFound if is_unknown_name && self.raw.is_shallow() => {
+            ErrorCode::NotFound if is_unknown_name(&error) && self.raw.is_shallow() => {
                 refused("no such revision in this shallow clone").hint(hints::fetch_full_history())
             }
-            ErrorCode::NotFound if is_unknown_name => {
+            ErrorCode::NotFound if is_unknown_name(&error) => {
                 refused("no such revision").hint(self.base_hint())
             }
             _ => git_error(error),
@@ -360,4 +357,40 @@ impl Repository {
 fn symbolic_target(reference: &git2::Reference<'_>, prefix: &str) -> Option<String> {
     let target = String::from_utf8_lossy(reference.symbolic_target_bytes()?);
     target.strip_prefix(prefix).map(str::to_owned)
+}
+
+/// Returns whether a revision failed to resolve because nothing has that name.
+fn is_unknown_name(error: &git2::Error) -> bool {
+    // libgit2 also reports `NotFound`, with another class, for an object that a damaged repository
+    // has lost.
+    error.code() == ErrorCode::NotFound
+        && matches!(
+            error.class(),
+            ErrorClass::Reference | ErrorClass::Invalid | ErrorClass::Config
+        )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_damaged_branch_does_not_fall_back_to_the_remote() {
+        let folder = tempfile::tempdir().unwrap();
+        let raw = git2::Repository::init(folder.path()).unwrap();
+        raw.remote("origin", "../origin.git").unwrap();
+        let author = git2::Signature::now("Ann", "ann@example.com").unwrap();
+        let tree_id = raw.treebuilder(None).unwrap().write().unwrap();
+        let tree = raw.find_tree(tree_id).unwrap();
+        for reference in ["HEAD", "refs/remotes/origin/topic"] {
+            raw.commit(Some(reference), &author, &author, "Start", &tree, &[])
+                .unwrap();
+        }
+        let resolve = || Repository::open(folder.path()).unwrap().base(Some("topic"));
+        assert_eq!(resolve().unwrap().name, "origin/topic");
+
+        let lost_commit = "1".repeat(40);
+        std::fs::write(raw.path().join("refs/heads/topic"), lost_commit).unwrap();
+        assert!(resolve().is_err());
+    }
 }
