@@ -51,6 +51,7 @@ pub(super) fn read_claims(value: &Value, file: &RepoPath) -> Vec<DeployClaim> {
             forced_plain_by: forces_plain.then(|| format!("{field}.directory")),
             narrowed_by: narrowed_by.map(|name| format!("{field}.directory.{name}")),
             components: component_entries(kustomize, &format!("{field}.kustomize")),
+            argo_kustomize: kustomize.clone(),
             site: Site::default(),
             revision: Some(Revision::from_argo_target(
                 source["targetRevision"].as_str(),

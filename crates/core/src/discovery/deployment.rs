@@ -41,6 +41,8 @@ pub(super) struct DeployClaim {
     pub(super) narrowed_by: Option<String>,
     /// Components added by the controller: the field and the folder as written.
     pub(super) components: Vec<(String, String)>,
+    /// The `kustomize` options of the Argo CD source. Null if it has none, and for Flux.
+    pub(super) argo_kustomize: serde_json::Value,
     pub(super) owner: Owner,
     /// The site that the folder is deployed to.
     pub(super) site: Site,

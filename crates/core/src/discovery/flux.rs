@@ -47,6 +47,7 @@ pub(super) fn read_claim(value: &Value, file: &RepoPath) -> Option<DeployClaim> 
         forced_plain_by: None,
         narrowed_by: None,
         components: component_entries(spec, "spec"),
+        argo_kustomize: Value::Null,
         owner,
         site: Site::default(),
         revision: None,

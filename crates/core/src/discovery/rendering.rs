@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 
-use super::deployment::{Deployment, ManifestScope};
+use super::deployment::{DeployClaim, Deployment, ManifestScope};
 use super::documents::is_non_empty;
 use super::graph::IncludeGraph;
 use super::{Controller, documents, plain};
@@ -129,7 +129,7 @@ impl<'a> ResourceIndex<'a> {
         BuildInput {
             resources,
             components,
-            settings: controller_settings(deployment),
+            settings: controller_settings(&deployment.claim),
             files,
         }
     }
@@ -245,11 +245,11 @@ impl BuildInput {
 }
 
 /// Returns the kustomization fields that a controller adds to its build.
-fn controller_settings(deployment: &Deployment) -> Map<String, Value> {
-    let owner = &deployment.claim.owner;
+fn controller_settings(claim: &DeployClaim) -> Map<String, Value> {
+    let owner = &claim.owner;
     let (spec, namespace_field) = match owner.controller {
         Controller::Flux => (&owner.manifest["spec"], "targetNamespace"),
-        Controller::ArgoCd => (&owner.manifest["spec"]["source"]["kustomize"], "namespace"),
+        Controller::ArgoCd => (&claim.argo_kustomize, "namespace"),
     };
 
     ["patches", "namePrefix", "nameSuffix"]
@@ -324,5 +324,25 @@ impl<'a> SourceFiles<'a> {
                     .max_by_key(similarity)
             })
             .map(|(file, _)| *file)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_source_of_an_application_has_its_own_settings() {
+        let application = json!({
+            "apiVersion": "argoproj.io/v1alpha1",
+            "kind": "Application",
+            "metadata": {"name": "apps"},
+            "spec": {"sources": [{"path": "a"}, {"path": "b", "kustomize": {"namePrefix": "b-"}}]},
+        });
+        let file = RepoPath::parse("apps.yaml").unwrap();
+        let claims = crate::discovery::argo::read_claims(&application, &file);
+
+        assert!(controller_settings(&claims[0]).is_empty());
+        assert_eq!(controller_settings(&claims[1])["namePrefix"], "b-");
     }
 }
