@@ -103,7 +103,7 @@ impl SecretSources {
             .roots
             .iter()
             .map(|root| manifests::list_inputs(tree.files, root))
-            .collect();
+            .collect::<anyhow::Result<_>>()?;
 
         let mut readers: BTreeMap<_, BTreeSet<ClusterId>> = BTreeMap::new();
         for cluster in tree.clusters {

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::{Candidate, SecretTree};
 use crate::discovery::kustomization::{self, Kustomization};
 use crate::discovery::{Owner, Root, argo, documents, list_build_inputs, scan};
+use crate::failure::Failure;
 use crate::kustomize::encoding::likely_text;
 use crate::kustomize::files::{Entry, Files};
 use crate::model::cluster::ClusterId;
@@ -298,10 +299,16 @@ impl Candidate<'_> {
 }
 
 /// Returns the files that a root's build reads, or none if the root is broken.
-pub(super) fn list_inputs(files: &dyn Files, root: &Root) -> BTreeSet<RepoPath> {
-    match root.kustomization {
-        Some(_) => list_build_inputs(files, &root.path).unwrap_or_default(),
-        None => root.manifests.iter().cloned().collect(),
+///
+/// # Errors
+/// Fails if the tree cannot be read.
+pub(super) fn list_inputs(files: &dyn Files, root: &Root) -> anyhow::Result<BTreeSet<RepoPath>> {
+    if root.kustomization.is_none() {
+        return Ok(root.manifests.iter().cloned().collect());
+    }
+    match list_build_inputs(files, &root.path) {
+        Err(refusal) if refusal.is::<Failure>() => Ok(BTreeSet::new()),
+        inputs_or_read_error => inputs_or_read_error,
     }
 }
 
@@ -378,5 +385,45 @@ fn collect_names(value: &Value) -> Vec<String> {
         Value::Object(fields) => fields.iter().flat_map(names_in_field).collect(),
         Value::Array(items) => items.iter().flat_map(collect_names).collect(),
         _ => Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    use crate::kustomize::Memory;
+    use crate::kustomize::files::ReadError;
+
+    /// A tree whose files are listed, but cannot be read.
+    struct Unreadable(Memory);
+
+    impl Files for Unreadable {
+        fn entry(&self, path: &str) -> Result<Option<Entry>, ReadError> {
+            self.0.entry(path)
+        }
+
+        fn read(&self, _path: &str) -> Result<std::sync::Arc<[u8]>, ReadError> {
+            self.0.read("missing")
+        }
+
+        fn list(&self, path: &str) -> Result<Vec<(String, Entry)>, ReadError> {
+            self.0.list(path)
+        }
+    }
+
+    #[test]
+    fn a_broken_root_has_no_inputs_but_a_read_error_fails() {
+        let file = "db/kustomization.yaml";
+        let root = Root {
+            path: RepoPath::parse("db").unwrap(),
+            kustomization: Some(RepoPath::parse(file).unwrap()),
+            ..Root::default()
+        };
+        let text = b"resources: [../../outside]".to_vec();
+        let files = Memory(BTreeMap::from([(file.to_owned(), text)]));
+
+        assert!(list_inputs(&files, &root).unwrap().is_empty());
+        assert!(list_inputs(&Unreadable(files), &root).is_err());
     }
 }
