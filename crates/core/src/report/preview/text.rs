@@ -244,10 +244,8 @@ fn write_effective_changes(writer: &mut TextWriter, object: &ObjectPreview) {
     }
 
     for change in others {
-        let overlaps = |intended: &FieldChange| {
-            intended.pointer.starts_with(&change.pointer)
-                || change.pointer.starts_with(&intended.pointer)
-        };
+        let overlaps =
+            |intended: &FieldChange| pointers_overlap(&intended.pointer, &change.pointer);
         let note = if object.intended.iter().any(overlaps) {
             ""
         } else {
@@ -255,6 +253,14 @@ fn write_effective_changes(writer: &mut TextWriter, object: &ObjectPreview) {
         };
         write_change(writer, "effective", change, note);
     }
+}
+
+/// Returns whether two JSON pointers name the same field, or one field contains the other.
+fn pointers_overlap(first: &str, second: &str) -> bool {
+    first
+        .split('/')
+        .zip(second.split('/'))
+        .all(|(left, right)| left == right)
 }
 
 fn write_unchanged(writer: &mut TextWriter, names: &[String], noun: &str) {
@@ -265,5 +271,17 @@ fn write_unchanged(writer: &mut TextWriter, names: &[String], noun: &str) {
             pluralize(names.len(), noun, &format!("{noun}s")),
             abbreviate_list(names)
         ));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pointers_overlap_by_whole_segments() {
+        assert!(pointers_overlap("/spec/a", "/spec/a/b"));
+        assert!(pointers_overlap("/spec/a", ""));
+        assert!(!pointers_overlap("/spec/a", "/spec/ab"));
     }
 }
