@@ -62,7 +62,8 @@ pub(super) fn find_expiring_keys(
         let ends = match (expiry - today).get_days() {
             ..0 => format!("ended on {expiry}"),
             0 => "ends today".to_owned(),
-            days @ 1..=NOTICE_DAYS => format!("ends on {expiry}, in {days} days"),
+            1 => format!("ends on {expiry}, in 1 day"),
+            days @ 2..=NOTICE_DAYS => format!("ends on {expiry}, in {days} days"),
             _ => continue,
         };
 

@@ -38,6 +38,9 @@ fn status_warns_about_an_expiring_key_before_and_after_cleanup() {
     let warning = "key-expires: the key of `minio-a` ends on 2027-03-01, in 9 days: pxc-a/cluster1, pxc-b/cluster1";
     assert!(before_expiry.contains(warning), "{before_expiry}");
 
+    let day_before = output_at(&["status"], "2027-02-28T10:00:00Z");
+    assert!(day_before.contains("in 1 day: "), "{day_before}");
+
     propose_and_merge(
         &[
             "propose",

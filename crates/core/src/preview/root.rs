@@ -192,9 +192,10 @@ fn root_findings(
         .count();
 
     if count > 0 {
+        let noun = if count == 1 { "object" } else { "objects" };
         findings.push(Finding::warn(
             "deletes-objects",
-            format!("{DELETES}{count} objects"),
+            format!("{DELETES}{count} {noun}"),
         ));
     }
 

@@ -164,6 +164,7 @@ fn note_lifecycle_rules(context: &GuardContext) -> Option<Finding> {
         .filter(is_bucket)
         .map(|schedule| schedule.storage.as_str())
         .collect();
+    names.sort_unstable();
     names.dedup();
     let message = format!(
         "not checked: lifecycle rules on the bucket of `{}` would go on deleting old backups while no new ones arrive",

@@ -135,6 +135,7 @@ fn write_pending_deletions(writer: &mut TextWriter, site: &SiteReport) {
         .iter()
         .map(|deleting| deleting.storage.clone())
         .collect();
+    storages.sort();
     storages.dedup();
     writer.sentence(&format!(
         "{} being deleted on storage {}. The data is lost when the storage answers again. To keep the data, run this first:",
