@@ -21,6 +21,8 @@ pub(super) struct FollowUps {
     logs: SuggestedCommand,
     /// Repeats this run without its files.
     rerun: SuggestedCommand,
+    /// The `--credentials` flags that name a storage other than the failing one.
+    other_credentials: Arguments,
     has_write_probe: bool,
     /// Whether the probe of a URL was the only evidence.
     is_url_only: bool,
@@ -87,11 +89,22 @@ impl FollowUps {
             None => diagnose_any_pod(),
         };
 
+        let mut other_credentials = Arguments::new();
+        for file in &request.probe.credentials {
+            if let Some(name) = &file.storage
+                && file.storage != subject.storage
+            {
+                let value = format!("{name}={}", file.path.display());
+                other_credentials = other_credentials.flag("--credentials", value);
+            }
+        }
+
         Self {
             live,
             probe,
             logs,
             rerun,
+            other_credentials,
             has_write_probe: request.probe.writes,
             is_url_only: url.is_some() && !is_live && !request.has_files(),
             is_target_test: request.probe.as_target,
@@ -112,9 +125,12 @@ impl FollowUps {
         }
     }
 
+    /// Asks for keys in place of those of this run, because only the first file would be read.
     fn rerun_with_keys(&self) -> SuggestedCommand {
         self.rerun
             .clone()
+            .without(&["--credentials"])
+            .append(&self.other_credentials)
             .flag("--credentials", placeholder("FILE"))
     }
 
@@ -265,6 +281,7 @@ mod tests {
             probe: None,
             logs: diagnose_any_pod(),
             rerun: diagnose_log_file(),
+            other_credentials: Arguments::new(),
             has_write_probe: false,
             is_url_only: false,
             is_target_test: false,
@@ -337,5 +354,18 @@ mod tests {
         for cause in [Cause::AccessDenied, Cause::DatabaseSide, Cause::CannotTell] {
             assert_eq!(next_line(cause, &subject, &live), "live");
         }
+    }
+
+    #[test]
+    fn new_keys_replace_those_of_the_failing_storage() {
+        let follow_ups = FollowUps {
+            rerun: SuggestedCommand::program("rerun").flag("--credentials", "old.env"),
+            other_credentials: Arguments::new().flag("--credentials", "minio-b=b.env"),
+            ..log_follow_ups()
+        };
+        assert_eq!(
+            follow_ups.rerun_with_keys().to_string(),
+            "rerun --credentials minio-b=b.env --credentials FILE"
+        );
     }
 }

@@ -137,6 +137,12 @@ impl SuggestedCommand {
         self
     }
 
+    /// Removes the flags with these names, together with their values.
+    pub fn without(mut self, names: &[&str]) -> Self {
+        self.arguments = self.arguments.without(names);
+        self
+    }
+
     /// Makes the command read the output of `input` from stdin.
     pub fn piped_from(mut self, input: Self) -> Self {
         self.input = Some(Box::new(input));
