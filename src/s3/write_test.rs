@@ -142,6 +142,6 @@ async fn delete_marker<'a>(
 }
 
 fn record_leftover(recorder: &mut ProbeRecorder, message: &str) {
-    recorder.log.push_finding(ProbeFinding::Context, message);
+    recorder.log.push_finding(ProbeFinding::Leftover, message);
     recorder.add_summary(message);
 }

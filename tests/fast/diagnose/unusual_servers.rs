@@ -209,3 +209,17 @@ fn a_completed_upload_is_deleted_even_if_list_objects_v1_fails() {
     );
     assert!(!last.contains("uploadId"), "{last}");
 }
+
+#[test]
+fn a_test_object_that_cannot_be_deleted_is_a_warning() {
+    let storage = FakeS3::start().on(starts_with("DELETE"), s3_error(403, "AccessDenied"));
+    let run = TestRepo::empty().leeward_with_env(
+        &["diagnose", "--probe", &storage.probe_url(), "--write-probe"],
+        &KEY_VARIABLES,
+    );
+
+    assert!(
+        one_line(&run.stdout).contains("warning the marker `c1/leeward-probe-"),
+        "{run:?}"
+    );
+}

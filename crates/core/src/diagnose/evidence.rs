@@ -149,6 +149,8 @@ pub struct Log {
     pub(super) uploader: Option<String>,
     /// A probe's summary of its steps. Empty for other logs.
     pub summary: String,
+    /// A message for each test object that a probe may have left in the bucket.
+    pub leftovers: Vec<String>,
 }
 
 /// A group of log lines that match the same signature, mention the same host and come from the same

@@ -19,7 +19,7 @@ pub const PROBE_LOG_NAME: &str = "probe from here";
 /// Returns the ids of the signatures (known messages in `signature_table`) for a probe's finding.
 fn signature_ids(finding: ProbeFinding) -> &'static [&'static str] {
     match finding {
-        ProbeFinding::Context | ProbeFinding::Summary => &[],
+        ProbeFinding::Context | ProbeFinding::Leftover | ProbeFinding::Summary => &[],
         ProbeFinding::Note => &["probe-note"],
         ProbeFinding::Responds => &["probe-answers"],
         ProbeFinding::ReadsWork => &["probe-fine", "probe-rights"],
@@ -43,10 +43,15 @@ pub fn probe_log_name(storage: &str) -> String {
 pub fn scan_probe(name: &str, probe: &ProbeLog) -> Log {
     let mut scanner = Scanner::new(name);
     let mut summary = String::new();
+    let mut leftovers = Vec::new();
     for (line, finding) in probe.lines() {
         match finding {
             Some(finding) => scanner.feed_known_line(signature_ids(finding), line),
             None => scanner.feed(format!("{line}\n").as_bytes()),
+        }
+        if finding == Some(ProbeFinding::Leftover) {
+            let message = line.trim_start_matches(ProbeFinding::Leftover.line_prefix());
+            leftovers.push(truncate_for_display(&redact_line(message)));
         }
         if finding == Some(ProbeFinding::Summary) {
             summary = truncate_for_display(&redact_line(
@@ -57,6 +62,7 @@ pub fn scan_probe(name: &str, probe: &ProbeLog) -> Log {
 
     Log {
         summary,
+        leftovers,
         ..scanner.finish()
     }
 }

@@ -32,6 +32,9 @@ pub struct ProbeSummary {
     pub answers: bool,
     /// The steps of the probe, in order.
     pub summary: String,
+    /// Warnings about test objects left in the bucket. In JSON, they are part of `summary`.
+    #[serde(skip)]
+    pub leftovers: Vec<String>,
 }
 
 /// A disagreement between the logs and the probe.
@@ -88,6 +91,7 @@ pub(super) fn summarize_probes(logs: &[Log]) -> Vec<ProbeSummary> {
             has_errors: log.says(Says::Failed),
             answers: !proofs(log).is_empty(),
             summary: log.summary.clone(),
+            leftovers: log.leftovers.clone(),
         }
     };
 

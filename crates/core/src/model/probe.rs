@@ -9,8 +9,10 @@ use std::collections::BTreeMap;
 /// The meaning of a line in which the probe reports its own result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProbeFinding {
-    /// Background, such as the endpoint, the keys used or an object left behind.
+    /// Background, such as the endpoint or the keys used.
     Context,
+    /// A test object is, or may be, left in the bucket.
+    Leftover,
     /// A short list of the probe's steps.
     Summary,
     /// A remark that is not an error.
@@ -41,7 +43,8 @@ pub enum ProbeFinding {
 /// first match wins, so the more specific formats come first.
 ///
 /// Do not change the texts: released versions have written them to saved logs.
-const LINE_FORMATS: [(ProbeFinding, &str, &str); 13] = [
+const LINE_FORMATS: [(ProbeFinding, &str, &str); 14] = [
+    (ProbeFinding::Leftover, "probe: cleanup: ", ""),
     (ProbeFinding::Summary, "probe: summary ", ""),
     (ProbeFinding::Note, "probe: to be known: ", ""),
     (ProbeFinding::Responds, "probe: the endpoint answers", ""),

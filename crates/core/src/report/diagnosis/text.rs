@@ -6,7 +6,7 @@ use crate::report::StyledText;
 use crate::report::clock::{self, format_time};
 use crate::report::finding::WHOLE_RUN;
 use crate::report::phrases::{abbreviate_list, pluralize, quote_names};
-use crate::report::writer::{INDENT, TextWriter};
+use crate::report::writer::{INDENT, TextWriter, WARNING};
 
 pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText {
     let mut writer = TextWriter::default();
@@ -60,6 +60,7 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
         clock::write_summary(&mut writer, &report.clock);
     }
 
+    write_leftovers(&mut writer, &report.probes);
     write_read_errors(&mut writer, site.map_or(&[], |site| &site.failed_reads));
     writer.rows(
         "to do",
@@ -71,6 +72,20 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
     writer.next_commands(&report.next);
 
     writer.finish()
+}
+
+/// Warns about the test objects that the probes could not remove.
+fn write_leftovers(writer: &mut TextWriter, probes: &[ProbeSummary]) {
+    for probe in probes {
+        for message in &probe.leftovers {
+            let warning = match &probe.storage {
+                Some(name) => format!("`{name}`: {message}"),
+                None => message.clone(),
+            };
+            writer.repeat_label();
+            writer.rows(WARNING, [warning]);
+        }
+    }
 }
 
 /// Writes how many other causes and notes only `--details` shows.
