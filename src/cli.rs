@@ -232,20 +232,6 @@ impl ClusterArgs {
             )
     }
 
-    /// Returns these flags with `--context` replaced by `configured`, a cluster's context from
-    /// `leeward.yaml`. If `--context` was not given, it stays unset.
-    #[must_use]
-    pub fn for_context(&self, configured: Option<&str>) -> Self {
-        let context = self
-            .context
-            .as_deref()
-            .map(|flag| configured.unwrap_or(flag).to_owned());
-        Self {
-            context,
-            ..self.clone()
-        }
-    }
-
     /// Returns whether `--context` or `--kubeconfig` is set.
     pub fn is_explicit(&self) -> bool {
         self.context.is_some() || self.kubeconfig.is_some()

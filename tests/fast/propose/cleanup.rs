@@ -641,7 +641,7 @@ fn backups_return_to_the_storages_that_schedules_wrote_to() {
 #[test]
 fn refuses_to_end_an_unmerged_incident_or_to_clean_up_directly() {
     let repo = TestRepo::gitops();
-    let error = "error: no incident is merged, so nothing has to come home or to be cleaned up\nhint: leeward status\n";
+    let error = "error: no incident is merged, so there is nothing to fail back or clean up\nhint: leeward status\n";
     for stage in ["failback", "cleanup"] {
         repo.assert_refuses(&["propose", "--stage", stage], USAGE, error);
     }

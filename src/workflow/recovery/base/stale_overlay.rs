@@ -124,7 +124,7 @@ impl BaseState<'_> {
         }
         let loaded = self.read_stale_root(root, &removal)?;
         let message = format!(
-            "`{}` does not build since its manifests changed below leeward's overlay: merging this mends it",
+            "`{}` does not build since its manifests changed below leeward's overlay: merging this fixes it",
             root.path
         );
         self.findings

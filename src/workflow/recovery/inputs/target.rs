@@ -61,7 +61,10 @@ pub(super) fn resolve_target(
         );
     }
 
-    let name = state.target.as_deref().context("no target was found out")?;
+    let name = state
+        .target
+        .as_deref()
+        .context("failed to determine the target")?;
     let definition = find_configured(name)
         .cloned()
         .or_else(|| read_target_from_overlay(state, resolved, cluster, has_name_clash, name));

@@ -141,7 +141,7 @@ fn resolve_action(state: &BaseState, selected: &[SelectedCluster]) -> Result<Act
 
 /// Returns the error for a failback or cleanup without a merged incident.
 pub(crate) fn no_merged_incident_error() -> Failure {
-    usage("no incident is merged, so nothing has to come home or to be cleaned up")
+    usage("no incident is merged, so there is nothing to fail back or clean up")
         .hint(SuggestedCommand::leeward(Subcommand::Status))
 }
 
