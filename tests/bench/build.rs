@@ -36,9 +36,8 @@ fn run_as_child(folder: &str, root: &str, restrictor: Restrictor) {
         restrictor,
         ..Options::default()
     };
-    if let Ok(built) = build(&DiskTree(folder.into()), root, &options, &Cache::new()) {
-        print!("{}", built.text);
-    }
+    let built = build(&DiskTree(folder.into()), root, &options, &Cache::new()).expect("it builds");
+    print!("{}", built.text);
 }
 
 /// The resources that one run used. Measurements sort by wall time.

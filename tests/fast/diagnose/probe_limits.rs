@@ -194,7 +194,7 @@ fn health_is_certain_only_after_a_write_probe() {
         ),
         "{run:?}"
     );
-    assert!(!run.stdout.contains("\nnext "), "{run:?}");
+    assert!(!run.stdout.contains("Next:"), "{run:?}");
 
     // There are no keys for `minio-b`. That matters only once a schedule uses it.
     assert!(diagnose(&[]).stdout.starts_with("Healthy: "));

@@ -57,8 +57,9 @@ fn log_options_become_query_parameters() {
 #[test]
 fn the_size_limit_keeps_the_end_of_a_log() {
     // `log_request` sets a limit of 100 bytes.
-    let long = "0123456789".repeat(1_000_000);
-    assert_eq!(read_log(log_response(&long)), Ok("0123456789".repeat(10)));
+    let end = "0123456789".repeat(10);
+    let long = "x".repeat(10_000_000) + &end;
+    assert_eq!(read_log(log_response(&long)), Ok(end));
     let exact = "x".repeat(100);
     assert_eq!(read_log(log_response(&exact)), Ok(exact));
 }

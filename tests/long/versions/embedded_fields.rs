@@ -118,8 +118,18 @@ fn the_embedded_schemas_know_every_field_of_the_samples() {
             let overwritten = changed_fields("", &defaulted, value);
             assert!(overwritten.is_empty(), "{version} {id}: {overwritten:?}");
 
-            // The schema-aware comparison must find each sample equal to itself.
-            assert!(schema.root.are_equivalent(value, value), "{version} {id}");
+            // The schema-aware comparison ignores an added null, but no other added value.
+            let mut extended = value.clone();
+            extended["extra"] = Value::Null;
+            assert!(
+                schema.root.are_equivalent(value, &extended),
+                "{version} {id}"
+            );
+            extended["extra"] = json!(1);
+            assert!(
+                !schema.root.are_equivalent(value, &extended),
+                "{version} {id}"
+            );
         }
 
         eprintln!("{version}: {} objects, no field unknown", objects.len());

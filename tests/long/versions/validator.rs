@@ -1,7 +1,8 @@
-//! Validates an object against the structural schema of a CRD, as an API server would.
+//! Validates an object against the schema of a CRD, with a subset of an API server's checks.
 //!
 //! It reports invalid values, and unknown fields that the server would silently prune. A schema
-//! keyword that is not implemented here is an error too, so that no rule is skipped unnoticed.
+//! keyword that is unknown here is an error too. It does not check CEL rules, `anyOf`, unique list
+//! entries, formats other than `int32`, or patterns other than that of a quantity.
 
 mod self_test;
 
