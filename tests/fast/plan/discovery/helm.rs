@@ -241,7 +241,7 @@ fn chart_with_a_cluster_template() {
 #[test]
 fn values_without_a_release() {
     assert_names_values_file("wiki.yaml", |repo, values| {
-        write_yaml(repo, "wiki.yaml", values)
+        write_yaml(repo, "wiki.yaml", values);
     });
 }
 

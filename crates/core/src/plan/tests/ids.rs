@@ -98,7 +98,8 @@ fn every_finding_has_an_id_that_the_scan_can_see() {
 
             // A variable `id` is fine too: the last three `ID_PREFIXES` find where it gets its
             // value.
-            let is_scannable = leading_literal(arguments).is_some() || arguments.starts_with("id,");
+            let is_scannable =
+                leading_literal(arguments).is_some() || arguments.trim_start().starts_with("id,");
             assert!(is_scannable, "{}", &arguments[..60.min(arguments.len())]);
         }
     }

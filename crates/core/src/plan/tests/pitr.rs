@@ -119,7 +119,7 @@ fn reports_a_filesystem_schedule_while_pitr_is_on() {
     );
     moves
         .with_subject(|subject| {
-            subject.target = Some(crate::model::target::Target::Listed("nas".to_owned()))
+            subject.target = Some(crate::model::target::Target::Listed("nas".to_owned()));
         })
         .assert_findings(
             "filesystem-beside-pitr",

@@ -115,7 +115,7 @@ fn refuses_a_storage_name_that_is_not_a_dns_label() {
     let case =
         case.patch_manifest("schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}]");
     case.with_subject(|subject| {
-        subject.target = Some(crate::model::target::Target::Listed("Archive_1".to_owned()))
+        subject.target = Some(crate::model::target::Target::Listed("Archive_1".to_owned()));
     })
     .assert_findings(
         "storage-name",

@@ -73,7 +73,7 @@ fn refuses_a_listed_volume_that_the_operator_cannot_make() {
         "storages: {archive: {type: filesystem, s3: null, volume: {hostPath: {path: /b}}}}",
     );
     case.with_subject(|subject| {
-        subject.target = Some(crate::model::target::Target::Listed("archive".to_owned()))
+        subject.target = Some(crate::model::target::Target::Listed("archive".to_owned()));
     })
     .assert_findings(
         "volume-unusable",
@@ -130,7 +130,7 @@ fn warns_about_a_buffer_without_retention() {
     let case = PlanCase::buffer().patch_manifest(&base);
 
     case.with_subject(|subject| {
-        subject.target = Some(crate::model::target::Target::Listed("nas".to_owned()))
+        subject.target = Some(crate::model::target::Target::Listed("nas".to_owned()));
     })
     .assert_findings(
         "buffer-unbounded",
