@@ -1,5 +1,5 @@
 //! Fetches the base and the proposal branches, and chooses the base of a proposal that will be
-//! pushed.
+//! pushed. A proposal is a branch `leeward/*`, and its base is the revision that it starts from.
 //!
 //! The remote is listed first, so a branch that was never fetched is not mistaken for one that does
 //! not exist. Only the tracking references of the requested branches change.
@@ -43,17 +43,17 @@ impl Remote<'_> {
             Some(name) if name != "HEAD" && self.short_branch_name(name) == "HEAD" => None,
             other => other,
         };
-        let requested_branch = requested
-            .map(|requested| self.short_branch_name(requested))
-            .filter(|name| is_branch_name(name));
-        let base_branch = self.fetch_base_and_proposals(requested_branch)?;
-        let candidate = if requested.is_some() {
-            requested_branch
-        } else {
-            base_branch.as_deref()
-        };
 
-        if let Some(name) = candidate
+        // `None` if nothing was requested, or if the request cannot be a branch, such as `main~2`.
+        let requested_branch = requested
+            .map(|revision| self.short_branch_name(revision))
+            .filter(|name| is_branch_name(name));
+        let fetched_branch = self.fetch_base_and_proposals(requested_branch)?;
+
+        // Without a branch name, the default branch was fetched. It must not replace `main~2`.
+        let base_may_be_branch = requested.is_none() || requested_branch.is_some();
+        if base_may_be_branch
+            && let Some(name) = fetched_branch
             && self
                 .repository
                 .reference(&format!("refs/remotes/{}/{name}", self.name))?
@@ -133,8 +133,13 @@ impl Remote<'_> {
         let base = base
             .map(str::to_owned)
             .or(self.repository.default_branch(&self.name)?);
+        // `catch` separates local errors, which `?` returns, from those of the remote.
         let listing = RemoteError::catch(self.fetch_changed(&self.name, &[base.as_deref()]))?;
-        let Ok(RemoteRefs { head, .. }) = listing else {
+        let Ok(RemoteRefs {
+            head: default_branch,
+            ..
+        }) = listing
+        else {
             return Ok(base);
         };
 
@@ -156,7 +161,7 @@ impl Remote<'_> {
         // The exit status is ignored, because this fetch can collide with another process. The
         // branch to push is fetched again before the push.
         drop(self.program.run_remote(&args)?);
-        Ok(base.or(head))
+        Ok(base.or(default_branch))
     }
 
     /// Returns whether the remote's branch still points to `commit`. Returns `false` if the remote
@@ -168,8 +173,11 @@ impl Remote<'_> {
         Ok(listed.is_ok_and(|listed| listed.refs.contains(&(name, id))))
     }
 
-    /// Fetches a branch and the base (`None` for the default branch). The inner error means that
-    /// the remote failed.
+    /// Fetches a branch and the base (`None` for the default branch).
+    ///
+    /// # Errors
+    /// Returns `Ok(Err(_))` if the request to the remote failed, so that the caller can handle that
+    /// case. Returns `Err(_)` for a local problem, for example if `git` cannot be run.
     pub(super) fn fetch_branch(
         &self,
         branch: &str,
@@ -178,7 +186,7 @@ impl Remote<'_> {
         let mut result = RemoteError::catch(self.fetch_branch_once(branch, base))?;
         for attempt in 1..FETCH_ATTEMPTS {
             // Retry if another process locked or moved a tracking reference, or deleted the branch
-            // after it was listed.
+            // after it was listed. These errors have no kind of their own and count as `Broken`.
             let Err(RemoteError {
                 kind: RemoteErrorKind::Broken,
                 ..
@@ -199,6 +207,8 @@ impl Remote<'_> {
         let base = base
             .map(str::to_owned)
             .or(self.repository.default_branch(&self.name)?);
+        // `push_destination` is a remote name too. It names a temporary remote if the push URL
+        // differs from the fetch URL, and this remote otherwise.
         let has_single_url = self.push_destination == self.name;
         let refs = if has_single_url {
             self.fetch_changed(&self.name, &[Some(branch), base.as_deref()])?

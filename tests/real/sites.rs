@@ -12,7 +12,9 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::support::exit_code::{FOUND, REFUSED};
-use crate::support::two_sites::{CONTEXTS, SITES, files, merge_kubeconfigs, succeeded_backup};
+use crate::support::two_sites::{
+    CONTEXTS, NO_CONTEXTS, SITES, files, merge_kubeconfigs, succeeded_backup,
+};
 use crate::testbed::Testbed;
 use crate::testbed::flux::FluxControllers;
 use crate::testbed::gitea::GiteaRepo;
@@ -47,6 +49,7 @@ impl FluxSite {
         self.cluster()["spec"]["backup"].take()
     }
 
+    /// Creates a succeeded Backup that is named after its storage.
     fn back_up_to(&self, storage: &str) {
         // A Backup counts only if it is newer than the merge, and both times are in whole seconds.
         std::thread::sleep(Duration::from_secs(1));
@@ -57,9 +60,10 @@ impl FluxSite {
         );
     }
 
-    fn delete_backup(&self, name: &str) {
+    /// Deletes the Backup that `back_up_to` created for `storage`.
+    fn delete_backup_on(&self, storage: &str) {
         self.kubernetes
-            .kubectl(&["delete", "pxc-backup", name, "-n", "shop"])
+            .kubectl(&["delete", "pxc-backup", storage, "-n", "shop"])
             .unwrap();
     }
 }
@@ -142,6 +146,8 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(testbed: &Te
     let original = sites.map(FluxSite::backup_spec);
 
     incident.merge("protect", "--storage old");
+    // Both clusters have the same name and move to the same bucket. Each needs its own path there,
+    // or their backups and binlogs would mix.
     for storage in ["new", "new-binlogs"] {
         assert_ne!(
             eu.backup_spec()["storages"][storage],
@@ -155,11 +161,11 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(testbed: &Te
         "verify --cluster us:shop/db --context eu --test-backup",
     );
     let verdict = incident.run(FOUND, "verify --cluster us:shop/db --timeout 0");
+    // There is no backup yet, so `verify` as a whole does not pass. Its third check, `intended`,
+    // compares the live cluster with Git, and passes only on the right site.
+    let intended_check = &verdict["checks"][2];
     assert_eq!(
-        [
-            &verdict["checks"][2]["name"],
-            &verdict["checks"][2]["outcome"]
-        ],
+        [&intended_check["name"], &intended_check["outcome"]],
         ["intended", "passed"],
         "{verdict}"
     );
@@ -186,9 +192,9 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(testbed: &Te
     }
 
     // The Backup of `us` still needs the new storage, with or without configured contexts.
-    eu.delete_backup("new");
+    eu.delete_backup_on("new");
     let without_contexts = testbed.folder("sites").join("leeward.yaml");
-    std::fs::write(&without_contexts, &files("")["leeward.yaml"]).unwrap();
+    std::fs::write(&without_contexts, &files(NO_CONTEXTS)["leeward.yaml"]).unwrap();
     for config in ["leeward.yaml", without_contexts.to_str().unwrap()] {
         incident.run(
             0,
@@ -200,7 +206,7 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(testbed: &Te
         );
     }
 
-    us.delete_backup("new");
+    us.delete_backup_on("new");
     incident.merge("cleanup", "");
     assert_eq!(sites.map(FluxSite::backup_spec), original);
     assert_eq!(repository.git(&["diff", &start]).unwrap(), "");

@@ -22,6 +22,9 @@ targets:
 pub(crate) const CONTEXTS: &str =
     "clusters:\n  'eu:shop/db': {context: eu}\n  'us:shop/db': {context: us}\n";
 
+/// A configuration that assigns no contexts, so leeward has to work out which site it reads.
+pub(crate) const NO_CONTEXTS: &str = "";
+
 /// The path of the manifest that both sites include.
 pub(crate) const MANIFEST: &str = "base/db.yaml";
 
@@ -162,7 +165,7 @@ pub(crate) fn flux_kustomization(name: &str, path: &str) -> Value {
     })
 }
 
-/// Returns the files of the repository by path.
+/// Returns the files of the repository by path. `contexts` is appended to `leeward.yaml`.
 pub(crate) fn files(contexts: &str) -> BTreeMap<String, String> {
     let files = [
         ("leeward.yaml", format!("{CONFIG}{contexts}")),

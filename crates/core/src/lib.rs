@@ -12,8 +12,13 @@
 //! 6. [`verify`] decides whether backups work again.
 //! 7. [`lifecycle`] picks the next step.
 //!
-//! [`model`] has the shared types, [`report`] formats the results, and [`redact`] removes secrets
-//! from them.
+//! The other modules support these steps:
+//!
+//! - [`model`] has the shared types.
+//! - [`backups`] predicts how long each Backup is retained.
+//! - [`publish`] generates the commands that store a new S3 key in a Secret.
+//! - [`failure`] has the errors that the user can fix, and [`suggestion`] the hints for them.
+//! - [`report`] formats the results, and [`redact`] removes secrets from them.
 
 /// Implements `as_str` for an enum, from the name that reports use for each variant.
 #[macro_export]

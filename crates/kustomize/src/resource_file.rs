@@ -1,7 +1,11 @@
 //! Parses a resource file into one YAML tree for each Kubernetes object.
 //!
-//! As in kustomize, the items of `List` kinds come after all other documents, and each object needs
-//! a kind and a name.
+//! Each object needs a kind and a name. Lists are unwrapped in two steps, as in kustomize:
+//!
+//! 1. `add_document` unwraps a `List` that is the only document of its file. The items keep their
+//!    YAML form.
+//! 2. `flatten_lists` unwraps every remaining kind that ends in `List`, such as `ConfigMapList`.
+//!    These items pass through JSON, and come after all other objects.
 
 use std::collections::VecDeque;
 
@@ -37,9 +41,13 @@ pub(super) fn parse_resource_text(text: &str, budget: &NodeBudget<'_>) -> Result
 
     let documents = documents::split(text)?;
     let mut nodes = Vec::new();
+    let is_only_document = documents.len() == 1;
+    let rejects_duplicate_keys = true;
     for document in &documents {
-        if let Some(node) = parse::document(document, Dialect::V3, true, budget)? {
-            add_document(node, documents.len() == 1, &mut nodes)?;
+        // kustomize reads resources with go-yaml v3, in which `yes` and `on` are strings.
+        if let Some(node) = parse::document(document, Dialect::V3, rejects_duplicate_keys, budget)?
+        {
+            add_document(node, is_only_document, &mut nodes)?;
         }
     }
 
@@ -62,6 +70,8 @@ fn has_schema_comment(text: &str) -> bool {
 /// Adds a document to `nodes` unless it is empty. If the only document of a file is a `List`, adds
 /// its items instead.
 fn add_document(mut node: Node, is_only_document: bool, nodes: &mut Vec<Node>) -> Result<()> {
+    // kustomize recognizes a wrapper by either field. `functionConfig` holds the settings in the
+    // input of a KRM function (a plugin). A `List` with that field and no `items` adds nothing.
     let should_unwrap =
         is_only_document && (node.get("items").is_some() || node.get("functionConfig").is_some());
     match node.get("kind").map_or("", Node::text) {
@@ -80,7 +90,7 @@ fn add_document(mut node: Node, is_only_document: bool, nodes: &mut Vec<Node>) -
     Ok(())
 }
 
-/// Refuses a tree without kind or name.
+/// Refuses a tree without kind or name. A list needs no name.
 pub(super) fn check_metadata(node: &Node) -> Result<()> {
     let text = |node: Option<&Node>| {
         node.filter(|node| !node.is_empty())
@@ -91,13 +101,11 @@ pub(super) fn check_metadata(node: &Node) -> Result<()> {
         return Err(invalid("an object has no `kind`"));
     }
 
-    if !kind.ends_with("List")
-        && text(
-            node.get("metadata")
-                .and_then(|metadata| metadata.get("name")),
-        )
-        .is_empty()
-    {
+    let name = text(
+        node.get("metadata")
+            .and_then(|metadata| metadata.get("name")),
+    );
+    if !kind.ends_with("List") && name.is_empty() {
         return Err(invalid(format!(
             "an object of kind `{kind}` has no `metadata.name`"
         )));
@@ -116,7 +124,8 @@ fn flatten_lists(nodes: Vec<Node>, budget: &NodeBudget<'_>) -> Result<Vec<Node>>
             continue;
         }
 
-        // kustomize converts the items directly to JSON, so their folded blocks do not change.
+        // kustomize usually writes a node as YAML and parses it again to get JSON, which can add
+        // line breaks to a folded string (`key: >`). For a list, it skips that round trip.
         match json::from_node(&node, RoundTrip::Skipped)?.get("items") {
             None => out.push(node),
             Some(Value::Null) => {}

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::support::repo::{TestRepo, kustomize_build};
-use crate::support::two_sites::{CLUSTER, MANIFEST, TwoSites};
+use crate::support::two_sites::{CLUSTER, MANIFEST, NO_CONTEXTS, TwoSites};
 
 const CLUSTER_COUNT: usize = 24;
 
@@ -87,7 +87,7 @@ fn builds_each_root_three_times_and_limits_shared_location_findings() {
 /// Fails over `cluster_count` clusters in one file. Returns the number of builds of the proposal
 /// and of a rerun.
 fn count_builds_for_one_file(cluster_count: usize) -> [usize; 2] {
-    let sites = TwoSites::new("");
+    let sites = TwoSites::new(NO_CONTEXTS);
     let repo = &sites.repo;
     let manifest = |index| {
         CLUSTER

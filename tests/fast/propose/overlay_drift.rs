@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::support::exit_code::REFUSED;
 use crate::support::kube_api::{backup_list, pxc_path, serve_json};
 use crate::support::repo::kustomize_build;
-use crate::support::two_sites::{CLUSTER, MANIFEST, TwoSites};
+use crate::support::two_sites::{CLUSTER, MANIFEST, NO_CONTEXTS, TwoSites};
 
 const KUSTOMIZATION: &str = "eu/kustomization.yaml";
 const RESUME: &str = "--stage resume --confirmed-backup full-1";
@@ -20,7 +20,7 @@ const RESUME: &str = "--stage resume --confirmed-backup full-1";
 /// Creates the two sites and merges a failover of `eu` to the target `b`, including the resume
 /// stage.
 fn resume_failover(activation: &str) -> TwoSites {
-    let sites = TwoSites::new("");
+    let sites = TwoSites::new(NO_CONTEXTS);
     sites.add_targets(&["b", "c", "d"]);
     sites.propose_and_merge(&format!(
         "--storage old --to b --incident outage --activation {activation}"

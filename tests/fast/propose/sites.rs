@@ -11,11 +11,9 @@ use crate::support::exit_code::{EXTERNAL, FOUND, REFUSED};
 use crate::support::kube_api::FakeKubeApi;
 use crate::support::repo::{Run, TestRepo};
 use crate::support::two_sites::{
-    CONTEXTS, MANIFEST, SITES, TwoSites, flux_kustomization, merge_kubeconfigs, succeeded_backup,
+    CONTEXTS, MANIFEST, NO_CONTEXTS, SITES, TwoSites, flux_kustomization, merge_kubeconfigs,
+    succeeded_backup,
 };
-
-/// A configuration that assigns no contexts, so leeward has to work out which site it reads.
-const NO_CONTEXTS: &str = "";
 
 /// The two-site repository with a fake API server for each site.
 struct DeployedSites {

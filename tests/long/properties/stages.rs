@@ -5,6 +5,9 @@
 //! An overlay is the folder `recovery/INCIDENT` that leeward adds. Stage `protect` moves and
 //! renames the schedules and pauses binlog collection, and `resume` turns collection on again. At
 //! first, `daily` and `weekly` write to `minio-a`, and `monthly` writes to `archive`.
+//!
+//! An incident is named after the failed storage and the date, unless `--incident` names it. The
+//! test clock is fixed at November 22, so a failure of `minio-a` becomes `minio-a-1122`.
 
 use leeward::render::yaml_edit::remove_item;
 use serde_json::{Value, json};
@@ -469,11 +472,11 @@ fn a_storage_that_failed_before_needs_a_confirmed_backup() {
         "minio-b-daily",
         "--incident",
         "back",
-        "--to",
     ];
 
     // The endpoint that failed first, under another name.
     let inline_target = [
+        "--to",
         "again",
         "--endpoint",
         "https://minio.a.example:9000",
@@ -483,7 +486,7 @@ fn a_storage_that_failed_before_needs_a_confirmed_backup() {
         "k",
     ];
 
-    for target in [&["minio-a"][..], &inline_target] {
+    for target in [&["--to", "minio-a"][..], &inline_target] {
         let run = repo.leeward(&[&command[..], target].concat());
         assert_eq!(run.code, REFUSED, "{run:?}");
         assert!(
@@ -499,7 +502,13 @@ fn a_storage_that_failed_before_needs_a_confirmed_backup() {
     let run = repo.leeward(
         &[
             &command[..],
-            &["minio-a", "--confirmed-backup", "on-demand-1", "--details"],
+            &[
+                "--to",
+                "minio-a",
+                "--confirmed-backup",
+                "on-demand-1",
+                "--details",
+            ],
         ]
         .concat(),
     );

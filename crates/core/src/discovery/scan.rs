@@ -1,5 +1,5 @@
-//! Sorts the YAML and JSON files of a Git tree in one pass: cluster manifests, kustomizations, and
-//! Flux or Argo CD objects.
+//! Classifies the YAML and JSON files of a Git tree in one pass: database cluster manifests,
+//! kustomizations, and Flux or Argo CD objects. A file can be in several groups.
 //!
 //! Files are selected by substring search. Unrelated files are never parsed, so their syntax errors
 //! do not matter.
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use memchr::memmem;
 
-use super::kustomization::NAMES;
+use super::kustomization::NAMES as KUSTOMIZATION_NAMES;
 use super::resolve::{PathKind, resolve};
 use super::{config_objects, documents, helm};
 use crate::failure::{Failure, refused};
@@ -86,6 +86,7 @@ pub(super) struct TreeScan<'a> {
     /// Kustomization files that are invalid symbolic links, each with its error.
     pub(super) invalid_links: Vec<(RepoPath, Failure)>,
     /// Files that may contain a Flux or Argo CD object.
+    // RENAME: controller_candidates
     pub(super) owners: Vec<TextFile>,
     /// Files that may have a `ConfigMap` or a Secret.
     pub(super) config_candidates: Vec<RepoPath>,
@@ -128,7 +129,7 @@ impl<'a> TreeScan<'a> {
 
             let bytes = files.read(raw_path)?;
             let content = encoding::likely_text(&bytes);
-            if NAMES.contains(&path.name()) {
+            if KUSTOMIZATION_NAMES.contains(&path.name()) {
                 scan.kustomizations
                     .push(TextFile::decode(path.clone(), &bytes));
             } else if mentions_cluster_kind(&kind_finder, content.as_bytes()) {
@@ -164,7 +165,7 @@ impl<'a> TreeScan<'a> {
             let Ok(path) = RepoPath::parse(raw_path) else {
                 continue;
             };
-            if !NAMES.contains(&path.name()) {
+            if !KUSTOMIZATION_NAMES.contains(&path.name()) {
                 continue;
             }
 
@@ -194,16 +195,19 @@ impl<'a> TreeScan<'a> {
         }
         match resolve(self.files, &path) {
             Ok(resolved) => Ok(resolved.map_or(path, |resolved| resolved.real)),
+            // A `Failure` means an invalid link, not a failed read.
             Err(error) if error.is::<Failure>() => Ok(path),
             Err(error) => Err(error),
         }
     }
 }
 
-/// Returns whether a file could hold YAML, by its name.
+/// Returns whether the name is that of a YAML, JSON or kustomization file.
+// RENAME: has_yaml_or_json_name
 pub(super) fn is_yaml(path: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or(path);
-    NAMES.contains(&name) || matches!(name.rsplit_once('.'), Some((_, "yaml" | "yml" | "json")))
+    KUSTOMIZATION_NAMES.contains(&name)
+        || matches!(name.rsplit_once('.'), Some((_, "yaml" | "yml" | "json")))
 }
 
 /// Returns whether the cluster kind occurs other than as a prefix, as in

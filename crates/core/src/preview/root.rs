@@ -77,20 +77,26 @@ pub fn preview_among(
         .iter()
         .map(|pair| preview_object(*pair, &context))
         .collect();
-    let refusal = stop_after_refusal(controller, &pairs, &mut objects);
+
+    // So far, each object was previewed on its own. Two steps now correct `objects` in place.
+    // First, if the API server would refuse one object, the objects that it blocks do not change.
+    let api_refusal_warning = stop_after_refusal(controller, &pairs, &mut objects);
+    // Second, the predictions do not hold if the owner follows another revision or repository.
     let source = check_source(controller, &root_change.path, live, &options.merge_target);
     source_check::discard_unreached_effects(&source, &mut objects);
 
     let mut findings = root_findings(controller, &objects, root_change.after.is_empty());
-    // A failed read of a related object only matters if the merge reaches the controller.
+    // A failed read of a related object, such as the `GitRepository` or `AppProject`, only matters
+    // if the merge reaches the controller.
     let mut related_error = None;
     match source {
         SourceCheck::Matches(finding) => {
             related_error = related::find_read_failure(controller, live);
             findings.extend(finding);
             findings.extend(project::findings(controller, live));
-            findings.extend(refusal);
+            findings.extend(api_refusal_warning);
             if let Some(substitution) = &controller.flux.substitution {
+                // This also marks unchanged objects as `CannotTell` if a variable has no value.
                 findings.extend(variables::check_variables(
                     substitution,
                     &pairs,
@@ -112,13 +118,13 @@ pub fn preview_among(
     shared.redactor.redact_findings(&mut findings);
     // Report one error. The owner's comes first, unless it is no failure (for example, the read
     // was not requested) while the read of a related object did fail.
-    let mut error = match &controller.read_error {
+    let mut read_error = match &controller.read_error {
         Some(owner_error) if owner_error.reason.is_failure() || related_error.is_none() => {
             Some(owner_error.clone())
         }
         _ => related_error,
     };
-    if let Some(error) = &mut error {
+    if let Some(error) = &mut read_error {
         shared.redactor.redact_messages(error.texts_mut());
     }
 
@@ -127,7 +133,7 @@ pub fn preview_among(
         method: controller.method,
         detection_reason: controller.detection_reason.clone(),
         owner: controller.owner.clone(),
-        read_error: error,
+        read_error,
         findings,
         objects,
     }
@@ -193,6 +199,7 @@ fn root_findings(
 
     if count > 0 {
         let noun = if count == 1 { "object" } else { "objects" };
+        // For example: "merging this deletes 2 objects".
         findings.push(Finding::warn(
             "deletes-objects",
             format!("{DELETES}{count} {noun}"),
@@ -218,6 +225,7 @@ fn paused_finding(controller: &RootController, is_emptied: bool) -> Option<Findi
 
     match controller.method {
         ApplyMethod::Flux if controller.flux.is_suspended => {
+            // For example: "`OWNER` is suspended: merging changes nothing until it is resumed".
             let message = format!("{caveat}`{owner}`{SUSPENDED}");
             let hint =
                 controller
@@ -238,6 +246,7 @@ fn paused_finding(controller: &RootController, is_emptied: bool) -> Option<Findi
             let empty_reason =
                 (is_emptied && controller.argo.forbids_empty).then_some(EMPTY_NOT_ALLOWED);
             let why = controller.argo.pause_reason.as_deref().or(empty_reason)?;
+            // The message reads "WHY: merging changes nothing until somebody syncs `OWNER`".
             Some(Finding::warn(
                 "not-automated",
                 format!("{caveat}{why}{NOT_AUTOMATED}`{owner}`"),

@@ -1,5 +1,5 @@
-//! Tracks the storages that failed in other open incidents. Backups may move to one only with proof
-//! that it works again.
+//! Tracks the storages that failed in other open incidents. Backups may move to one only with
+//! evidence of its recovery: a Backup that succeeded there after the failure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,7 +39,7 @@ pub(crate) fn find_failed_storages<'a>(
     };
 
     // Note when each location last became an incident's target. If that was after its failure, the
-    // location has already been proven to work again. The times are RFC 3339, and sort as text.
+    // location has already recovered. The times are RFC 3339, and sort as text.
     let mut last_moved_to: BTreeMap<BucketLocation, &str> = BTreeMap::new();
     for incident in &current.known {
         for location in incident
@@ -54,7 +54,7 @@ pub(crate) fn find_failed_storages<'a>(
     }
 
     let mut seen = BTreeSet::new();
-    let mut failed = Vec::new();
+    let mut failed_storages = Vec::new();
     let others = current
         .known
         .iter()
@@ -85,42 +85,45 @@ pub(crate) fn find_failed_storages<'a>(
                     incident: incident.id.clone(),
                     recovery: StorageRecovery::Unproven,
                 };
-                failed.push(FailedStorage { storage, incident });
+                failed_storages.push(FailedStorage { storage, incident });
             }
         }
     }
 
-    failed
+    failed_storages
 }
 
 /// Looks for a backup of `cluster` that succeeded on the failed storage after `incident` was
-/// opened.
+/// opened. If the user named a Backup with `--confirmed-backup`, only that one counts.
 ///
 /// # Errors
 /// Fails if the cluster cannot be read.
+// RENAME: find_recovery_evidence
 pub(crate) fn find_repair_evidence(
     state: &BaseState,
     live: &LiveBackups,
-    failed: &PriorStorageFailure,
+    failure: &PriorStorageFailure,
     incident: &Incident,
     cluster: &Cluster,
 ) -> anyhow::Result<StorageRecovery> {
     let confirmed_backup = state.request.incident.confirmed_backup.as_ref();
+    // Always `Some`: an incident file with an invalid time is rejected when it is read.
     let opened_at: Option<Timestamp> = incident.opened_at.parse().ok();
+    // `None` is less than any `Some`, so a missing or unparsable time is never after the failure.
+    let is_after_failure = |time: Option<Timestamp>| time > opened_at;
     let is_failed_storage = |storage: &str| {
         cluster
             .backup
             .storages
             .get(storage)
-            .is_some_and(|storage| failed.matches(storage))
+            .is_some_and(|storage| failure.matches(storage))
     };
 
-    // First try the saved reports of `verify`. Only those of the cluster's own root (deployed
-    // folder) count, because the same endpoint may be a different server elsewhere.
+    // First try the verdicts (saved reports of `verify`). Only those of the cluster's own root
+    // (deployed folder) count, because the same endpoint may be a different server elsewhere.
     let verdicts = state.request.verdicts.iter().map(|saved| &saved.report);
     for verdict in verdicts.filter(|verdict| verdict.cluster.root == cluster.id.root.as_str()) {
-        let is_after_failure = verdict.at.parse::<Timestamp>().ok() > opened_at;
-        if is_after_failure
+        if is_after_failure(verdict.at.parse().ok())
             && let Some(backup) = &verdict.backup
             && backup.state == "Succeeded"
             && is_failed_storage(&backup.storage)
@@ -130,7 +133,7 @@ pub(crate) fn find_repair_evidence(
         }
     }
 
-    // Then try the live Backups. If none are looked up, the user's word counts as a claim.
+    // Then try the live Backups.
     let cluster_has_storage = cluster
         .backup
         .storages
@@ -145,20 +148,21 @@ pub(crate) fn find_repair_evidence(
         BackupLookup::Found(backups) => backups,
         BackupLookup::Unknown(_) => return Ok(StorageRecovery::Unproven),
         BackupLookup::NotRequested => {
+            // No API server was asked, so `--confirmed-backup` is recorded without being checked.
             return Ok(confirmed_backup.map_or(StorageRecovery::Unproven, |name| {
                 StorageRecovery::Claimed(name.clone())
             }));
         }
     };
 
-    let proof = backups.iter().find(|backup| {
+    let evidence = backups.iter().find(|backup| {
         backup.state == BackupState::Succeeded
-            && backup.meta.created > opened_at
+            && is_after_failure(backup.meta.created)
             && is_failed_storage(&backup.storage)
             && confirmed_backup.is_none_or(|name| *name == backup.meta.name)
     });
 
-    Ok(proof.map_or(StorageRecovery::Unproven, |backup| {
+    Ok(evidence.map_or(StorageRecovery::Unproven, |backup| {
         StorageRecovery::Seen(backup.meta.name.clone())
     }))
 }

@@ -1,7 +1,7 @@
 //! The order in which controllers apply objects, and which objects are blocked when the API server
 //! refuses one.
 //!
-//! Flux dry-runs a whole stage before applying it, so a refusal stops that stage, later stages and
+//! Flux dry-runs a whole stage before applying it, so a refusal blocks that stage, later stages and
 //! pruning. Argo CD still applies the rest of the refused object's sync wave, but no later wave.
 
 use crate::model::finding::Finding;
@@ -11,8 +11,8 @@ use crate::preview::diff::normalize::annotation;
 use crate::preview::identity::ManifestPair;
 use crate::preview::{ObjectAction, ObjectPreview, RootController};
 
-/// Returns the stage in which Flux applies an object: cluster definitions, then classes, then
-/// everything else.
+/// Returns the stage in which Flux applies an object: first the cluster-wide kinds that others
+/// depend on, then classes such as `StorageClass`, then everything else.
 fn flux_stage(id: &ObjectId) -> u8 {
     match id.kind.as_str() {
         "CustomResourceDefinition" | "Namespace" | "ClusterRole" => 0,
@@ -28,33 +28,35 @@ pub(crate) fn stop_after_refusal(
     pairs: &[ManifestPair<'_>],
     objects: &mut [ObjectPreview],
 ) -> Option<Finding> {
-    let rank = |index: usize| {
-        if controller.method.is_flux() {
-            i64::from(flux_stage(&objects[index].id))
-        } else {
-            sync_wave(pairs[index])
-        }
-    };
-    let first_refused = (0..objects.len())
-        .filter(|index| refusal::is_refused(&objects[*index]))
-        .min_by_key(|index| rank(*index))?;
     let is_flux = controller.method.is_flux();
-    let is_blocked_by_rank = |index: usize| {
-        rank(index) > rank(first_refused) || (is_flux && rank(index) == rank(first_refused))
+    // The Flux stage or Argo CD sync wave of each object. Lower ranks are applied first.
+    let ranks: Vec<i64> = if is_flux {
+        objects
+            .iter()
+            .map(|object| i64::from(flux_stage(&object.id)))
+            .collect()
+    } else {
+        pairs.iter().copied().map(sync_wave).collect()
     };
-    let is_stopped = |index: usize| match objects[index].action {
-        ObjectAction::Create | ObjectAction::Change => is_blocked_by_rank(index),
-        // Flux prunes last; Argo CD prunes first in its wave.
-        ObjectAction::Delete => is_flux,
-        ObjectAction::Unchanged | ObjectAction::CannotTell => false,
-    };
+    let (first_refused, &refused_rank) = objects
+        .iter()
+        .zip(&ranks)
+        .filter(|(object, _)| refusal::is_refused(object))
+        .min_by_key(|&(_, rank)| *rank)?;
+    let refused_id = first_refused.id.clone();
 
-    let stopped: Vec<usize> = (0..objects.len())
-        .filter(|index| is_stopped(*index))
-        .collect();
-    let refused_id = objects[first_refused].id.clone();
-    for index in stopped {
-        let object = &mut objects[index];
+    for (object, rank) in objects.iter_mut().zip(ranks) {
+        let is_blocked = match object.action {
+            ObjectAction::Create | ObjectAction::Change if is_flux => rank >= refused_rank,
+            ObjectAction::Create | ObjectAction::Change => rank > refused_rank,
+            // Flux prunes last; Argo CD prunes first in its wave.
+            ObjectAction::Delete => is_flux,
+            ObjectAction::Unchanged | ObjectAction::CannotTell => false,
+        };
+        if !is_blocked {
+            continue;
+        }
+
         object.action = ObjectAction::Unchanged;
         object.effective.clear();
         // These warnings are about effects that no longer happen.

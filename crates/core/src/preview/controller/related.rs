@@ -25,6 +25,7 @@ pub(crate) fn find_read_failure(
 ) -> Option<RequestError> {
     let is_argo = !controller.method.is_flux() && controller.owner.is_some();
     let mut required: Vec<ObjectId> = related_object_to_read(controller).into_iter().collect();
+    // The ignore rules in `argocd-cm` affect a sync only with `RespectIgnoreDifferences=true`.
     if is_argo && controller.argo.respects_ignored() {
         let namespace = controller
             .argo
@@ -54,6 +55,10 @@ mod tests {
     };
     use crate::preview::{ApplyMethod, RootPreview, preview};
 
+    /// The message and the hint of the simulated read error.
+    const READ_ERROR: &str = "request failed";
+    const READ_HINT: &str = "check your access";
+
     /// Previews a change of the cluster size while the object `unread` cannot be read.
     fn preview_with_unread(owner: &Value, unread: ObjectId, reason: ErrorReason) -> RootPreview {
         let before = cluster(3, &json!({}));
@@ -66,7 +71,7 @@ mod tests {
         let mut live = live_state(&[applied(&before, method)], owner.clone());
         live.objects.insert(
             unread,
-            ReadResult::Unread(RequestError::new(reason, "no").hint("mend")),
+            ReadResult::Unread(RequestError::new(reason, READ_ERROR).hint(READ_HINT)),
         );
         let root_change = changed_root(&[&before], &[&after]);
         let controller = find_controller(std::slice::from_ref(owner), &live, &root_change, None);
@@ -90,7 +95,7 @@ mod tests {
             "metadata": {"name": "fleet", "namespace": "flux-system"}});
         let project = json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "AppProject",
             "metadata": {"name": "default", "namespace": "argocd"}});
-        let respecting = application(&["RespectIgnoreDifferences=true"]);
+        let app_respecting_ignore_rules = application(&["RespectIgnoreDifferences=true"]);
 
         for (owner, unread, finding) in [
             (&flux_owner, Object::new(source).id, "source-not-read"),
@@ -99,9 +104,13 @@ mod tests {
                 Object::new(project).id,
                 "windows-not-read",
             ),
-            (&respecting, config_map_id(None), "ignored-not-read"),
+            (
+                &app_respecting_ignore_rules,
+                config_map_id(None),
+                "ignored-not-read",
+            ),
         ] {
-            let hint = || Some("mend".to_owned());
+            let hint = || Some(READ_HINT.to_owned());
             for reason in [
                 ErrorReason::Forbidden,
                 ErrorReason::TimedOut,
@@ -114,6 +123,7 @@ mod tests {
                 );
             }
 
+            // A read that was never requested is not a failure.
             let preview = preview_with_unread(owner, unread, ErrorReason::NotAsked);
             assert_eq!(
                 (preview.has_failure(), level_and_hint(&preview, finding)),
@@ -146,7 +156,10 @@ mod tests {
             assert_eq!(findings.count(), 0, "the finding is reported only once");
             message
         };
-        let start = "`argocd-cm` was not read (no), so the differences that it ignores for all Applications are not known;";
+        let start = format!(
+            "`argocd-cm` was not read ({READ_ERROR}), so the differences that it ignores for all \
+             Applications are not known;"
+        );
 
         assert_eq!(
             message(&preview),
