@@ -66,6 +66,7 @@ impl ExportedRoot {
     }
 
     /// Returns the folder that corresponds to the top of the repository.
+    // RENAME: repository_folder
     pub(super) fn top(&self) -> PathBuf {
         self.canonical_path.join("tree")
     }
@@ -76,6 +77,7 @@ impl ExportedRoot {
     }
 
     /// Returns a home folder for the program that contains no configuration.
+    // RENAME: home_folder
     pub(super) fn home(&self) -> &Path {
         self.folder.path()
     }

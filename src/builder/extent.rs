@@ -19,6 +19,7 @@ const PATCH_FIELDS: [&str; 2] = ["patchesstrategicmerge", "patches"];
 /// Returns the kustomization without the fields that run after `extent`, which must not be `Whole`.
 /// Also turns off sorting and the hash suffixes of generated names, because those are the last
 /// steps of a build.
+// RENAME: without_fields_after_extent
 pub(super) fn remove_later_fields(kustomization: &Kustomization, extent: Extent) -> Value {
     let is_kept = |key: &str| {
         let key = key.to_ascii_lowercase();

@@ -74,6 +74,7 @@ pub struct Builder {
     /// depends on it.
     version: OnceCell<Version>,
     /// The features in the built roots that kustomize versions treat differently.
+    // RENAME: version_dependent_features
     differences: RefCell<BTreeSet<&'static str>>,
 }
 

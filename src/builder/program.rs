@@ -125,6 +125,7 @@ impl KustomizeProgram {
 
     /// Returns whether the program is newer than every version that the built-in builder can
     /// emulate.
+    // RENAME: is_newer_than_known
     pub(super) fn is_newer(&self) -> bool {
         let components = |text: &str| -> Vec<u32> {
             text.trim_start_matches('v')

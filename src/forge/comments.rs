@@ -18,6 +18,7 @@ use crate::failure::{Failure, refused};
 const MAX_PASSES: usize = 5;
 
 #[derive(Debug, PartialEq, Eq)]
+// RENAME: CommentOperation
 enum CommentStep {
     Create(String),
     Update(u64, String),

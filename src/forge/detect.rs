@@ -17,8 +17,10 @@ use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 pub struct Project {
     pub kind: ForgeKind,
     /// The base URL of the web interface.
+    // RENAME: web_url
     pub web: String,
     /// The base URL of the API.
+    // RENAME: api_url
     pub api: String,
     /// The owner and the name, such as `shop/gitops`. On GitLab, it includes all subgroups.
     pub path: String,

@@ -33,6 +33,7 @@ const PLAIN_VARIABLES: [&str; 13] = [
 #[derive(Clone, Default)]
 pub struct ForgeEnvironment {
     tokens: BTreeMap<String, SecretString>,
+    // RENAME: plain_variables
     plain: BTreeMap<String, String>,
 }
 

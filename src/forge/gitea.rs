@@ -17,6 +17,7 @@ use crate::model::percent;
 
 pub(super) struct Gitea;
 
+// RENAME: GiteaLabel
 struct Label {
     name: String,
     id: u64,

@@ -34,6 +34,7 @@ pub(super) struct HttpClient {
     /// `None` only during `drop`.
     runtime: Option<Runtime>,
     client: Client,
+    // RENAME: api_url
     api: Url,
     host: String,
     redactor: Redactor,
@@ -62,17 +63,20 @@ struct Request<'a> {
 }
 
 #[derive(Debug)]
+// RENAME: ForgeResponse
 pub(super) struct ApiResponse {
     pub(super) code: u16,
     /// The media type, without parameters.
     pub(super) media_type: String,
     /// How long the forge asks to wait.
+    // RENAME: retry_after
     pub(super) wait: Option<Duration>,
     pub(super) is_rate_limited: bool,
     /// Whether an earlier request with the same token succeeded.
     pub(super) token_worked_before: bool,
     pub(super) has_next_page: bool,
     /// The number of items on all pages, or 0 if the forge does not report it.
+    // RENAME: total_items
     pub(super) total: usize,
     pub(super) body: Vec<u8>,
 }

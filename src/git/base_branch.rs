@@ -17,6 +17,7 @@ pub struct BaseBranch {
     /// Whether it is the remote's default branch, if that is known.
     pub is_default: Option<bool>,
     /// The URLs of all remotes.
+    // RENAME: remote_urls
     pub addresses: Vec<String>,
 }
 

@@ -28,6 +28,7 @@ pub struct Repository {
     /// The cached history of the base that was searched last.
     pub(super) history_cache: RefCell<FirstParentHistory>,
     /// The linked work tree from which the repository was opened, if any. It has its own `HEAD`.
+    // RENAME: linked_work_tree
     linked: Option<git2::Repository>,
 }
 
@@ -107,6 +108,7 @@ impl Repository {
     }
 
     /// Returns the handle that has the `HEAD` and the configuration of the user's work tree.
+    // RENAME: work_tree_handle
     pub(super) fn current(&self) -> &git2::Repository {
         self.linked.as_ref().unwrap_or(&self.raw)
     }

@@ -42,8 +42,10 @@ pub(super) enum RemoteErrorKind {
     /// There is no repository at the address.
     Missing,
     /// No connection could be established.
+    // RENAME: Unreachable
     Down,
     /// The connection was interrupted, or the error is not recognized.
+    // RENAME: InterruptedOrUnknown
     Broken,
     TimedOut,
 }
@@ -63,6 +65,7 @@ pub(super) struct RemoteRefs {
     /// The full names and ids of `HEAD` and of the requested references that exist.
     pub(super) refs: Vec<(String, Oid)>,
     /// The remote's default branch.
+    // RENAME: default_branch
     pub(super) head: Option<String>,
 }
 

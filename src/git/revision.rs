@@ -22,6 +22,7 @@ pub struct Commit {
 
 impl Commit {
     /// Returns the first seven digits of the id.
+    // RENAME: short_id
     pub fn short(&self) -> &str {
         self.id.get(..7).unwrap_or(&self.id)
     }

@@ -57,6 +57,7 @@ impl TreeItem {
 pub struct Tree<'repo> {
     pub(super) raw: &'repo git2::Repository,
     /// The id of the top-level tree object.
+    // RENAME: root_tree_id
     pub(super) top: Oid,
     blobs: BlobCache,
     /// A cache of tree objects, because a build reads the same folders many times.

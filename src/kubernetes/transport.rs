@@ -91,6 +91,7 @@ pub(super) struct Transport {
     /// The time limit for one request, including its retries.
     request_timeout: Duration,
     /// The number of requests sent, including retries.
+    // RENAME: request_count
     sent: AtomicUsize,
 }
 
@@ -123,6 +124,7 @@ impl Transport {
         self.set_deadline(self.time_limit);
     }
 
+    // RENAME: request_count
     pub(super) fn sent(&self) -> usize {
         self.sent.load(Ordering::Relaxed)
     }

@@ -25,6 +25,7 @@ const MAX_EVENT_BYTES: usize = 8 * 1024 * 1024;
 pub struct WatchedObject {
     pub id: ObjectId,
     /// The `metadata.resourceVersion` that the caller has already seen.
+    // RENAME: resource_version
     pub version: String,
 }
 

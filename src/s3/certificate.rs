@@ -25,8 +25,10 @@ pub(super) struct CertificateInfo {
     /// The DNS names and IP addresses in the Subject Alternative Name extension.
     names: Vec<String>,
     /// The start of the validity period.
+    // RENAME: valid_from
     from: Timestamp,
     /// The end of the validity period.
+    // RENAME: valid_until
     until: Timestamp,
 }
 

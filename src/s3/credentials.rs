@@ -17,7 +17,9 @@ const VARIABLES: [&str; 3] = [
 
 #[derive(Debug, Clone)]
 pub struct S3Credentials {
+    // RENAME: access_key
     pub access: SecretString,
+    // RENAME: secret_key
     pub secret: SecretString,
     /// The session token.
     pub token: Option<SecretString>,

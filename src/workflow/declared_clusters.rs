@@ -35,6 +35,7 @@ pub(crate) struct DeclaredClusters {
     /// The incidents that are open.
     pub(crate) incidents: Vec<Incident>,
     /// The roots (deployed folders) whose clusters cannot be read, each with its error.
+    // RENAME: unreadable_roots
     pub(crate) unread: Vec<(RepoPath, anyhow::Error)>,
 }
 

@@ -68,6 +68,8 @@ pub struct Delivery {
     pub root: RepoPath,
     /// The kubeconfig context of that cluster, if known.
     pub context: Option<String>,
+    #[serde(rename = "kept_by")]
+    // RENAME: managed_by
     pub kept_by: SecretManagement,
     /// The file in Git that defines the Secret, or that the commands create.
     pub file: Option<String>,
@@ -142,6 +144,7 @@ pub struct DeliveryRequest<'a> {
     /// The source of another Secret of the cluster: a new Secret is encrypted in the same way.
     pub model_source: Option<&'a SecretSource>,
     /// Returns whether the repository has a file.
+    // RENAME: file_exists
     pub exists: &'a dyn Fn(&RepoPath) -> bool,
 }
 

@@ -55,6 +55,7 @@ pub(super) struct BundleWriter {
     folder: PathBuf,
     logs: Vec<BundledLog>,
     /// The files and folders to remove if the bundle is not finished.
+    // RENAME: created_paths
     created: Vec<PathBuf>,
 }
 

@@ -24,6 +24,7 @@ pub(crate) struct IncidentList {
     /// The ids of the incidents that have several clusters.
     pub(crate) multi_cluster_ids: BTreeSet<String>,
     /// The incidents of the base branch.
+    // RENAME: merged_incidents
     pub(crate) merged: IncidentsByCluster,
 }
 

@@ -22,6 +22,7 @@ pub(super) struct GitState {
     /// The files that define the Secrets.
     pub(super) sources: SecretSources,
     /// A message for each folder that cannot be read, and so may hold more clusters.
+    // RENAME: unread_folder_messages
     pub(super) unread: Vec<String>,
     /// Every file of the repository.
     pub(super) paths: BTreeSet<String>,

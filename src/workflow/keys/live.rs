@@ -42,6 +42,7 @@ pub(super) struct DeployedCluster {
 }
 
 #[derive(Default)]
+// RENAME: DeployedClusters
 pub(super) struct LiveClusters {
     pub(super) found: BTreeMap<ClusterId, Vec<DeployedCluster>>,
     /// The clusters that were not read on all their sites, with the reason.

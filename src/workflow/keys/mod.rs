@@ -54,6 +54,7 @@ struct KeyContext<'a> {
     /// The S3 folders of earlier Backups and of copies, which the key needs too.
     extra_folders: ExtraFolders,
     /// Empty unless the request asks for the current keys.
+    // RENAME: current_keys
     current: CurrentKeys,
     admin_keys: Option<S3Credentials>,
     now: Timestamp,

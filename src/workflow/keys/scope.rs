@@ -23,6 +23,7 @@ pub(super) struct KeyScope {
     pub(super) locations: Vec<S3Location>,
     pub(super) clusters: Vec<ScopedCluster>,
     /// A message for each Git folder or cluster that may use the key and cannot be checked.
+    // RENAME: unchecked_messages
     pub(super) unchecked: Vec<String>,
     /// The host and port of the server according to Git.
     pub(super) endpoint: String,

@@ -28,6 +28,7 @@ pub(super) struct RevisionRoots {
     /// Every file in the revision, sorted bytewise as in Git.
     files: Vec<String>,
     /// The folders of plain manifests that have a kustomization in the other revision.
+    // RENAME: converted_folders
     converted: BTreeSet<RepoPath>,
 }
 

@@ -24,6 +24,7 @@ pub(super) struct SitePreviews {
     /// A description of each source of live objects.
     pub(super) sources: Vec<String>,
     /// The total number of API requests. `None` if no API server was read.
+    // RENAME: request_count
     pub(super) requests: Option<usize>,
     /// The first error, if one of several sites could not be read.
     pub(super) failure: Option<Failure>,

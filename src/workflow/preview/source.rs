@@ -46,6 +46,7 @@ impl LiveSource {
     }
 
     /// Returns how many requests were sent.
+    // RENAME: request_count
     pub(super) fn requests(&self) -> Option<usize> {
         match self {
             Self::Files(_) => None,

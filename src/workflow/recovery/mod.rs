@@ -88,8 +88,10 @@ pub use suggestions::{RecoveryFlags, command_after_merge, pull_request_follow_up
 pub struct Recovery {
     pub base: Base,
     /// The name and commit id of each of leeward's branches at the time of planning.
+    // RENAME: branch_heads
     heads: Vec<(String, String)>,
     /// The URLs of the repository's remotes.
+    // RENAME: remote_urls
     remotes: Vec<String>,
     /// The builder that was used, with its cache.
     builder: Builder,
@@ -121,6 +123,7 @@ pub struct Proven {
     /// The result for each cluster, in the order of the plan.
     clusters: Vec<ActivatedCluster>,
     /// The original content of the changed files.
+    // RENAME: original_files
     before: BTreeMap<RepoPath, Vec<u8>>,
 }
 

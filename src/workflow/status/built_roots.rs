@@ -171,6 +171,7 @@ fn namespace_and_name(id: &ClusterId) -> (String, String) {
 struct BaseRoots<'a> {
     tree: Tree<'a>,
     paths: Vec<(String, Entry)>,
+    // RENAME: remote_urls
     remotes: Vec<String>,
     /// Sorted by path.
     roots: Vec<Root>,

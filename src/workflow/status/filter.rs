@@ -12,6 +12,7 @@ use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::incidents::IncidentRecord;
 
 pub(super) struct FilterOutcome {
+    // RENAME: hidden_incident_count
     pub(super) hidden_incidents: usize,
     /// Set if a requested cluster was not found, but could be in a root that does not build.
     pub(super) failure: Option<Failure>,

@@ -29,6 +29,7 @@ pub(super) struct StatusSources<'a> {
     pub(super) base: Base,
     pub(super) multi_cluster_ids: BTreeSet<String>,
     /// All incidents of the base, including those that the request filters out.
+    // RENAME: merged_incidents
     pub(super) merged: IncidentsByCluster,
     pub(super) roots: BuiltRoots,
     pub(super) pull_requests: PullRequests,

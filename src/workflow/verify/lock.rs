@@ -41,6 +41,7 @@ fn lease_id(reader: &PollReader<'_>, desired: &DesiredCluster) -> ObjectId {
 
 /// Checks whether a new backup can start. `backups` has to be listed after `lock` was read.
 /// `own_backup` is the Backup that this run waits for, which may hold the lock.
+// RENAME: read_holder_and_check_lock
 pub(super) fn check_lock(
     reader: &mut PollReader<'_>,
     change: &ExpectedChange<'_>,

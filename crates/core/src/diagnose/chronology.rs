@@ -27,6 +27,7 @@ pub(super) struct LinePosition {
     /// The line's timestamp, if it has one.
     pub(super) at: Option<LogTime>,
     /// The pod that wrote the line, if the log combines several pods.
+    // RENAME: writer_pod
     pub(super) writer: Option<String>,
 }
 

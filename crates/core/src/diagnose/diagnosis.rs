@@ -26,10 +26,13 @@ use super::suspect::Suspect;
 #[derive(Debug, Clone, PartialEq)]
 pub struct Diagnosis {
     /// The most likely cause.
+    // RENAME: leading_suspect
     pub leading: Suspect,
     /// Other possible causes, most likely first.
+    // RENAME: other_suspects
     pub others: Vec<Suspect>,
     /// Earlier problems that the evidence shows to be resolved.
+    // RENAME: resolved_suspects
     pub resolved: Vec<Suspect>,
     /// A disagreement between the logs and the probe.
     pub contradiction: Option<Contradiction>,
@@ -40,6 +43,7 @@ pub struct Diagnosis {
     /// Context from the Kubernetes objects, if they were read.
     pub context: Option<FailureContext>,
     /// Failures at other locations, highest confidence first.
+    // RENAME: other_failures
     pub elsewhere: Vec<OtherFailure>,
 }
 

@@ -134,8 +134,10 @@ pub struct Log {
     /// The source of the log and the objects that it belongs to.
     pub context: LogContext,
     /// The number of lines.
+    // RENAME: line_count
     pub lines: u64,
     /// The size in bytes.
+    // RENAME: byte_count
     pub bytes: u64,
     /// Whether a line was too long to read in full.
     pub(super) has_long_line: bool,
@@ -146,10 +148,13 @@ pub struct Log {
     /// The last line that reports an uploaded binlog, or 0 if there is none.
     pub last_binlog_line: u64,
     /// The pod that uploaded the last chunk, if the log combines several pods.
+    // RENAME: uploader_pod
     pub(super) uploader: Option<String>,
     /// A probe's summary of its steps. Empty for other logs.
+    // RENAME: probe_summary
     pub summary: String,
     /// A message for each test object that a probe may have left in the bucket.
+    // RENAME: leftover_warnings
     pub leftovers: Vec<String>,
 }
 
@@ -164,18 +169,22 @@ pub struct Sighting {
     /// Whether the binlog collector wrote the lines.
     pub(super) is_from_collector: bool,
     /// The pod that wrote the lines, if the log combines several pods.
+    // RENAME: writer_pod
     pub(super) writer: Option<String>,
     /// How many lines match.
     pub count: u64,
     /// The position of the earliest line in chronological order, starting at 1.
+    // RENAME: first_position
     pub first: u64,
     /// The position of the latest line.
+    // RENAME: last_position
     pub last: u64,
     /// The timestamp of the earliest line, if it has one.
     pub(super) first_time: Option<LogTime>,
     /// The timestamp of the latest line, if it has one.
     pub(super) last_time: Option<LogTime>,
     /// The first few distinct lines, with secrets masked.
+    // RENAME: sample_lines
     pub lines: Vec<MatchedLine>,
 }
 
@@ -202,6 +211,7 @@ const COLLECTOR_PHRASES: [&str; 4] = [
 
 impl Log {
     /// Returns whether any line has the `wanted` meaning.
+    // RENAME: has_line_meaning
     pub(super) fn says(&self, wanted: Says) -> bool {
         self.sightings
             .iter()

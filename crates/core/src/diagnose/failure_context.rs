@@ -28,8 +28,10 @@ pub struct FailureContext {
     /// The endpoint that the storages share, if known.
     pub endpoint: Option<String>,
     /// The period in which backups have been failing.
+    // RENAME: failure_period
     pub since: Option<FailurePeriod>,
     /// The last successful backup at the location.
+    // RENAME: last_good_backup
     pub last_good: Option<LastGoodBackup>,
     /// The Backups that are being deleted along with their data.
     pub pending_deletions: Vec<PendingDeletion>,
@@ -46,12 +48,20 @@ pub struct FailureContext {
 #[schemars(rename = "Since")]
 pub struct FailurePeriod {
     /// The first failure after the last success.
+    #[serde(rename = "at")]
+    // RENAME: started_at
     pub at: Timestamp,
     /// How many Backups failed.
+    #[serde(rename = "failed")]
+    // RENAME: failed_count
     pub failed: usize,
     /// How many Backups are stuck.
+    #[serde(rename = "unfinished")]
+    // RENAME: stuck_count
     pub unfinished: usize,
     /// How many scheduled runs created no Backup.
+    #[serde(rename = "missed")]
+    // RENAME: missed_count
     pub missed: u32,
 }
 
@@ -62,6 +72,8 @@ pub struct LastGoodBackup {
     /// The name of the Backup.
     pub name: String,
     /// When the backup completed.
+    #[serde(rename = "at")]
+    // RENAME: completed_at
     pub at: Timestamp,
     /// The schedule that created it, or null for a manual backup.
     pub schedule: Option<String>,
@@ -82,6 +94,7 @@ pub struct PendingDeletion {
     pub finalizer: String,
     /// The index of that finalizer in `metadata.finalizers`.
     #[serde(skip)]
+    // RENAME: finalizer_index
     pub index: usize,
 }
 

@@ -31,8 +31,10 @@ const NORMAL_WAIT_REASONS: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 pub(super) struct LocationHistory<'a> {
     pub(super) location: String,
     /// The newest successful Backup.
+    // RENAME: last_good_backup
     pub(super) last_good: Option<&'a BackupObject>,
     /// The failed or stuck Backups created after `last_good`, oldest first.
+    // RENAME: failing_backups
     pub(super) failing: Vec<&'a BackupObject>,
 }
 

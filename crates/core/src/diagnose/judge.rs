@@ -20,10 +20,13 @@ const MAX_OTHER_HOST_NOTES: usize = 3;
 /// The causes found in a set of logs.
 pub(super) struct Judgement {
     /// The most likely cause.
+    // RENAME: leading_suspect
     pub(super) leading: Suspect,
     /// Other possible causes, most likely first.
+    // RENAME: other_suspects
     pub(super) others: Vec<Suspect>,
     /// Earlier problems that no longer occur.
+    // RENAME: resolved_suspects
     pub(super) resolved: Vec<Suspect>,
     /// Caveats to show with the result.
     pub(super) notes: Vec<String>,

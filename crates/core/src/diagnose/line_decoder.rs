@@ -10,11 +10,14 @@ use memchr::{memchr, memrchr};
 use super::paste::restore_pasted;
 
 /// Larger input is assumed not to have been pasted.
+// RENAME: MAX_PASTE_BYTES
 const PASTE_MAX: usize = 256 << 10;
 /// The longest line that is read whole.
+// RENAME: MAX_LINE_BYTES
 pub(super) const LINE_MAX: usize = 256 << 10;
 /// How much of a longer line is kept. Masking can lengthen a line, and the result must stay below
 /// `LINE_MAX`.
+// RENAME: TRUNCATED_LINE_BYTES
 const LINE_KEPT: usize = LINE_MAX / 2;
 
 #[derive(Clone, Copy)]

@@ -78,6 +78,7 @@ pub(super) struct Service {
     hosts: &'static str,
     /// Suffixes of the first DNS label that identify a non-HTTP service. Only used for lines
     /// without a URL.
+    // RENAME: host_label_suffixes
     endings: &'static str,
 }
 

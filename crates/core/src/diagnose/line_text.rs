@@ -8,6 +8,7 @@ use regex::{Captures, Regex};
 use crate::model::location::canonical_endpoint;
 
 /// The maximum number of bytes around a match that are examined.
+// RENAME: EXCERPT_BYTES
 pub(super) const WINDOW: usize = 4096;
 /// The maximum number of characters of a line in a report.
 const MAX_DISPLAY_CHARS: usize = 240;

@@ -13,6 +13,7 @@ use super::line_text::regex;
 
 /// Matches kubectl's `[pod/NAME/CONTAINER] `, and stern's `NAME CONTAINER ` for the containers
 /// involved in backups.
+// RENAME: POD_PREFIX
 static PREFIX: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
         r"^(?:\[pod/[a-z0-9.-]+/[a-z0-9.-]+\] ?",
@@ -20,6 +21,7 @@ static PREFIX: LazyLock<Regex> = LazyLock::new(|| {
     ))
 });
 /// Matches JSON metadata fields, and the `kubernetes` object that Fluent Bit and Vector add.
+// RENAME: METADATA_FIELDS
 static FIELDS: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
         r#""kubernetes":\s*\{[^{}]*(?:\{[^{}]*\}[^{}]*)*\}"#,

@@ -33,6 +33,7 @@ impl Masker {
 
     /// Also undoes copy-and-paste damage, such as wrapped lines.
     #[must_use]
+    // RENAME: with_paste_cleanup
     pub fn pasted(self) -> Self {
         Self {
             lines: LineDecoder::new(true),

@@ -16,6 +16,7 @@ use super::signature_table::SIGNATURES;
 
 /// Phrases that report a successful upload: the first for binlogs, the others for backups.
 /// They have their own automaton, because a log may consist almost entirely of them.
+// RENAME: UPLOAD_PHRASES
 const PROGRESS: [&str; 3] = [
     "successfully wrote binlog file",
     "successfully uploaded chunk",
@@ -33,8 +34,10 @@ pub(super) struct Matcher {
     /// Finds candidate lines: those with an `any` phrase of some signature.
     triggers: AhoCorasick,
     /// Finds the `PROGRESS` phrases.
+    // RENAME: upload_phrases
     progress: AhoCorasick,
     /// Finds every phrase. Its pattern ids are indices into `texts`.
+    // RENAME: all_phrases
     all: AhoCorasick,
     texts: Vec<&'static str>,
 }

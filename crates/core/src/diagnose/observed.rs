@@ -28,6 +28,8 @@ pub const BACKUPS_LABEL: &str = "Backups";
 #[serde(deny_unknown_fields)]
 pub struct ClusterSnapshot {
     /// When the objects were read. The diagnosis uses this as the current time.
+    #[serde(rename = "at")]
+    // RENAME: read_at
     pub at: Timestamp,
     /// The API server, for display.
     pub server: String,
@@ -49,6 +51,8 @@ pub struct ClusterSnapshot {
     pub operators: Vec<Value>,
     /// Pods of an in-cluster storage server that fail to start.
     #[serde(default)]
+    #[serde(rename = "servers")]
+    // RENAME: storage_server_pods
     pub servers: Vec<Value>,
     /// Warning events in the namespace.
     pub events: Vec<Value>,
@@ -97,6 +101,7 @@ pub struct Observed {
     /// The pods of the operator.
     pub operators: Vec<PodState>,
     /// The pods of an in-cluster storage server that fail to start.
+    // RENAME: storage_server_pods
     pub servers: Vec<PodState>,
     /// Warning events, oldest first.
     pub events: Vec<ObservedEvent>,

@@ -185,6 +185,7 @@ pub(super) fn probe_notes(logs: &[Log]) -> Vec<String> {
 }
 
 /// Returns the kinds of access that the probe found to work.
+// RENAME: proven_access
 pub(super) fn proofs(log: &Log) -> Vec<Proof> {
     let proof = |says: Says| match says {
         Says::Proves(proof) => Some(proof),

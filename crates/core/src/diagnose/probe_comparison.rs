@@ -29,11 +29,14 @@ pub struct ProbeSummary {
     pub has_errors: bool,
     /// Whether an S3 server responded.
     #[serde(default)]
+    #[serde(rename = "answers")]
+    // RENAME: server_responded
     pub answers: bool,
     /// The steps of the probe, in order.
     pub summary: String,
     /// Warnings about test objects left in the bucket. In JSON, they are part of `summary`.
     #[serde(skip)]
+    // RENAME: leftover_warnings
     pub leftovers: Vec<String>,
 }
 
@@ -43,8 +46,12 @@ pub struct Contradiction {
     /// The kind of disagreement.
     pub kind: Mismatch,
     /// The cause according to the logs.
+    #[serde(rename = "logs")]
+    // RENAME: log_cause
     pub logs: Cause,
     /// The cause according to the probe.
+    #[serde(rename = "probe")]
+    // RENAME: probe_cause
     pub probe: Cause,
 }
 

@@ -16,6 +16,7 @@ const UNKNOWN_KEY_LOG: &str =
 
 /// A generated backup run.
 #[derive(Debug, Clone, Copy)]
+// RENAME: BackupRun
 struct Run {
     hour: u8,
     storage: &'static str,

@@ -24,6 +24,7 @@ const MAX_ERROR_LINE_DISTANCE: u64 = 2;
 /// A sighting (a group of matching lines) with its log and its interpretation.
 pub(super) struct Clue<'a> {
     /// The position of the log in the evidence.
+    // RENAME: log_index
     pub(super) index: usize,
     pub(super) log: &'a Log,
     pub(super) sighting: &'a Sighting,

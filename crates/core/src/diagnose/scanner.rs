@@ -68,6 +68,7 @@ impl Scanner {
 
     /// Also undoes copy-and-paste damage, such as wrapped lines.
     #[must_use]
+    // RENAME: with_paste_cleanup
     pub fn pasted(self) -> Self {
         Self {
             lines: LineDecoder::new(true),

@@ -7,6 +7,7 @@ use super::cause::{Cause, Confidence};
 
 /// The meaning of a line that matches a signature.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: LineMeaning
 pub enum Says {
     /// A specific cause, with the confidence that this line alone gives.
     Cause(Cause, Confidence),
@@ -14,12 +15,15 @@ pub enum Says {
     Failed,
     /// A connection broke or a gateway timed out. The storage counts as unreachable unless it
     /// accepted earlier parts of the upload.
+    // RENAME: ConnectionBroke
     HungUp,
     /// A backup or an upload succeeded, which resolves earlier errors.
     Succeeded,
     /// An upload was abandoned. Later uploads do not make up for it.
+    // RENAME: UploadAbandoned
     GaveUp,
     /// `bucket.host` does not resolve. xbcloud tries that name first, and MinIO rarely has it.
+    // RENAME: UnresolvedBucketHost
     BucketHost,
     /// A probe confirmed a level of access.
     Proves(Proof),
@@ -28,6 +32,7 @@ pub enum Says {
     /// A probe checked a storage that is not in use.
     UnusedStorage,
     /// An informational note from a probe.
+    // RENAME: ProbeNote
     Noted,
     /// A user ran a storage client.
     ManualCommand,
@@ -54,18 +59,23 @@ pub struct Signature {
     /// The name in reports and tests.
     pub id: &'static str,
     /// The meaning of a matching line.
+    // RENAME: meaning
     pub says: Says,
     /// The line must contain one of these. Empty for probe findings and object states, which are
     /// recorded by id.
+    // RENAME: any_of
     pub any: &'static [&'static str],
     /// If not empty, the line must also contain one of these.
+    // RENAME: and_any_of
     pub with: &'static [&'static str],
     /// The line must contain none of these.
+    // RENAME: none_of
     pub without: &'static [&'static str],
     /// Whether servers use this message for many problems. A specific cause in the same line then
     /// takes precedence.
     pub is_general: bool,
     /// Advice on where to investigate if no cause is found.
+    // RENAME: investigation_advice
     pub look: Option<&'static str>,
     /// Where the message is documented.
     pub source: &'static str,

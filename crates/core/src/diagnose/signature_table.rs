@@ -17,41 +17,55 @@ use super::signature::Says::{
 use super::signature::{Proof, Signature};
 
 /// Source: the table of messages in docs/operator.md 7.
+// RENAME: SOURCE_OPERATOR_DOCS
 const OPERATOR: &str = "operator.md 7";
 /// Source: public bug reports that extend that table.
+// RENAME: SOURCE_BUG_REPORTS
 const REPORTS: &str = "operator.md 7, public reports";
 /// The errors of the S3 servers.
+// RENAME: SOURCE_S3_ERRORS
 const S3: &str = "conventions.md 5.2";
 /// Source: the operator's code.
+// RENAME: SOURCE_OPERATOR_CODE
 const CODE: &str = "operator.md 12";
 /// Messages of the clients' own libraries.
+// RENAME: SOURCE_CLIENT_LIBRARIES
 const CLIENT: &str = "the client's library";
 
 /// Phrases that identify the database or its replication.
+// RENAME: DATABASE_PHRASES
 const DATABASE: &str = ":3306|:33060|:33062|:4444|:4567|:4568|gcomm|garbd|gu_|tcp://|asio|wsrep|socat[|ssl_accept|-pxc-unready|-pxc-0|\
      -pxc-1|-pxc-2|-pxc-3|-pxc-4|@tcp(|access denied for user|[my-0|[my-1|mysqlbinlog|mysqld|mysql server|to mysql";
 /// Phrases that identify the Kubernetes API, the kubelet or a webhook.
+// RENAME: KUBERNETES_PHRASES
 const KUBERNETES: &str = "/api/v1|/apis/|kubernetes.default|webhook|leader election|leaderelection|:10250|:6443|is forbidden: user";
 /// Phrases with which a client quotes a response from an S3 server.
+// RENAME: S3_RESPONSE_PHRASES
 const SERVER: &str = "internalerror|internal error|s3 error message|when calling the|error message:|<error>|upload object|putobject|\
      http error code|<code>|<message>|storagefull|uploadpart|put object|reached max retries";
 /// Phrases that identify a connection to something other than a storage.
 const OTHER_PORTS: &str = ":3306|:33060|:33062|:4444|:4567|:4568|gcomm|garbd|tcp://|wsrep|@tcp(|-pxc-unready|-pxc-0|-pxc-1|-pxc-2|/api/v1|\
      /apis/|webhook|lookup ";
 /// Phrases that identify an HTTP client.
+// RENAME: HTTP_CLIENT_PHRASES
 const HTTP: &str = "dial tcp|://|read tcp|write tcp|errno |urllib3|httpconnection|curl";
 /// Phrases that identify curl or xbcloud.
+// RENAME: CURL_PHRASES
 const CURL: &str = "xbcloud|http request failed|operation failed|curl";
 /// Messages for a request signature mismatch. On Azure this means a wrong account key.
+// RENAME: SIGNATURE_MISMATCH_PHRASES
 const SIGNATURE: &str = "signaturedoesnotmatch|request signature we calculated does not match|signature mismatch|invalid signature|\
      signature validation failed|(authenticationfailed)|code>authenticationfailed|error code: authenticationfailed|\
      authenticationfailed server failed to authenticate|authenticationfailed: server failed to authenticate";
 /// Names of write requests.
+// RENAME: WRITE_REQUESTS
 const WRITES: &str = "putobject|uploadpart|multipartupload|multipart upload|upload multipart|upload object|put object|upload failed|\
      failed to upload|deleteobject";
 /// Names of list requests.
+// RENAME: LIST_REQUESTS
 const LISTS: &str = "listobjects|list objects|listing objects";
 /// Advice for an upload that broke after the storage had accepted some parts.
+// RENAME: INTERRUPTED_UPLOAD_ADVICE
 const FLAKY: &str = "the storage took parts of this upload before the connection broke, so it is up. Let the next backup run; if that breaks too, check the network and the time limits of any proxy in between";
 
 /// Defines signatures. A row has an id, a meaning, a source, and lists of lower-case phrases

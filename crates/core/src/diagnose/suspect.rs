@@ -25,6 +25,7 @@ pub struct Suspect {
     /// The strongest supporting lines.
     pub citations: Vec<Citation>,
     /// The total number of supporting lines.
+    // RENAME: line_count
     pub count: u64,
     /// Whether all evidence comes from probes or manual commands, which may use another network
     /// path than the pods.
@@ -64,6 +65,8 @@ pub struct Citation {
     /// The id of the signature (known message pattern) that the line matches.
     pub signature: String,
     /// Where the signature is documented.
+    #[serde(rename = "known_from")]
+    // RENAME: documented_in
     pub known_from: String,
 }
 

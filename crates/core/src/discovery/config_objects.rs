@@ -38,6 +38,7 @@ pub(super) struct ConfigObjects<'a> {
     scan: &'a TreeScan<'a>,
     /// Maps a name to the files that mention it. Built on first use. An entry is removed once its
     /// files are parsed.
+    // RENAME: files_by_mentioned_name
     mentions: Option<BTreeMap<String, Vec<&'a RepoPath>>>,
     parsed: BTreeSet<&'a RepoPath>,
     by_name: BTreeMap<String, Matches>,

@@ -35,6 +35,7 @@ pub(super) struct IncludeGraph {
     /// The files that kustomizations use as patches.
     patches: BTreeSet<RepoPath>,
     /// The error for each unreadable cluster manifest (by file) and kustomization (by folder).
+    // RENAME: read_errors
     pub(super) broken: BTreeMap<RepoPath, Failure>,
 }
 

@@ -36,6 +36,7 @@ pub(super) type FileObject = (RepoPath, Object);
 pub(super) struct WrittenOwners<'a> {
     pub(super) objects: &'a BTreeMap<RepoPath, Vec<Object>>,
     /// The `GitRepository` and `AppProject` objects.
+    // RENAME: sources_and_projects
     pub(super) settings: &'a [FileObject],
     pub(super) owners: &'a Owners,
     pub(super) repository: &'a ThisRepository,

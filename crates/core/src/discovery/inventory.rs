@@ -31,6 +31,7 @@ pub struct Inventory {
     pub discovery: RepoDiscovery,
     /// Further kustomizations that have a cluster. No known owner deploys them, but something else
     /// may.
+    // RENAME: unowned_roots
     pub unowned: Vec<Root>,
     /// The clusters that leeward cannot change.
     pub unmanaged: Vec<UnmanagedCluster>,

@@ -14,8 +14,10 @@ use crate::suggestion::{Hint, quoted};
 use super::resolve::{PathKind, resolve};
 
 /// The names Kustomize looks for; two in one folder are an error.
+// RENAME: KUSTOMIZATION_FILE_NAMES
 pub const NAMES: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 /// The fields that include other kustomizations and manifests.
+// RENAME: INCLUDE_FIELDS
 pub(super) const INCLUDES: [&str; 3] = ["resources", "bases", "components"];
 
 #[derive(Debug, Clone, PartialEq)]

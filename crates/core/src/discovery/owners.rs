@@ -31,12 +31,14 @@ pub(super) struct Owners {
     by_folder: BTreeMap<RepoPath, Vec<usize>>,
     /// The predicted deployments of each `ApplicationSet`. They show which Kubernetes clusters
     /// (sites) a folder goes to, but do not make the set an owner of that folder.
+    // RENAME: predicted_deployments
     predicted: Vec<Deployment>,
     /// The components that controllers add to their builds.
     pub(super) components: BTreeSet<RepoPath>,
     /// Files with an owner whose path is generated at run time.
     dynamic_path_files: Vec<RepoPath>,
     /// Files that may contain an owner but cannot be parsed.
+    // RENAME: unreadable_files
     unreadable: Vec<RepoPath>,
     /// Whether Argo CD lets builds read files outside of their folders.
     pub(super) allows_outside_files: bool,

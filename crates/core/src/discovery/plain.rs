@@ -25,6 +25,7 @@ use crate::model::config;
 use crate::model::path::RepoPath;
 
 /// Returns whether a deployment of a plain folder applies a file directly.
+// RENAME: applies_file
 pub(super) fn applies(deployment: &Deployment, file: &RepoPath, graph: &IncludeGraph) -> bool {
     let folder = &deployment.folder;
     let is_reached = match deployment.claim.scope {

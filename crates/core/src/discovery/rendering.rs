@@ -19,6 +19,7 @@ use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
 /// The folder of the in-memory kustomization that applies a controller's settings.
+// RENAME: WRAPPER_FOLDER
 const WRAPPER: &str = ".leeward-render";
 /// Tells the user what is missing from a result whose build failed.
 pub(super) const UNAPPLIED_PATCHES: &str =

@@ -33,6 +33,7 @@ impl fmt::Display for Controller {
 pub struct Owner {
     pub controller: Controller,
     /// The kind and name, such as `Kustomization flux-system/pxc` or `Application argocd/pxc`.
+    // RENAME: display_name
     pub object: String,
     pub file: RepoPath,
     /// The object's full manifest.

@@ -26,11 +26,14 @@ pub(super) struct RootSelection<'a> {
     policy: UnreadableRoots,
     roots: BTreeMap<RepoPath, Root>,
     /// The error of each unreadable root.
+    // RENAME: unreadable_roots
     unreadable: BTreeMap<RepoPath, Failure>,
     /// Cluster manifests that nothing includes or deploys.
+    // RENAME: unreached_manifests
     unreached: Vec<RepoPath>,
     /// Top-level kustomizations that were passed over because a controller deploys their cluster
     /// from another folder.
+    // RENAME: skipped_kustomizations
     left_out: BTreeSet<RepoPath>,
     /// Notes about sources that are only assumed to be this repository.
     assumptions: BTreeSet<String>,

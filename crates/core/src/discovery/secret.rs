@@ -78,6 +78,7 @@ pub struct SecretTree<'a> {
 
 /// An object that may be the one searched for, with the root or file that it comes from.
 #[derive(Clone, Copy)]
+// RENAME: CandidateObject
 struct Candidate<'a> {
     unit: &'a DeployUnit,
     object: &'a Object,

@@ -11,6 +11,7 @@ use crate::kustomize::files::Entry;
 use crate::model::path::RepoPath;
 
 /// The default exclusions that can match a YAML file (`sourceignore` in fluxcd/pkg).
+// RENAME: DEFAULT_EXCLUSIONS
 const DEFAULTS: &str = ".github .circleci .travis.yml .gitlab-ci.yml appveyor.yml .drone.yml cloudbuild.yaml \
     codeship-services.yml codeship-steps.yml .goreleaser.yml .sops.yaml .flux.yaml";
 

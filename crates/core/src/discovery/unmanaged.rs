@@ -59,6 +59,7 @@ pub struct UnmanagedCluster {
     /// The backup settings, as far as they can be read.
     pub backup: Option<BackupSpec>,
     /// Descriptions of the inputs that were not evaluated and may change the settings.
+    // RENAME: unread_inputs
     pub unread: Vec<String>,
 }
 

@@ -28,6 +28,8 @@ pub struct BinlogExpiry {
     /// The age at which a binlog may be purged, if binlogs are purged by age.
     pub seconds: Option<u64>,
     /// The source of the value.
+    #[serde(rename = "from")]
+    // RENAME: source
     pub from: ExpiryFrom,
 }
 

@@ -67,6 +67,8 @@ impl fmt::Display for ClusterId {
 pub struct BackupSource {
     pub object: ObjectId,
     /// The JSON pointer to the backup settings in the object.
+    #[serde(rename = "block")]
+    // RENAME: json_pointer
     pub block: String,
 }
 

@@ -96,7 +96,11 @@ pub struct Incident {
     /// An RFC 3339 time in UTC.
     pub opened_at: String,
     pub cluster: IncidentCluster,
+    #[serde(rename = "from")]
+    // RENAME: affected
     pub from: AffectedStorages,
+    #[serde(rename = "to")]
+    // RENAME: destination
     pub to: IncidentTarget,
     pub schedules: Vec<MovedSchedule>,
     pub pitr: PitrBefore,
@@ -219,6 +223,8 @@ pub struct IncidentTarget {
     /// The storages that schedules write to.
     pub storages: Vec<String>,
     /// The storage for binlogs, or empty if they do not move.
+    #[serde(rename = "binlogs")]
+    // RENAME: binlog_storage
     pub binlogs: String,
 }
 

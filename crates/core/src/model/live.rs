@@ -124,6 +124,8 @@ pub enum ErrorReason {
     CannotTell,
     /// The object was not requested: a Secret without `--secrets`, or an object that is not in the
     /// live files.
+    #[serde(rename = "not-asked")]
+    // RENAME: NotRequested
     NotAsked,
     /// leeward does not model this behaviour of the controller.
     NotModelled,
@@ -147,6 +149,7 @@ pub struct LiveData {
     pub dry_runs: BTreeMap<ObjectId, Result<Value, RequestError>>,
     /// OpenAPI v3 documents by `group/version` (`v1` for the core group), as `/openapi/v3` serves
     /// them.
+    // RENAME: openapi_documents
     pub documents: BTreeMap<String, Value>,
 }
 

@@ -12,12 +12,14 @@ use crate::failure::{Failure, refused};
 use crate::suggestion::Hint;
 
 /// The oldest supported operator.
+// RENAME: OLDEST_SUPPORTED
 const OLDEST: Version = Version {
     major: 1,
     minor: 10,
     patch: 0,
 };
 /// The newest operator whose behaviour this module describes.
+// RENAME: NEWEST_KNOWN
 const NEWEST: Version = Version {
     major: 1,
     minor: 20,
@@ -28,8 +30,10 @@ const NEWEST: Version = Version {
 struct NewerField {
     name: &'static str,
     /// The first minor version of the operator whose CRD has the field.
+    // RENAME: min_operator_minor
     operator: u32,
     /// The first minor `crVersion` with which the field has an effect, or 0 for any.
+    // RENAME: min_cr_minor
     cr: u32,
 }
 
@@ -215,9 +219,15 @@ pub enum VersionSource {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct VersionRules {
     pub operator: Version,
+    #[serde(rename = "operator_from")]
+    // RENAME: operator_source
     pub operator_from: VersionSource,
     /// `spec.crVersion`.
+    #[serde(rename = "cr")]
+    // RENAME: cr_version
     pub cr: Version,
+    #[serde(rename = "cr_from")]
+    // RENAME: cr_version_source
     pub cr_from: VersionSource,
 }
 
@@ -269,12 +279,14 @@ impl VersionRules {
     }
 
     /// Returns whether a field has an effect.
+    // RENAME: honours_field
     pub fn honours(&self, field: &str) -> bool {
         self.crd_has_field(field)
             && find_newer_field(field).is_none_or(|since| self.cr.minor >= since.cr)
     }
 
     /// Returns whether these versions have a quirk. The numbers are minor versions: 13 is 1.13.
+    // RENAME: has_quirk
     pub fn has(&self, quirk: Quirk) -> bool {
         let operator = self.operator.minor;
         let cr = self.cr.minor;

@@ -173,7 +173,9 @@ fn changed_storage_fields(
 /// A field with two different values. `None` means that the field is absent.
 struct FieldDifference {
     path: Vec<String>,
+    // RENAME: before
     was: Option<Value>,
+    // RENAME: after
     now: Option<Value>,
 }
 

@@ -26,7 +26,9 @@ pub(super) struct DesiredState {
 pub(super) struct BackupDraft {
     /// The raw `spec.backup`.
     pub block: Value,
+    // RENAME: destination
     pub to: IncidentTarget,
+    // RENAME: moved_schedules
     pub moved: Vec<MovedSchedule>,
 }
 

@@ -68,8 +68,12 @@ pub struct ClusterPlan {
     pub changes: Vec<BackupChange>,
     /// The changes that the merge causes. They differ from `changes` if the base has an earlier
     /// stage.
+    #[serde(rename = "effect")]
+    // RENAME: changes_on_merge
     pub effect: Vec<BackupChange>,
     /// The backup spec after the merge.
+    #[serde(rename = "desired")]
+    // RENAME: desired_spec
     pub desired: BackupSpec,
     pub findings: Vec<Finding>,
 }

@@ -14,6 +14,7 @@ pub(crate) struct RootContext<'a> {
     pub(crate) options: &'a PreviewOptions,
     pub(crate) shared: &'a SharedPreviewData<'a>,
     /// The objects of the root at the head commit.
+    // RENAME: head_object_ids
     pub(crate) after: &'a [ObjectId],
 }
 

@@ -31,6 +31,8 @@ pub enum Basis {
     /// Confirmed or corrected by a dry run on the API server.
     ServerVerified,
     /// No prediction was possible.
+    #[serde(rename = "nothing")]
+    // RENAME: NoPrediction
     Nothing,
 }
 
@@ -50,6 +52,8 @@ pub struct FieldChange {
     /// For drift: who wrote the live value and when, from `managedFields`:
     /// `kubectl-edit, 2026-11-20`.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(rename = "by")]
+    // RENAME: changed_by
     pub by: Option<String>,
 }
 
@@ -60,6 +64,8 @@ pub struct UnsureField {
     pub pointer: String,
     /// The path for display.
     pub path: String,
+    #[serde(rename = "why")]
+    // RENAME: reason
     pub why: String,
 }
 
@@ -75,12 +81,18 @@ pub struct ObjectPreview {
     pub error: Option<RequestError>,
     pub basis: Basis,
     /// Changes from the base commit to the head commit.
+    #[serde(rename = "intended")]
+    // RENAME: intended_changes
     pub intended: Vec<FieldChange>,
     /// Changes from the base commit to the live object, except defaults and fields that operators
     /// add.
     pub drift: Vec<FieldChange>,
     /// Changes to the live object when the controller applies the head commit.
+    #[serde(rename = "effective")]
+    // RENAME: effective_changes
     pub effective: Vec<FieldChange>,
+    #[serde(rename = "unsure")]
+    // RENAME: unsure_fields
     pub unsure: Vec<UnsureField>,
     /// Notes and warnings for the reviewer.
     pub findings: Vec<Finding>,

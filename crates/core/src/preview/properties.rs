@@ -48,6 +48,7 @@ pub(crate) fn any_spec() -> impl Strategy<Value = Value> {
 }
 
 /// Returns an object of a kind that has no schema.
+// RENAME: schemaless_object
 pub(crate) fn thing(spec: &Value) -> Value {
     json!({"apiVersion": "example.org/v1", "kind": "Thing", "metadata": {"name": "x", "namespace": "pxc"}, "spec": spec})
 }

@@ -15,6 +15,7 @@ use crate::suggestion::quoted;
 /// The sections of a Secret with values. The first one overrides the second.
 const SECTIONS: [&str; 2] = ["stringData", "data"];
 /// The metadata that `sops encrypt` reproduces from the flags of [`encrypt_command`].
+// RENAME: REPRODUCIBLE_METADATA
 const REPRODUCIBLE: [&str; 6] = [
     "age",
     "pgp",

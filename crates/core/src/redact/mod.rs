@@ -34,6 +34,7 @@ pub const MIN_SECRET_LENGTH: usize = 4;
 #[derive(Clone, Default)]
 pub struct Redactor {
     /// `None` if no secrets are known, so that only URLs are redacted.
+    // RENAME: known_secrets
     known: Option<Arc<KnownSecrets>>,
 }
 
@@ -88,12 +89,14 @@ impl Redactor {
     }
 
     /// Redacts the output of another program, including anything that only looks like a credential.
+    // RENAME: redact_external_output
     pub fn external_output(&self, text: &str) -> String {
         redact_lines(&self.replace_known(text, &[]))
     }
 
     /// Redacts a message from another program, including anything that only looks like a
     /// credential. The result is one line without control characters, truncated after `max_chars`.
+    // RENAME: redact_external_message
     pub fn external_message(&self, text: &str, max_chars: usize) -> String {
         // Use the most decoded form that contains a known secret, if there is one.
         let decoded = decodings(text)
@@ -109,6 +112,7 @@ impl Redactor {
 
     /// Redacts a text and returns it as one line without control characters, truncated after
     /// `max_chars`.
+    // RENAME: redact_to_single_line
     pub fn single_line(&self, text: &str, max_chars: usize) -> String {
         let words: Vec<&str> = text
             .split(is_invisible)
@@ -222,6 +226,7 @@ impl std::fmt::Debug for Redactor {
 
 /// Redacts the `user:password` part of every URL in a text. For use where no secret values are
 /// known.
+// RENAME: redact_url_credentials
 pub fn url_credentials(text: &str) -> String {
     Redactor::default().redact(text)
 }

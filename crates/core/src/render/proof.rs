@@ -32,9 +32,12 @@ pub const CONDITIONS: [&str; 6] = [
 
 /// A post-condition that does not hold.
 #[derive(Debug, Clone, PartialEq, Serialize)]
+// RENAME: ProofMismatch
 pub struct Mismatch {
     /// One of [`CONDITIONS`].
     pub condition: &'static str,
+    #[serde(rename = "object")]
+    // RENAME: object_name
     pub object: String,
     /// A JSON pointer into the object. Empty for the whole object.
     pub path: String,
@@ -53,6 +56,7 @@ pub struct ProofInput<'a> {
     /// The objects built with the change.
     pub after: &'a [&'a Object],
     /// The Secrets that the user named in `leeward.yaml` or in a flag. They may exist outside Git.
+    // RENAME: declared_secrets
     pub declared: &'a BTreeSet<String>,
 }
 

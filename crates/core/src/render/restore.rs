@@ -22,6 +22,8 @@ pub struct RestoreManifest {
     /// The Backup object.
     pub backup: String,
     /// The storage with the binlogs that follow the backup. Empty if none are known.
+    #[serde(rename = "binlogs")]
+    // RENAME: binlog_storage
     pub binlogs: String,
     /// Explains in a comment why `binlogs` is empty.
     pub no_binlogs_reason: String,

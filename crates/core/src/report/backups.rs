@@ -56,6 +56,7 @@ pub struct StorageLine {
     pub backup_count: usize,
     /// The number of backups that stay until a user deletes them.
     #[serde(rename = "for_somebody")]
+    // RENAME: kept_indefinitely_count
     pub kept_indefinitely: usize,
     /// The estimated time at which retention deletes the last backup that expires by itself.
     #[serde(rename = "about")]

@@ -64,8 +64,12 @@ pub struct KeyFolder {
 pub struct KeyCall {
     pub operation: &'static str,
     /// `allowed`, `refused` or `unknown`.
+    #[serde(rename = "answer")]
+    // RENAME: result
     pub answer: &'static str,
     /// The code of the refusal, or the reason why the result is unknown.
+    #[serde(rename = "why")]
+    // RENAME: reason
     pub why: Option<String>,
 }
 

@@ -9,6 +9,7 @@ pub struct Overview {
     /// Whether the incidents could be read.
     pub are_incidents_known: bool,
     /// How many clusters there are.
+    // RENAME: cluster_count
     pub clusters: usize,
     /// The storages that they back up to.
     pub storages: Vec<String>,

@@ -27,6 +27,8 @@ pub struct WithdrawalReport {
     /// If there was nothing to withdraw, the incidents with an open proposal, the most similar name
     /// first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(rename = "open")]
+    // RENAME: open_incidents
     pub open: Vec<String>,
     #[serde(flatten, serialize_with = "next_step::serialize")]
     pub next: Option<Hint>,
@@ -47,6 +49,8 @@ pub enum Removal {
     /// The branch did not exist.
     Absent,
     /// The deletion failed, so the branch may still exist.
+    #[serde(rename = "left")]
+    // RENAME: Failed
     Left,
 }
 

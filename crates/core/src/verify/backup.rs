@@ -19,6 +19,7 @@ pub enum FollowedBackup {
     /// The backup exists but cannot prove this change. Holds its namespace and the explanation.
     Unrelated(String, String),
     /// A test of an earlier version of the change is still running and has to finish first.
+    // RENAME: EarlierTestRunning
     Earlier(Box<BackupObject>, BackupPods),
     /// No Backup has this namespace and name.
     Absent(String, String),
@@ -38,7 +39,9 @@ pub enum FollowedBackup {
 pub struct BackupPods {
     /// The pods with a problem, newest first.
     pub failing: Vec<FailingPod>,
+    // RENAME: failed_count
     pub failed: u32,
+    // RENAME: running_count
     pub running: u32,
     /// The Job's maximum number of retries.
     pub backoff_limit: Option<u32>,

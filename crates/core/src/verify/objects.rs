@@ -21,6 +21,7 @@ pub enum BackupFiles {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct BackupFileTotals {
     /// The number of data objects.
+    // RENAME: part_count
     pub parts: u64,
     pub bytes: u64,
     /// The size of the `.md5` file, if it exists.

@@ -19,6 +19,7 @@ pub struct ProofCriteria<'a> {
     /// The storages on which a backup counts.
     pub storages: &'a [String],
     /// When the current version of the change was merged.
+    // RENAME: merged_at
     pub since: Option<Timestamp>,
     /// Identifies that version in the labels of test backups.
     pub change_digest: &'a str,

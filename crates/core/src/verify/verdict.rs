@@ -29,6 +29,8 @@ pub enum CheckName {
     /// A backup succeeded on the new target.
     Backup,
     /// The backup reports the location that Git declares.
+    #[serde(rename = "place")]
+    // RENAME: Location
     Place,
     /// The backup's files are in the bucket.
     Objects,

@@ -77,14 +77,18 @@ pub(crate) struct BaseState<'a> {
     /// The findings of discovery.
     pub findings: Vec<Finding>,
     /// The roots that a Flux or Argo CD object in this repository deploys, sorted by path.
+    // RENAME: deployed_roots
     pub deployed: Vec<Root>,
     /// The installations of each root, and the clusters outside all roots.
     pub inventory: Inventory,
     /// A warning for each root that uses a Flux variable without a value.
+    // RENAME: unset_variable_warnings
     pub unset_variables: Vec<(RepoPath, Finding)>,
     /// The roots that are skipped because they cannot be read.
+    // RENAME: broken_roots
     pub broken: Vec<BrokenRoot>,
     /// The generated kustomizations for folders of plain manifests.
+    // RENAME: created_kustomizations
     pub created: FileChanges,
 }
 

@@ -25,10 +25,12 @@ pub(crate) struct LoadedRoot {
     pub built: BuildOutput,
     pub clusters: Vec<Cluster>,
     /// The generated kustomization, if the root is a folder of plain manifests.
+    // RENAME: created_kustomization
     pub created: FileChanges,
     /// The reason why no kustomization can be generated for such a folder.
     pub conversion_refusal: Option<Failure>,
     /// The root's path and a warning, if a Flux variable has no value.
+    // RENAME: unset_variable_warning
     pub unset_variables: Option<(RepoPath, Finding)>,
 }
 

@@ -29,8 +29,10 @@ const PITR_ENABLED: &str = "/spec/backup/pitr/enabled";
 pub struct BackupBounds {
     /// The commit time at which the current storages reached the base. A time in the future is not
     /// clamped to now, because it would then differ from run to run.
+    // RENAME: merged_at
     pub since: Option<Timestamp>,
     /// A digest of the overlay's settings that decide where backups go.
+    // RENAME: change_digest
     pub change: String,
 }
 

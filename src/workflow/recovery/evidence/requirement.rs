@@ -31,6 +31,7 @@ pub(crate) struct BackupRequirement<'a> {
     pub(crate) repository: &'a Repository,
     pub(crate) base: &'a Base,
     /// The incident as the base has it.
+    // RENAME: merged_incident
     pub(crate) merged: &'a FoundIncident,
     /// The cluster as the base has it.
     pub(crate) cluster: &'a Cluster,

@@ -26,6 +26,7 @@ use crate::workflow::recovery::changes::{FileChanges, read_with_changes, with_ch
 
 /// An activation method, and the position of the overlay's entry in its list.
 #[derive(Clone, Copy)]
+// RENAME: ActivationCandidate
 struct Candidate {
     method: ActivationMethod,
     /// Whether a merged entry stays ahead of entries that were added after it. Otherwise it goes

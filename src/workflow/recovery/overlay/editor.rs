@@ -38,6 +38,7 @@ pub(crate) struct PlannedOverlay<'a> {
     pub plan: &'a ClusterPlan,
     pub folder: RepoPath,
     /// The overlay of the same incident that is already in the base.
+    // RENAME: merged_overlay
     pub merged: Option<&'a FoundIncident>,
 }
 
@@ -48,10 +49,13 @@ pub(crate) struct ActivatedCluster {
     /// The reason why the preferred method was rejected.
     pub fallback_reason: Option<String>,
     /// The cluster's YAML in the build of the base.
+    // RENAME: yaml_before
     pub before: String,
     /// The cluster's YAML in the build of the result.
+    // RENAME: yaml_after
     pub after: String,
     /// The values to redact from `before` and `after`.
+    // RENAME: secret_values
     pub secrets: Vec<String>,
 }
 

@@ -68,6 +68,7 @@ impl IneffectiveOverlays {
     }
 
     /// Adds the findings to the plan, and counts the repair as an effect of merging it.
+    // RENAME: add_to_plan
     pub(crate) fn report(mut self, plan: &mut Plan) {
         for planned in &mut plan.clusters {
             let Some(overlay) = self.by_cluster.remove(&planned.cluster.id) else {

@@ -40,6 +40,7 @@ pub(crate) struct ResolvedIncident {
     /// Findings about incidents that were open before this run.
     pub findings: Vec<Finding>,
     /// Every open incident, in the base or on a branch.
+    // RENAME: open_incidents
     pub known: Vec<Incident>,
 }
 

@@ -31,6 +31,7 @@ struct EndpointUsage {
     endpoint: String,
     clusters: BTreeSet<ClusterId>,
     /// The number of schedules for each storage on the endpoint.
+    // RENAME: schedule_counts
     schedules: BTreeMap<String, usize>,
 }
 

@@ -19,12 +19,15 @@ pub struct ClockFacts<'a> {
     /// `spec.backup` from the live cluster if it was read, otherwise from Git.
     pub backup: &'a BackupSpec,
     /// How long the nodes keep binlogs.
+    // RENAME: binlog_expiry
     pub binlogs: BinlogExpiry,
     /// The names of the storages that are known to have failed.
     pub failed_storages: &'a [String],
     /// The bucket's lifecycle and object lock rules.
+    // RENAME: bucket_rules
     pub bucket: BucketRules,
     /// The schedules that a recovery has replaced.
+    // RENAME: replaced_schedules
     pub replaced: Vec<ReplacedSchedule>,
     /// Whether `spec.pause` is set in Git.
     pub is_paused: bool,
@@ -105,6 +108,7 @@ impl<'a> ClockFacts<'a> {
     }
 
     /// Returns the sorted names of the Backups that are being deleted.
+    // RENAME: terminating_backups
     pub(super) fn terminating(&self) -> Vec<String> {
         let terminating = self
             .backups()

@@ -14,6 +14,7 @@ use crate::model::cron::Cron;
 use crate::model::observed::{BackupObject, BackupState};
 
 /// How long after its due time a run may take to create its Backup.
+// RENAME: BACKUP_CREATION_GRACE
 const GRACE: SignedDuration = SignedDuration::from_mins(2);
 /// Bounds the work for a frequent schedule with a long outage.
 const MAX_RUNS: usize = 100_000;
@@ -25,18 +26,32 @@ pub struct MissedRuns {
     /// The start of the counted period.
     pub since: Timestamp,
     /// Runs that were due and made no Backup object.
+    #[serde(rename = "without_backup")]
+    // RENAME: skipped_count
     pub without_backup: u32,
     /// The due time of the first run without a Backup.
+    #[serde(rename = "first_without")]
+    // RENAME: first_skipped_at
     pub first_without: Option<Timestamp>,
     /// The due time of the last run without a Backup.
+    #[serde(rename = "last_without")]
+    // RENAME: last_skipped_at
     pub last_without: Option<Timestamp>,
     /// Runs whose Backup failed.
+    #[serde(rename = "failed")]
+    // RENAME: failed_count
     pub failed: u32,
     /// The creation time of the first failed Backup.
+    #[serde(rename = "first_failed")]
+    // RENAME: first_failed_at
     pub first_failed: Option<Timestamp>,
     /// The creation time of the last failed Backup.
+    #[serde(rename = "last_failed")]
+    // RENAME: last_failed_at
     pub last_failed: Option<Timestamp>,
     /// Runs whose Backup has not finished.
+    #[serde(rename = "unfinished")]
+    // RENAME: unfinished_count
     pub unfinished: u32,
 }
 

@@ -27,8 +27,12 @@ use crate::model::cron::Cron;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RiskClock {
     /// When the clock was computed.
+    #[serde(rename = "at")]
+    // RENAME: computed_at
     pub at: Timestamp,
     /// The source of the data.
+    #[serde(rename = "from")]
+    // RENAME: data_source
     pub from: ClockFrom,
     /// The newest successful backup that is not being deleted. Null if there is none or the cluster
     /// was not read.
@@ -36,12 +40,18 @@ pub struct RiskClock {
     /// The oldest such backup.
     pub oldest_backup: Option<SuccessfulBackup>,
     /// If the newest backup is on a failed storage, the newest one that is not.
+    #[serde(rename = "newest_elsewhere")]
+    // RENAME: newest_on_working_storage
     pub newest_elsewhere: Option<SuccessfulBackup>,
     /// Point-in-time recovery.
     pub point_in_time: PitrCoverage,
     /// The newest point that a restore could reach.
+    #[serde(rename = "restorable")]
+    // RENAME: restore_point
     pub restorable: Option<RestorePoint>,
     /// If `restorable` needs a failed storage, the newest restore point that does not.
+    #[serde(rename = "restorable_without_failed")]
+    // RENAME: restore_point_on_working_storage
     pub restorable_without_failed: Option<RestorePoint>,
     /// The seconds since the newest restore point. Changes in this period would be lost.
     pub at_risk_seconds: Option<i64>,
@@ -60,6 +70,8 @@ pub struct RiskClock {
     #[serde(default)]
     pub warnings: Vec<String>,
     /// Questions that the available data cannot answer.
+    #[serde(rename = "unknown")]
+    // RENAME: open_questions
     pub unknown: Vec<String>,
     /// Assumptions that were not checked.
     pub assumptions: Vec<String>,
@@ -86,16 +98,26 @@ pub struct ScheduleClock {
     pub cron: String,
     /// The next due time. Null if the cron is invalid or never due, the cluster is paused, or the
     /// schedule was replaced.
+    #[serde(rename = "next")]
+    // RENAME: next_run_at
     pub next: Option<Timestamp>,
     /// When its newest successful backup completed.
+    #[serde(rename = "last_good")]
+    // RENAME: last_success_at
     pub last_good: Option<Timestamp>,
     /// The runs missed since then. Null if unknown.
+    #[serde(rename = "missed")]
+    // RENAME: missed_runs
     pub missed: Option<MissedRuns>,
     /// How many successful backups retention keeps. Null means all.
+    #[serde(rename = "keeps")]
+    // RENAME: retention_count
     pub keeps: Option<u64>,
     /// Whether retention deletes the data with the Backup.
     pub deletes_data: bool,
     /// The backup that retention deletes after the next successful run.
+    #[serde(rename = "evicts")]
+    // RENAME: next_pruned_backup
     pub evicts: Option<String>,
 }
 

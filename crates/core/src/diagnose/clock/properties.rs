@@ -44,6 +44,7 @@ fn time_after(start: &str, minutes: i64, seconds: i64) -> String {
 
 /// A generated backup run. Its time is an offset from the start of the test period.
 #[derive(Debug, Clone)]
+// RENAME: ScheduledRun
 struct Run {
     minute: i64,
     second: i64,
@@ -51,6 +52,7 @@ struct Run {
 }
 
 #[derive(Debug, Clone, Copy)]
+// RENAME: RunOutcome
 enum Outcome {
     Succeeded,
     Failed,

@@ -21,9 +21,12 @@ pub struct SuccessfulBackup {
     /// Its storage.
     pub storage: String,
     /// When the backup completed.
+    #[serde(rename = "at")]
+    // RENAME: completed_at
     pub at: Timestamp,
     /// When the backup started. Lifecycle expiry is calculated from this time.
     #[serde(skip)]
+    // RENAME: started_at
     pub began: Timestamp,
 }
 
@@ -36,8 +39,12 @@ pub struct RestorePoint {
     /// The Backup that the restore starts from.
     pub backup: String,
     /// Whether the restore replays binlogs. If not, it stops at the end of the backup.
+    #[serde(rename = "by_binlogs")]
+    // RENAME: replays_binlogs
     pub by_binlogs: bool,
     /// A failed storage that must be available again for this restore.
+    #[serde(rename = "needs")]
+    // RENAME: required_failed_storage
     pub needs: Option<String>,
 }
 
@@ -48,8 +55,12 @@ pub struct PitrCoverage {
     /// Whether binlogs are collected.
     pub state: PitrState,
     /// The latest restorable time.
+    #[serde(rename = "until")]
+    // RENAME: restorable_until
     pub until: Option<Timestamp>,
     /// The Backup after which the binlogs have a gap.
+    #[serde(rename = "backup")]
+    // RENAME: backup_before_gap
     pub backup: Option<String>,
     /// The binlog storage, if it has failed.
     pub failed_storage: Option<String>,
@@ -67,6 +78,8 @@ pub enum PitrState {
     /// The binlogs after the newest backup have a gap. Recovery is unavailable until the next full
     /// backup.
     Gap,
+    #[serde(rename = "until")]
+    // RENAME: RestorableUntil
     Until,
 }
 

@@ -27,6 +27,7 @@ pub(super) struct ValuesLayer {
     pub(super) files: Vec<RepoPath>,
     pub(super) values: Value,
     /// A description of the source, if its values cannot be read.
+    // RENAME: unread_source
     pub(super) unread: Option<String>,
 }
 

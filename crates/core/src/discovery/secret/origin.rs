@@ -14,12 +14,14 @@ const KEY_FIELDS: [&str; 2] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
 
 /// An object as written in its file, before the build.
 #[derive(Clone, Copy)]
+// RENAME: WrittenObject
 struct Written<'a> {
     file: &'a RepoPath,
     object: &'a Object,
 }
 
 /// Returns the source of a deployed object, or `None` if no single file holds its key.
+// RENAME: trace_source
 pub(super) fn trace(manifests: &Manifests, candidate: Candidate<'_>) -> Option<SecretSource> {
     let deployed = candidate.object;
     let source = |file: &RepoPath, form| SecretSource {

@@ -42,6 +42,7 @@ pub struct BackupObject {
     /// `status.error`. The operator leaves it empty when a Job fails (docs/operator.md 2).
     pub error: String,
     /// `status.completed`.
+    // RENAME: completed_at
     pub completed: Option<Timestamp>,
     /// `status.destination`: `s3://bucket/prefix/name`, `pvc/name`, `azure://…`; empty until it is
     /// known.
@@ -61,6 +62,7 @@ pub struct BackupObject {
 pub struct TestedChange {
     pub incident: String,
     /// The digest of the change on the base branch when the backup was created.
+    // RENAME: digest
     pub change: String,
 }
 

@@ -24,8 +24,10 @@ pub struct Meta {
     pub name: String,
     pub uid: String,
     /// `creationTimestamp`.
+    // RENAME: created_at
     pub created: Option<Timestamp>,
     /// `deletionTimestamp`.
+    // RENAME: deletion_requested_at
     pub deleted: Option<Timestamp>,
     pub finalizers: Vec<String>,
     /// Zero if the object has no generation.

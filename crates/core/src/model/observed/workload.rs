@@ -19,6 +19,7 @@ pub struct JobState {
     /// The name of the Job's Backup according to its labels, or empty.
     pub backup: String,
     /// The number of failed pods.
+    // RENAME: failed_pod_count
     pub failed: u32,
     /// `spec.backoffLimit`.
     pub backoff_limit: Option<u32>,

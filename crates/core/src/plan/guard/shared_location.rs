@@ -22,6 +22,7 @@ const MAX_COMPARED: usize = 10;
 struct WriterId {
     /// The index of the cluster. Planned clusters come first, so for them it is also the index of
     /// the plan.
+    // RENAME: cluster_index
     cluster: usize,
     /// The position among the cluster's writers.
     position: usize,
@@ -40,6 +41,7 @@ type WritersByCluster<'a> = BTreeMap<usize, Vec<LocationWriter<'a>>>;
 
 /// The writers that one cluster has at one location, before and after the change.
 struct ClusterWriters<'a> {
+    // RENAME: cluster_index
     cluster: usize,
     before: &'a [LocationWriter<'a>],
     after: &'a [LocationWriter<'a>],

@@ -25,6 +25,8 @@ pub(crate) struct BuiltinTables {
     /// The API groups that Kubernetes itself serves.
     pub(crate) groups: Vec<String>,
     /// The field managers of Kubernetes components and of the Percona operator.
+    #[serde(rename = "components")]
+    // RENAME: component_managers
     pub(crate) components: Vec<String>,
     /// Fields that comparisons ignore, keyed by the JSON pointer of their parent.
     pub(crate) generated: FieldLists,
@@ -38,10 +40,16 @@ pub(crate) struct BuiltinTables {
     defaults: DefaultsTable,
     empty_structs: DefaultsTable,
     /// The JSON pointer to the pod template of each kind.
+    #[serde(rename = "templates")]
+    // RENAME: pod_template_pointers
     templates: BTreeMap<String, String>,
     /// The defaults of a pod spec.
+    #[serde(rename = "pod")]
+    // RENAME: pod_defaults
     pod: Value,
     /// The defaults of a container.
+    #[serde(rename = "container")]
+    // RENAME: container_defaults
     container: Value,
 }
 

@@ -23,6 +23,7 @@ use crate::preview::{ApplyMethod, Basis, FieldChange, ObjectPreview};
 const MAX_LISTED_PATHS: usize = 5;
 
 /// Corrects the prediction for an existing object, if a dry run was made.
+// RENAME: correct_update
 pub(crate) fn verify_update(
     input: &ApplyInput<'_>,
     live: &LiveData,
@@ -52,6 +53,7 @@ pub(crate) fn verify_update(
 }
 
 /// Corrects the predicted `value` of a new object, if a dry run was made.
+// RENAME: correct_creation
 pub(crate) fn verify_creation(
     id: &ObjectId,
     value: &mut Value,

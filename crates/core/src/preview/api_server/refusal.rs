@@ -21,6 +21,7 @@ pub(crate) const RECREATES_ID: &str = "recreates-object";
 pub(crate) struct ApplyRefusal {
     /// The ID of the finding that reports it.
     id: &'static str,
+    // RENAME: reason
     why: String,
     /// Whether the object fails validation. Controllers recreate such objects, but not those that
     /// admission denies.

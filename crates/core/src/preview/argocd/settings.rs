@@ -59,16 +59,20 @@ pub(crate) struct ArgoSettings {
     /// `spec.project`.
     pub(crate) project: String,
     /// `spec.destination.name` and `spec.destination.server`.
+    // RENAME: destination_clusters
     pub(crate) clusters: Vec<String>,
     /// The name of the `ApplicationSet` that generates the Application.
     pub(crate) application_set: Option<String>,
     /// `spec.destination.namespace`.
     pub(crate) namespace: Option<String>,
     /// `spec.syncPolicy.syncOptions`.
+    // RENAME: sync_options
     pub(crate) options: Vec<String>,
     /// The rules of `argocd-cm`, followed by `spec.ignoreDifferences`.
+    // RENAME: ignore_rules
     pub(crate) ignored: Vec<IgnoreRule>,
     pub(crate) tracking: Tracking,
+    // RENAME: unmodelled_settings
     pub(crate) not_modelled: Vec<UnmodelledSetting>,
 }
 
@@ -167,6 +171,7 @@ impl ArgoSettings {
     }
 
     /// Returns whether the sync leaves ignored differences alone.
+    // RENAME: keeps_ignored_fields_on_sync
     pub(crate) fn respects_ignored(&self) -> bool {
         self.has_option("RespectIgnoreDifferences=true")
     }

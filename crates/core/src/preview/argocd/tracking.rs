@@ -16,6 +16,7 @@ pub(crate) const INSTANCE_LABEL: &str = "app.kubernetes.io/instance";
 pub(crate) struct Tracking {
     pub(crate) by_annotation: bool,
     /// The key of the tracking label, if one is used.
+    // RENAME: label_key
     pub(crate) by_label: Option<String>,
 }
 

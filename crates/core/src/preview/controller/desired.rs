@@ -19,6 +19,7 @@ use crate::preview::{ApplyMethod, UnsureField};
 pub(crate) struct DesiredObject {
     pub(crate) value: Value,
     /// Fields whose value is unknown because a variable could not be substituted.
+    // RENAME: unsure_fields
     pub(crate) unsure: Vec<UnsureField>,
 }
 

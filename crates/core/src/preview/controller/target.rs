@@ -25,8 +25,10 @@ type ClusterSettings = BTreeMap<&'static str, Value>;
 pub(crate) struct DeployTarget {
     cluster: ClusterSettings,
     /// The folders at the base commit. Empty if unknown.
+    // RENAME: base_folders
     before: Vec<String>,
     /// The folders at the head commit.
+    // RENAME: head_folders
     after: Vec<String>,
 }
 

@@ -24,6 +24,7 @@ const REPLICAS: &str = "/spec/replicas";
 pub(crate) struct Drift {
     pub(crate) changes: Vec<FieldChange>,
     /// Fields that could be either a default or a manual change.
+    // RENAME: unsure_fields
     pub(crate) unsure: Vec<UnsureField>,
 }
 

@@ -36,11 +36,13 @@ pub(crate) struct FluxSettings {
     /// `spec.commonMetadata.annotations`.
     pub(crate) annotations: BTreeMap<String, String>,
     /// `spec.ignore`.
+    // RENAME: ignore_rules
     pub(crate) ignored: Vec<IgnoreRule>,
     /// `spec.postBuild`, where set.
     pub(crate) substitution: Option<Substitution>,
     /// The annotations that Flux adds during its build because of `spec.buildMetadata`.
     pub(crate) build_metadata: Vec<&'static str>,
+    // RENAME: unmodelled_settings
     pub(crate) not_modelled: Vec<UnmodelledSetting>,
     /// `spec.decryption.provider`.
     pub(crate) decryption: Option<String>,

@@ -27,6 +27,7 @@ impl RootPreview {
 ///
 /// Predicted changes and deletions stay visible: Flux before 2.9 applies them despite an unset
 /// variable.
+// RENAME: warn_and_mark_variable_errors
 pub(crate) fn check_variables(
     substitution: &Substitution,
     pairs: &[ManifestPair<'_>],

@@ -39,8 +39,10 @@ pub(crate) struct Prediction {
     /// request.
     pub(crate) dry_run: Option<Value>,
     /// Fields whose outcome is unknown.
+    // RENAME: unsure_fields
     pub(crate) unsure: Vec<UnsureField>,
     /// Fields that become null, which the API server refuses.
+    // RENAME: null_fields
     pub(crate) nulls: Vec<String>,
     /// Why the controller skips the object or some of its fields.
     pub(crate) skip_reason: Option<String>,

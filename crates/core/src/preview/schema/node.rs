@@ -138,11 +138,13 @@ impl SchemaNode {
     }
 
     /// Like [`Self::child`], but falls back to a schema that allows any value.
+    // RENAME: child_or_any
     pub(in crate::preview) fn field(&self, name: &str) -> &Self {
         self.child(name).unwrap_or(&ANYTHING)
     }
 
     /// Like [`Self::item`], but falls back to a schema that allows any value.
+    // RENAME: item_or_any
     pub(in crate::preview) fn element(&self) -> &Self {
         self.item().unwrap_or(&ANYTHING)
     }

@@ -55,6 +55,7 @@ const UNAMBIGUOUS_NAMES: &str = "(?:secret(?:_|-)?(?:access[_-]?)?key|access[_-]
 /// The optional closing quote of a name, escaped any number of times.
 const END_QUOTE: &str = "(?:\\\\*[\"'`]|%(?:25)*2[27]|&quot;|&#34;)?\\]?";
 /// The separator between the arguments of a command, in a shell or in a JSON list.
+// RENAME: ARGUMENT_SEPARATOR
 const GAP: &str = "[\\s\"',\\\\]+";
 
 pub(super) static RULES: LazyLock<Vec<(String, SecretExtent)>> = LazyLock::new(|| {

@@ -38,6 +38,7 @@ const ADVICE_WRITE_UNTESTED: &str = "no write was tried, and a full storage can 
 pub struct DiagnosisReport {
     /// The most likely cause.
     #[serde(flatten)]
+    // RENAME: leading_suspect
     pub leading: SuspectLine,
     /// The component that is at fault.
     pub side: Side,
@@ -50,9 +51,12 @@ pub struct DiagnosisReport {
     /// The remedy in a sentence.
     pub advice: String,
     /// Other possible causes, the likeliest first.
+    #[serde(rename = "others")]
+    // RENAME: other_suspects
     pub others: Vec<SuspectLine>,
     /// Problems that have ended, as far as the evidence shows.
     #[serde(rename = "over")]
+    // RENAME: resolved_suspects
     pub resolved: Vec<SuspectLine>,
     /// A contradiction between the pods' logs and leeward's probe.
     #[serde(default)]
@@ -71,6 +75,8 @@ pub struct DiagnosisReport {
     pub site: Option<SiteReport>,
     /// Failures of other storages of the cluster, the most certain first.
     #[serde(default)]
+    #[serde(rename = "elsewhere")]
+    // RENAME: other_failures
     pub elsewhere: Vec<ElsewhereLine>,
     /// How much time is left, for each cluster that was read.
     #[serde(default)]
@@ -115,6 +121,8 @@ pub struct SuspectLine {
     /// How certain the cause is.
     pub confidence: Confidence,
     /// The cause in a sentence.
+    #[serde(rename = "claim")]
+    // RENAME: cause_description
     pub claim: String,
     /// The endpoint that the evidence names: host and port.
     pub endpoint: Option<String>,
@@ -123,6 +131,8 @@ pub struct SuspectLine {
     /// The log lines that show the cause best.
     pub evidence: Vec<Citation>,
     /// The number of log lines that show it.
+    #[serde(rename = "lines")]
+    // RENAME: line_count
     pub lines: u64,
 }
 
@@ -130,6 +140,7 @@ pub struct SuspectLine {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ContradictionLine {
     #[serde(flatten)]
+    // RENAME: contradiction
     pub found: Contradiction,
     /// The contradiction in a sentence.
     #[serde(rename = "says")]
@@ -142,20 +153,30 @@ pub struct SiteReport {
     /// The cluster: `namespace/name`.
     pub cluster: String,
     /// When its objects were read.
+    #[serde(rename = "at")]
+    // RENAME: read_at
     pub at: Timestamp,
     /// The objects that were read: `3 Backups, 2 Jobs`.
+    #[serde(rename = "objects")]
+    // RENAME: objects_summary
     pub objects: String,
     /// The storages on the same endpoint, the failing one first.
     pub storages: Vec<String>,
     /// The endpoint that they share, if it is known: host and port.
     pub endpoint: Option<String>,
     /// When backups to the endpoint began to fail.
+    #[serde(rename = "since")]
+    // RENAME: failure_period
     pub since: Option<FailurePeriod>,
     /// The last successful backup to the endpoint.
+    #[serde(rename = "last_good")]
+    // RENAME: last_good_backup
     pub last_good: Option<LastGoodBackup>,
     /// The Backups on the endpoint that are being deleted with their data.
     pub being_deleted: Vec<PendingDeletion>,
     /// The commands that keep that data.
+    #[serde(rename = "keep_commands")]
+    // RENAME: keep_data_commands
     pub keep_commands: Vec<String>,
     /// Other obstacles to a backup, and remarks.
     pub findings: Vec<FindingLine>,
@@ -171,6 +192,8 @@ pub struct SiteReport {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UnseenLine {
     /// Its description.
+    #[serde(rename = "what")]
+    // RENAME: description
     pub what: String,
     /// Why it could not be read.
     pub reason: ErrorReason,
@@ -196,6 +219,8 @@ pub struct SourceLine {
     /// Its name.
     pub name: String,
     /// How many lines it has.
+    #[serde(rename = "lines")]
+    // RENAME: line_count
     pub lines: u64,
 }
 

@@ -141,6 +141,8 @@ pub struct ClusterReport {
 pub struct FileLine {
     pub path: String,
     /// The kind of change: `new`, `removed`, `+ 2 lines`.
+    #[serde(rename = "what")]
+    // RENAME: change_summary
     pub what: String,
 }
 

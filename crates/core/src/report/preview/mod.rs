@@ -30,8 +30,12 @@ pub struct PreviewReport {
     pub base: RevisionLine,
     pub head: RevisionLine,
     /// Where the live objects come from: `context prod-a (https://…)`, `files: live.yaml`.
+    #[serde(rename = "live")]
+    // RENAME: live_source
     pub live: String,
     /// How many requests the API server answered; `None` if none was sent.
+    #[serde(rename = "requests")]
+    // RENAME: request_count
     pub requests: Option<usize>,
     /// The Kustomize implementation that built both revisions.
     pub builder: String,

@@ -12,18 +12,32 @@ use crate::report::phrases::pluralize;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct PreviewSummary {
     /// Objects that are created.
+    #[serde(rename = "create")]
+    // RENAME: create_count
     pub create: usize,
     /// Objects that change.
+    #[serde(rename = "change")]
+    // RENAME: change_count
     pub change: usize,
     /// Objects that are deleted.
+    #[serde(rename = "delete")]
+    // RENAME: delete_count
     pub delete: usize,
     /// Objects that do not change.
+    #[serde(rename = "unchanged")]
+    // RENAME: unchanged_count
     pub unchanged: usize,
     /// Objects whose outcome is unknown.
+    #[serde(rename = "cannot_tell")]
+    // RENAME: unknown_count
     pub cannot_tell: usize,
     /// Whether merging changes the cluster, or may change an object that could not be read.
+    #[serde(rename = "differs")]
+    // RENAME: has_differences
     pub differs: bool,
     /// Whether a read that was needed failed.
+    #[serde(rename = "failed")]
+    // RENAME: has_failed_read
     pub failed: bool,
 }
 

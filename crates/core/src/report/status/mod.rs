@@ -22,12 +22,18 @@ pub struct StatusReport {
     /// The commit of the base.
     pub commit: String,
     /// The context and the API server that were read, if any.
+    #[serde(rename = "live")]
+    // RENAME: live_source
     pub live: Option<String>,
     /// When this was read, RFC 3339, UTC.
+    #[serde(rename = "at")]
+    // RENAME: read_at
     pub at: String,
     /// One entry for each incident and cluster, the oldest first.
     pub incidents: Vec<IncidentLine>,
     /// How many more incidents the flags left out.
+    #[serde(rename = "left_out")]
+    // RENAME: hidden_incident_count
     pub left_out: usize,
     /// Findings about the search for incidents.
     pub findings: Vec<FindingLine>,
@@ -55,6 +61,8 @@ pub enum IncidentGitState {
     /// In the base, and a later incident moved the backups on.
     Superseded,
     /// It was in the base and was reverted or removed.
+    #[serde(rename = "taken-out")]
+    // RENAME: Removed
     TakenOut,
     /// In the base, but the cluster is no longer there.
     ClusterGone,
@@ -81,6 +89,8 @@ pub struct IncidentLine {
     /// The stage in the base, else the proposed one.
     pub stage: Option<Stage>,
     /// 2 if the incident has a resume stage, otherwise 1.
+    #[serde(rename = "stages")]
+    // RENAME: stage_count
     pub stages: u8,
     /// The diagnosed cause, or the reason that the user gave.
     pub cause: String,
@@ -89,10 +99,14 @@ pub struct IncidentLine {
     /// How long ago that was.
     pub age_seconds: Option<i64>,
     /// The storages that failed.
+    #[serde(rename = "from")]
+    // RENAME: failed_storages
     pub from: Vec<String>,
     /// Their endpoint.
     pub endpoint: String,
     /// The target that backups move to.
+    #[serde(rename = "to")]
+    // RENAME: target
     pub to: String,
     /// The newer proposal, if there is one.
     pub proposed: Option<ProposedLine>,
@@ -126,6 +140,8 @@ pub struct ProposedLine {
     /// Its newest commit.
     pub commit: String,
     /// The time of that commit, RFC 3339, UTC.
+    #[serde(rename = "at")]
+    // RENAME: committed_at
     pub at: String,
     /// Its pull request, if the forge was asked and has one.
     pub pull_request: Option<PullRequestLine>,
@@ -166,6 +182,8 @@ pub struct LiveLine {
     pub old_backups: Vec<String>,
     /// The command that shows how long they are kept; null if there are none.
     #[serde(default)]
+    #[serde(rename = "old_backups_shown_by")]
+    // RENAME: list_old_backups_command
     pub old_backups_shown_by: Option<String>,
     /// The errors of reads that failed.
     #[serde(rename = "trouble")]

@@ -37,11 +37,17 @@ pub struct VerdictReport {
     /// The commit of the base.
     pub commit: String,
     /// The context and the API server.
+    #[serde(rename = "live")]
+    // RENAME: live_source
     pub live: String,
     /// The digest of the backup locations in that base; null from an older leeward.
     #[serde(default)]
+    #[serde(rename = "change")]
+    // RENAME: change_digest
     pub change: Option<String>,
     /// When this was read, RFC 3339, UTC.
+    #[serde(rename = "at")]
+    // RENAME: read_at
     pub at: String,
     /// When the incident was opened, RFC 3339, UTC.
     pub opened_at: String,
@@ -118,6 +124,7 @@ impl Report for VerdictReport {
 
 /// A verdict as it is saved.
 #[derive(Deserialize)]
+// RENAME: VerdictDocument
 struct SavedVerdict {
     version: u32,
     kind: String,
