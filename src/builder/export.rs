@@ -58,7 +58,7 @@ impl ExportedRoot {
                 .with_context(|| format!("failed to export `{path}`"))?;
         }
 
-        for dir in [export.top(), export.home().to_owned()] {
+        for dir in [export.repository_folder(), export.home_folder().to_owned()] {
             with_write_context(fs::create_dir_all(dir))?;
         }
 
@@ -66,19 +66,17 @@ impl ExportedRoot {
     }
 
     /// Returns the folder that corresponds to the top of the repository.
-    // RENAME: repository_folder
-    pub(super) fn top(&self) -> PathBuf {
+    pub(super) fn repository_folder(&self) -> PathBuf {
         self.canonical_path.join("tree")
     }
 
     /// Returns the folder to build.
     pub(super) fn root(&self) -> PathBuf {
-        self.top().join(self.root.as_str())
+        self.repository_folder().join(self.root.as_str())
     }
 
     /// Returns a home folder for the program that contains no configuration.
-    // RENAME: home_folder
-    pub(super) fn home(&self) -> &Path {
+    pub(super) fn home_folder(&self) -> &Path {
         self.folder.path()
     }
 
@@ -87,7 +85,9 @@ impl ExportedRoot {
         &self,
         change: impl FnOnce(&Kustomization) -> Value,
     ) -> anyhow::Result<()> {
-        let path = self.top().join(self.kustomization_file.as_str());
+        let path = self
+            .repository_folder()
+            .join(self.kustomization_file.as_str());
         let text = change(&self.kustomization).to_string();
 
         // Remove the file first: it may be a link to another kustomization, which must not change.
@@ -97,7 +97,7 @@ impl ExportedRoot {
 
     /// Makes the paths in a message from the program relative to the repository.
     pub(super) fn strip_temporary_paths(&self, message: &str) -> String {
-        let top = self.top();
+        let top = self.repository_folder();
         let top = top.to_string_lossy();
         message
             .replace(&format!("{top}/"), "")
@@ -106,7 +106,7 @@ impl ExportedRoot {
 
     /// Writes one file or link.
     fn write(&self, files: &dyn Files, path: &RepoPath) -> anyhow::Result<()> {
-        let destination = self.top().join(path.as_str());
+        let destination = self.repository_folder().join(path.as_str());
         if let Some(parent) = destination.parent() {
             with_write_context(fs::create_dir_all(parent))?;
         }

@@ -19,8 +19,7 @@ const PATCH_FIELDS: [&str; 2] = ["patchesstrategicmerge", "patches"];
 /// Returns the kustomization without the fields that run after `extent`, which must not be `Whole`.
 /// Also turns off sorting and the hash suffixes of generated names, because those are the last
 /// steps of a build.
-// RENAME: without_fields_after_extent
-pub(super) fn remove_later_fields(kustomization: &Kustomization, extent: Extent) -> Value {
+pub(super) fn without_fields_after_extent(kustomization: &Kustomization, extent: Extent) -> Value {
     let is_kept = |key: &str| {
         let key = key.to_ascii_lowercase();
         ACCUMULATION_FIELDS
@@ -69,7 +68,8 @@ mod tests {
     #[test]
     fn keeps_only_the_fields_up_to_the_extent() {
         let keys = |extent| {
-            let Value::Object(fields) = remove_later_fields(&mixed_case_kustomization(), extent)
+            let Value::Object(fields) =
+                without_fields_after_extent(&mixed_case_kustomization(), extent)
             else {
                 panic!("an object")
             };
@@ -88,7 +88,8 @@ mod tests {
 
     #[test]
     fn generated_names_have_no_hash_and_other_options_stay() {
-        let narrowed = remove_later_fields(&mixed_case_kustomization(), Extent::Accumulated);
+        let narrowed =
+            without_fields_after_extent(&mixed_case_kustomization(), Extent::Accumulated);
         let expected = json!({"labels": {"a": "b"}, "disableNameSuffixHash": true});
         assert_eq!(narrowed["generatoroptions"], expected);
     }

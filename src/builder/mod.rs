@@ -74,8 +74,7 @@ pub struct Builder {
     /// depends on it.
     version: OnceCell<Version>,
     /// The features in the built roots that kustomize versions treat differently.
-    // RENAME: version_dependent_features
-    differences: RefCell<BTreeSet<&'static str>>,
+    version_dependent_features: RefCell<BTreeSet<&'static str>>,
 }
 
 impl Builder {
@@ -90,7 +89,7 @@ impl Builder {
             cache: Arc::default(),
             used_builders: RefCell::default(),
             version: OnceCell::new(),
-            differences: RefCell::default(),
+            version_dependent_features: RefCell::default(),
         }
     }
 
@@ -124,9 +123,9 @@ impl Builder {
         self.used_builders
             .borrow_mut()
             .extend(fork.used_builders.into_inner());
-        self.differences
+        self.version_dependent_features
             .borrow_mut()
-            .extend(fork.differences.into_inner());
+            .extend(fork.version_dependent_features.into_inner());
         if let Some(version) = fork.version.into_inner() {
             // Both builders read the same repository, so they found the same version.
             let _already_set = self.version.set(version);
@@ -164,7 +163,12 @@ impl Builder {
             .map(|name| format!("built by {name}"))
             .collect();
 
-        let differences: Vec<&str> = self.differences.borrow().iter().copied().collect();
+        let differences: Vec<&str> = self
+            .version_dependent_features
+            .borrow()
+            .iter()
+            .copied()
+            .collect();
         if !differences.is_empty() {
             let version = self.version.get().copied().unwrap_or_default().number();
             let differences = differences.join(", ");
@@ -241,7 +245,9 @@ impl Builder {
             }
             // A newer kustomize may know the field that is unknown here.
             Err(error @ BuildError::Invalid { .. })
-                if self.program().is_some_and(KustomizeProgram::is_newer) =>
+                if self
+                    .program()
+                    .is_some_and(KustomizeProgram::is_newer_than_known) =>
             {
                 let reason = builtin::to_failure(&error);
                 self.build_with_program(task, Some(&reason))?
@@ -300,7 +306,9 @@ impl Builder {
             if version != Version::default() {
                 (built, _) = builtin::build(task, &self.cache, version);
             }
-            self.differences.borrow_mut().extend(differences);
+            self.version_dependent_features
+                .borrow_mut()
+                .extend(differences);
         }
 
         let built = match built {

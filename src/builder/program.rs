@@ -72,8 +72,9 @@ impl KustomizeProgram {
     pub(super) fn build(&self, task: &BuildTask) -> anyhow::Result<Result<BuildOutput, Failure>> {
         let export = ExportedRoot::create(task.files, task.root)?;
         if task.extent != Extent::Whole {
-            export
-                .rewrite(|kustomization| extent::remove_later_fields(kustomization, task.extent))?;
+            export.rewrite(|kustomization| {
+                extent::without_fields_after_extent(kustomization, task.extent)
+            })?;
         }
 
         let restrictor = match task.restrictor {
@@ -91,8 +92,8 @@ impl KustomizeProgram {
         command
             .arg("--load-restrictor")
             .arg(restrictor)
-            .current_dir(export.top());
-        let result = sandbox::run(command, export.home(), self.timeout)
+            .current_dir(export.repository_folder());
+        let result = sandbox::run(command, export.home_folder(), self.timeout)
             .with_context(|| format!("failed to run `{}`", self.build_command()))?;
         if result.exit != ExitReason::Success {
             return Ok(Err(refused(error_message::extract(
@@ -125,8 +126,7 @@ impl KustomizeProgram {
 
     /// Returns whether the program is newer than every version that the built-in builder can
     /// emulate.
-    // RENAME: is_newer_than_known
-    pub(super) fn is_newer(&self) -> bool {
+    pub(super) fn is_newer_than_known(&self) -> bool {
         let components = |text: &str| -> Vec<u32> {
             text.trim_start_matches('v')
                 .split('.')

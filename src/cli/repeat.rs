@@ -54,6 +54,6 @@ pub fn repeat_flags(subcommand: Subcommand, args: &impl Serialize) -> Arguments 
         }
     }
 
-    flags.redact(&redact::url_credentials);
+    flags.redact(&redact::redact_url_credentials);
     flags
 }

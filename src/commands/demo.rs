@@ -144,7 +144,7 @@ impl Demo {
             .replace("INCIDENT", incident)
             .replace("COMMIT", &commit.id);
         let recorded = recorded
-            .replace("SHORT", commit.short())
+            .replace("SHORT", commit.short_id())
             .replace("TIME", &self.now.strftime("%Y-%m-%dT%H:%M:%SZ").to_string());
         self.write("verdict-a.json", &recorded)?;
         self.write(

@@ -167,7 +167,7 @@ fn repeat_recovery_flags(args: &RecoveryArgs) -> RecoveryFlags {
         && args.incident.stage != Stage::Protect
     {
         stage = stage.append(&api_server.to_flags());
-        stage.redact(&redact::url_credentials);
+        stage.redact(&redact::redact_url_credentials);
     }
 
     RecoveryFlags {

@@ -77,7 +77,7 @@ fn create_bar() -> ProgressBar {
 }
 
 fn sanitize(text: &str) -> String {
-    report::escaped(&redact::url_credentials(text))
+    report::escaped(&redact::redact_url_credentials(text))
 }
 
 fn write_line(line: &str) {

@@ -18,8 +18,7 @@ use crate::failure::{Failure, refused};
 const MAX_PASSES: usize = 5;
 
 #[derive(Debug, PartialEq, Eq)]
-// RENAME: CommentOperation
-enum CommentStep {
+enum CommentOperation {
     Create(String),
     Update(u64, String),
     Delete(u64),
@@ -71,7 +70,7 @@ impl Forge {
             // duplicate.
             if !steps
                 .iter()
-                .any(|step| matches!(step, CommentStep::Create(_)))
+                .any(|step| matches!(step, CommentOperation::Create(_)))
             {
                 break;
             }
@@ -87,20 +86,20 @@ impl Forge {
     fn apply_step(
         &self,
         number: u64,
-        step: &CommentStep,
+        step: &CommentOperation,
         counts: &mut CommentCounts,
     ) -> Result<Option<ApiError>, ApiError> {
         let api = self.api();
         let client = &self.client;
         let result = match step {
-            CommentStep::Create(text) => client
+            CommentOperation::Create(text) => client
                 .create(&api.comments_path(number), &json!({"body": text}))
                 .map(drop),
-            CommentStep::Update(id, text) => {
+            CommentOperation::Update(id, text) => {
                 let (method, path) = api.comment_endpoint(number, *id);
                 client.send(method, &path, &json!({"body": text}))
             }
-            CommentStep::Delete(id) => {
+            CommentOperation::Delete(id) => {
                 let (_edit_method, path) = api.comment_endpoint(number, *id);
                 client.send(Method::DELETE, &path, &Value::Null)
             }
@@ -108,13 +107,15 @@ impl Forge {
 
         match (result, step) {
             // The next pass shows whether the comment exists.
-            (Err(error), CommentStep::Create(_)) if error.is_uncertain() => return Ok(Some(error)),
+            (Err(error), CommentOperation::Create(_)) if error.is_uncertain() => {
+                return Ok(Some(error));
+            }
             // Another run has already deleted it.
-            (Err(error), CommentStep::Delete(_)) if error.kind == ApiErrorKind::NotFound => {}
+            (Err(error), CommentOperation::Delete(_)) if error.kind == ApiErrorKind::NotFound => {}
             (Err(error), _) => return Err(error),
-            (Ok(()), CommentStep::Create(_)) => counts.created += 1,
-            (Ok(()), CommentStep::Update(..)) => counts.updated += 1,
-            (Ok(()), CommentStep::Delete(_)) => counts.removed += 1,
+            (Ok(()), CommentOperation::Create(_)) => counts.created += 1,
+            (Ok(()), CommentOperation::Update(..)) => counts.updated += 1,
+            (Ok(()), CommentOperation::Delete(_)) => counts.removed += 1,
         }
 
         Ok(None)
@@ -149,7 +150,7 @@ fn plan_steps(
     token_user: &TokenUser,
     kind: &str,
     parts: &[String],
-) -> Vec<CommentStep> {
+) -> Vec<CommentOperation> {
     // leeward's comments with their part numbers, oldest first.
     let mut own_comments: Vec<(usize, &Comment)> = comments
         .iter()
@@ -167,10 +168,10 @@ fn plan_steps(
             Some(position) => {
                 let (_, comment) = own_comments.remove(position);
                 if !is_same_text(&comment.body, part) {
-                    steps.push(CommentStep::Update(comment.id, part.clone()));
+                    steps.push(CommentOperation::Update(comment.id, part.clone()));
                 }
             }
-            None => steps.push(CommentStep::Create(part.clone())),
+            None => steps.push(CommentOperation::Create(part.clone())),
         }
     }
 
@@ -178,7 +179,7 @@ fn plan_steps(
     steps.extend(
         own_comments
             .iter()
-            .map(|(_, comment)| CommentStep::Delete(comment.id)),
+            .map(|(_, comment)| CommentOperation::Delete(comment.id)),
     );
     steps
 }

@@ -17,11 +17,9 @@ use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 pub struct Project {
     pub kind: ForgeKind,
     /// The base URL of the web interface.
-    // RENAME: web_url
-    pub web: String,
+    pub web_url: String,
     /// The base URL of the API.
-    // RENAME: api_url
-    pub api: String,
+    pub api_url: String,
     /// The owner and the name, such as `shop/gitops`. On GitLab, it includes all subgroups.
     pub path: String,
 }
@@ -94,8 +92,8 @@ impl Project {
         let without_slash = |url: &Url| url.as_str().trim_end_matches('/').to_owned();
         Ok(Self {
             kind,
-            web: without_slash(&web),
-            api: without_slash(&api),
+            web_url: without_slash(&web),
+            api_url: without_slash(&api),
             path: path.to_owned(),
         })
     }
@@ -103,15 +101,15 @@ impl Project {
     /// Returns host and port of the API.
     pub fn host(&self) -> &str {
         let rest = self
-            .api
+            .api_url
             .split_once("://")
-            .map_or(self.api.as_str(), |(_, rest)| rest);
+            .map_or(self.api_url.as_str(), |(_, rest)| rest);
         rest.split('/').next().unwrap_or(rest)
     }
 
     /// Returns the host of the web interface.
     pub fn web_host(&self) -> String {
-        Url::parse(&self.web)
+        Url::parse(&self.web_url)
             .ok()
             .and_then(|url| url.host_str().map(str::to_owned))
             .unwrap_or_default()
@@ -119,7 +117,7 @@ impl Project {
 
     /// Returns the URL of the page on which a user can open the pull request manually.
     pub fn compare_url(&self, base: &str, head: &str) -> String {
-        let web = &self.web;
+        let web = &self.web_url;
         let path = percent::encode_path(&self.path);
         if self.kind == ForgeKind::GitLab {
             return format!(

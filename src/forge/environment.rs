@@ -33,8 +33,7 @@ const PLAIN_VARIABLES: [&str; 13] = [
 #[derive(Clone, Default)]
 pub struct ForgeEnvironment {
     tokens: BTreeMap<String, SecretString>,
-    // RENAME: plain_variables
-    plain: BTreeMap<String, String>,
+    plain_variables: BTreeMap<String, String>,
 }
 
 impl ForgeEnvironment {
@@ -57,7 +56,7 @@ impl ForgeEnvironment {
             if FORGE_TOKENS.contains(&name.as_str()) {
                 environment.tokens.insert(name, SecretString::from(value));
             } else {
-                environment.plain.insert(name, value);
+                environment.plain_variables.insert(name, value);
             }
         }
 
@@ -117,7 +116,7 @@ impl ForgeEnvironment {
     }
 
     fn plain(&self, name: &str) -> Option<&str> {
-        self.plain.get(name).map(String::as_str)
+        self.plain_variables.get(name).map(String::as_str)
     }
 }
 
@@ -126,7 +125,7 @@ impl fmt::Debug for ForgeEnvironment {
         let tokens: Vec<&String> = self.tokens.keys().collect();
         f.debug_struct("Environment")
             .field("tokens", &tokens)
-            .field("plain", &self.plain)
+            .field("plain", &self.plain_variables)
             .finish()
     }
 }

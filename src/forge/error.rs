@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::detect::Project;
-use super::http::ApiResponse;
+use super::http::ForgeResponse;
 use super::kind::ForgeKind;
 use crate::failure::{Failure, external};
 use crate::redact::Redactor;
@@ -86,7 +86,7 @@ impl From<Failure> for ApiError {
 
 /// Returns the JSON body of a successful response, and otherwise an error that names `request`.
 pub(super) fn parse_response(
-    response: &ApiResponse,
+    response: &ForgeResponse,
     request: &str,
     redactor: &Redactor,
 ) -> Result<Value, ApiError> {
@@ -127,7 +127,7 @@ pub(super) fn parse_response(
             let detail = value
                 .as_ref()
                 .map_or_else(|| text_message(response), json_message);
-            let detail = redactor.external_message(&detail, MAX_MESSAGE_CHARS);
+            let detail = redactor.redact_external_message(&detail, MAX_MESSAGE_CHARS);
             let detail = if detail.is_empty() {
                 detail
             } else {
@@ -139,7 +139,7 @@ pub(super) fn parse_response(
             );
 
             Err(if response.is_rate_limited {
-                error.hint(retry_later_advice(response.wait))
+                error.hint(retry_later_advice(response.retry_after))
             } else {
                 error
             })
@@ -147,7 +147,7 @@ pub(super) fn parse_response(
     }
 }
 
-fn classify_status(response: &ApiResponse) -> ApiErrorKind {
+fn classify_status(response: &ForgeResponse) -> ApiErrorKind {
     match response.code {
         _ if response.is_rate_limited => ApiErrorKind::RateLimited,
         401 => ApiErrorKind::Unauthorized,
@@ -169,7 +169,7 @@ fn retry_later_advice(wait: Option<Duration>) -> String {
 
 /// Returns the message of a body that is not JSON: the title of an HTML page, or else the whole
 /// text.
-fn text_message(response: &ApiResponse) -> String {
+fn text_message(response: &ForgeResponse) -> String {
     let text = String::from_utf8_lossy(&response.body);
     if response.media_type != "text/html" {
         return text.into_owned();
@@ -224,7 +224,7 @@ fn collect_messages(value: &Value, parts: &mut Vec<String>) {
 /// Suggests a fix for an error. `variable` is the environment variable that supplied the token.
 pub(super) fn default_hint(error: &ApiError, project: &Project, variable: &str) -> Option<Hint> {
     let path = &project.path;
-    let web = &project.web;
+    let web = &project.web_url;
     let github_reports =
         |text| project.kind == ForgeKind::GitHub && error.failure.message.contains(text);
     let advice = match error.kind {
@@ -246,8 +246,10 @@ pub(super) fn default_hint(error: &ApiError, project: &Project, variable: &str) 
             )
         }
         ApiErrorKind::TimedOut => return Some(Hint::flag("--timeout", 120)),
-        ApiErrorKind::Unreachable | ApiErrorKind::Server => format!("curl -sSI {}", project.api),
-        ApiErrorKind::InvalidResponse => format!("curl -sS {}", project.api),
+        ApiErrorKind::Unreachable | ApiErrorKind::Server => {
+            format!("curl -sSI {}", project.api_url)
+        }
+        ApiErrorKind::InvalidResponse => format!("curl -sS {}", project.api_url),
         ApiErrorKind::Conflict | ApiErrorKind::Rejected | ApiErrorKind::RateLimited => return None,
     };
 

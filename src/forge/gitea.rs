@@ -17,8 +17,7 @@ use crate::model::percent;
 
 pub(super) struct Gitea;
 
-// RENAME: GiteaLabel
-struct Label {
+struct GiteaLabel {
     name: String,
     id: u64,
 }
@@ -127,10 +126,10 @@ fn has_any_pull(client: &ProjectClient, head: &str, base: &str) -> Result<bool, 
 }
 
 /// Parses a list of labels and sorts it from oldest to newest.
-fn parse_labels(items: &[Value]) -> Result<Vec<Label>, ApiError> {
+fn parse_labels(items: &[Value]) -> Result<Vec<GiteaLabel>, ApiError> {
     let mut labels = Vec::new();
     for item in items {
-        labels.push(Label {
+        labels.push(GiteaLabel {
             name: string_field(item, "name"),
             id: number_field(item, "id")?,
         });
@@ -140,7 +139,7 @@ fn parse_labels(items: &[Value]) -> Result<Vec<Label>, ApiError> {
 }
 
 /// Returns the labels of the project, followed by those of its organization.
-fn list_labels(client: &ProjectClient) -> Result<Vec<Label>, ApiError> {
+fn list_labels(client: &ProjectClient) -> Result<Vec<GiteaLabel>, ApiError> {
     let mut labels = parse_labels(&client.list("labels", &[])?)?;
     match client.list(&format!("/orgs/{}/labels", client.owner()), &[]) {
         Ok(shared) => labels.extend(parse_labels(&shared)?),

@@ -34,8 +34,7 @@ pub(super) struct HttpClient {
     /// `None` only during `drop`.
     runtime: Option<Runtime>,
     client: Client,
-    // RENAME: api_url
-    api: Url,
+    api_url: Url,
     host: String,
     redactor: Redactor,
     deadline: Instant,
@@ -63,21 +62,18 @@ struct Request<'a> {
 }
 
 #[derive(Debug)]
-// RENAME: ForgeResponse
-pub(super) struct ApiResponse {
+pub(super) struct ForgeResponse {
     pub(super) code: u16,
     /// The media type, without parameters.
     pub(super) media_type: String,
     /// How long the forge asks to wait.
-    // RENAME: retry_after
-    pub(super) wait: Option<Duration>,
+    pub(super) retry_after: Option<Duration>,
     pub(super) is_rate_limited: bool,
     /// Whether an earlier request with the same token succeeded.
     pub(super) token_worked_before: bool,
     pub(super) has_next_page: bool,
     /// The number of items on all pages, or 0 if the forge does not report it.
-    // RENAME: total_items
-    pub(super) total: usize,
+    pub(super) total_items: usize,
     pub(super) body: Vec<u8>,
 }
 
@@ -88,10 +84,10 @@ impl HttpClient {
         token: &Token,
         request_timeout: Duration,
     ) -> Result<Self, Failure> {
-        let api = Url::parse(&format!("{}/", project.api)).map_err(|error| {
+        let api = Url::parse(&format!("{}/", project.api_url)).map_err(|error| {
             refused(format!(
                 "`{}` is not the address of an API: {error}",
-                project.api
+                project.api_url
             ))
         })?;
         let runtime = tokio::runtime::Builder::new_current_thread()
@@ -105,7 +101,7 @@ impl HttpClient {
             ),
             client: build_client(&api, default_headers(project, token)?, request_timeout)?,
             host: project.host().to_owned(),
-            api,
+            api_url: api,
             redactor: Redactor::new([token.secret.expose_secret()]),
             deadline: started
                 .checked_add(request_timeout.saturating_mul(TOTAL_TIMEOUT_FACTOR))
@@ -171,7 +167,7 @@ impl HttpClient {
             all_items.extend(items);
 
             // Gitea's label lists have no `Link` header, only a total count.
-            let is_below_total = !is_empty && all_items.len() < response.total;
+            let is_below_total = !is_empty && all_items.len() < response.total_items;
             let has_more = response.has_next_page || is_below_total;
             if !has_more {
                 return Ok(all_items);
@@ -185,7 +181,7 @@ impl HttpClient {
     }
 
     /// Sends a request, and retries it while that is safe and the deadline allows.
-    fn send_with_retries(&self, request: &Request<'_>) -> Result<ApiResponse, ApiError> {
+    fn send_with_retries(&self, request: &Request<'_>) -> Result<ForgeResponse, ApiError> {
         self.runtime
             .as_ref()
             .expect("the runtime is there until the drop")
@@ -221,7 +217,7 @@ impl HttpClient {
             })
     }
 
-    async fn send_once(&self, request: &Request<'_>) -> Result<ApiResponse, ApiError> {
+    async fn send_once(&self, request: &Request<'_>) -> Result<ForgeResponse, ApiError> {
         let description = self.describe_request(&request.method, &request.url);
         let _call = tracing::info_span!("forge", call = %description);
         let deadline = Instant::now()
@@ -254,7 +250,7 @@ impl HttpClient {
     async fn read_response(
         &self,
         mut response: reqwest::Response,
-    ) -> Result<ApiResponse, ApiError> {
+    ) -> Result<ForgeResponse, ApiError> {
         let header = |name: &str| {
             response
                 .headers()
@@ -295,14 +291,14 @@ impl HttpClient {
             self.has_succeeded.set(true);
         }
 
-        Ok(ApiResponse {
+        Ok(ForgeResponse {
             code,
             media_type,
-            wait,
+            retry_after: wait,
             is_rate_limited,
             token_worked_before,
             has_next_page,
-            total,
+            total_items: total,
             body,
         })
     }
@@ -333,7 +329,7 @@ impl HttpClient {
     }
 
     fn url(&self, path: &str) -> Url {
-        self.api.join(path).expect("paths are percent-encoded")
+        self.api_url.join(path).expect("paths are percent-encoded")
     }
 
     /// Formats a request for messages, without its query string.

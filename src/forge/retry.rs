@@ -9,7 +9,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::error::{ApiError, ApiErrorKind, Retry};
-use super::http::ApiResponse;
+use super::http::ForgeResponse;
 
 /// Enough retries to outlast a restart of about ten seconds.
 pub(super) const MAX_RETRIES: u32 = 6;
@@ -24,7 +24,7 @@ const SECONDARY_LIMIT_WAIT: Duration = Duration::from_mins(1);
 
 /// Returns the delay before the next attempt, or `None` if the request must not be retried.
 pub(super) fn retry_delay(
-    outcome: &Result<ApiResponse, ApiError>,
+    outcome: &Result<ForgeResponse, ApiError>,
     is_idempotent: bool,
     retries: u32,
 ) -> Option<Duration> {
@@ -39,7 +39,7 @@ pub(super) fn retry_delay(
                 502..=504 => is_idempotent,
                 _ => false,
             };
-            (should_retry, response.wait.unwrap_or_default())
+            (should_retry, response.retry_after.unwrap_or_default())
         }
         Err(error) => {
             let should_retry = match error.retry {

@@ -17,8 +17,7 @@ pub struct BaseBranch {
     /// Whether it is the remote's default branch, if that is known.
     pub is_default: Option<bool>,
     /// The URLs of all remotes.
-    // RENAME: remote_urls
-    pub addresses: Vec<String>,
+    pub remote_urls: Vec<String>,
 }
 
 impl Repository {
@@ -45,7 +44,7 @@ impl Repository {
         Ok(BaseBranch {
             branch,
             is_default,
-            addresses: remote_addresses(&self.raw)?,
+            remote_urls: remote_addresses(&self.raw)?,
         })
     }
 

@@ -65,7 +65,11 @@ impl Repository {
 
     /// Fails if the commit differs from the base outside the allowed paths.
     fn check_changed_paths(&self, prepared: &PreparedCommit<'_>) -> anyhow::Result<()> {
-        let diff = diff_trees(&self.raw, Some(prepared.base_tree), Some(prepared.tree.top))?;
+        let diff = diff_trees(
+            &self.raw,
+            Some(prepared.base_tree),
+            Some(prepared.tree.root_tree_id),
+        )?;
         match diff
             .keys()
             .find(|path| !prepared.allowed_paths.contains(*path))
@@ -92,7 +96,10 @@ impl Repository {
             return self.write_signed_commit(prepared, message, &author, &committer);
         }
 
-        let tree = self.raw.find_tree(prepared.tree.top).map_err(git_error)?;
+        let tree = self
+            .raw
+            .find_tree(prepared.tree.root_tree_id)
+            .map_err(git_error)?;
         let parents = prepared
             .parents
             .iter()

@@ -17,7 +17,7 @@ pub(super) struct GitConfig {
 impl Repository {
     pub(super) fn config(&self) -> anyhow::Result<GitConfig> {
         let files = self
-            .current()
+            .work_tree_handle()
             .config()
             .and_then(|mut config| config.snapshot());
         Ok(GitConfig {

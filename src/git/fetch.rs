@@ -135,11 +135,7 @@ impl Remote<'_> {
             .or(self.repository.default_branch(&self.name)?);
         // `catch` separates local errors, which `?` returns, from those of the remote.
         let listing = RemoteError::catch(self.fetch_changed(&self.name, &[base.as_deref()]))?;
-        let Ok(RemoteRefs {
-            head: default_branch,
-            ..
-        }) = listing
-        else {
+        let Ok(RemoteRefs { default_branch, .. }) = listing else {
             return Ok(base);
         };
 
@@ -188,7 +184,7 @@ impl Remote<'_> {
             // Retry if another process locked or moved a tracking reference, or deleted the branch
             // after it was listed. These errors have no kind of their own and count as `Broken`.
             let Err(RemoteError {
-                kind: RemoteErrorKind::Broken,
+                kind: RemoteErrorKind::InterruptedOrUnknown,
                 ..
             }) = result
             else {
@@ -257,7 +253,10 @@ impl Remote<'_> {
             .flatten()
             .map(|branch| format!("refs/heads/{branch}"))
             .collect();
-        let RemoteRefs { refs, head } = self.list(remote_name, &names)?;
+        let RemoteRefs {
+            refs,
+            default_branch: head,
+        } = self.list(remote_name, &names)?;
         let mut refspecs = Vec::new();
 
         for branch in branches
@@ -280,7 +279,10 @@ impl Remote<'_> {
         }
 
         self.fetch_refspecs(remote_name, refspecs)?;
-        Ok(RemoteRefs { refs, head })
+        Ok(RemoteRefs {
+            refs,
+            default_branch: head,
+        })
     }
 
     fn fetch_refspecs(&self, remote_name: &str, mut refspecs: Vec<String>) -> anyhow::Result<()> {

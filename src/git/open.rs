@@ -28,8 +28,7 @@ pub struct Repository {
     /// The cached history of the base that was searched last.
     pub(super) history_cache: RefCell<FirstParentHistory>,
     /// The linked work tree from which the repository was opened, if any. It has its own `HEAD`.
-    // RENAME: linked_work_tree
-    linked: Option<git2::Repository>,
+    linked_work_tree: Option<git2::Repository>,
 }
 
 impl Repository {
@@ -82,7 +81,7 @@ impl Repository {
                 raw: current,
                 blobs: BlobCache::default(),
                 history_cache: RefCell::default(),
-                linked: None,
+                linked_work_tree: None,
             });
         }
 
@@ -92,7 +91,7 @@ impl Repository {
             raw: open_git_folder(&common)?,
             blobs: BlobCache::default(),
             history_cache: RefCell::default(),
-            linked: Some(current),
+            linked_work_tree: Some(current),
         })
     }
 
@@ -103,14 +102,13 @@ impl Repository {
             raw: open_git_folder(self.raw.path())?,
             blobs: self.blobs.clone(),
             history_cache: RefCell::default(),
-            linked: None,
+            linked_work_tree: None,
         })
     }
 
     /// Returns the handle that has the `HEAD` and the configuration of the user's work tree.
-    // RENAME: work_tree_handle
-    pub(super) fn current(&self) -> &git2::Repository {
-        self.linked.as_ref().unwrap_or(&self.raw)
+    pub(super) fn work_tree_handle(&self) -> &git2::Repository {
+        self.linked_work_tree.as_ref().unwrap_or(&self.raw)
     }
 
     pub fn is_shallow(&self) -> bool {
@@ -119,12 +117,12 @@ impl Repository {
 
     /// Returns the folder of the work tree; `None` for a bare repository.
     pub fn work_tree(&self) -> Option<&Path> {
-        self.current().workdir()
+        self.work_tree_handle().workdir()
     }
 
     /// Returns whether a file of the work tree has changes that are not committed.
     pub fn has_uncommitted_changes(&self, path: &str) -> bool {
-        self.current()
+        self.work_tree_handle()
             .status_file(Path::new(path))
             .is_ok_and(|status| !status.is_empty())
     }
@@ -132,7 +130,9 @@ impl Repository {
     /// Returns the working directory for subprocesses: the top of the work tree, or the Git folder
     /// if there is none.
     pub(super) fn folder(&self) -> &Path {
-        self.current().workdir().unwrap_or_else(|| self.raw.path())
+        self.work_tree_handle()
+            .workdir()
+            .unwrap_or_else(|| self.raw.path())
     }
 }
 

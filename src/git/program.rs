@@ -83,7 +83,7 @@ impl GitProgram {
         let program = Self {
             path,
             search_path: env::join_paths(&folders).unwrap_or_default(),
-            git_folder: repository.current().path().to_owned(),
+            git_folder: repository.work_tree_handle().path().to_owned(),
             folder: repository.folder().to_owned(),
             variables: no_prompt_variables(&repository.config()?)?,
             timeout,

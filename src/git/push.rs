@@ -131,7 +131,7 @@ impl Remote<'_> {
         // These errors occur before anything is sent.
         if matches!(
             error.kind,
-            RemoteErrorKind::Denied | RemoteErrorKind::Missing | RemoteErrorKind::Down
+            RemoteErrorKind::Denied | RemoteErrorKind::Missing | RemoteErrorKind::Unreachable
         ) {
             return Ok(PushOutcome::from_error(error));
         }

@@ -42,11 +42,9 @@ pub(super) enum RemoteErrorKind {
     /// There is no repository at the address.
     Missing,
     /// No connection could be established.
-    // RENAME: Unreachable
-    Down,
+    Unreachable,
     /// The connection was interrupted, or the error is not recognized.
-    // RENAME: InterruptedOrUnknown
-    Broken,
+    InterruptedOrUnknown,
     TimedOut,
 }
 
@@ -65,8 +63,7 @@ pub(super) struct RemoteRefs {
     /// The full names and ids of `HEAD` and of the requested references that exist.
     pub(super) refs: Vec<(String, Oid)>,
     /// The remote's default branch.
-    // RENAME: default_branch
-    pub(super) head: Option<String>,
+    pub(super) default_branch: Option<String>,
 }
 
 impl RemoteError {
@@ -101,11 +98,11 @@ const ERROR_PHRASES: [(RemoteErrorKind, &str); 6] = [
         "repository not found|' not found|error: 404|a git repository|does not exist",
     ),
     (
-        RemoteErrorKind::Down,
+        RemoteErrorKind::Unreachable,
         "could not resolve|failed to connect|couldn't connect|connection refused|connection timed out",
     ),
     (
-        RemoteErrorKind::Down,
+        RemoteErrorKind::Unreachable,
         "no route to host|network is unreachable|certificate",
     ),
 ];
@@ -297,7 +294,10 @@ impl Remote<'_> {
             }
         }
 
-        Ok(RemoteRefs { refs, head })
+        Ok(RemoteRefs {
+            refs,
+            default_branch: head,
+        })
     }
 
     /// Queries the remote for the current tip of a branch.
@@ -327,7 +327,7 @@ impl Remote<'_> {
 
         let text = result.stderr.to_lowercase();
         RemoteError {
-            kind: classify(&text, &ERROR_PHRASES).unwrap_or(RemoteErrorKind::Broken),
+            kind: classify(&text, &ERROR_PHRASES).unwrap_or(RemoteErrorKind::InterruptedOrUnknown),
             messages,
         }
     }
@@ -344,7 +344,7 @@ impl Remote<'_> {
         lines
             .filter(is_informative)
             .take(MAX_MESSAGE_LINES)
-            .map(|line| self.redactor.external_message(line, MAX_LINE_CHARS))
+            .map(|line| self.redactor.redact_external_message(line, MAX_LINE_CHARS))
             .collect()
     }
 }

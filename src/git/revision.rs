@@ -22,8 +22,7 @@ pub struct Commit {
 
 impl Commit {
     /// Returns the first seven digits of the id.
-    // RENAME: short_id
-    pub fn short(&self) -> &str {
+    pub fn short_id(&self) -> &str {
         self.id.get(..7).unwrap_or(&self.id)
     }
 
@@ -127,7 +126,7 @@ impl Repository {
     fn resolve_local(&self, rev: &str) -> anyhow::Result<Base> {
         let depends_on_work_tree = rev.contains("HEAD") || rev.starts_with('@');
         let repository = if depends_on_work_tree {
-            self.current()
+            self.work_tree_handle()
         } else {
             &self.raw
         };
@@ -250,7 +249,7 @@ impl Repository {
     /// detached.
     fn head_branch(&self) -> anyhow::Result<Option<String>> {
         let head = self
-            .current()
+            .work_tree_handle()
             .find_reference("HEAD")
             .map_err(git_error)
             .context("failed to read `HEAD`")?;

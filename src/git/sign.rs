@@ -53,7 +53,7 @@ impl Repository {
             return Err(failure).context("failed to sign the commit");
         }
 
-        let tree = prepared.tree.top.to_string();
+        let tree = prepared.tree.root_tree_id.to_string();
         let mut command = GitProgram::find(self, LOCAL_TIMEOUT)?.command(&[
             "commit-tree",
             "-S",

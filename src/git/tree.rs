@@ -57,8 +57,7 @@ impl TreeItem {
 pub struct Tree<'repo> {
     pub(super) raw: &'repo git2::Repository,
     /// The id of the top-level tree object.
-    // RENAME: root_tree_id
-    pub(super) top: Oid,
+    pub(super) root_tree_id: Oid,
     blobs: BlobCache,
     /// A cache of tree objects, because a build reads the same folders many times.
     folders: RefCell<HashMap<Oid, Rc<git2::Tree<'repo>>>>,
@@ -72,8 +71,9 @@ impl Repository {
             blobs: self.blobs.clone(),
             ..Tree::new(&self.raw, top)
         };
-        tree.read_folder(top, "")
-            .with_context(|| format!("failed to read the files of commit `{}`", commit.short()))?;
+        tree.read_folder(top, "").with_context(|| {
+            format!("failed to read the files of commit `{}`", commit.short_id())
+        })?;
         Ok(tree)
     }
 }
@@ -82,7 +82,7 @@ impl<'repo> Tree<'repo> {
     pub(super) fn new(raw: &'repo git2::Repository, top: Oid) -> Self {
         Self {
             raw,
-            top,
+            root_tree_id: top,
             blobs: BlobCache::default(),
             folders: RefCell::default(),
         }
@@ -91,7 +91,7 @@ impl<'repo> Tree<'repo> {
     /// Returns every file, link and submodule with its path, folder by folder, in git's order.
     pub fn walk(&self) -> Result<Vec<(String, Entry)>, ReadError> {
         let mut entries = Vec::new();
-        self.walk_folder(self.top, "", &mut entries)?;
+        self.walk_folder(self.root_tree_id, "", &mut entries)?;
         Ok(entries)
     }
 
@@ -122,7 +122,7 @@ impl<'repo> Tree<'repo> {
     /// Returns the entry at `path`, if there is one.
     pub(super) fn find_item(&self, path: &str) -> Result<Option<TreeItem>, ReadError> {
         let mut current = TreeItem {
-            id: self.top,
+            id: self.root_tree_id,
             mode: FOLDER,
         };
         let mut walked = String::new();

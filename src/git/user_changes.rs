@@ -159,9 +159,9 @@ impl Repository {
 fn edited_file_error(commit: &Commit, path: &str) -> Failure {
     let message = format!(
         "commit `{}` on the branch changes `{path}`, and leeward does not overwrite it until you revert it there",
-        commit.short()
+        commit.short_id()
     );
-    refused(message).hint(SuggestedCommand::git("show").operand(commit.short()))
+    refused(message).hint(SuggestedCommand::git("show").operand(commit.short_id()))
 }
 
 fn conflict_error(history: &BranchHistory, path: &TreePath, ending: &str) -> Failure {
@@ -172,7 +172,7 @@ fn conflict_error(history: &BranchHistory, path: &TreePath, ending: &str) -> Fai
         .map(|(commit, _)| commit);
     let subject = commit.map_or_else(
         || "the branch".to_owned(),
-        |commit| format!("commit `{}`", commit.short()),
+        |commit| format!("commit `{}`", commit.short_id()),
     );
     let message = format!(
         "{subject} changes `{}`, and so does {ending}",
@@ -181,7 +181,7 @@ fn conflict_error(history: &BranchHistory, path: &TreePath, ending: &str) -> Fai
 
     match commit {
         Some(commit) => {
-            refused(message).hint(SuggestedCommand::git("show").operand(commit.short()))
+            refused(message).hint(SuggestedCommand::git("show").operand(commit.short_id()))
         }
         None => refused(message),
     }

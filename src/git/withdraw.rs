@@ -117,7 +117,7 @@ impl Repository {
             let commit = Commit::from_raw(&commit);
             let message = format!(
                 "somebody else made commit {} `{}` on `{branch}`",
-                commit.short(),
+                commit.short_id(),
                 commit.summary
             );
 

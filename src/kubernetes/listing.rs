@@ -143,7 +143,7 @@ async fn list_one(client: &KubeClient, request: &ListRequest, id: &ObjectId) -> 
     };
     if id.is_secret() {
         return failed(RequestError::new(
-            ErrorReason::NotAsked,
+            ErrorReason::NotRequested,
             "Secrets are never listed: each is asked for by its name",
         ));
     }

@@ -228,7 +228,7 @@ impl KubeClient {
 
     /// Returns the number of requests sent so far, including retries.
     pub fn request_count(&self) -> usize {
-        self.transport.sent()
+        self.transport.request_count()
     }
 
     fn block_on<T>(&self, future: impl Future<Output = T>) -> T {

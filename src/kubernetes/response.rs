@@ -109,7 +109,7 @@ pub(super) fn classify(response: &RawResponse, label: &RequestLabel) -> ApiRespo
 pub(super) fn message_suffix(status: &Status, label: &RequestLabel) -> String {
     let line = label
         .redactor
-        .single_line(&status.message, MAX_MESSAGE_CHARS);
+        .redact_to_single_line(&status.message, MAX_MESSAGE_CHARS);
     if label.may_quote_server && !line.is_empty() {
         format!(": {line}")
     } else {
@@ -198,8 +198,12 @@ fn conflict(status: &Status, server_message: &str, label: &RequestLabel) -> Requ
             .replace('"', "`");
         format!(
             "{} owns `{}`",
-            label.redactor.single_line(&manager, MAX_MESSAGE_CHARS),
-            label.redactor.single_line(&cause.field, MAX_MESSAGE_CHARS)
+            label
+                .redactor
+                .redact_to_single_line(&manager, MAX_MESSAGE_CHARS),
+            label
+                .redactor
+                .redact_to_single_line(&cause.field, MAX_MESSAGE_CHARS)
         )
     };
 
@@ -229,8 +233,11 @@ fn rejected(status: &Status, server_message: &str, label: &RequestLabel) -> Requ
         ErrorReason::Rejected,
         format!("{rejected_by} rejects the object{server_message}"),
     );
-    let fields =
-        causes(status).map(|cause| label.redactor.single_line(&cause.field, MAX_MESSAGE_CHARS));
+    let fields = causes(status).map(|cause| {
+        label
+            .redactor
+            .redact_to_single_line(&cause.field, MAX_MESSAGE_CHARS)
+    });
     // The server writes `<nil>` for a cause that concerns no particular field.
     let fields: Vec<String> = fields
         .filter(|field| !field.is_empty() && field != "<nil>")

@@ -91,8 +91,7 @@ pub(super) struct Transport {
     /// The time limit for one request, including its retries.
     request_timeout: Duration,
     /// The number of requests sent, including retries.
-    // RENAME: request_count
-    sent: AtomicUsize,
+    request_count: AtomicUsize,
 }
 
 impl Transport {
@@ -110,7 +109,7 @@ impl Transport {
             deadline: started + time_limit.min(MAX_TIME_LIMIT),
             time_limit,
             request_timeout,
-            sent: AtomicUsize::new(0),
+            request_count: AtomicUsize::new(0),
         }
     }
 
@@ -124,9 +123,8 @@ impl Transport {
         self.set_deadline(self.time_limit);
     }
 
-    // RENAME: request_count
-    pub(super) fn sent(&self) -> usize {
-        self.sent.load(Ordering::Relaxed)
+    pub(super) fn request_count(&self) -> usize {
+        self.request_count.load(Ordering::Relaxed)
     }
 
     /// Fetches JSON from `path`. Errors name the path instead of a resource.
@@ -167,7 +165,7 @@ impl Transport {
             .map_or(self.deadline, |end| end.min(self.deadline));
         let mut retries = 0;
         loop {
-            self.sent.fetch_add(1, Ordering::Relaxed);
+            self.request_count.fetch_add(1, Ordering::Relaxed);
             let attempt = timeout_at(
                 request_deadline.into(),
                 self.send_once(request, media_type, on_chunk),

@@ -25,8 +25,7 @@ const MAX_EVENT_BYTES: usize = 8 * 1024 * 1024;
 pub struct WatchedObject {
     pub id: ObjectId,
     /// The `metadata.resourceVersion` that the caller has already seen.
-    // RENAME: resource_version
-    pub version: String,
+    pub resource_version: String,
 }
 
 impl WatchedObject {
@@ -35,7 +34,7 @@ impl WatchedObject {
         let version = object.pointer("/metadata/resourceVersion")?.as_str()?;
         Some(Self {
             id: id.clone(),
-            version: version.to_owned(),
+            resource_version: version.to_owned(),
         })
     }
 }
@@ -64,7 +63,7 @@ pub(super) async fn wait_for_change(
                 allows_retry: false,
                 ..ApiRequest::get(path)
             },
-            &watched.version,
+            &watched.resource_version,
         ))
     });
 

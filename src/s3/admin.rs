@@ -102,8 +102,8 @@ impl<'a> MinioAdmin<'a> {
         expires: Option<Timestamp>,
     ) -> Result<(), RequestError> {
         let mut account = json!({
-            "accessKey": keys.access.expose_secret(),
-            "secretKey": keys.secret.expose_secret(),
+            "accessKey": keys.access_key.expose_secret(),
+            "secretKey": keys.secret_key.expose_secret(),
             "name": KEY_NAME,
             "policy": policy,
         });
@@ -121,7 +121,7 @@ impl<'a> MinioAdmin<'a> {
     /// # Errors
     /// Fails if the server does not confirm the change.
     pub fn set_policy(&self, keys: &S3Credentials, policy: &Value) -> Result<(), RequestError> {
-        let fields = [("accessKey", keys.access.expose_secret())];
+        let fields = [("accessKey", keys.access_key.expose_secret())];
         let change = json!({"newPolicy": policy});
         self.call(
             Method::POST,
@@ -143,7 +143,7 @@ impl<'a> MinioAdmin<'a> {
         addition: &Value,
     ) -> Result<(), RequestError> {
         let mut policy = self
-            .service_account(keys.access.expose_secret())?
+            .service_account(keys.access_key.expose_secret())?
             .as_ref()
             .and_then(inline_policy)
             .unwrap_or_default();
@@ -186,7 +186,7 @@ impl<'a> MinioAdmin<'a> {
             });
         }
 
-        if access == self.keys.access.expose_secret() {
+        if access == self.keys.access_key.expose_secret() {
             let message =
                 "the old key is that of the admin credentials, which cannot disable themselves";
             return Err(RequestError::new(ErrorReason::Rejected, message)
@@ -288,7 +288,7 @@ impl<'a> MinioAdmin<'a> {
 
     /// Decrypts and parses the JSON body of a response.
     fn decrypt(&self, response: AdminResponse) -> Result<Value, RequestError> {
-        let text = decrypt(self.keys.secret.expose_secret(), &response.into_body()?);
+        let text = decrypt(self.keys.secret_key.expose_secret(), &response.into_body()?);
         text.and_then(|text| serde_json::from_slice(&text).ok())
             .ok_or_else(unreadable_response)
     }
@@ -303,7 +303,7 @@ impl<'a> MinioAdmin<'a> {
     ) -> Result<AdminResponse, RequestError> {
         let encrypt_body = |body: &Value| {
             encrypt(
-                self.keys.secret.expose_secret(),
+                self.keys.secret_key.expose_secret(),
                 body.to_string().as_bytes(),
             )
         };
@@ -422,8 +422,8 @@ pub fn is_access_key_rejected(
 ) -> Result<bool, RequestError> {
     let secret = SecretString::from("no-secret-key");
     let keys = S3Credentials {
-        access: access.clone(),
-        secret,
+        access_key: access.clone(),
+        secret_key: secret,
         token: None,
         origin: String::new(),
         is_from_environment: false,
@@ -459,7 +459,7 @@ pub fn is_access_key_rejected(
 /// Converts a local failure that prevented the request from being sent.
 fn setup_error(failure: Failure) -> RequestError {
     RequestError {
-        reason: ErrorReason::NotAsked,
+        reason: ErrorReason::NotRequested,
         message: failure.message,
         hint: failure.hint,
     }

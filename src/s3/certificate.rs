@@ -25,11 +25,9 @@ pub(super) struct CertificateInfo {
     /// The DNS names and IP addresses in the Subject Alternative Name extension.
     names: Vec<String>,
     /// The start of the validity period.
-    // RENAME: valid_from
-    from: Timestamp,
+    valid_from: Timestamp,
     /// The end of the validity period.
-    // RENAME: valid_until
-    until: Timestamp,
+    valid_until: Timestamp,
 }
 
 /// Returns the server's certificate, or `None` if it cannot be read before the deadline.
@@ -76,8 +74,8 @@ impl CertificateInfo {
             subject: display_name(certificate.subject()),
             issuer: display_name(certificate.issuer()),
             names,
-            from: time(validity.not_before)?,
-            until: time(validity.not_after)?,
+            valid_from: time(validity.not_before)?,
+            valid_until: time(validity.not_after)?,
         })
     }
 
@@ -85,8 +83,8 @@ impl CertificateInfo {
         let Self {
             subject,
             issuer,
-            from,
-            until,
+            valid_from: from,
+            valid_until: until,
             ..
         } = self;
         let signed = if issuer == subject {
@@ -105,17 +103,17 @@ impl CertificateInfo {
     /// `diagnose` recognizes.
     pub(super) fn problems(&self, host: &str, now: Timestamp) -> Vec<String> {
         let mut problems = Vec::new();
-        if now > self.until {
+        if now > self.valid_until {
             problems.push(format!(
                 "certificate has expired: it was good until {}",
-                self.until
+                self.valid_until
             ));
         }
 
-        if now < self.from {
+        if now < self.valid_from {
             problems.push(format!(
                 "certificate is not yet valid: it is good from {}",
-                self.from
+                self.valid_from
             ));
         }
 
@@ -130,7 +128,7 @@ impl CertificateInfo {
     }
 
     pub(super) fn expiry_date(&self) -> String {
-        self.until.strftime("%F").to_string()
+        self.valid_until.strftime("%F").to_string()
     }
 
     fn name_list(&self) -> String {
@@ -199,8 +197,8 @@ mod tests {
             subject: "CN=minio".to_owned(),
             issuer: "CN=ours".to_owned(),
             names: vec!["*.a.example".to_owned(), "10.0.0.1".to_owned()],
-            from: "2026-11-22T00:00:00Z".parse().unwrap(),
-            until: "2026-11-23T00:00:00Z".parse().unwrap(),
+            valid_from: "2026-11-22T00:00:00Z".parse().unwrap(),
+            valid_until: "2026-11-23T00:00:00Z".parse().unwrap(),
         }
     }
 

@@ -20,8 +20,7 @@ const MAX_ATTEMPTS: usize = 3;
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Records the results of both steps and returns whether the endpoint accepts connections.
-// RENAME: probe_connection
-pub(super) async fn check(
+pub(super) async fn probe_connection(
     endpoint: &Endpoint,
     deadline: Instant,
     recorder: &mut ProbeRecorder,

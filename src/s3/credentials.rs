@@ -17,10 +17,8 @@ const VARIABLES: [&str; 3] = [
 
 #[derive(Debug, Clone)]
 pub struct S3Credentials {
-    // RENAME: access_key
-    pub access: SecretString,
-    // RENAME: secret_key
-    pub secret: SecretString,
+    pub access_key: SecretString,
+    pub secret_key: SecretString,
     /// The session token.
     pub token: Option<SecretString>,
     /// The origin as a phrase for messages, such as `of file …`.
@@ -44,8 +42,8 @@ impl S3Credentials {
         let [access, secret, token] = VARIABLES.map(&mut non_empty);
 
         Some(Self {
-            access: access?,
-            secret: secret?,
+            access_key: access?,
+            secret_key: secret?,
             token,
             origin: origin.into(),
             is_from_environment: false,
@@ -65,8 +63,8 @@ impl S3Credentials {
             credentials_file::parse(text, profile)?.map(SecretString::from);
         let token = Some(token).filter(|token| !token.expose_secret().is_empty());
         Ok(Self {
-            access,
-            secret,
+            access_key: access,
+            secret_key: secret,
             token,
             origin: origin.into(),
             is_from_environment: false,
@@ -109,8 +107,8 @@ mod tests {
 
     fn exposed(keys: &S3Credentials) -> (&str, &str, Option<&str>) {
         (
-            keys.access.expose_secret(),
-            keys.secret.expose_secret(),
+            keys.access_key.expose_secret(),
+            keys.secret_key.expose_secret(),
             keys.token.as_ref().map(SecretString::expose_secret),
         )
     }

@@ -53,7 +53,7 @@ pub fn list_objects(
         && location.uses_tls()
     {
         let message = format!("the certificates in key `{key}` of Secret `{secret}` were not read");
-        return Err(RequestError::new(ErrorReason::NotAsked, message)
+        return Err(RequestError::new(ErrorReason::NotRequested, message)
             .hint(Hint::flag("--ca-file", placeholder("FILE"))));
     }
 

@@ -136,7 +136,7 @@ async fn probe_location(
             .push_finding(ProbeFinding::Context, "keys none"),
     }
 
-    if connectivity::check(&request.location.endpoint, deadline, &mut recorder).await {
+    if connectivity::probe_connection(&request.location.endpoint, deadline, &mut recorder).await {
         http_probe::run(request, deadline, now, &mut recorder).await?;
     }
 

@@ -64,9 +64,13 @@ impl RequestSigner {
             ))
         };
         let base = Url::parse(location.endpoint.url()).map_err(|_| invalid_endpoint())?;
-        let secrets = keys
-            .into_iter()
-            .flat_map(|keys| [Some(&keys.access), Some(&keys.secret), keys.token.as_ref()]);
+        let secrets = keys.into_iter().flat_map(|keys| {
+            [
+                Some(&keys.access_key),
+                Some(&keys.secret_key),
+                keys.token.as_ref(),
+            ]
+        });
 
         if secrets
             .flatten()
@@ -304,9 +308,13 @@ impl RequestSigner {
 }
 
 fn redactor(keys: &S3Credentials, signature: &str) -> Redactor {
-    let secrets = [Some(&keys.secret), keys.token.as_ref(), Some(&keys.access)]
-        .into_iter()
-        .flatten();
+    let secrets = [
+        Some(&keys.secret_key),
+        keys.token.as_ref(),
+        Some(&keys.access_key),
+    ]
+    .into_iter()
+    .flatten();
     Redactor::new(secrets.map(ExposeSecret::expose_secret).chain([signature]))
 }
 
@@ -341,7 +349,7 @@ mod tests {
             "<a href=\"?t=sesame&#43;token&#x2F;==\">",
             "sesame%2Fsecret%2B1",
         ] {
-            let redacted = example_redactor().external_message(text, 999);
+            let redacted = example_redactor().redact_external_message(text, 999);
             assert!(
                 !redacted.contains("sesame")
                     && !redacted.contains("5e5a3e")
@@ -351,9 +359,12 @@ mod tests {
         }
 
         assert_eq!(
-            example_redactor().external_message("100% of a+b", 99),
+            example_redactor().redact_external_message("100% of a+b", 99),
             "100% of a+b"
         );
-        assert_eq!(Redactor::default().external_message("a%2Fb", 99), "a%2Fb");
+        assert_eq!(
+            Redactor::default().redact_external_message("a%2Fb", 99),
+            "a%2Fb"
+        );
     }
 }

@@ -186,7 +186,7 @@ impl Exchange {
             } else {
                 code
             },
-            message: redactor.external_message(&message, MAX_MESSAGE_CHARS),
+            message: redactor.redact_external_message(&message, MAX_MESSAGE_CHARS),
             date: header(DATE.as_str())
                 .and_then(|date| rfc2822::parse(&date).ok())
                 .map(|date| date.timestamp()),
@@ -225,7 +225,7 @@ impl Exchange {
         causes.dedup();
         let timed_out = || "timeout awaiting response headers".to_owned();
         let reason = error.map_or_else(timed_out, |_| {
-            Redactor::default().single_line(&causes.join(": "), MAX_MESSAGE_CHARS)
+            Redactor::default().redact_to_single_line(&causes.join(": "), MAX_MESSAGE_CHARS)
         });
         Self {
             kind,

@@ -88,7 +88,7 @@ pub(super) fn sign_request(
     );
 
     // The signing key is a chain of HMACs over the day, the region, `s3` and `aws4_request`.
-    let secret = format!("AWS4{}", keys.secret.expose_secret());
+    let secret = format!("AWS4{}", keys.secret_key.expose_secret());
     let signing_key = scope
         .split('/')
         .fold(secret.into_bytes(), |signing_key, part| {
@@ -96,7 +96,7 @@ pub(super) fn sign_request(
         });
     let signature = hex(&hmac_sha256(&signing_key, &string_to_sign));
 
-    let access = keys.access.expose_secret();
+    let access = keys.access_key.expose_secret();
     let authorization = format!(
         "{ALGORITHM} Credential={access}/{scope},SignedHeaders={header_names},Signature={signature}"
     );

@@ -35,8 +35,7 @@ pub(crate) struct DeclaredClusters {
     /// The incidents that are open.
     pub(crate) incidents: Vec<Incident>,
     /// The roots (deployed folders) whose clusters cannot be read, each with its error.
-    // RENAME: unreadable_roots
-    pub(crate) unread: Vec<(RepoPath, anyhow::Error)>,
+    pub(crate) unreadable_roots: Vec<(RepoPath, anyhow::Error)>,
 }
 
 impl<'a> LazyRepository<'a> {
@@ -57,8 +56,8 @@ impl<'a> LazyRepository<'a> {
             return Ok(declared);
         }
         let mut declared = DeclaredClusters::read(self.repo, self.base)?;
-        if !declared.unread.is_empty() {
-            let (_root, first_error) = declared.unread.swap_remove(0);
+        if !declared.unreadable_roots.is_empty() {
+            let (_root, first_error) = declared.unreadable_roots.swap_remove(0);
             return Err(first_error);
         }
         Ok(self.cache.get_or_init(|| declared))
@@ -93,7 +92,7 @@ impl DeclaredClusters {
             clusters,
             config: read_committed_config(&tree)?.unwrap_or_default(),
             incidents,
-            unread,
+            unreadable_roots: unread,
         })
     }
 

@@ -12,7 +12,7 @@ pub fn error_messages(error: &anyhow::Error) -> Vec<String> {
             .last()
             .is_some_and(|parent| parent.contains(&cause));
         if !is_quoted_by_parent {
-            messages.push(redact::url_credentials(&cause));
+            messages.push(redact::redact_url_credentials(&cause));
         }
     }
 

@@ -82,7 +82,7 @@ impl ObjectLister<'_> {
             keys.clone()
         } else {
             return Err(RequestError::new(
-                ErrorReason::NotAsked,
+                ErrorReason::NotRequested,
                 "no key of the storage was given",
             )
             .hint(&self.hint));
@@ -135,7 +135,7 @@ pub(crate) fn count_backup_objects(objects: &[StoredObject], path: &str) -> Back
     let md5_key = format!("{path}.md5");
 
     let mut total = BackupFileTotals {
-        parts: 0,
+        part_count: 0,
         bytes: 0,
         md5_bytes: None,
     };
@@ -146,7 +146,7 @@ pub(crate) fn count_backup_objects(objects: &[StoredObject], path: &str) -> Back
             .iter()
             .any(|folder| object.key.starts_with(folder))
         {
-            total.parts += 1;
+            total.part_count += 1;
             total.bytes += object.size;
         }
     }
@@ -176,7 +176,7 @@ mod tests {
         assert_eq!(
             counted,
             BackupFileTotals {
-                parts: 3,
+                part_count: 3,
                 bytes: 147,
                 md5_bytes: Some(30_000)
             }

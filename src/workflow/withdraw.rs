@@ -151,7 +151,7 @@ impl Withdrawal<'_> {
                 .map(|remote| remote_line(remote, &deleted)),
             pull_request: pull_request.map(|result| pull_line(&result.pull, result.action)),
             next: Some(self.suggest_next(open_ids.first(), needs_new_plan)),
-            open: open_ids,
+            open_incidents: open_ids,
         };
 
         // The first failure decides the exit code. A second one becomes a note.
@@ -294,7 +294,8 @@ impl Withdrawal<'_> {
             (None, _) => SuggestedCommand::leeward(Subcommand::Status),
         };
 
-        Hint::from(self.request.repository.apply_to(command)).redacted(redact::url_credentials)
+        Hint::from(self.request.repository.apply_to(command))
+            .redacted(redact::redact_url_credentials)
     }
 
     fn command_for_incident(&self, subcommand: Subcommand) -> SuggestedCommand {
@@ -305,7 +306,7 @@ impl Withdrawal<'_> {
 fn remote_line(remote: &Remote<'_>, deleted: &BranchDeletion) -> RemoteLine {
     let branch = match (&deleted.remote_tip, &deleted.failure) {
         (Some(_), _) => Removal::Removed,
-        (None, Some(_)) => Removal::Left,
+        (None, Some(_)) => Removal::Failed,
         (None, None) => Removal::Absent,
     };
 

@@ -70,7 +70,8 @@ impl RetentionReason {
 impl RetainedBackup {
     /// Returns whether a restore can use it, provided that its storage is available.
     pub fn is_restorable(&self) -> bool {
-        self.backup.state == BackupState::Succeeded && self.backup.meta.deleted.is_none()
+        self.backup.state == BackupState::Succeeded
+            && self.backup.meta.deletion_requested_at.is_none()
     }
 }
 
@@ -95,14 +96,14 @@ pub fn list_retained(
     };
     // If the version is unknown, assume that retention also deletes Backups with legacy labels, so
     // as never to promise that a backup stays.
-    let prunes_legacy = rules.is_none_or(|rules| rules.has(Quirk::PrunesByLegacyLabels));
+    let prunes_legacy = rules.is_none_or(|rules| rules.has_quirk(Quirk::PrunesByLegacyLabels));
 
     let belongs_to_cluster = |backup: &&BackupObject| {
         backup.cluster == cluster.meta.name && backup.meta.namespace == cluster.meta.namespace
     };
     let mut cluster_backups: Vec<&BackupObject> =
         backups.iter().filter(belongs_to_cluster).collect();
-    cluster_backups.sort_by_key(|backup| (backup.meta.created, &backup.meta.name));
+    cluster_backups.sort_by_key(|backup| (backup.meta.created_at, &backup.meta.name));
 
     let mut retained = Vec::new();
     for &backup in &cluster_backups {
@@ -162,7 +163,7 @@ fn classify(
     cluster_backups: &[&BackupObject],
     prunes_legacy: bool,
 ) -> (RetentionReason, Option<u64>) {
-    if backup.meta.deleted.is_some() {
+    if backup.meta.deletion_requested_at.is_some() {
         return (RetentionReason::Deleting, None);
     }
     if backup.state == BackupState::Failed {

@@ -69,8 +69,7 @@ pub struct Delivery {
     /// The kubeconfig context of that cluster, if known.
     pub context: Option<String>,
     #[serde(rename = "kept_by")]
-    // RENAME: managed_by
-    pub kept_by: SecretManagement,
+    pub managed_by: SecretManagement,
     /// The file in Git that defines the Secret, or that the commands create.
     pub file: Option<String>,
     /// Shell commands to run in the top folder of the repository.
@@ -106,7 +105,7 @@ impl Delivery {
         format!(
             "{namespace}{}{site} ({}{file}){note}",
             self.secret,
-            self.kept_by.as_str()
+            self.managed_by.as_str()
         )
     }
 
@@ -144,8 +143,7 @@ pub struct DeliveryRequest<'a> {
     /// The source of another Secret of the cluster: a new Secret is encrypted in the same way.
     pub model_source: Option<&'a SecretSource>,
     /// Returns whether the repository has a file.
-    // RENAME: file_exists
-    pub exists: &'a dyn Fn(&RepoPath) -> bool,
+    pub file_exists: &'a dyn Fn(&RepoPath) -> bool,
 }
 
 /// Commands, with a remark about them.
@@ -270,7 +268,7 @@ impl DeliveryRequest<'_> {
             _ => return None,
         };
 
-        if (self.exists)(&file) {
+        if (self.file_exists)(&file) {
             return Some(self.to_delivery(
                 kept_by,
                 None,
@@ -310,7 +308,7 @@ impl DeliveryRequest<'_> {
             } else {
                 None
             },
-            kept_by,
+            managed_by: kept_by,
             file: file.map(RepoPath::to_string),
             commands: steps.commands,
             note: steps.note,

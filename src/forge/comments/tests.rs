@@ -19,7 +19,7 @@ fn part(number: usize, total: usize, text: &str) -> String {
 }
 
 /// Plans the updates of the `preview` comments, as the user `bot`.
-fn plan(comments: &[Comment], parts: &[String]) -> Vec<CommentStep> {
+fn plan(comments: &[Comment], parts: &[String]) -> Vec<CommentOperation> {
     plan_steps(
         comments,
         &TokenUser::Named("bot".to_owned()),
@@ -50,25 +50,25 @@ fn creates_missing_updates_changed_and_deletes_surplus_comments() {
     assert_eq!(
         plan(&existing, &[part(1, 2, "one"), part(2, 2, "more")]),
         [
-            CommentStep::Update(2, part(1, 2, "one")),
-            CommentStep::Update(3, part(2, 2, "more")),
-            CommentStep::Delete(4)
+            CommentOperation::Update(2, part(1, 2, "one")),
+            CommentOperation::Update(3, part(2, 2, "more")),
+            CommentOperation::Delete(4)
         ]
     );
 
     // Only the comment of another user exists.
     assert_eq!(
         plan(&existing[..1], &[part(1, 1, "one")]),
-        [CommentStep::Create(part(1, 1, "one"))]
+        [CommentOperation::Create(part(1, 1, "one"))]
     );
 
     // An empty report removes all comments of the bot.
     assert_eq!(
         plan(&existing, &[]),
         [
-            CommentStep::Delete(2),
-            CommentStep::Delete(3),
-            CommentStep::Delete(4)
+            CommentOperation::Delete(2),
+            CommentOperation::Delete(3),
+            CommentOperation::Delete(4)
         ]
     );
 }
@@ -78,7 +78,7 @@ fn keeps_the_oldest_duplicate() {
     let existing = [9, 5, 7].map(|id| comment(id, "bot", &part(1, 1, "one")));
     assert_eq!(
         plan(&existing, &[part(1, 1, "one")]),
-        [CommentStep::Delete(7), CommentStep::Delete(9)]
+        [CommentOperation::Delete(7), CommentOperation::Delete(9)]
     );
 }
 
@@ -98,7 +98,7 @@ fn ignores_comments_of_other_users_and_other_kinds() {
 
     assert_eq!(
         plan(&existing, &[part(1, 1, "one")]),
-        [CommentStep::Create(part(1, 1, "one"))]
+        [CommentOperation::Create(part(1, 1, "one"))]
     );
 }
 

@@ -8,8 +8,8 @@ fn detect(url: &str, requested_kind: Option<ForgeKind>, environment: &ForgeEnvir
         Ok(project) => format!(
             "{} {} {} {}",
             project.kind.profile().name,
-            project.web,
-            project.api,
+            project.web_url,
+            project.api_url,
             project.path
         ),
         Err(failure) => format!("! {}", failure.message),

@@ -4,14 +4,14 @@ use super::*;
 
 /// Returns the error for a response. The token that has to be masked is `c4nary-c4nary`.
 fn parse_error(code: u16, media_type: &str, body: &str) -> ApiError {
-    let response = ApiResponse {
+    let response = ForgeResponse {
         code,
         media_type: media_type.to_owned(),
-        wait: None,
+        retry_after: None,
         is_rate_limited: code == 429,
         token_worked_before: false,
         has_next_page: false,
-        total: 0,
+        total_items: 0,
         body: body.into(),
     };
 

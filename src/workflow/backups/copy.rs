@@ -90,11 +90,11 @@ pub(super) fn plan_copies(
         target: target_name.to_owned(),
         namespace: namespace.to_owned(),
         context: live.client.context().unwrap_or_default().to_owned(),
-        restores: format!("restores/{namespace}/{cluster_name}/{instance_folder}"),
+        restore_folder: format!("restores/{namespace}/{cluster_name}/{instance_folder}"),
         kubeconfig: kubeconfig
             .map(|file| file.to_string_lossy().into_owned())
             .unwrap_or_default(),
-        left_out: Vec::new(),
+        skip_messages: Vec::new(),
         remotes: vec![remote],
         backups: Vec::new(),
         binlogs: Vec::new(),
@@ -129,7 +129,7 @@ pub(super) fn plan_copies(
     if planner.script.backups.is_empty() && planner.script.binlogs.is_empty() {
         let reason = planner
             .script
-            .left_out
+            .skip_messages
             .first()
             .map(|reason| format!(": {reason}"))
             .unwrap_or_default();
@@ -203,13 +203,13 @@ impl CopyPlanner<'_> {
         let backup = &retained.backup;
         let name = &backup.meta.name;
         if !retained.is_restorable() {
-            let state = if backup.meta.deleted.is_some() {
+            let state = if backup.meta.deletion_requested_at.is_some() {
                 "being deleted".to_owned()
             } else {
                 backup.state.to_string()
             };
             self.script
-                .left_out
+                .skip_messages
                 .push(format!("Backup `{name}` is {state}"));
             return Ok(());
         }
@@ -234,7 +234,7 @@ impl CopyPlanner<'_> {
             }),
             (Err(reason), _) | (_, Err(reason)) => self
                 .script
-                .left_out
+                .skip_messages
                 .push(format!("Backup `{name}`: {reason}")),
         }
 
@@ -248,7 +248,7 @@ impl CopyPlanner<'_> {
                 "binlogs on `{}`: they are still collected there",
                 storage.name
             );
-            self.script.left_out.push(message);
+            self.script.skip_messages.push(message);
             return Ok(());
         }
 
@@ -267,7 +267,7 @@ impl CopyPlanner<'_> {
             }
             Err(reason) => self
                 .script
-                .left_out
+                .skip_messages
                 .push(format!("binlogs on `{}`: {reason}", storage.name)),
         }
 

@@ -90,7 +90,7 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
         let copies = copy::plan_copies(request, &live, &state, &spec, &retained, target)?;
         notes.extend(
             copies
-                .left_out
+                .skip_messages
                 .iter()
                 .map(|reason| format!("not copied: {reason}")),
         );

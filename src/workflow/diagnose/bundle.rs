@@ -55,8 +55,7 @@ pub(super) struct BundleWriter {
     folder: PathBuf,
     logs: Vec<BundledLog>,
     /// The files and folders to remove if the bundle is not finished.
-    // RENAME: created_paths
-    created: Vec<PathBuf>,
+    created_paths: Vec<PathBuf>,
 }
 
 impl BundleWriter {
@@ -77,7 +76,7 @@ impl BundleWriter {
         Ok(Self {
             folder: folder.to_owned(),
             logs: Vec::new(),
-            created,
+            created_paths: created,
         })
     }
 
@@ -90,7 +89,7 @@ impl BundleWriter {
         let file = format!("logs/{:02}.log", self.logs.len() + 1);
         let path = self.folder.join(&file);
         let log_file = File::create(&path).with_context(|| save_error_context(&self.folder))?;
-        self.created.push(path);
+        self.created_paths.push(path);
         self.logs.push(BundledLog {
             name: name.to_owned(),
             file,
@@ -107,7 +106,7 @@ impl BundleWriter {
     ) -> anyhow::Result<()> {
         let folder = self.folder.clone();
         let mut write = |file: &str, text: String| {
-            self.created.push(folder.join(file));
+            self.created_paths.push(folder.join(file));
             std::fs::write(folder.join(file), text + "\n")
                 .with_context(|| save_error_context(&folder))
         };
@@ -128,7 +127,7 @@ impl BundleWriter {
         write(INDEX_FILE, serde_json::to_string_pretty(&index)?)?;
 
         // The bundle is complete, so leave nothing for `drop` to remove.
-        self.created.clear();
+        self.created_paths.clear();
         Ok(())
     }
 }
@@ -136,7 +135,7 @@ impl BundleWriter {
 impl Drop for BundleWriter {
     /// Removes an unfinished bundle, which is unusable and would block the next run.
     fn drop(&mut self) {
-        for path in self.created.iter().rev() {
+        for path in self.created_paths.iter().rev() {
             // `remove_dir` keeps a folder to which another program has added files.
             drop(if path.is_dir() {
                 std::fs::remove_dir(path)

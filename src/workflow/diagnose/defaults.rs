@@ -49,7 +49,7 @@ pub(super) fn complete_subject(
         observed,
         declared,
     };
-    let needs_target = diagnosis.leading.cause.remedy().action() == Some(Action::Failover);
+    let needs_target = diagnosis.leading_suspect.cause.remedy().action() == Some(Action::Failover);
 
     if needs_target
         && subject.target.is_none()
@@ -65,7 +65,7 @@ pub(super) fn complete_subject(
 
     // If no storage in use was found at the failing endpoint, an earlier recovery may explain why.
     if subject.storage.is_none()
-        && let Some(endpoint) = &diagnosis.leading.endpoint
+        && let Some(endpoint) = &diagnosis.leading_suspect.endpoint
         && let Some(incident) = history.find_ongoing_outage(endpoint, None)
     {
         advice.already_recovered = Some(format!(
@@ -80,7 +80,7 @@ pub(super) fn complete_subject(
 /// Returns the storage that failed: the only one in use on the endpoint of the diagnosis, or the
 /// only S3 storage in use.
 fn find_failing_storage(clusters: &[&Cluster], diagnosis: &Diagnosis) -> Option<String> {
-    let is_failed = |storage: &Storage| match diagnosis.leading.endpoint.as_deref() {
+    let is_failed = |storage: &Storage| match diagnosis.leading_suspect.endpoint.as_deref() {
         Some(failed_endpoint) => storage.endpoint() == failed_endpoint,
         None => storage.kind() == "s3",
     };
@@ -107,7 +107,7 @@ fn list_s3_targets<'a>(
     let failing_storage = subject.storage.as_ref().and_then(|name| storages.get(name));
     let failing_endpoint = failing_storage
         .map(Storage::endpoint)
-        .or_else(|| history.diagnosis.leading.endpoint.clone());
+        .or_else(|| history.diagnosis.leading_suspect.endpoint.clone());
 
     // Returns whether a candidate is usable. If an earlier outage rules it out, adds a note.
     let mut accept_or_note = |name: &str, endpoint: &str, bucket: Option<&str>| {
@@ -219,7 +219,7 @@ impl OutageHistory<'_> {
     fn find_ongoing_outage(&self, endpoint: &str, bucket: Option<&str>) -> Option<&Incident> {
         self.declared.incidents.iter().find(|incident| {
             incident.action.is_outage()
-                && incident.from.endpoint == endpoint
+                && incident.affected.endpoint == endpoint
                 && bucket.is_none_or(|bucket| self.may_affect_bucket(incident, bucket))
                 && !self.has_successful_write_probe(endpoint)
                 && !self.has_backup_since(endpoint, &incident.opened_at)
@@ -234,7 +234,7 @@ impl OutageHistory<'_> {
             .iter()
             .filter(|cluster| incident.cluster.matches_id(&cluster.id))
             .flat_map(|cluster| &cluster.backup.storages)
-            .filter(|(name, _)| incident.from.storages.contains(name))
+            .filter(|(name, _)| incident.affected.storages.contains(name))
             .filter_map(|(_, storage)| storage.bucket())
             .collect();
         failed_buckets.is_empty() || failed_buckets.contains(&bucket)
@@ -273,7 +273,7 @@ impl OutageHistory<'_> {
             .iter()
             .filter(|backup| backup.state == BackupState::Succeeded);
         succeeded.any(|backup| {
-            backup.meta.created > Some(opened)
+            backup.meta.created_at > Some(opened)
                 && observed.storage_location(&backup.storage) == endpoint
         })
     }

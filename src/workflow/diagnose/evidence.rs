@@ -91,7 +91,7 @@ pub(super) fn collect(
     let target_region = probes.iter().find_map(LogInput::target_region);
     logs.extend(scan_logs(&probes, None, bundle.as_mut())?);
 
-    if request.is_stdin_implied && logs.iter().all(|log| log.bytes == 0) {
+    if request.is_stdin_implied && logs.iter().all(|log| log.byte_count == 0) {
         return Err(usage("stdin is empty").hint(diagnose_log_file()).into());
     }
 

@@ -16,8 +16,8 @@ pub(super) fn diagnose_with_git(
 ) -> Diagnosis {
     let mut diagnosis = diagnose(evidence);
 
-    let blames_storage = std::iter::once(&diagnosis.leading)
-        .chain(&diagnosis.others)
+    let blames_storage = std::iter::once(&diagnosis.leading_suspect)
+        .chain(&diagnosis.other_suspects)
         .any(|suspect| suspect.cause.side() == Side::Storage);
     let has_live_storages = evidence
         .observed
@@ -51,10 +51,10 @@ pub(super) fn diagnose_with_git(
 
     // The repository in the working directory may be unrelated to the logs. Keep the first
     // diagnosis, and only mention that Git would change it.
-    if with_endpoints.leading.cause != diagnosis.leading.cause {
+    if with_endpoints.leading_suspect.cause != diagnosis.leading_suspect.cause {
         diagnosis.notes.push(format!(
             "no cluster of the repository in this folder has a storage at `{}`. With `--cluster NAME`, lines about other hosts are ignored",
-            diagnosis.leading.endpoint.as_deref().unwrap_or("the host of these lines")
+            diagnosis.leading_suspect.endpoint.as_deref().unwrap_or("the host of these lines")
         ));
     }
     diagnosis

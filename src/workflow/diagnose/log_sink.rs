@@ -34,11 +34,11 @@ impl LogSink {
         // The step that sees the raw bytes does the cleanup. The masker runs only for a saved log.
         match self.file {
             Some(_) => Self {
-                masker: self.masker.pasted(),
+                masker: self.masker.with_paste_cleanup(),
                 ..self
             },
             None => Self {
-                scanner: self.scanner.pasted(),
+                scanner: self.scanner.with_paste_cleanup(),
                 ..self
             },
         }

@@ -126,7 +126,7 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
         );
     }
 
-    let is_inconclusive = diagnosis.leading.cause == Cause::CannotTell;
+    let is_inconclusive = diagnosis.leading_suspect.cause == Cause::CannotTell;
     let failure = is_inconclusive.then(|| Failure {
         hint: report.next.clone(),
         ..external(Cause::CannotTell.description())
@@ -158,7 +158,7 @@ fn fill_from_git(
     diagnosis: &Diagnosis,
     observed: Option<&Observed>,
 ) -> TargetAdvice {
-    let needs_recovery = diagnosis.leading.cause.remedy().action().is_some();
+    let needs_recovery = diagnosis.leading_suspect.cause.remedy().action().is_some();
     if !needs_recovery || !request.bundles.is_empty() {
         return TargetAdvice::default();
     }
@@ -200,7 +200,7 @@ fn live_risk_clock(evidence: &Evidence, diagnosis: &Diagnosis) -> Vec<ClockRepor
         return Vec::new();
     };
 
-    let are_backups_failing = live.since.is_some();
+    let are_backups_failing = live.failure_period.is_some();
     let failed = if are_backups_failing {
         live.storages.as_slice()
     } else {

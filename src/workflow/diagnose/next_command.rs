@@ -148,7 +148,7 @@ pub(super) fn choose(
     follow_ups: &FollowUps,
 ) -> Option<SuggestedCommand> {
     // `leading` is the most likely cause.
-    let leading = &diagnosis.leading;
+    let leading = &diagnosis.leading_suspect;
     if follow_ups.is_target_test {
         return match leading.cause {
             Cause::Healthy => None,
@@ -168,7 +168,7 @@ pub(super) fn choose(
     // If a server responds without errors and the result is still open, the probe had no keys to
     // test permissions with.
     let lacks_keys = |probe: &ProbeSummary| {
-        probe.cause == Cause::CannotTell && probe.answers && !probe.has_errors
+        probe.cause == Cause::CannotTell && probe.server_responded && !probe.has_errors
     };
     if leading.may_be_a_proxy()
         || (follow_ups.is_url_only && diagnosis.probes.iter().any(lacks_keys))

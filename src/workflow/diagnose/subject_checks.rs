@@ -99,7 +99,7 @@ pub(super) fn drop_mismatched_storage(
     diagnosis: &Diagnosis,
     subject: &mut DiagnosisSubject,
 ) -> Option<String> {
-    let leading = &diagnosis.leading;
+    let leading = &diagnosis.leading_suspect;
     let endpoint = leading.endpoint.as_ref()?;
     if request.live.is_some() || !request.bundles.is_empty() || request.subject.storage.is_none() {
         return None;

@@ -180,5 +180,5 @@ fn merging_commit(trace: ChangeStatus) -> Option<Commit> {
 }
 
 pub(super) fn describe_commit(commit: &Commit) -> String {
-    format!("{} `{}`", commit.short(), commit.summary)
+    format!("{} `{}`", commit.short_id(), commit.summary)
 }

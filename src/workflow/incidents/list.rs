@@ -24,8 +24,7 @@ pub(crate) struct IncidentList {
     /// The ids of the incidents that have several clusters.
     pub(crate) multi_cluster_ids: BTreeSet<String>,
     /// The incidents of the base branch.
-    // RENAME: merged_incidents
-    pub(crate) merged: IncidentsByCluster,
+    pub(crate) merged_incidents: IncidentsByCluster,
 }
 
 /// Lists all incidents. An unreadable branch is an error only if it belongs to the incident
@@ -71,7 +70,7 @@ pub(crate) fn list_incidents(
         multi_cluster_ids: repeated_ids(&records),
         records,
         findings,
-        merged,
+        merged_incidents: merged,
     })
 }
 
@@ -125,7 +124,7 @@ fn mark_superseded(records: &mut [IncidentRecord], merged: &IncidentsByCluster) 
         let change = match latest.action {
             Action::Rotate => "changed the keys".to_owned(),
             Action::Failover | Action::Buffer | Action::Move => {
-                format!("moved the backups to `{}`", latest.to.target)
+                format!("moved the backups to `{}`", latest.destination.target)
             }
         };
         record.append_to_message(&format!("incident {} {change}", latest.id));

@@ -284,7 +284,7 @@ impl ProposalSearch<'_> {
             incident,
         };
         let open_tip = self.branches.open_tips.get(&branch_name(self.id, stage));
-        let short_id = |commit: &Commit| commit.short().to_owned();
+        let short_id = |commit: &Commit| commit.short_id().to_owned();
 
         Ok(match (history.trace_stage(stage)?, open_tip) {
             (ChangeStatus::Merged { commit, merge }, _) => {

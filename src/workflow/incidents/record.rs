@@ -35,7 +35,7 @@ impl IncidentRecord {
         state: IncidentGitState,
         message: String,
     ) -> Self {
-        let was_removed_from_base = state == IncidentGitState::TakenOut;
+        let was_removed_from_base = state == IncidentGitState::Removed;
         Self {
             id: incident.id.clone(),
             before_revert: was_removed_from_base.then(|| incident.clone()),

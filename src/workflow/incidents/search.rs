@@ -274,7 +274,7 @@ impl<'a> IncidentSearch<'a> {
 
             records.insert(
                 key,
-                IncidentRecord::new(incident, folder, IncidentGitState::TakenOut, message),
+                IncidentRecord::new(incident, folder, IncidentGitState::Removed, message),
             );
         }
 
@@ -313,7 +313,7 @@ impl<'a> IncidentSearch<'a> {
                 );
                 records.insert(
                     key,
-                    IncidentRecord::new(incident, folder, IncidentGitState::TakenOut, message),
+                    IncidentRecord::new(incident, folder, IncidentGitState::Removed, message),
                 );
             }
         }
@@ -346,10 +346,10 @@ fn merge_suffix(history: &OverlayHistory<'_>) -> anyhow::Result<String> {
     };
 
     let since = commit
-        .map(|commit| format!(" since {}", commit.short()))
+        .map(|commit| format!(" since {}", commit.short_id()))
         .unwrap_or_default();
     let merged_by = merge
-        .map(|merge| format!(", merged by {}", merge.short()))
+        .map(|merge| format!(", merged by {}", merge.short_id()))
         .unwrap_or_default();
     Ok(since + &merged_by)
 }

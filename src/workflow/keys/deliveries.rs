@@ -71,7 +71,7 @@ impl KeyContext<'_> {
                 kubeconfig: kubeconfig.as_deref(),
                 sealing: &git.sources.find_sealing(id),
                 model_source: model_source.as_deref(),
-                exists: &|file| git.paths.contains(file.as_str()),
+                file_exists: &|file| git.paths.contains(file.as_str()),
             };
 
             let mut delivery = secret_request.plan_delivery(&git.sources.find(id, secret));
@@ -85,7 +85,7 @@ impl KeyContext<'_> {
 
             if has_several_roots
                 && secret_request.context == KubeContext::Current
-                && delivery.kept_by == SecretManagement::Cluster
+                && delivery.managed_by == SecretManagement::Cluster
             {
                 delivery
                     .note
@@ -153,7 +153,7 @@ fn withhold_competing_seals(deliveries: &mut [Delivery]) {
     let mut by_file: BTreeMap<_, Vec<&mut Delivery>> = BTreeMap::new();
     for delivery in deliveries
         .iter_mut()
-        .filter(|delivery| delivery.kept_by == SecretManagement::SealedSecrets)
+        .filter(|delivery| delivery.managed_by == SecretManagement::SealedSecrets)
     {
         by_file
             .entry((delivery.file.clone(), delivery.secret.clone()))

@@ -10,7 +10,7 @@ use secrecy::SecretString;
 use serde_json::json;
 
 use super::git_state::GitState;
-use super::live::{DeployedCluster, LiveClusters};
+use super::live::{DeployedCluster, DeployedClusters};
 use super::scope::{KeyScope, ScopedCluster, backup_location, storage_locations, target_storage};
 use super::secrets;
 use crate::failure::Failure;
@@ -54,7 +54,7 @@ impl ExtraFolders {
     pub(super) fn find(
         git: &GitState,
         scope: &KeyScope,
-        live: &LiveClusters,
+        live: &DeployedClusters,
         access_keys: &[SecretString],
     ) -> Self {
         let mut extra_folders = Self::default();

@@ -22,8 +22,7 @@ pub(super) struct GitState {
     /// The files that define the Secrets.
     pub(super) sources: SecretSources,
     /// A message for each folder that cannot be read, and so may hold more clusters.
-    // RENAME: unread_folder_messages
-    pub(super) unread: Vec<String>,
+    pub(super) unread_folder_messages: Vec<String>,
     /// Every file of the repository.
     pub(super) paths: BTreeSet<String>,
     /// Clusters that may use the key but cannot be selected, such as those from Helm.
@@ -42,7 +41,7 @@ impl GitState {
         let inventory = indexed.inventory(&[])?;
 
         let broken = declared
-            .unread
+            .unreadable_roots
             .iter()
             .map(|(root, error)| format!("`{root}` cannot be read: {}", error.root_cause()));
         let skipped = inventory
@@ -90,7 +89,7 @@ impl GitState {
             declared,
             fleet,
             sources,
-            unread,
+            unread_folder_messages: unread,
             paths,
             other_clusters,
             inventory,
@@ -111,7 +110,7 @@ impl GitState {
         // The owner is the Argo CD Application or Flux Kustomization that deploys the folder.
         let distinct: BTreeSet<_> = installations
             .iter()
-            .map(|installation| (&installation.site, &installation.owner.object))
+            .map(|installation| (&installation.site, &installation.owner.display_name))
             .collect();
 
         // A folder without a known owner counts as deployed once.

@@ -75,7 +75,7 @@ pub(super) fn recorded_old_keys(path: &Path) -> Vec<SecretString> {
 
 /// Returns whether leeward generated the key.
 pub(super) fn is_generated(keys: &S3Credentials) -> bool {
-    keys.access
+    keys.access_key
         .expose_secret()
         .starts_with(GENERATED_KEY_PREFIX)
 }

@@ -26,7 +26,11 @@ pub(super) fn check(file: &Path, keys: &S3Credentials) -> Result<(), String> {
     let text = text.ok_or("save it as UTF-8 without a byte order mark")?;
 
     // `KEY_FIELDS` has the variable names of these values, in the same order.
-    let values = [Some(&keys.access), Some(&keys.secret), keys.token.as_ref()];
+    let values = [
+        Some(&keys.access_key),
+        Some(&keys.secret_key),
+        keys.token.as_ref(),
+    ];
     for (field, value) in KEY_FIELDS.into_iter().zip(values) {
         let Some(value) = value else { continue };
         let value = value.expose_secret();

@@ -42,8 +42,7 @@ pub(super) struct DeployedCluster {
 }
 
 #[derive(Default)]
-// RENAME: DeployedClusters
-pub(super) struct LiveClusters {
+pub(super) struct DeployedClusters {
     pub(super) found: BTreeMap<ClusterId, Vec<DeployedCluster>>,
     /// The clusters that were not read on all their sites, with the reason.
     pub(super) unread: BTreeMap<ClusterId, Failure>,
@@ -51,7 +50,7 @@ pub(super) struct LiveClusters {
     pub(super) mismatched: BTreeSet<ClusterId>,
 }
 
-impl LiveClusters {
+impl DeployedClusters {
     /// Reads the clusters in scope, from the contexts of the request or of `leeward.yaml`.
     ///
     /// # Errors
@@ -112,7 +111,7 @@ struct ClusterReader<'a> {
     /// The UIDs of the cluster objects that were counted already. Two contexts can lead to one API
     /// server.
     seen_uids: BTreeSet<String>,
-    live: LiveClusters,
+    live: DeployedClusters,
 }
 
 impl ClusterReader<'_> {

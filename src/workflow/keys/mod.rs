@@ -34,7 +34,7 @@ use crate::s3::{MinioAdmin, S3Credentials};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::files;
 use extra_folders::ExtraFolders;
-use live::LiveClusters;
+use live::DeployedClusters;
 pub(crate) use request::{KeyAction, KeyRequest, KeyStorage};
 use scope::KeyScope;
 use secrets::CurrentKeys;
@@ -50,12 +50,11 @@ struct KeyContext<'a> {
     request: &'a KeyRequest,
     /// The clusters that get the key, and the S3 folders of their storages.
     scope: &'a KeyScope,
-    live: LiveClusters,
+    live: DeployedClusters,
     /// The S3 folders of earlier Backups and of copies, which the key needs too.
     extra_folders: ExtraFolders,
     /// Empty unless the request asks for the current keys.
-    // RENAME: current_keys
-    current: CurrentKeys,
+    current_keys: CurrentKeys,
     admin_keys: Option<S3Credentials>,
     now: Timestamp,
 }
@@ -69,8 +68,8 @@ pub(crate) fn run(request: &KeyRequest, now: Timestamp) -> anyhow::Result<KeyOut
     let new_key = key_file::read(&request.key_file)?;
 
     let live = match &git {
-        Some(git) => LiveClusters::read(request, git, &scope)?,
-        None => LiveClusters::default(),
+        Some(git) => DeployedClusters::read(request, git, &scope)?,
+        None => DeployedClusters::default(),
     };
     let current = if request.reads_current_keys {
         CurrentKeys::collect(&live)
@@ -81,7 +80,7 @@ pub(crate) fn run(request: &KeyRequest, now: Timestamp) -> anyhow::Result<KeyOut
     // Every folder that is accessed with an old key or the new one has to be covered.
     let mut access_keys = key_file::recorded_old_keys(&request.key_file);
     access_keys.extend_from_slice(&current.keys);
-    access_keys.extend(new_key.as_ref().map(|keys| keys.access.clone()));
+    access_keys.extend(new_key.as_ref().map(|keys| keys.access_key.clone()));
     let extra_folders = match &git {
         Some(git) => ExtraFolders::find(git, &scope, &live, &access_keys),
         None => ExtraFolders::default(),
@@ -92,7 +91,7 @@ pub(crate) fn run(request: &KeyRequest, now: Timestamp) -> anyhow::Result<KeyOut
         scope: &scope,
         live,
         extra_folders,
-        current,
+        current_keys: current,
         admin_keys,
         now,
     };
@@ -111,7 +110,7 @@ impl KeyContext<'_> {
     fn connect_admin(&self) -> Result<MinioAdmin<'_>, RequestError> {
         let Some(keys) = &self.admin_keys else {
             return Err(RequestError::new(
-                ErrorReason::NotAsked,
+                ErrorReason::NotRequested,
                 "no admin credentials were given",
             )
             .hint(Hint::flag("--admin-credentials", placeholder("FILE"))));

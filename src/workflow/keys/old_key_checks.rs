@@ -37,7 +37,7 @@ impl KeyContext<'_> {
         old_keys: &[SecretString],
         new_key: &S3Credentials,
     ) -> Result<Vec<String>, Failure> {
-        if let Some(reason) = self.scope.unchecked.first() {
+        if let Some(reason) = self.scope.unchecked_messages.first() {
             let failure = refused(format!(
                 "a cluster that Git has may still use the old key: {reason}"
             ));
@@ -146,10 +146,9 @@ impl KeyContext<'_> {
 
     /// Refuses while a Backup is unfinished, because its pod may have started with the old key.
     fn check_backups(&self, cluster: &DeployedCluster) -> Result<(), Failure> {
-        let running = cluster
-            .backups
-            .iter()
-            .find(|backup| !backup.state.is_finished() && backup.meta.deleted.is_none());
+        let running = cluster.backups.iter().find(|backup| {
+            !backup.state.is_finished() && backup.meta.deletion_requested_at.is_none()
+        });
         let Some(backup) = running else { return Ok(()) };
         let meta = &cluster.state.meta;
 

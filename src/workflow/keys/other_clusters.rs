@@ -49,7 +49,7 @@ pub(super) fn find_other_clusters(
 ) -> Vec<OtherCluster> {
     let mut other_clusters = Vec::new();
 
-    for root in &inventory.unowned {
+    for root in &inventory.unowned_roots {
         other_clusters.extend(clusters_in_root(files, root, builder, |cluster| {
             SecretReach::Namespace(cluster.id.namespace.clone())
         }));
@@ -79,7 +79,7 @@ pub(super) fn find_other_clusters(
         other_clusters.push(OtherCluster {
             description: cluster.to_string(),
             backup: cluster.backup.clone(),
-            has_unread_input: !cluster.unread.is_empty(),
+            has_unread_input: !cluster.unread_inputs.is_empty(),
             reach: SecretReach::Namespace(namespace),
         });
     }

@@ -31,13 +31,13 @@ impl KeyContext<'_> {
             None => self.create_key()?,
         };
 
-        let mut notes = self.current.notes.clone();
+        let mut notes = self.current_keys.notes.clone();
         if let Err(note) = self.record_old_keys(&keys) {
             notes.push(note);
         }
         for reason in self
             .scope
-            .unchecked
+            .unchecked_messages
             .iter()
             .chain(&self.extra_folders.untestable)
         {
@@ -108,12 +108,12 @@ impl KeyContext<'_> {
         let is_known = |key| {
             recorded
                 .iter()
-                .chain([&new_key.access])
+                .chain([&new_key.access_key])
                 .any(|known| secrets::is_same_key(known, key))
         };
 
         let missing: Vec<_> = self
-            .current
+            .current_keys
             .keys
             .iter()
             .filter(|key| !is_known(key))
@@ -124,7 +124,7 @@ impl KeyContext<'_> {
             key_file_format::check(path, new_key).and_then(|()| {
                 key_file::append_old_keys(path, &missing).map_err(|error| error.to_string())
             })
-        } else if recorded.is_empty() && !self.current.keys.is_empty() {
+        } else if recorded.is_empty() && !self.current_keys.keys.is_empty() {
             // Every current key is known, and the only known key is the new one.
             Err("the Secrets have the new key already".to_owned())
         } else {
@@ -163,11 +163,11 @@ impl KeyContext<'_> {
             .lifetime_days
             .map(|days| SignedDuration::from_hours(i64::from(days) * 24));
         let expiry = lifetime.map(|lifetime| (self.now + lifetime).to_zoned(TimeZone::UTC).date());
-        let keys = key_file::generate(path, &self.current.keys, expiry)?;
+        let keys = key_file::generate(path, &self.current_keys.keys, expiry)?;
         self.register_key(&keys).map_err(|error| {
             let is_surely_unregistered = matches!(
                 error.reason,
-                ErrorReason::Forbidden | ErrorReason::Rejected | ErrorReason::NotAsked
+                ErrorReason::Forbidden | ErrorReason::Rejected | ErrorReason::NotRequested
             );
             if is_surely_unregistered {
                 drop(std::fs::remove_file(path));

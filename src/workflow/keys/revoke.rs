@@ -28,7 +28,7 @@ impl KeyContext<'_> {
         let new_key = new_key.ok_or_else(|| refused(format!("`{}` is empty", path.display())))?;
         if old_keys
             .iter()
-            .any(|key| secrets::is_same_key(key, &new_key.access))
+            .any(|key| secrets::is_same_key(key, &new_key.access_key))
         {
             return Err(refused(format!(
                 "`{}` has the same key as the old and the new one",
@@ -122,7 +122,7 @@ impl KeyContext<'_> {
 
             let account = self
                 .connect_admin()
-                .and_then(|admin| admin.find_account(key, &new_key.access));
+                .and_then(|admin| admin.find_account(key, &new_key.access_key));
             let account = account.map_err(|error| self.storage_failure(error))?;
             if let Account::User { active_keys } = &account {
                 // Disabling a MinIO user stops all its access keys, so each has to be an old key.

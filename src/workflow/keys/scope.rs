@@ -23,8 +23,7 @@ pub(super) struct KeyScope {
     pub(super) locations: Vec<S3Location>,
     pub(super) clusters: Vec<ScopedCluster>,
     /// A message for each Git folder or cluster that may use the key and cannot be checked.
-    // RENAME: unchecked_messages
-    pub(super) unchecked: Vec<String>,
+    pub(super) unchecked_messages: Vec<String>,
     /// The host and port of the server according to Git.
     pub(super) endpoint: String,
     /// The clusters that were not selected, but get the key through a shared Secret.
@@ -130,7 +129,7 @@ impl KeyScope {
     pub(super) fn add_other_cluster(&mut self, other: &OtherCluster) {
         let name = &other.description;
         let Some(backup) = &other.backup else {
-            self.unchecked
+            self.unchecked_messages
                 .push(format!("leeward cannot read the backup settings of {name}"));
             return;
         };
@@ -154,11 +153,11 @@ impl KeyScope {
                     .values()
                     .any(Storage::has_unresolved_endpoint);
             if !storages.is_empty() {
-                self.unchecked.push(format!(
+                self.unchecked_messages.push(format!(
                     "{name} uses the same endpoint, and leeward cannot check it"
                 ));
             } else if has_unknown_endpoint {
-                self.unchecked
+                self.unchecked_messages
                     .push(format!("Git does not show which endpoint {name} uses"));
             }
         }
@@ -173,7 +172,9 @@ impl KeyScope {
                     Ok(locations) => locations
                         .into_iter()
                         .for_each(|location| self.add_location(location)),
-                    Err(failure) => self.unchecked.push(format!("{name}: {}", failure.message)),
+                    Err(failure) => self
+                        .unchecked_messages
+                        .push(format!("{name}: {}", failure.message)),
                 }
             }
         }

@@ -6,7 +6,7 @@ use secrecy::{ExposeSecret as _, SecretString};
 use serde_json::Value;
 
 use super::key_file::OLD_KEY_VARIABLE;
-use super::live::LiveClusters;
+use super::live::DeployedClusters;
 use crate::s3::S3Credentials;
 
 /// The origin of keys is used only in messages, and this module shows none of those.
@@ -21,7 +21,7 @@ pub(super) struct CurrentKeys {
 }
 
 impl CurrentKeys {
-    pub(super) fn collect(live: &LiveClusters) -> Self {
+    pub(super) fn collect(live: &DeployedClusters) -> Self {
         let mut current = Self::default();
         for (id, reason) in &live.unread {
             current.notes.push(format!(
@@ -41,7 +41,7 @@ impl CurrentKeys {
                     Ok(secret) => {
                         // A Secret without keys has nothing to revoke.
                         if let Ok(keys) = S3Credentials::from_secret(secret, NO_ORIGIN) {
-                            current.add(keys.access.expose_secret().trim());
+                            current.add(keys.access_key.expose_secret().trim());
                         }
                     }
                     Err(error) => current.notes.push(format!(
@@ -79,13 +79,17 @@ impl CurrentKeys {
 /// for example because of a wrong secret key or a trailing newline.
 pub(super) fn has_altered_key(secret: &Value, tested: &S3Credentials) -> bool {
     fn expose(keys: &S3Credentials) -> [Option<&str>; 3] {
-        [Some(&keys.access), Some(&keys.secret), keys.token.as_ref()]
-            .map(|part| part.map(SecretString::expose_secret))
+        [
+            Some(&keys.access_key),
+            Some(&keys.secret_key),
+            keys.token.as_ref(),
+        ]
+        .map(|part| part.map(SecretString::expose_secret))
     }
 
     let is_exact_copy = S3Credentials::from_secret(secret, NO_ORIGIN)
         .is_ok_and(|stored| expose(&stored) == expose(tested));
-    contains_key(secret, std::slice::from_ref(&tested.access)) && !is_exact_copy
+    contains_key(secret, std::slice::from_ref(&tested.access_key)) && !is_exact_copy
 }
 
 /// Returns whether any entry of a Secret holds one of the access keys.

@@ -53,7 +53,9 @@ pub(super) fn resolve_scope(request: &KeyRequest) -> anyhow::Result<(KeyScope, O
 
     if let Some(git) = &git {
         scope.add_sharing_storages(git)?;
-        scope.unchecked.clone_from(&git.unread);
+        scope
+            .unchecked_messages
+            .clone_from(&git.unread_folder_messages);
         for other in &git.other_clusters {
             scope.add_other_cluster(other);
         }

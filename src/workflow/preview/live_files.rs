@@ -196,7 +196,7 @@ fn parse_documents(text: &str) -> Result<Vec<Value>, Failure> {
 
 fn not_in_files_error(id: &ObjectId) -> RequestError {
     let mut error = RequestError::new(
-        ErrorReason::NotAsked,
+        ErrorReason::NotRequested,
         "the files do not have it, but the cluster may",
     );
     error.hint = kubectl_command_for("get", id).map(|command| {

@@ -194,7 +194,7 @@ impl LiveReader {
         for version in api_versions_to_read(changed) {
             match self.documents.remove(&version) {
                 Some(Ok(document)) => {
-                    self.live.documents.insert(version, document);
+                    self.live.openapi_documents.insert(version, document);
                 }
                 Some(Err(error)) => findings.push(schema_error_note(&version, error)),
                 // Files hold no schemas.
@@ -360,7 +360,7 @@ fn read_detail(id: &ObjectId, options: &LiveOptions) -> ReadDetail {
 
 fn secret_not_requested() -> RequestError {
     RequestError::new(
-        ErrorReason::NotAsked,
+        ErrorReason::NotRequested,
         "Secrets are read only with --secrets",
     )
     .hint(Hint::flag("--secrets", "metadata"))

@@ -42,7 +42,7 @@ impl PreviewOutcome {
     /// Returns the exit code for the first of these that applies: a live object could not be read,
     /// the report is partial, the report has differences.
     pub fn exit_code(&self) -> u8 {
-        let has_failed_read = PreviewSummary::from_roots(&self.report.roots).failed;
+        let has_failed_read = PreviewSummary::from_roots(&self.report.roots).has_failed_read;
         match &self.failure {
             Some(failure) if !has_failed_read => failure.kind.exit_code(),
             _ => self.report.summary().exit_code(),
@@ -101,14 +101,14 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     let BaseBranch {
         branch,
         is_default,
-        addresses,
+        remote_urls: addresses,
     } = base_branch;
     let previewer = SitePreviewer::new(
         &fleet,
         MergeTarget {
             branch,
             is_default,
-            addresses,
+            remote_urls: addresses,
         },
     );
 
@@ -134,8 +134,8 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     let report = PreviewReport {
         base: revision_line(&revisions.base),
         head: revision_line(&revisions.head),
-        live: previews.sources.join(", "),
-        requests: previews.requests,
+        live_source: previews.sources.join(", "),
+        request_count: previews.request_count,
         builder: builder.describe(),
         roots: previews.roots,
         findings,

@@ -28,8 +28,7 @@ pub(super) struct RevisionRoots {
     /// Every file in the revision, sorted bytewise as in Git.
     files: Vec<String>,
     /// The folders of plain manifests that have a kustomization in the other revision.
-    // RENAME: converted_folders
-    converted: BTreeSet<RepoPath>,
+    converted_folders: BTreeSet<RepoPath>,
 }
 
 impl RevisionRoots {
@@ -53,7 +52,7 @@ impl RevisionRoots {
             roots,
             inputs,
             files,
-            converted: BTreeSet::new(),
+            converted_folders: BTreeSet::new(),
         })
     }
 
@@ -89,7 +88,7 @@ impl RevisionRoots {
             if let Some(Ok(inputs)) = self.inputs.get_mut(path) {
                 inputs.insert(path.clone());
             }
-            self.converted.insert(path.clone());
+            self.converted_folders.insert(path.clone());
         }
 
         Ok(())
@@ -213,7 +212,7 @@ impl RevisionRoots {
         };
 
         let build_root = |path: &RepoPath| match self.roots.get(path) {
-            Some(root) if self.converted.contains(path) => {
+            Some(root) if self.converted_folders.contains(path) => {
                 let manifests = [&root.manifests[..], &root.possible_manifests[..]].concat();
                 build_manifests(&tree, root, &manifests, builder).map(into_objects)
             }

@@ -24,8 +24,7 @@ pub(super) struct SitePreviews {
     /// A description of each source of live objects.
     pub(super) sources: Vec<String>,
     /// The total number of API requests. `None` if no API server was read.
-    // RENAME: request_count
-    pub(super) requests: Option<usize>,
+    pub(super) request_count: Option<usize>,
     /// The first error, if one of several sites could not be read.
     pub(super) failure: Option<Failure>,
 }
@@ -122,10 +121,10 @@ impl<'a> SitePreviewer<'a> {
         self.previews.roots.extend(roots);
         self.previews.findings.extend(findings);
         self.previews.sources.push(reader.source.describe());
-        self.previews.requests = reader
+        self.previews.request_count = reader
             .source
-            .requests()
-            .map(|count| count + self.previews.requests.unwrap_or(0));
+            .request_count()
+            .map(|count| count + self.previews.request_count.unwrap_or(0));
         Ok(())
     }
 

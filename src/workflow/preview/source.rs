@@ -46,8 +46,7 @@ impl LiveSource {
     }
 
     /// Returns how many requests were sent.
-    // RENAME: request_count
-    pub(super) fn requests(&self) -> Option<usize> {
+    pub(super) fn request_count(&self) -> Option<usize> {
         match self {
             Self::Files(_) => None,
             Self::Cluster(client) => Some(client.request_count()),
@@ -110,7 +109,7 @@ impl LiveSource {
             Self::Cluster(client) => client.dry_run(requests),
             Self::Files(_) => {
                 let error = RequestError::new(
-                    ErrorReason::NotAsked,
+                    ErrorReason::NotRequested,
                     "live objects come from files, not from an API server",
                 );
                 requests

@@ -72,7 +72,7 @@ fn describe_reason(plan: &Plan) -> String {
         .iter()
         .find_map(|cluster| cluster.incident.as_ref());
     let recorded_reason = incident.map_or("", |incident| &incident.cause.reason);
-    let endpoint = incident.map_or("", |incident| &incident.from.endpoint);
+    let endpoint = incident.map_or("", |incident| &incident.affected.endpoint);
 
     match (plan.stage, plan.action) {
         (Stage::Cleanup, _) => {

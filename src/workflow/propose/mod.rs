@@ -191,7 +191,7 @@ fn preview_hint(request: &RecoveryRequest, live_files: &[PathBuf], head: &str) -
         command = command.append(&access.to_flags());
     }
 
-    Hint::from(command).redacted(redact::url_credentials)
+    Hint::from(command).redacted(redact::redact_url_credentials)
 }
 
 #[cfg(test)]

@@ -76,8 +76,9 @@ pub fn config_or_warning(tree: &Tree<'_>) -> (Config, Option<Finding>) {
     match read_committed_config(tree) {
         Ok(config) => (config.unwrap_or_default(), None),
         Err(error) => {
-            let message =
-                redact::url_credentials(&format!("configured contexts are ignored: {error:#}"));
+            let message = redact::redact_url_credentials(&format!(
+                "configured contexts are ignored: {error:#}"
+            ));
             (
                 Config::default(),
                 Some(Finding::warn("context-ignored", message)),

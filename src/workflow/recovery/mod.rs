@@ -88,11 +88,9 @@ pub use suggestions::{RecoveryFlags, command_after_merge, pull_request_follow_up
 pub struct Recovery {
     pub base: Base,
     /// The name and commit id of each of leeward's branches at the time of planning.
-    // RENAME: branch_heads
-    heads: Vec<(String, String)>,
+    branch_heads: Vec<(String, String)>,
     /// The URLs of the repository's remotes.
-    // RENAME: remote_urls
-    remotes: Vec<String>,
+    remote_urls: Vec<String>,
     /// The builder that was used, with its cache.
     builder: Builder,
     /// `leeward.yaml`.
@@ -123,8 +121,7 @@ pub struct Proven {
     /// The result for each cluster, in the order of the plan.
     clusters: Vec<ActivatedCluster>,
     /// The original content of the changed files.
-    // RENAME: original_files
-    before: BTreeMap<RepoPath, Vec<u8>>,
+    original_files: BTreeMap<RepoPath, Vec<u8>>,
 }
 
 /// Plans, renders and proves a recovery.
@@ -165,7 +162,7 @@ pub fn recover(
         subjects,
         &state.clusters_except(&ids),
     );
-    ineffective.report(&mut plan);
+    ineffective.add_to_plan(&mut plan);
     add_installation_findings(&state, &mut plan)?;
 
     let mut findings = state.findings.clone();
@@ -186,7 +183,7 @@ pub fn recover(
         proven = Some(result);
     }
 
-    findings.extend(state.describe_broken_roots(&state.broken, selected));
+    findings.extend(state.describe_broken_roots(&state.broken_roots, selected));
     findings.extend(find_left_behind(
         &state,
         selected,
@@ -205,7 +202,7 @@ pub fn recover(
         .iter()
         .find_map(|cluster| cluster.incident.as_ref());
     let target = planned
-        .map(|incident| incident.to.target.clone())
+        .map(|incident| incident.destination.target.clone())
         .or_else(|| state.target.clone());
     let cluster_names = selected
         .iter()
@@ -214,8 +211,8 @@ pub fn recover(
     let roots = keep_planned_roots(state.roots, &plan);
 
     Ok(Recovery {
-        heads,
-        remotes: tree.remote_addresses()?,
+        branch_heads: heads,
+        remote_urls: tree.remote_addresses()?,
         config: state.config,
         storage: selected[0].storage.clone(),
         target: target.unwrap_or_default(),

@@ -30,11 +30,11 @@ impl RecoveryOutcome {
     /// Also records the failure in the report.
     pub fn new(mut report: PlanReport, failure: Option<Failure>) -> Self {
         report.refusal = failure.as_ref().map(|failure| RefusalLine {
-            error: redact::url_credentials(&failure.message),
+            error: redact::redact_url_credentials(&failure.message),
             hint: failure
                 .hint
                 .clone()
-                .map(|hint| hint.redacted(redact::url_credentials)),
+                .map(|hint| hint.redacted(redact::redact_url_credentials)),
         });
 
         Self {
@@ -80,7 +80,7 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
         stage: recovery.plan.stage,
         storage: recovery.storage.clone(),
         target: recovery.target.clone(),
-        reason: redact::url_credentials(&reason.unwrap_or_default()),
+        reason: redact::redact_url_credentials(&reason.unwrap_or_default()),
         base: RevisionLine {
             name: recovery.base.name.clone(),
             commit: recovery.base.commit.id.clone(),
@@ -133,8 +133,8 @@ fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -
     let activated = proven.map(|proven| &proven.clusters[index]);
     let diff = activated.map(|activated| {
         report::unified_diff(
-            &redactor.redact_yaml(&activated.before),
-            &redactor.redact_yaml(&activated.after),
+            &redactor.redact_yaml(&activated.yaml_before),
+            &redactor.redact_yaml(&activated.yaml_after),
             &name,
         )
     });
@@ -150,10 +150,10 @@ fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -
         failed_storages: plan
             .incident
             .as_ref()
-            .map(|incident| incident.from.storages.clone())
+            .map(|incident| incident.affected.storages.clone())
             .unwrap_or_default(),
         changes: plan
-            .effect
+            .changes_on_merge
             .iter()
             .map(|change| change.map_strings(&|text| redactor.redact(text)))
             .collect(),
@@ -168,7 +168,7 @@ fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -
 
 fn unchanged_schedule_names(plan: &ClusterPlan) -> Vec<String> {
     let is_unchanged =
-        |schedule: &&Schedule| plan.desired.schedule(&schedule.name) == Some(*schedule);
+        |schedule: &&Schedule| plan.desired_spec.schedule(&schedule.name) == Some(*schedule);
     let schedules = plan.cluster.backup.schedules.iter();
     schedules
         .filter(is_unchanged)
@@ -184,8 +184,8 @@ fn create_redactor(recovery: &Recovery, index: usize, plan: &ClusterPlan) -> Red
         .map(|proven| &proven.clusters[index]);
     let built = activated
         .into_iter()
-        .flat_map(|activated| activated.secrets.iter().cloned());
-    let backup_specs = [&plan.cluster.backup.value, &plan.desired.value];
+        .flat_map(|activated| activated.secret_values.iter().cloned());
+    let backup_specs = [&plan.cluster.backup.value, &plan.desired_spec.value];
     Redactor::new(built.chain(backup_specs.into_iter().flat_map(secret_values)))
 }
 
@@ -213,14 +213,14 @@ fn describe_activation(activated: &ActivatedCluster) -> String {
 
 fn describe_files(proven: &Proven) -> Vec<FileLine> {
     let describe_file = |(path, bytes): (&RepoPath, &Option<Vec<u8>>)| {
-        let description = match (proven.before.get(path), bytes) {
+        let description = match (proven.original_files.get(path), bytes) {
             (_, None) => "removed".to_owned(),
             (None, Some(_)) => "new".to_owned(),
             (Some(before), Some(after)) => report::changed_lines(before, after),
         };
         FileLine {
             path: path.to_string(),
-            what: description,
+            change_summary: description,
         }
     };
 

@@ -53,7 +53,7 @@ impl RecoveryRequest {
         for cluster in clusters {
             selection = selection.flag("--cluster", cluster);
         }
-        selection.redact(&redact::url_credentials);
+        selection.redact(&redact::redact_url_credentials);
 
         self.start_command(Subcommand::Propose, &self.repository)
             .append(&self.flags.stage)
@@ -76,7 +76,7 @@ impl RecoveryRequest {
             .optional_flag("--repo", repo)
             .optional_flag("--base", repository.base.as_ref())
             .optional_flag("--config", config.map(|file| file.path.display()));
-        sources.redact(&redact::url_credentials);
+        sources.redact(&redact::redact_url_credentials);
 
         SuggestedCommand::leeward(subcommand)
             .append(&sources)

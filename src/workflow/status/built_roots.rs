@@ -171,8 +171,7 @@ fn namespace_and_name(id: &ClusterId) -> (String, String) {
 struct BaseRoots<'a> {
     tree: Tree<'a>,
     paths: Vec<(String, Entry)>,
-    // RENAME: remote_urls
-    remotes: Vec<String>,
+    remote_urls: Vec<String>,
     /// Sorted by path.
     roots: Vec<Root>,
 }
@@ -186,7 +185,7 @@ impl<'a> BaseRoots<'a> {
         Ok(Self {
             tree,
             paths,
-            remotes,
+            remote_urls: remotes,
             roots,
         })
     }
@@ -205,7 +204,7 @@ impl<'a> BaseRoots<'a> {
 
         let mut root = match self.roots.binary_search_by(|root| root.path.cmp(&path)) {
             Ok(index) => self.roots[index].clone(),
-            Err(_) => discovery::find_root_at(&self.tree, &self.paths, &self.remotes, &path)?,
+            Err(_) => discovery::find_root_at(&self.tree, &self.paths, &self.remote_urls, &path)?,
         };
         root.restrictor = restrictor.unwrap_or(root.restrictor);
         load_root_clusters(&self.tree, &root, builder)

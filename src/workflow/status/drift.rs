@@ -61,13 +61,17 @@ fn check_shared_location(
         .iter()
         .filter(|other| other.id.name == cluster.id.name && other.id != cluster.id);
     let conflicting = with_same_name.find(|other| {
-        let mut new_storages = incident.to.storages.iter().chain([&incident.to.binlogs]);
+        let mut new_storages = incident
+            .destination
+            .storages
+            .iter()
+            .chain([&incident.destination.binlog_storage]);
         new_storages.any(|name| other.backup.uses(name) && has_same_location(cluster, other, name))
     })?;
 
     let message = format!(
         "`{}` and `{}` write to the same folder of `{}` and can overwrite each other",
-        cluster.id, conflicting.id, incident.to.target
+        cluster.id, conflicting.id, incident.destination.target
     );
     let hint = format!(
         "narrow the `target` of the patch of incident `{}` so that it selects one cluster",

@@ -61,7 +61,7 @@ pub(super) fn drop_ended_by_failback(records: &mut Vec<IncidentRecord>) {
             .any(|id| failed_back.contains(id))
     };
     let was_ended_by_failback = |record: &IncidentRecord| {
-        record.state == IncidentGitState::TakenOut
+        record.state == IncidentGitState::Removed
             && record
                 .incident
                 .as_ref()
@@ -87,7 +87,7 @@ pub(super) fn warn_and_mark_harmful_reverts(
             continue;
         };
 
-        let keeps_earlier_stage = record.state != IncidentGitState::TakenOut;
+        let keeps_earlier_stage = record.state != IncidentGitState::Removed;
         let Some(harm) =
             verify::describe_revert_effects(&incident, &cluster.backup, keeps_earlier_stage)
         else {
@@ -117,7 +117,7 @@ pub(super) fn warn_and_mark_harmful_reverts(
 /// Returns whether an incident was removed without breaking its cluster.
 /// [`warn_and_mark_harmful_reverts`] has to run first.
 pub(super) fn was_removed_safely(record: &IncidentRecord, roots: &BuiltRoots) -> bool {
-    record.state == IncidentGitState::TakenOut
+    record.state == IncidentGitState::Removed
         && record.before_revert.is_none()
         && record
             .incident

@@ -12,8 +12,7 @@ use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::incidents::IncidentRecord;
 
 pub(super) struct FilterOutcome {
-    // RENAME: hidden_incident_count
-    pub(super) hidden_incidents: usize,
+    pub(super) hidden_incident_count: usize,
     /// Set if a requested cluster was not found, but could be in a root that does not build.
     pub(super) failure: Option<Failure>,
 }
@@ -72,7 +71,7 @@ pub(super) fn retain_requested(
     }
 
     Ok(FilterOutcome {
-        hidden_incidents: total - incident_ids(records).len(),
+        hidden_incident_count: total - incident_ids(records).len(),
         failure,
     })
 }

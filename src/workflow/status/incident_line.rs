@@ -29,8 +29,7 @@ pub(super) struct StatusSources<'a> {
     pub(super) base: Base,
     pub(super) multi_cluster_ids: BTreeSet<String>,
     /// All incidents of the base, including those that the request filters out.
-    // RENAME: merged_incidents
-    pub(super) merged: IncidentsByCluster,
+    pub(super) merged_incidents: IncidentsByCluster,
     pub(super) roots: BuiltRoots,
     pub(super) pull_requests: PullRequests,
     pub(super) live: LiveClusters,
@@ -66,26 +65,28 @@ impl StatusSources<'_> {
             cluster,
             action: incident.map(|incident| incident.action),
             git_state: record.state,
-            state_description: redact::url_credentials(&record.message),
+            state_description: redact::redact_url_credentials(&record.message),
             stage: incident.map(|incident| incident.stage),
             // The number of stages: `protect`, and for some incidents `resume`.
-            stages: if incident.is_some_and(has_resume_stage) {
+            stage_count: if incident.is_some_and(has_resume_stage) {
                 2
             } else {
                 1
             },
-            cause: redact::url_credentials(&incident.map(describe_cause).unwrap_or_default()),
+            cause: redact::redact_url_credentials(
+                &incident.map(describe_cause).unwrap_or_default(),
+            ),
             opened_at: incident.map(|incident| incident.opened_at.clone()),
             age_seconds: opened_at
                 .map(|opened_at| self.now.duration_since(opened_at).as_secs().max(0)),
-            from: incident
-                .map(|incident| incident.from.storages.clone())
+            failed_storages: incident
+                .map(|incident| incident.affected.storages.clone())
                 .unwrap_or_default(),
             endpoint: incident
-                .map(|incident| incident.from.endpoint.clone())
+                .map(|incident| incident.affected.endpoint.clone())
                 .unwrap_or_default(),
-            to: incident
-                .map(|incident| incident.to.target.clone())
+            target: incident
+                .map(|incident| incident.destination.target.clone())
                 .unwrap_or_default(),
             proposed: record
                 .proposed
@@ -133,7 +134,7 @@ impl StatusSources<'_> {
 
         if !line.old_backups.is_empty() {
             let cluster = self.roots.cluster_display_name(incident);
-            line.old_backups_shown_by = Some(commands.list_backups(&cluster).to_string());
+            line.list_old_backups_command = Some(commands.list_backups(&cluster).to_string());
         }
 
         Ok(Some(line))
@@ -147,7 +148,7 @@ impl StatusSources<'_> {
             branch: branch.name.clone(),
             is_abandoned: branch.is_abandoned(),
             commit: branch.tip.id.clone(),
-            at: self.repository.commit_time(&branch.tip)?.to_string(),
+            committed_at: self.repository.commit_time(&branch.tip)?.to_string(),
             compare_url: if pull_request.is_none() {
                 self.pull_requests.compare_url(&branch.name)
             } else {
@@ -179,10 +180,10 @@ impl StatusSources<'_> {
             failed_storages: if original_storage_works {
                 &[]
             } else {
-                &incident.from.storages
+                &incident.affected.storages
             },
-            bucket: self.request.bucket_rules,
-            replaced: record
+            bucket_rules: self.request.bucket_rules,
+            replaced_schedules: record
                 .merged_at
                 .map(|time| self.replaced_schedules(incident, &spec, time))
                 .unwrap_or_default(),
@@ -240,7 +241,7 @@ impl StatusSources<'_> {
     /// Returns the name that the cluster's previous incident gave to a schedule.
     fn earlier_rename(&self, incident: &Incident, schedule: &str) -> Option<&str> {
         let previous = self
-            .merged
+            .merged_incidents
             .get(&incident.cluster.group_key())?
             .iter()
             .filter(|other| {

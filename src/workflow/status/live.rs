@@ -123,12 +123,12 @@ impl LiveClusters {
         let live_spec = live.and_then(|live| live.backup().ok());
 
         let mut backups: Vec<&BackupObject> = observation.backups.iter().flatten().collect();
-        backups.sort_by_key(|backup| Reverse((backup.meta.created, &backup.meta.name)));
+        backups.sort_by_key(|backup| Reverse((backup.meta.created_at, &backup.meta.name)));
 
         // Old backups are those left on a storage that the live cluster has moved away from.
         let is_unused = |storage: &str| live_spec.as_ref().is_some_and(|spec| !spec.uses(storage));
         let old_backups = backups.iter().filter(|backup| {
-            incident.from.storages.contains(&backup.storage) && is_unused(&backup.storage)
+            incident.affected.storages.contains(&backup.storage) && is_unused(&backup.storage)
         });
 
         // The live cluster can have the change before Git does, for example after `kubectl patch`.
@@ -143,7 +143,7 @@ impl LiveClusters {
 
         Some(LiveLine {
             old_backups: old_backups.map(|backup| backup.meta.name.clone()).collect(),
-            old_backups_shown_by: None,
+            list_old_backups_command: None,
             state: live.map(|live| {
                 if live.state.is_empty() {
                     "unknown".to_owned()
@@ -219,8 +219,8 @@ fn find_confirming_backup(
         incident: &incident.id,
         cluster: &incident.cluster.name,
         storages: &storages,
-        since: bounds.since,
-        change_digest: &bounds.change,
+        merged_at: bounds.merged_at,
+        change_digest: &bounds.change_digest,
         spec: &cluster.backup,
     };
 
@@ -235,6 +235,6 @@ fn backup_line(backup: &BackupObject) -> LiveBackup {
         name: backup.meta.name.clone(),
         storage: backup.storage.clone(),
         state: backup.state.to_string(),
-        created: backup.meta.created,
+        created: backup.meta.created_at,
     }
 }

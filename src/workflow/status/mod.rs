@@ -76,7 +76,7 @@ pub(crate) fn read_status(
         mut records,
         mut findings,
         multi_cluster_ids,
-        merged,
+        merged_incidents: merged,
     } = list_incidents(&repository, &base, request.incident.as_deref(), now)?;
     let filtered = filter::retain_requested(&mut records, &repository, &base, request)?;
     let git_failure = unreadable_file_error(&records, request).or(filtered.failure);
@@ -125,7 +125,7 @@ pub(crate) fn read_status(
         repository,
         base,
         multi_cluster_ids,
-        merged,
+        merged_incidents: merged,
         roots,
         pull_requests,
         live,
@@ -138,10 +138,10 @@ pub(crate) fn read_status(
     let report = StatusReport {
         base: sources.base.name,
         commit: sources.base.commit.id,
-        live: sources.live.servers,
-        at: now.to_string(),
+        live_source: sources.live.servers,
+        read_at: now.to_string(),
         incidents,
-        left_out: filtered.hidden_incidents,
+        hidden_incident_count: filtered.hidden_incident_count,
         findings: findings.iter().map(FindingLine::new).collect(),
     };
 

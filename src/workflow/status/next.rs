@@ -115,8 +115,8 @@ fn rollout(record: &IncidentRecord, confirmed_backup: Option<&str>) -> Option<Ro
         IncidentGitState::EffectUnknown => Rollout::Unbuildable,
         IncidentGitState::Superseded => Rollout::Superseded,
         // At this point, `before_revert` is set only if the removal broke the backups.
-        IncidentGitState::TakenOut if record.before_revert.is_some() => Rollout::Reverted,
-        IncidentGitState::TakenOut | IncidentGitState::ClusterGone => Rollout::Removed,
+        IncidentGitState::Removed if record.before_revert.is_some() => Rollout::Reverted,
+        IncidentGitState::Removed | IncidentGitState::ClusterGone => Rollout::Removed,
         IncidentGitState::Unreadable => return None,
     })
 }

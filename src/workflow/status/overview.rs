@@ -36,7 +36,7 @@ pub(crate) fn read_overview(mut request: StatusRequest, now: Timestamp) -> Overv
     try_read_overview(&request, now).unwrap_or_else(|error| {
         OverviewOutcome::Summary(Overview {
             are_incidents_known: false,
-            clusters: 0,
+            cluster_count: 0,
             storages: Vec::new(),
             unmanaged: Vec::new(),
             expiring_keys: Vec::new(),
@@ -81,7 +81,7 @@ fn try_read_overview(request: &StatusRequest, now: Timestamp) -> anyhow::Result<
         .filter(|finding| URGENT_FINDINGS.iter().any(|id| finding.id == *id));
     Ok(OverviewOutcome::Summary(Overview {
         are_incidents_known: true,
-        clusters: clusters.len(),
+        cluster_count: clusters.len(),
         storages: storages_in_use(&clusters.iter().collect::<Vec<_>>()),
         unmanaged,
         expiring_keys: urgent.map(|finding| finding.message.clone()).collect(),
@@ -108,7 +108,7 @@ fn suggest_diagnosis(clusters: &[Cluster], request: &StatusRequest) -> Vec<Hint>
             .repository
             .apply_to(diagnose.clone().flag("--cluster", name));
 
-        hints.push(Hint::from(command).redacted(redact::url_credentials));
+        hints.push(Hint::from(command).redacted(redact::redact_url_credentials));
     }
 
     hints.push(diagnose.operand(placeholder("FILE")).into());
@@ -132,7 +132,7 @@ fn read_clusters(request: &StatusRequest) -> anyhow::Result<BaseClusters> {
     let unmanaged = inventory
         .unmanaged
         .iter()
-        .map(|cluster| redact::url_credentials(&cluster.to_string()))
+        .map(|cluster| redact::redact_url_credentials(&cluster.to_string()))
         .collect();
     let problems = inventory
         .discovery

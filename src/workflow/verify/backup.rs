@@ -145,7 +145,7 @@ impl<'a> BackupTracker<'a> {
         }
 
         reader.watch(&reader.object_id(PXC_GROUP, BACKUP_KIND, name), object);
-        Some(FollowedBackup::Earlier(Box::new(backup), pods))
+        Some(FollowedBackup::EarlierTestRunning(Box::new(backup), pods))
     }
 
     fn create(&self, reader: &mut PollReader<'_>, name: &str) -> FollowedBackup {
@@ -225,7 +225,7 @@ impl<'a> BackupTracker<'a> {
         // again, so the cause of an older pod's failure may be fixed by now.
         let newest = pods
             .iter()
-            .max_by_key(|pod| (pod.meta.created, &pod.meta.name));
+            .max_by_key(|pod| (pod.meta.created_at, &pod.meta.name));
         let failure = newest.and_then(|pod| reader.read_pod_failure(pod, BACKUP_CONTAINER));
         let count_in_phase = |phase: &str| {
             let count = pods.iter().filter(|pod| pod.phase == phase).count();
@@ -234,8 +234,8 @@ impl<'a> BackupTracker<'a> {
 
         BackupPods {
             failing: failure.into_iter().collect(),
-            failed: count_in_phase("Failed"),
-            running: count_in_phase("Running"),
+            failed_count: count_in_phase("Failed"),
+            running_count: count_in_phase("Running"),
             backoff_limit: job
                 .found()
                 .and_then(|job| JobState::from_value(job).backoff_limit),
@@ -248,7 +248,7 @@ impl<'a> BackupTracker<'a> {
 pub(super) fn progress_message(followed: &FollowedBackup) -> Option<String> {
     match followed {
         FollowedBackup::Found(backup, _) if backup.state.is_finished() => None,
-        FollowedBackup::Found(backup, pods) | FollowedBackup::Earlier(backup, pods) => {
+        FollowedBackup::Found(backup, pods) | FollowedBackup::EarlierTestRunning(backup, pods) => {
             Some(format!(
                 "backup `{}` {}",
                 backup.meta.name,
@@ -265,6 +265,6 @@ pub(super) fn report_line(backup: &BackupObject) -> BackupLine {
         storage: backup.storage.clone(),
         state: backup.state.to_string(),
         destination: backup.destination.clone(),
-        completed: backup.completed.map(|time| time.to_string()),
+        completed: backup.completed_at.map(|time| time.to_string()),
     }
 }

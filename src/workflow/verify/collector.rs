@@ -44,7 +44,10 @@ pub(super) fn read_newest_pod(
     };
 
     // The pods are sorted newest first.
-    let Some(pod) = pods.iter().find(|pod| pod.meta.deleted.is_none()) else {
+    let Some(pod) = pods
+        .iter()
+        .find(|pod| pod.meta.deletion_requested_at.is_none())
+    else {
         return CollectorPod::None;
     };
 
@@ -102,7 +105,7 @@ fn has_reached_storage(
     desired: &DesiredCluster,
     pod: &PodState,
 ) -> Result<bool, RequestError> {
-    if desired.rules.has(Quirk::CollectorSkipsStorageCheck) {
+    if desired.rules.has_quirk(Quirk::CollectorSkipsStorageCheck) {
         let message = "up to crVersion 1.13, it does not say whether its storage answers";
         return Err(RequestError::new(ErrorReason::NotModelled, message));
     }

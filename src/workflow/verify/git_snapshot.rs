@@ -113,8 +113,8 @@ impl<'a> GitSnapshot<'a> {
             stage: self.proposal.stage,
             desired: &self.desired,
             storages,
-            merged_at: self.proposal.bounds.since,
-            digest: &self.proposal.bounds.change,
+            merged_at: self.proposal.bounds.merged_at,
+            digest: &self.proposal.bounds.change_digest,
         }
     }
 

@@ -19,7 +19,7 @@ pub(super) fn read_lock(
     let allows_parallel = live_cluster
         .backup()
         .is_ok_and(|spec| spec.allows_parallel());
-    if allows_parallel || !desired.rules.has(Quirk::TakesLease) {
+    if allows_parallel || !desired.rules.has_quirk(Quirk::TakesLease) {
         return BackupLock::NotUsed;
     }
 
@@ -41,8 +41,7 @@ fn lease_id(reader: &PollReader<'_>, desired: &DesiredCluster) -> ObjectId {
 
 /// Checks whether a new backup can start. `backups` has to be listed after `lock` was read.
 /// `own_backup` is the Backup that this run waits for, which may hold the lock.
-// RENAME: read_holder_and_check_lock
-pub(super) fn check_lock(
+pub(super) fn read_holder_and_check_lock(
     reader: &mut PollReader<'_>,
     change: &ExpectedChange<'_>,
     lock: &BackupLock,

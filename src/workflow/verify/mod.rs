@@ -187,9 +187,9 @@ fn build_report(
         backup: result.backup.clone(),
         base: proposal.base.name.clone(),
         commit: proposal.base.commit.id.clone(),
-        live: api_server,
-        change: Some(proposal.bounds.change.clone()),
-        at: now.strftime("%Y-%m-%dT%H:%M:%SZ").to_string(),
+        live_source: api_server,
+        change_digest: Some(proposal.bounds.change_digest.clone()),
+        read_at: now.strftime("%Y-%m-%dT%H:%M:%SZ").to_string(),
         opened_at: incident.opened_at.clone(),
         next: next::suggest_next(request, git, result),
     };

@@ -33,7 +33,7 @@ pub(super) fn suggest_next(
         rerun_command(request, git, choose_rerun(request, result)?)
     };
 
-    Some(Hint::from(command).redacted(redact::url_credentials))
+    Some(Hint::from(command).redacted(redact::redact_url_credentials))
 }
 
 fn outcome_of(result: &PollResult, name: CheckName) -> Option<Outcome> {

@@ -235,7 +235,7 @@ impl Poll<'_> {
             &secrets,
             proving_backup.map(|backup| backup.meta.name.as_str()),
         ));
-        checks.extend(lock::check_lock(
+        checks.extend(lock::read_holder_and_check_lock(
             reader,
             &change,
             &backup_lock,
@@ -281,7 +281,7 @@ impl Poll<'_> {
         reader.watch_cached(&id);
         history.collector_created_at = reading
             .found()
-            .and_then(|deployment| Meta::from_object(deployment).created);
+            .and_then(|deployment| Meta::from_object(deployment).created_at);
 
         let actual = match (&reading, expected) {
             (ReadResult::Found(deployment), ExpectedCollector::UploadsTo(_)) => {
@@ -365,7 +365,7 @@ impl Poll<'_> {
                 "Git has no storage `{}`, so the location of the backup is not known",
                 backup.storage
             );
-            verdict.add(Check::failed(CheckName::Place, message));
+            verdict.add(Check::failed(CheckName::Location, message));
             return;
         };
 

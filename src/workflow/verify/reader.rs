@@ -89,7 +89,7 @@ impl<'a> PollReader<'a> {
             .map(PodState::from_value)
             .collect();
 
-        pods.sort_by_key(|pod| Reverse(pod.meta.created));
+        pods.sort_by_key(|pod| Reverse(pod.meta.created_at));
         Ok(pods)
     }
 

@@ -140,5 +140,5 @@ pub(super) fn progress_message(result: &PollResult) -> Option<String> {
         None => format!("asking again: {}", result.transient_error.as_ref()?.message),
     };
 
-    Some(redact::url_credentials(&message))
+    Some(redact::redact_url_credentials(&message))
 }

@@ -32,7 +32,7 @@ fn diagnose_log(bytes: &[u8]) -> Diagnosis {
 
 /// Diagnoses a log, given the endpoints of the cluster's storages.
 fn diagnose_with_endpoints(bytes: &[u8], endpoints: &[&str]) -> Diagnosis {
-    let mut scanner = Scanner::new("log").pasted();
+    let mut scanner = Scanner::new("log").with_paste_cleanup();
     scanner.feed(bytes);
     let endpoints = endpoints
         .iter()
@@ -61,7 +61,7 @@ fn confusion_matrix(part: &str) -> ConfusionMatrix {
 
         for excerpt in sorted_entries(&cause_folder) {
             let actual = diagnose_log(&std::fs::read(&excerpt).unwrap())
-                .leading
+                .leading_suspect
                 .cause;
             let excerpt_name = excerpt.file_stem().unwrap().to_str().unwrap().to_owned();
             matrix
@@ -162,21 +162,21 @@ fn errors_about_a_host_that_is_not_a_storage_become_notes() {
         .flat_map(|cause| sorted_entries(&cause));
     for excerpt in excerpts {
         let bytes = std::fs::read(&excerpt).unwrap();
-        let baseline = diagnose_log(&bytes).leading;
+        let baseline = diagnose_log(&bytes).leading_suspect;
         let Some(endpoint) = baseline.endpoint.clone() else {
             continue;
         };
 
         // If the failing host is one of the storages, the main (`leading`) cause stays the same.
         assert_eq!(
-            diagnose_with_endpoints(&bytes, &[&endpoint, "minio.b.example:9000"]).leading,
+            diagnose_with_endpoints(&bytes, &[&endpoint, "minio.b.example:9000"]).leading_suspect,
             baseline,
             "{}",
             excerpt.display()
         );
 
         let elsewhere = diagnose_with_endpoints(&bytes, &["minio.b.example:9000"]);
-        let blames_a_host = elsewhere.leading.endpoint.is_some();
+        let blames_a_host = elsewhere.leading_suspect.endpoint.is_some();
         assert!(
             !blames_a_host && !elsewhere.notes.is_empty(),
             "{}: {elsewhere:?}",
@@ -301,9 +301,9 @@ fn a_pasted_log_names_the_same_cause_or_none() {
             continue;
         }
 
-        let clean = diagnose_log(log.as_bytes()).leading.cause;
+        let clean = diagnose_log(log.as_bytes()).leading_suspect.cause;
         for (form, text) in pasted_variants(&log) {
-            let actual = diagnose_log(text.as_bytes()).leading.cause;
+            let actual = diagnose_log(text.as_bytes()).leading_suspect.cause;
             total += 1;
             match actual {
                 _ if actual == clean => same += 1,

@@ -149,7 +149,7 @@ fn resolves_revisions_and_refuses_missing_ones() {
             (base.commit.id.as_str(), base.name.as_str()),
             (first.as_str(), rev)
         );
-        assert_eq!(base.commit.short(), &first[..7]);
+        assert_eq!(base.commit.short_id(), &first[..7]);
         assert_eq!(base.commit.summary.as_str(), "first");
     }
 
@@ -285,7 +285,7 @@ fn remote_urls_are_returned_without_credentials() {
     let repo = sample_repo();
     let base = repo.open().base(None).unwrap();
     assert_eq!(
-        repo.open().base_branch(&base).unwrap().addresses,
+        repo.open().base_branch(&base).unwrap().remote_urls,
         Vec::<String>::new()
     );
 
@@ -296,7 +296,7 @@ fn remote_urls_are_returned_without_credentials() {
         "https://me:geheim@git.example.org/dba/fleet.git",
     ]);
     assert_eq!(
-        repo.open().base_branch(&base).unwrap().addresses,
+        repo.open().base_branch(&base).unwrap().remote_urls,
         ["https://git.example.org/dba/fleet.git"]
     );
 }

@@ -347,7 +347,7 @@ fn a_version_is_absent_only_if_the_group_list_confirms_it() {
             ]);
             let result = api.read(&id, ReadDetail::Whole);
             assert!(
-                matches!(&result, ReadResult::Unread(error) if error.reason != ErrorReason::NotAsked),
+                matches!(&result, ReadResult::Unread(error) if error.reason != ErrorReason::NotRequested),
                 "{name}: {result:?}"
             );
         }

@@ -261,7 +261,7 @@ fn secrets_are_never_listed() {
     ]);
 
     let refusal = RequestError::new(
-        ErrorReason::NotAsked,
+        ErrorReason::NotRequested,
         "Secrets are never listed: each is asked for by its name",
     );
     assert_eq!(result, [Err(refusal.clone()), Err(refusal)]);

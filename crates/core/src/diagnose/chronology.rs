@@ -14,7 +14,7 @@ use super::log_time::LogTime;
 use super::meaning::interpret;
 use super::outcome::ends_in_success;
 use super::probe::is_probe;
-use super::signature::Says;
+use super::signature::LineMeaning;
 
 /// How much later an error must be to supersede another. Retries of one backup can log both within
 /// this time.
@@ -27,8 +27,7 @@ pub(super) struct LinePosition {
     /// The line's timestamp, if it has one.
     pub(super) at: Option<LogTime>,
     /// The pod that wrote the line, if the log combines several pods.
-    // RENAME: writer_pod
-    pub(super) writer: Option<String>,
+    pub(super) writer_pod: Option<String>,
 }
 
 impl Log {
@@ -38,7 +37,7 @@ impl Log {
     /// `uploads` holds the first and last upload line for binlogs, then for backup chunks.
     pub(super) fn order_by_time(&mut self, uploads: [Option<(LinePosition, LinePosition)>; 2]) {
         let is_newest_first = self.is_newest_first(&uploads);
-        let line_count = self.lines;
+        let line_count = self.line_count;
         let reverse = |number: u64| line_count + 1 - number;
 
         let [last_binlog, last_chunk] = uploads.map(|upload| {
@@ -57,11 +56,14 @@ impl Log {
         // Positions start at 1, so 0 means that nothing was uploaded.
         self.last_binlog_line = last_binlog.map_or(0, |line| line.number);
         self.last_chunk_line = last_chunk.as_ref().map_or(0, |line| line.number);
-        self.uploader = last_chunk.and_then(|line| line.writer);
+        self.uploader_pod = last_chunk.and_then(|line| line.writer_pod);
 
         if is_newest_first {
             for sighting in &mut self.sightings {
-                (sighting.first, sighting.last) = (reverse(sighting.last), reverse(sighting.first));
+                (sighting.first_position, sighting.last_position) = (
+                    reverse(sighting.last_position),
+                    reverse(sighting.first_position),
+                );
                 std::mem::swap(&mut sighting.first_time, &mut sighting.last_time);
             }
         }
@@ -72,8 +74,8 @@ impl Log {
         let mut lines = Vec::new();
         for sighting in &self.sightings {
             lines.extend([
-                (sighting.first, sighting.first_time),
-                (sighting.last, sighting.last_time),
+                (sighting.first_position, sighting.first_time),
+                (sighting.last_position, sighting.last_time),
             ]);
         }
 
@@ -181,10 +183,12 @@ fn last_success<'a>(logs: &[DatedLog<'a>]) -> Option<(&'a Log, LogTime)> {
         let succeeded = log
             .sightings
             .iter()
-            .filter(|sighting| sighting.signature.says == Says::Succeeded);
+            .filter(|sighting| sighting.signature.meaning == LineMeaning::Succeeded);
         Some((
             log,
-            succeeded.max_by_key(|sighting| sighting.last)?.last_time?,
+            succeeded
+                .max_by_key(|sighting| sighting.last_position)?
+                .last_time?,
         ))
     });
 
@@ -196,15 +200,15 @@ fn last_success<'a>(logs: &[DatedLog<'a>]) -> Option<(&'a Log, LogTime)> {
 fn ends_before(log: &Log, time: LogTime) -> bool {
     let is_command = |sighting: &&Sighting| {
         matches!(
-            sighting.signature.says,
-            Says::ManualCommand | Says::ScriptCommand
+            sighting.signature.meaning,
+            LineMeaning::ManualCommand | LineMeaning::ScriptCommand
         )
     };
     let last = log
         .sightings
         .iter()
         .filter(|sighting| !is_command(sighting))
-        .max_by_key(|sighting| sighting.last);
+        .max_by_key(|sighting| sighting.last_position);
 
     is_user_supplied(log)
         && last

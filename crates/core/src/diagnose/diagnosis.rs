@@ -26,14 +26,11 @@ use super::suspect::Suspect;
 #[derive(Debug, Clone, PartialEq)]
 pub struct Diagnosis {
     /// The most likely cause.
-    // RENAME: leading_suspect
-    pub leading: Suspect,
+    pub leading_suspect: Suspect,
     /// Other possible causes, most likely first.
-    // RENAME: other_suspects
-    pub others: Vec<Suspect>,
+    pub other_suspects: Vec<Suspect>,
     /// Earlier problems that the evidence shows to be resolved.
-    // RENAME: resolved_suspects
-    pub resolved: Vec<Suspect>,
+    pub resolved_suspects: Vec<Suspect>,
     /// A disagreement between the logs and the probe.
     pub contradiction: Option<Contradiction>,
     /// The result of each probe.
@@ -43,8 +40,7 @@ pub struct Diagnosis {
     /// Context from the Kubernetes objects, if they were read.
     pub context: Option<FailureContext>,
     /// Failures at other locations, highest confidence first.
-    // RENAME: other_failures
-    pub elsewhere: Vec<OtherFailure>,
+    pub other_failures: Vec<OtherFailure>,
 }
 
 /// A failure at a location other than the one being diagnosed.
@@ -113,7 +109,7 @@ fn diagnose_cluster(evidence: &Evidence, observed: &Observed) -> Diagnosis {
         });
         other_failures.push(OtherFailure {
             storages: storages_at(observed, &other),
-            suspect: judge_logs(&logs, &hosts).leading,
+            suspect: judge_logs(&logs, &hosts).leading_suspect,
         });
     }
 
@@ -128,7 +124,7 @@ fn diagnose_cluster(evidence: &Evidence, observed: &Observed) -> Diagnosis {
     logs.retain(|dated| !is_probe_of_other_storage(dated.log, failed_storage));
 
     // The context uses the cause as the logs show it, before `build_diagnosis` weakens it.
-    let leading = judge_logs(&logs, &hosts).leading;
+    let leading = judge_logs(&logs, &hosts).leading_suspect;
     let context = FailureContext::new(observed, &location, storages, &leading);
     build_diagnosis(evidence, &logs, Some(context), other_failures)
 }
@@ -143,9 +139,9 @@ fn build_diagnosis(
 ) -> Diagnosis {
     let hosts = StorageHosts::new(&evidence.endpoints, evidence.observed.as_ref());
     let Judgement {
-        mut leading,
-        others,
-        resolved,
+        leading_suspect: mut leading,
+        other_suspects: others,
+        resolved_suspects: resolved,
         mut notes,
     } = judge_logs(logs, &hosts);
     notes.extend(probe_notes(&evidence.logs));
@@ -163,14 +159,14 @@ fn build_diagnosis(
 
     let probes = summarize_probes(&evidence.logs);
     Diagnosis {
-        leading,
-        others,
-        resolved,
+        leading_suspect: leading,
+        other_suspects: others,
+        resolved_suspects: resolved,
         contradiction,
         probes,
         notes,
         context,
-        elsewhere,
+        other_failures: elsewhere,
     }
 }
 
@@ -240,7 +236,12 @@ fn storages_at(observed: &Observed, location: &str) -> Vec<String> {
     }
 
     let history = LocationHistory::new(observed, location);
-    let is_failing = |name: &str| history.failing.iter().any(|backup| backup.storage == name);
+    let is_failing = |name: &str| {
+        history
+            .failing_backups
+            .iter()
+            .any(|backup| backup.storage == name)
+    };
     let is_scheduled = |name: &str| {
         observed
             .backup_spec
@@ -290,7 +291,7 @@ pub(super) fn failing_locations(observed: &Observed) -> Vec<String> {
             .iter()
             .filter(|schedule| observed.storage_location(&schedule.storage) == location);
         schedules
-            .filter_map(|schedule| schedule.missed.as_ref()?.last_without)
+            .filter_map(|schedule| schedule.missed_runs.as_ref()?.last_skipped_at)
             .max()
     };
 
@@ -298,9 +299,9 @@ pub(super) fn failing_locations(observed: &Observed) -> Vec<String> {
     for location in all_locations(observed) {
         let history = LocationHistory::new(observed, &location);
         let last_failed_backup = history
-            .failing
+            .failing_backups
             .last()
-            .and_then(|backup| backup.meta.created);
+            .and_then(|backup| backup.meta.created_at);
         let mut last_failure = last_failed_backup.max(last_missed_run(&location));
         if is_collector_down && collector_location.as_ref() == Some(&location) {
             // The collector is failing right now.
@@ -308,7 +309,7 @@ pub(super) fn failing_locations(observed: &Observed) -> Vec<String> {
         }
 
         if let Some(time) = last_failure {
-            failing.push((time, history.failing.len(), location));
+            failing.push((time, history.failing_backups.len(), location));
         }
     }
 

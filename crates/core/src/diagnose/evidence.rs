@@ -11,7 +11,7 @@ use super::line_subject::LineSubject;
 use super::log_metadata::pod_prefix;
 use super::log_time::LogTime;
 use super::observed::Observed;
-use super::signature::{Says, Signature};
+use super::signature::{LineMeaning, Signature};
 
 /// All input of one diagnosis.
 #[derive(Debug, Clone, Default)]
@@ -134,11 +134,9 @@ pub struct Log {
     /// The source of the log and the objects that it belongs to.
     pub context: LogContext,
     /// The number of lines.
-    // RENAME: line_count
-    pub lines: u64,
+    pub line_count: u64,
     /// The size in bytes.
-    // RENAME: byte_count
-    pub bytes: u64,
+    pub byte_count: u64,
     /// Whether a line was too long to read in full.
     pub(super) has_long_line: bool,
     /// The matching lines, grouped by signature, in order of first occurrence.
@@ -148,14 +146,11 @@ pub struct Log {
     /// The last line that reports an uploaded binlog, or 0 if there is none.
     pub last_binlog_line: u64,
     /// The pod that uploaded the last chunk, if the log combines several pods.
-    // RENAME: uploader_pod
-    pub(super) uploader: Option<String>,
+    pub(super) uploader_pod: Option<String>,
     /// A probe's summary of its steps. Empty for other logs.
-    // RENAME: probe_summary
-    pub summary: String,
+    pub probe_summary: String,
     /// A message for each test object that a probe may have left in the bucket.
-    // RENAME: leftover_warnings
-    pub leftovers: Vec<String>,
+    pub leftover_warnings: Vec<String>,
 }
 
 /// A group of log lines that match the same signature, mention the same host and come from the same
@@ -169,23 +164,19 @@ pub struct Sighting {
     /// Whether the binlog collector wrote the lines.
     pub(super) is_from_collector: bool,
     /// The pod that wrote the lines, if the log combines several pods.
-    // RENAME: writer_pod
-    pub(super) writer: Option<String>,
+    pub(super) writer_pod: Option<String>,
     /// How many lines match.
     pub count: u64,
     /// The position of the earliest line in chronological order, starting at 1.
-    // RENAME: first_position
-    pub first: u64,
+    pub first_position: u64,
     /// The position of the latest line.
-    // RENAME: last_position
-    pub last: u64,
+    pub last_position: u64,
     /// The timestamp of the earliest line, if it has one.
     pub(super) first_time: Option<LogTime>,
     /// The timestamp of the latest line, if it has one.
     pub(super) last_time: Option<LogTime>,
     /// The first few distinct lines, with secrets masked.
-    // RENAME: sample_lines
-    pub lines: Vec<MatchedLine>,
+    pub sample_lines: Vec<MatchedLine>,
 }
 
 /// A log line that matches a signature.
@@ -211,11 +202,10 @@ const COLLECTOR_PHRASES: [&str; 4] = [
 
 impl Log {
     /// Returns whether any line has the `wanted` meaning.
-    // RENAME: has_line_meaning
-    pub(super) fn says(&self, wanted: Says) -> bool {
+    pub(super) fn has_line_meaning(&self, wanted: LineMeaning) -> bool {
         self.sightings
             .iter()
-            .any(|sighting| sighting.signature.says == wanted)
+            .any(|sighting| sighting.signature.meaning == wanted)
     }
 
     /// Records that line `number` matches `signature`. `text` must already be masked.
@@ -244,7 +234,7 @@ impl Log {
             let group = (
                 &sighting.subject,
                 sighting.is_from_collector,
-                &sighting.writer,
+                &sighting.writer_pod,
             );
             has_signature(&sighting) && group == (&subject, is_from_collector, &writer)
         };
@@ -258,13 +248,13 @@ impl Log {
                     signature,
                     subject,
                     is_from_collector,
-                    writer,
+                    writer_pod: writer,
                     count: 0,
-                    first: number,
-                    last: number,
+                    first_position: number,
+                    last_position: number,
                     first_time: time,
                     last_time: time,
-                    lines: Vec::new(),
+                    sample_lines: Vec::new(),
                 });
 
                 self.sightings.len() - 1
@@ -272,16 +262,16 @@ impl Log {
 
         let sighting = &mut self.sightings[index];
         sighting.count += 1;
-        sighting.last = number;
+        sighting.last_position = number;
         sighting.last_time = time;
-        let is_new_sample = sighting.lines.len() < MAX_SAMPLE_LINES
+        let is_new_sample = sighting.sample_lines.len() < MAX_SAMPLE_LINES
             && !sighting
-                .lines
+                .sample_lines
                 .iter()
                 .any(|line| differ_only_in_digits(&line.text, text));
 
         if is_new_sample {
-            sighting.lines.push(MatchedLine {
+            sighting.sample_lines.push(MatchedLine {
                 number,
                 text: text.to_owned(),
             });

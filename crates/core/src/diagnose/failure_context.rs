@@ -28,11 +28,9 @@ pub struct FailureContext {
     /// The endpoint that the storages share, if known.
     pub endpoint: Option<String>,
     /// The period in which backups have been failing.
-    // RENAME: failure_period
-    pub since: Option<FailurePeriod>,
+    pub failure_period: Option<FailurePeriod>,
     /// The last successful backup at the location.
-    // RENAME: last_good_backup
-    pub last_good: Option<LastGoodBackup>,
+    pub last_good_backup: Option<LastGoodBackup>,
     /// The Backups that are being deleted along with their data.
     pub pending_deletions: Vec<PendingDeletion>,
     /// Other obstacles to backups, and gaps in the evidence.
@@ -49,20 +47,16 @@ pub struct FailureContext {
 pub struct FailurePeriod {
     /// The first failure after the last success.
     #[serde(rename = "at")]
-    // RENAME: started_at
-    pub at: Timestamp,
+    pub started_at: Timestamp,
     /// How many Backups failed.
     #[serde(rename = "failed")]
-    // RENAME: failed_count
-    pub failed: usize,
+    pub failed_count: usize,
     /// How many Backups are stuck.
     #[serde(rename = "unfinished")]
-    // RENAME: stuck_count
-    pub unfinished: usize,
+    pub stuck_count: usize,
     /// How many scheduled runs created no Backup.
     #[serde(rename = "missed")]
-    // RENAME: missed_count
-    pub missed: u32,
+    pub missed_count: u32,
 }
 
 /// The last successful backup at a location.
@@ -73,8 +67,7 @@ pub struct LastGoodBackup {
     pub name: String,
     /// When the backup completed.
     #[serde(rename = "at")]
-    // RENAME: completed_at
-    pub at: Timestamp,
+    pub completed_at: Timestamp,
     /// The schedule that created it, or null for a manual backup.
     pub schedule: Option<String>,
 }
@@ -94,8 +87,7 @@ pub struct PendingDeletion {
     pub finalizer: String,
     /// The index of that finalizer in `metadata.finalizers`.
     #[serde(skip)]
-    // RENAME: finalizer_index
-    pub index: usize,
+    pub finalizer_index: usize,
 }
 
 impl FailureContext {
@@ -120,12 +112,12 @@ impl FailureContext {
             cluster: observed.qualified_name(),
             namespace: observed.namespace.clone(),
             endpoint: has_endpoint.then(|| history.location.clone()),
-            last_good: last_good(observed, location),
+            last_good_backup: last_good(observed, location),
             pending_deletions: pending_deletions(observed, location, is_failing),
             findings: find_obstacles(observed, &history, leading),
             ruled_out: ruled_out_components(observed, location, leading, since.as_ref()),
             failed_reads: observed.failed_reads.clone(),
-            since,
+            failure_period: since,
             storages,
         }
     }
@@ -138,42 +130,42 @@ fn failure_period(observed: &Observed, history: &LocationHistory<'_>) -> Option<
         .iter()
         .filter(|schedule| observed.storage_location(&schedule.storage) == history.location);
     let missed: Vec<_> = schedules
-        .filter_map(|schedule| schedule.missed.as_ref())
+        .filter_map(|schedule| schedule.missed_runs.as_ref())
         .collect();
     let failure_times = history
-        .failing
+        .failing_backups
         .iter()
-        .filter_map(|backup| backup.meta.created);
+        .filter_map(|backup| backup.meta.created_at);
     let failed = history
-        .failing
+        .failing_backups
         .iter()
         .filter(|backup| backup.state == BackupState::Failed)
         .count();
 
     Some(FailurePeriod {
-        at: failure_times
-            .chain(missed.iter().filter_map(|runs| runs.first_without))
+        started_at: failure_times
+            .chain(missed.iter().filter_map(|runs| runs.first_skipped_at))
             .min()?,
-        failed,
-        unfinished: history.failing.len() - failed,
-        missed: missed.iter().map(|runs| runs.without_backup).sum(),
+        failed_count: failed,
+        stuck_count: history.failing_backups.len() - failed,
+        missed_count: missed.iter().map(|runs| runs.skipped_count).sum(),
     })
 }
 
 /// Returns the last successful backup at `location` that is not being deleted.
 fn last_good(observed: &Observed, location: &str) -> Option<LastGoodBackup> {
     let is_good = |backup: &&BackupObject| {
-        backup.state == BackupState::Succeeded && backup.meta.deleted.is_none()
+        backup.state == BackupState::Succeeded && backup.meta.deletion_requested_at.is_none()
     };
     let good = observed
         .backups_at(location)
         .filter(is_good)
-        .max_by_key(|backup| backup.completed.or(backup.meta.created))?;
+        .max_by_key(|backup| backup.completed_at.or(backup.meta.created_at))?;
     let schedule = good.schedule.as_deref().map(str::to_owned);
 
     Some(LastGoodBackup {
         name: good.meta.name.clone(),
-        at: good.completed.or(good.meta.created)?,
+        completed_at: good.completed_at.or(good.meta.created_at)?,
         schedule,
     })
 }
@@ -186,7 +178,7 @@ fn pending_deletions(
 ) -> Vec<PendingDeletion> {
     // On a failing storage, every deletion counts as stuck. Otherwise, only a slow one does.
     let is_overdue = |backup: &&BackupObject| {
-        backup.meta.deleted.is_some_and(|deleted| {
+        backup.meta.deletion_requested_at.is_some_and(|deleted| {
             is_failing || observed.read_at.duration_since(deleted) > DELETION_GRACE
         })
     };
@@ -197,7 +189,7 @@ fn pending_deletions(
             storage: backup.storage.clone(),
             destination: backup.destination.clone(),
             finalizer: backup.meta.finalizers[index].clone(),
-            index,
+            finalizer_index: index,
         })
     };
 
@@ -232,12 +224,12 @@ fn ruled_out_components(
     for other in all_locations(observed) {
         if other != location
             && let Some(success) = last_good(observed, &other)
-            && failures.is_some_and(|failures| success.at > failures.at)
+            && failures.is_some_and(|failures| success.completed_at > failures.started_at)
             && let Some(backup) = observed.backup(&success.name)
         {
             components.push(format!(
                 "storage `{}`: a backup succeeded there at {}",
-                backup.storage, success.at
+                backup.storage, success.completed_at
             ));
         }
     }

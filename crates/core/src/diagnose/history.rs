@@ -31,11 +31,9 @@ const NORMAL_WAIT_REASONS: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 pub(super) struct LocationHistory<'a> {
     pub(super) location: String,
     /// The newest successful Backup.
-    // RENAME: last_good_backup
-    pub(super) last_good: Option<&'a BackupObject>,
+    pub(super) last_good_backup: Option<&'a BackupObject>,
     /// The failed or stuck Backups created after `last_good`, oldest first.
-    // RENAME: failing_backups
-    pub(super) failing: Vec<&'a BackupObject>,
+    pub(super) failing_backups: Vec<&'a BackupObject>,
 }
 
 impl<'a> LocationHistory<'a> {
@@ -43,7 +41,7 @@ impl<'a> LocationHistory<'a> {
         let backups = || observed.backups_at(location);
         let last_good = backups().rfind(|backup| backup.state == BackupState::Succeeded);
         let is_newer = |backup: &&BackupObject| {
-            last_good.is_none_or(|good| good.meta.created < backup.meta.created)
+            last_good.is_none_or(|good| good.meta.created_at < backup.meta.created_at)
         };
         let failing = backups()
             .filter(is_newer)
@@ -52,8 +50,8 @@ impl<'a> LocationHistory<'a> {
 
         Self {
             location: location.to_owned(),
-            last_good,
-            failing,
+            last_good_backup: last_good,
+            failing_backups: failing,
         }
     }
 }
@@ -89,7 +87,7 @@ pub(super) fn is_failed_or_stuck(observed: &Observed, backup: &BackupObject) -> 
     let is_past_grace = || {
         backup
             .meta
-            .created
+            .created_at
             .is_some_and(|created| observed.read_at.duration_since(created) > STARTUP_GRACE)
     };
 
@@ -121,14 +119,14 @@ pub(super) fn find_overrun(observed: &Observed, backup: &BackupObject) -> Option
         return None;
     }
     let duration =
-        |backup: &BackupObject| Some(backup.completed?.duration_since(backup.meta.created?));
+        |backup: &BackupObject| Some(backup.completed_at?.duration_since(backup.meta.created_at?));
     let good = observed
         .backups
         .iter()
         .filter(|backup| backup.state == BackupState::Succeeded);
     let longest = good.filter_map(duration).max();
 
-    let elapsed = observed.read_at.duration_since(backup.meta.created?);
+    let elapsed = observed.read_at.duration_since(backup.meta.created_at?);
     let limit = longest.map_or(DEFAULT_RUNTIME_LIMIT, |longest| {
         longest
             .saturating_mul(RUNTIME_LIMIT_FACTOR)
@@ -144,7 +142,7 @@ pub(super) fn find_overrun(observed: &Observed, backup: &BackupObject) -> Option
 pub(super) fn is_stuck(pod: &PodState, now: Timestamp) -> bool {
     let is_past_grace = pod
         .meta
-        .created
+        .created_at
         .is_some_and(|created| now.duration_since(created) > STARTUP_GRACE);
     let has_blocked_container = pod
         .containers
@@ -270,11 +268,11 @@ impl<'a> LastSuccesses<'a> {
             (Some(backup), ..) => {
                 let good = self.by_storage.get(backup.storage.as_str());
                 backup.state == BackupState::Succeeded
-                    || good.is_some_and(|good| good.meta.created > backup.meta.created)
+                    || good.is_some_and(|good| good.meta.created_at > backup.meta.created_at)
             }
             (None, Some(storage), Some(time)) => {
                 let good = self.by_storage.get(storage.as_str());
-                good.is_some_and(|good| good.completed.is_some_and(|completed| completed > time))
+                good.is_some_and(|good| good.completed_at.is_some_and(|completed| completed > time))
             }
             _ => false,
         }

@@ -20,14 +20,11 @@ const MAX_OTHER_HOST_NOTES: usize = 3;
 /// The causes found in a set of logs.
 pub(super) struct Judgement {
     /// The most likely cause.
-    // RENAME: leading_suspect
-    pub(super) leading: Suspect,
+    pub(super) leading_suspect: Suspect,
     /// Other possible causes, most likely first.
-    // RENAME: other_suspects
-    pub(super) others: Vec<Suspect>,
+    pub(super) other_suspects: Vec<Suspect>,
     /// Earlier problems that no longer occur.
-    // RENAME: resolved_suspects
-    pub(super) resolved: Vec<Suspect>,
+    pub(super) resolved_suspects: Vec<Suspect>,
     /// Caveats to show with the result.
     pub(super) notes: Vec<String>,
 }
@@ -75,7 +72,7 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
                 &mut active
             };
             clues.add(Clue {
-                index,
+                log_index: index,
                 log,
                 sighting,
                 meaning,
@@ -115,9 +112,9 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
     }
 
     Judgement {
-        leading,
-        others: suspects,
-        resolved,
+        leading_suspect: leading,
+        other_suspects: suspects,
+        resolved_suspects: resolved,
         notes,
     }
 }
@@ -135,13 +132,13 @@ fn investigation_notes(logs: &[&Log]) -> Vec<String> {
     for (log, sighting) in sightings(logs) {
         if let Some(advice) = sighting
             .signature
-            .look
+            .investigation_advice
             .filter(|advice| !seen.contains(advice))
         {
             seen.push(advice);
             notes.push(format!(
                 "`{}`, line {}: {advice}",
-                log.name, sighting.lines[0].number
+                log.name, sighting.sample_lines[0].number
             ));
         }
     }
@@ -168,7 +165,7 @@ fn other_host_notes(logs: &[&Log], hosts: &StorageHosts) -> Vec<String> {
 
         let has_numbers = log.context.source != LogOrigin::ObjectStatus;
         let line = if has_numbers {
-            format!(", line {},", sighting.lines[0].number)
+            format!(", line {},", sighting.sample_lines[0].number)
         } else {
             String::new()
         };

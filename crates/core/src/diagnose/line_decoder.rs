@@ -10,15 +10,12 @@ use memchr::{memchr, memrchr};
 use super::paste::restore_pasted;
 
 /// Larger input is assumed not to have been pasted.
-// RENAME: MAX_PASTE_BYTES
-const PASTE_MAX: usize = 256 << 10;
+const MAX_PASTE_BYTES: usize = 256 << 10;
 /// The longest line that is read whole.
-// RENAME: MAX_LINE_BYTES
-pub(super) const LINE_MAX: usize = 256 << 10;
+pub(super) const MAX_LINE_BYTES: usize = 256 << 10;
 /// How much of a longer line is kept. Masking can lengthen a line, and the result must stay below
 /// `LINE_MAX`.
-// RENAME: TRUNCATED_LINE_BYTES
-const LINE_KEPT: usize = LINE_MAX / 2;
+const TRUNCATED_LINE_BYTES: usize = MAX_LINE_BYTES / 2;
 
 #[derive(Clone, Copy)]
 enum Encoding {
@@ -58,7 +55,7 @@ impl LineDecoder {
     pub(super) fn feed(&mut self, block: &[u8]) -> Vec<u8> {
         let previous_length = self.pending.len();
         self.decode(block);
-        if self.may_be_pasted && self.pending.len() <= PASTE_MAX {
+        if self.may_be_pasted && self.pending.len() <= MAX_PASTE_BYTES {
             return Vec::new();
         }
 
@@ -70,14 +67,14 @@ impl LineDecoder {
             previous_length
         };
         self.has_overlong_line |=
-            memchr(b'\n', &self.pending).unwrap_or(self.pending.len()) > LINE_MAX;
+            memchr(b'\n', &self.pending).unwrap_or(self.pending.len()) > MAX_LINE_BYTES;
 
         if let Some(end) = memrchr(b'\n', &self.pending[search_start..]) {
             let rest = self.pending.split_off(search_start + end + 1);
             std::mem::replace(&mut self.pending, rest)
         } else {
             // Keep one byte over the limit, so that the line is still recognized as overlong.
-            self.pending.truncate(LINE_MAX + 1);
+            self.pending.truncate(MAX_LINE_BYTES + 1);
             Vec::new()
         }
     }
@@ -139,10 +136,10 @@ impl LineDecoder {
 /// Truncates an overlong line. The cut is at a space, because a partial secret might not be
 /// recognized and masked.
 pub(super) fn truncate_overlong(line: &[u8]) -> Cow<'_, [u8]> {
-    if line.len() <= LINE_MAX {
+    if line.len() <= MAX_LINE_BYTES {
         return Cow::Borrowed(line);
     }
-    let end = memrchr(b' ', &line[..LINE_KEPT]).unwrap_or_default();
+    let end = memrchr(b' ', &line[..TRUNCATED_LINE_BYTES]).unwrap_or_default();
     Cow::Owned([&line[..end], " …".as_bytes()].concat())
 }
 

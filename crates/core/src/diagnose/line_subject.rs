@@ -78,8 +78,7 @@ pub(super) struct Service {
     hosts: &'static str,
     /// Suffixes of the first DNS label that identify a non-HTTP service. Only used for lines
     /// without a URL.
-    // RENAME: host_label_suffixes
-    endings: &'static str,
+    host_label_suffixes: &'static str,
 }
 
 /// Defines services from rows of the form `name cause, phrases [at hosts] [called suffixes];`. `|`
@@ -91,7 +90,7 @@ macro_rules! services {
             cause: $means,
             phrases: $names,
             hosts: concat!($($hosts)?),
-            endings: concat!($($endings)?),
+            host_label_suffixes: concat!($($endings)?),
         }),*]
     };
 }
@@ -231,7 +230,7 @@ fn find_service(line: &str, hosts: &[String], has_url: bool) -> Option<&'static 
             .and_then(|host| strip_port(host).split('.').next())
             .unwrap_or_default();
         let mut endings = service
-            .endings
+            .host_label_suffixes
             .split('|')
             .filter(|ending| !ending.is_empty());
         !has_url && endings.any(|ending| first.ends_with(ending))
@@ -463,7 +462,7 @@ mod tests {
                 "{service:?}"
             );
 
-            let given = [service.phrases, service.hosts, service.endings]
+            let given = [service.phrases, service.hosts, service.host_label_suffixes]
                 .into_iter()
                 .filter(|texts| !texts.is_empty());
             let mut known = given.flat_map(|texts| texts.split('|'));

@@ -8,8 +8,7 @@ use regex::{Captures, Regex};
 use crate::model::location::canonical_endpoint;
 
 /// The maximum number of bytes around a match that are examined.
-// RENAME: EXCERPT_BYTES
-pub(super) const WINDOW: usize = 4096;
+pub(super) const EXCERPT_BYTES: usize = 4096;
 /// The maximum number of characters of a line in a report.
 const MAX_DISPLAY_CHARS: usize = 240;
 
@@ -73,11 +72,13 @@ pub(super) fn without_names(line: &str) -> String {
 
 /// Returns the start and end of a range of at most `WINDOW` bytes around an offset.
 fn window(length: usize, offset: usize) -> (usize, usize) {
-    if length <= WINDOW {
+    if length <= EXCERPT_BYTES {
         return (0, length);
     }
-    let start = offset.saturating_sub(WINDOW / 2).min(length - WINDOW);
-    (start, start + WINDOW)
+    let start = offset
+        .saturating_sub(EXCERPT_BYTES / 2)
+        .min(length - EXCERPT_BYTES);
+    (start, start + EXCERPT_BYTES)
 }
 
 /// Returns the S3 operation that a line mentions.
@@ -143,7 +144,7 @@ mod tests {
         let excerpt = excerpt_around(&long, 10_000);
 
         assert!(
-            excerpt.contains("AccessDenied") && excerpt.len() <= WINDOW,
+            excerpt.contains("AccessDenied") && excerpt.len() <= EXCERPT_BYTES,
             "{}",
             excerpt.len()
         );

@@ -13,16 +13,14 @@ use super::line_text::regex;
 
 /// Matches kubectl's `[pod/NAME/CONTAINER] `, and stern's `NAME CONTAINER ` for the containers
 /// involved in backups.
-// RENAME: POD_PREFIX
-static PREFIX: LazyLock<Regex> = LazyLock::new(|| {
+static POD_PREFIX: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
         r"^(?:\[pod/[a-z0-9.-]+/[a-z0-9.-]+\] ?",
         r"|[a-z0-9][a-z0-9.-]* (?:xtrabackup|pitr|backup-init|percona-xtradb-cluster-operator) (?:│ )?)",
     ))
 });
 /// Matches JSON metadata fields, and the `kubernetes` object that Fluent Bit and Vector add.
-// RENAME: METADATA_FIELDS
-static FIELDS: LazyLock<Regex> = LazyLock::new(|| {
+static METADATA_FIELDS: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
         r#""kubernetes":\s*\{[^{}]*(?:\{[^{}]*\}[^{}]*)*\}"#,
         r#"|"(?:host|hostname|node|node_name|nodename|pod|pod_name|pod_ip|container|container_name|container_id|"#,
@@ -35,15 +33,17 @@ static CLIENT_ADDRESS: LazyLock<Regex> = LazyLock::new(|| regex(r"[0-9a-f.:\[\]]
 
 /// Returns the line's pod and container prefix, if it has one.
 pub(super) fn pod_prefix(line: &str) -> Option<&str> {
-    PREFIX.find(line).map(|found| found.as_str())
+    POD_PREFIX.find(line).map(|found| found.as_str())
 }
 
 /// Returns the line without its metadata.
 pub(super) fn strip_metadata(line: &str) -> Cow<'_, str> {
-    let message = PREFIX.find(line).map_or(line, |found| &line[found.end()..]);
+    let message = POD_PREFIX
+        .find(line)
+        .map_or(line, |found| &line[found.end()..]);
     // The `contains` checks only avoid running the patterns on lines that cannot match.
     let stripped = if message.contains("\":") {
-        FIELDS.replace_all(message, "\"\"")
+        METADATA_FIELDS.replace_all(message, "\"\"")
     } else {
         Cow::Borrowed(message)
     };

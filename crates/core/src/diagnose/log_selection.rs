@@ -66,7 +66,7 @@ impl Observed {
         let find = |pods: &[PodState]| pods.iter().find(|pod| pod.meta.name == log_id.pod).cloned();
         let context = match log_id.role {
             PodRole::Backup => {
-                find(&self.pods).map(|pod| self.backup_context(&pod.backup, pod.meta.created))
+                find(&self.pods).map(|pod| self.backup_context(&pod.backup, pod.meta.created_at))
             }
             PodRole::Collector => find(&self.collectors).map(|pod| self.collector_context(&pod)),
             // The operator may only be repeating an error from the storage or the database.
@@ -100,7 +100,7 @@ impl Observed {
 
         let mut backups = Vec::new();
         for location in all_locations(self) {
-            let failing = LocationHistory::new(self, &location).failing;
+            let failing = LocationHistory::new(self, &location).failing_backups;
             let excess = failing.len().saturating_sub(MAX_FAILING_BACKUPS);
             backups.extend(failing.into_iter().skip(excess));
             backups.extend(
@@ -167,7 +167,7 @@ impl OperatorLogFilter {
         Self {
             names: cluster_fields.into_iter().chain(backups).collect(),
             namespace: format!("\"namespace\":\"{}\"", observed.namespace),
-            since: successful.filter_map(|backup| backup.completed).max(),
+            since: successful.filter_map(|backup| backup.completed_at).max(),
         }
     }
 

@@ -33,8 +33,7 @@ impl Masker {
 
     /// Also undoes copy-and-paste damage, such as wrapped lines.
     #[must_use]
-    // RENAME: with_paste_cleanup
-    pub fn pasted(self) -> Self {
+    pub fn with_paste_cleanup(self) -> Self {
         Self {
             lines: LineDecoder::new(true),
             ..self
@@ -73,7 +72,7 @@ impl Masker {
 
 #[cfg(test)]
 mod tests {
-    use super::super::line_decoder::LINE_MAX;
+    use super::super::line_decoder::MAX_LINE_BYTES;
     use super::*;
 
     /// Masks `log`, feeding it in blocks of `size` bytes.
@@ -129,7 +128,7 @@ mod tests {
     fn truncates_an_overlong_line_before_its_secret() {
         let log = [
             b"a b password=".to_vec(),
-            b"x".repeat(LINE_MAX),
+            b"x".repeat(MAX_LINE_BYTES),
             b" y\nnext".to_vec(),
         ]
         .concat();

@@ -11,13 +11,12 @@ use super::cause::Confidence;
 use super::line_subject::SERVICES;
 use super::line_text::without_names;
 use super::log_metadata::strip_metadata;
-use super::signature::{Says, Signature, split_phrases};
+use super::signature::{LineMeaning, Signature, split_phrases};
 use super::signature_table::SIGNATURES;
 
 /// Phrases that report a successful upload: the first for binlogs, the others for backups.
 /// They have their own automaton, because a log may consist almost entirely of them.
-// RENAME: UPLOAD_PHRASES
-const PROGRESS: [&str; 3] = [
+const UPLOAD_PHRASES: [&str; 3] = [
     "successfully wrote binlog file",
     "successfully uploaded chunk",
     "upload completed",
@@ -34,11 +33,9 @@ pub(super) struct Matcher {
     /// Finds candidate lines: those with an `any` phrase of some signature.
     triggers: AhoCorasick,
     /// Finds the `PROGRESS` phrases.
-    // RENAME: upload_phrases
-    progress: AhoCorasick,
+    upload_phrases: AhoCorasick,
     /// Finds every phrase. Its pattern ids are indices into `texts`.
-    // RENAME: all_phrases
-    all: AhoCorasick,
+    all_phrases: AhoCorasick,
     texts: Vec<&'static str>,
 }
 
@@ -52,7 +49,7 @@ impl Matcher {
     fn compile() -> Self {
         let signature_phrases = SIGNATURES
             .iter()
-            .flat_map(|signature| [signature.any, signature.with, signature.without])
+            .flat_map(|signature| [signature.any_of, signature.and_any_of, signature.none_of])
             .flat_map(split_phrases);
 
         // Include the phrases that identify other services, so that wrapped lines can be rejoined
@@ -67,12 +64,12 @@ impl Matcher {
         // Signatures that only suppress other matches do not make a line a candidate.
         let triggers = SIGNATURES
             .iter()
-            .filter(|signature| signature.says != Says::FalseAlarm)
-            .flat_map(|signature| split_phrases(signature.any));
+            .filter(|signature| signature.meaning != LineMeaning::FalseAlarm)
+            .flat_map(|signature| split_phrases(signature.any_of));
         Self {
             triggers: automaton(triggers, AhoCorasickKind::DFA),
-            progress: automaton(PROGRESS.into_iter(), AhoCorasickKind::DFA),
-            all: automaton(all.iter().copied(), AhoCorasickKind::ContiguousNFA),
+            upload_phrases: automaton(UPLOAD_PHRASES.into_iter(), AhoCorasickKind::DFA),
+            all_phrases: automaton(all.iter().copied(), AhoCorasickKind::ContiguousNFA),
             texts: all,
         }
     }
@@ -88,7 +85,7 @@ impl Matcher {
     /// chunks.
     pub(super) fn find_uploads(&self, block: &[u8]) -> [Option<[usize; 2]>; 2] {
         let mut found: [Option<[usize; 2]>; 2] = [None; 2];
-        for text in self.progress.find_iter(block) {
+        for text in self.upload_phrases.find_iter(block) {
             // Phrase 0 is for binlogs (slot 0). All others are for backup chunks (slot 1).
             let seen = &mut found[usize::from(text.pattern().as_usize() > 0)];
             *seen = Some([seen.map_or(text.start(), |[first, _]| first), text.start()]);
@@ -100,7 +97,7 @@ impl Matcher {
     /// join.
     pub(super) fn has_phrase_across(&self, [left, separator, right]: [&str; 3]) -> bool {
         let line = format!("{left}{separator}{right}");
-        let mut found = self.all.find_overlapping_iter(&line);
+        let mut found = self.all_phrases.find_overlapping_iter(&line);
         found.any(|text| text.start() < left.len() && text.end() > left.len())
     }
 
@@ -108,35 +105,36 @@ impl Matcher {
     pub(super) fn matching_signatures(&self, line: &str) -> Vec<&'static Signature> {
         let found = without_names(&strip_metadata(line));
         let found_phrases: Vec<&str> = self
-            .all
+            .all_phrases
             .find_overlapping_iter(&found)
             .map(|found| self.texts[found.pattern().as_usize()])
             .collect();
         let contains_any = |list| split_phrases(list).any(|text| found_phrases.contains(&text));
         let is_match = |signature: &&Signature| {
-            contains_any(signature.any)
-                && (signature.with.is_empty() || contains_any(signature.with))
-                && !contains_any(signature.without)
+            contains_any(signature.any_of)
+                && (signature.and_any_of.is_empty() || contains_any(signature.and_any_of))
+                && !contains_any(signature.none_of)
         };
         let matching: Vec<&Signature> = SIGNATURES.iter().filter(is_match).collect();
 
         if matching
             .iter()
-            .any(|signature| signature.says == Says::FalseAlarm)
+            .any(|signature| signature.meaning == LineMeaning::FalseAlarm)
         {
             return Vec::new();
         }
 
         // Drop general signatures, such as a bare 403, if a specific one gives a cause or advice.
         let is_informative = |signature: &Signature| {
-            matches!(signature.says, Says::Cause(..)) || signature.look.is_some()
+            matches!(signature.meaning, LineMeaning::Cause(..))
+                || signature.investigation_advice.is_some()
         };
         let has_specific_match = matching
             .iter()
             .any(|signature| is_informative(signature) && !signature.is_general);
         let names_cause = matching
             .iter()
-            .any(|signature| matches!(signature.says, Says::Cause(..)));
+            .any(|signature| matches!(signature.meaning, LineMeaning::Cause(..)));
         let kept = matching
             .into_iter()
             .filter(|signature| !has_specific_match || !signature.is_general);
@@ -155,12 +153,16 @@ fn match_truncated_code(line: &str) -> Option<&'static Signature> {
     if code.len() < MIN_TRUNCATED_CODE_LENGTH || !code.chars().all(char::is_alphanumeric) {
         return None;
     }
-    let is_certain =
-        |signature: &&Signature| matches!(signature.says, Says::Cause(_, Confidence::Certain));
+    let is_certain = |signature: &&Signature| {
+        matches!(
+            signature.meaning,
+            LineMeaning::Cause(_, Confidence::Certain)
+        )
+    };
     let mut candidates = SIGNATURES.iter().filter(is_certain);
     let mut next_match = || {
         candidates
-            .find(|signature| split_phrases(signature.any).any(|text| text.starts_with(&code)))
+            .find(|signature| split_phrases(signature.any_of).any(|text| text.starts_with(&code)))
     };
     // Accept the first match only if there is no second one.
     next_match().filter(|_| next_match().is_none())
@@ -192,7 +194,7 @@ mod tests {
             );
             assert!(!signature.source.is_empty(), "{}", signature.id);
 
-            for text in [signature.any, signature.with, signature.without]
+            for text in [signature.any_of, signature.and_any_of, signature.none_of]
                 .into_iter()
                 .flat_map(split_phrases)
             {
@@ -249,13 +251,15 @@ mod tests {
     fn a_row_can_match_its_own_texts() {
         for signature in SIGNATURES
             .iter()
-            .filter(|signature| !signature.any.is_empty())
+            .filter(|signature| !signature.any_of.is_empty())
         {
-            let more = split_phrases(signature.with).next().unwrap_or_default();
+            let more = split_phrases(signature.and_any_of)
+                .next()
+                .unwrap_or_default();
             let has_no_excluded_phrase = |line: &String| {
-                !split_phrases(signature.without).any(|without| line.contains(without))
+                !split_phrases(signature.none_of).any(|without| line.contains(without))
             };
-            let lines = split_phrases(signature.any)
+            let lines = split_phrases(signature.any_of)
                 .map(|text| format!("{text} {more}"))
                 .filter(has_no_excluded_phrase);
             assert!(lines.count() > 0, "no line can match {}", signature.id);

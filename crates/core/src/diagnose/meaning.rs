@@ -15,7 +15,7 @@ use super::evidence::{Log, LogOrigin, MatchedLine, Sighting};
 use super::line_subject::{Relevance, StorageHosts};
 use super::line_text::regex;
 use super::probe::{is_probe, max_confidence};
-use super::signature::Says;
+use super::signature::LineMeaning;
 
 /// Matches the part number of an upload, in a URL or in xbcloud's format, or the request that
 /// completes an upload.
@@ -43,14 +43,14 @@ pub(super) struct Meaning {
 /// Interprets a sighting. Returns `None` if it shows no cause, or concerns a service that backups
 /// do not need.
 pub(super) fn interpret(log: &Log, sighting: &Sighting, hosts: &StorageHosts) -> Option<Meaning> {
-    let (cause, confidence) = match sighting.signature.says {
-        Says::Cause(cause, confidence) => adjust_for_log(log, sighting, cause, confidence),
+    let (cause, confidence) = match sighting.signature.meaning {
+        LineMeaning::Cause(cause, confidence) => adjust_for_log(log, sighting, cause, confidence),
         // xbcloud tries `bucket.host` first. It is only a DNS failure if path-style access fails
         // too.
-        Says::BucketHost if is_endpoint_unresolvable(log) => {
+        LineMeaning::UnresolvedBucketHost if is_endpoint_unresolvable(log) => {
             (Cause::DnsFailure, Confidence::Likely)
         }
-        Says::HungUp if !accepted_earlier_parts(log, sighting) => {
+        LineMeaning::ConnectionBroke if !accepted_earlier_parts(log, sighting) => {
             (Cause::EndpointUnreachable, Confidence::Likely)
         }
         _ => return None,
@@ -88,9 +88,9 @@ pub(super) fn interpret(log: &Log, sighting: &Sighting, hosts: &StorageHosts) ->
 /// Returns whether a storage error really concerns a storage, judging by the host that it mentions.
 /// Probes and errors of the cluster or the database always get the highest relevance.
 pub(super) fn relevance(log: &Log, sighting: &Sighting, hosts: &StorageHosts) -> Relevance {
-    let blames_storage = match sighting.signature.says {
-        Says::Cause(cause, _) => cause.side() == Side::Storage,
-        says => says == Says::HungUp,
+    let blames_storage = match sighting.signature.meaning {
+        LineMeaning::Cause(cause, _) => cause.side() == Side::Storage,
+        says => says == LineMeaning::ConnectionBroke,
     };
     if blames_storage && !is_probe(&log.name) {
         hosts.relevance(&sighting.subject)
@@ -109,16 +109,16 @@ pub(super) fn is_from_outside(log: &Log, sighting: &Sighting) -> bool {
 fn is_from_manual_command(log: &Log, sighting: &Sighting) -> bool {
     let commands = log.sightings.iter().filter(|other| {
         matches!(
-            other.signature.says,
-            Says::ManualCommand | Says::ScriptCommand
+            other.signature.meaning,
+            LineMeaning::ManualCommand | LineMeaning::ScriptCommand
         )
     });
-    let commands: Vec<(u64, Says)> = commands
+    let commands: Vec<(u64, LineMeaning)> = commands
         .flat_map(|other| {
             other
-                .lines
+                .sample_lines
                 .iter()
-                .map(|line| (line.number, other.signature.says))
+                .map(|line| (line.number, other.signature.meaning))
         })
         .collect();
 
@@ -129,14 +129,14 @@ fn is_from_manual_command(log: &Log, sighting: &Sighting) -> bool {
             .filter(|(position, _)| distance(*position) <= MAX_COMMAND_DISTANCE);
         match nearby.min_by_key(|(position, _)| distance(*position)) {
             // A timestamp suggests a pod's log, even next to a typed command.
-            Some((_, says)) => *says == Says::ManualCommand && sighting.last_time.is_none(),
+            Some((_, says)) => *says == LineMeaning::ManualCommand && sighting.last_time.is_none(),
             None => MANUAL_CLIENT_PHRASES
                 .split('|')
                 .any(|phrase| line.text.contains(phrase)),
         }
     };
 
-    log.context.source == LogOrigin::Supplied && sighting.lines.iter().all(is_manual)
+    log.context.source == LogOrigin::Supplied && sighting.sample_lines.iter().all(is_manual)
 }
 
 /// Adjusts the cause and confidence of a signature to the log in which it matched.
@@ -147,7 +147,7 @@ fn adjust_for_log(
     confidence: Confidence,
 ) -> (Cause, Confidence) {
     // Position 0 means that nothing was uploaded.
-    let is_upload_before_error = |position: u64| (1..=sighting.last).contains(&position);
+    let is_upload_before_error = |position: u64| (1..=sighting.last_position).contains(&position);
     match cause {
         // A probe writes to no volume, so the full disk is the server's.
         Cause::BufferFull if is_probe(&log.name) => {
@@ -177,14 +177,14 @@ fn is_endpoint_unresolvable(log: &Log) -> bool {
         .sightings
         .iter()
         .any(|sighting| sighting.signature.id == "xbcloud-probe");
-    let got_past_dns = |sighting: &Sighting| match sighting.signature.says {
-        Says::Cause(cause, _) => {
+    let got_past_dns = |sighting: &Sighting| match sighting.signature.meaning {
+        LineMeaning::Cause(cause, _) => {
             // `aws-connect` proves nothing: the AWS CLI prints it for DNS failures too.
             cause.side() == Side::Storage
                 && sighting.signature.id != "aws-connect"
                 && cause != Cause::DnsFailure
         }
-        Says::Succeeded => true,
+        LineMeaning::Succeeded => true,
         _ => false,
     };
 
@@ -207,19 +207,25 @@ fn accepted_earlier_parts(log: &Log, sighting: &Sighting) -> bool {
         // `CompleteMultipartUpload` comes after all parts.
         (None, None) => true,
     };
-    let mut lines = log.sightings.iter().flat_map(|sighting| &sighting.lines);
+    let mut lines = log
+        .sightings
+        .iter()
+        .flat_map(|sighting| &sighting.sample_lines);
 
     // Either an upload is logged before the error (0 means none), or a line names a later part.
-    (1..=sighting.last).contains(&last_upload_line)
+    (1..=sighting.last_position).contains(&last_upload_line)
         || lines.any(|line| UPLOAD_PART.captures(&line.text).is_some_and(is_later_part))
 }
 
 /// Returns whether the binlog collector logged an error after its last upload.
 pub(super) fn collector_fails(log: &Log) -> bool {
-    let is_error = |says: Says| {
+    let is_error = |says: LineMeaning| {
         matches!(
             says,
-            Says::Cause(..) | Says::Failed | Says::GaveUp | Says::HungUp
+            LineMeaning::Cause(..)
+                | LineMeaning::Failed
+                | LineMeaning::UploadAbandoned
+                | LineMeaning::ConnectionBroke
         )
     };
     let mut collector_sightings = log
@@ -227,8 +233,9 @@ pub(super) fn collector_fails(log: &Log) -> bool {
         .iter()
         .filter(|sighting| sighting.is_from_collector);
 
-    collector_sightings
-        .any(|sighting| is_error(sighting.signature.says) && sighting.last > log.last_binlog_line)
+    collector_sightings.any(|sighting| {
+        is_error(sighting.signature.meaning) && sighting.last_position > log.last_binlog_line
+    })
 }
 
 /// The state of an error at the end of its log.
@@ -242,20 +249,20 @@ pub(super) enum Resolution {
 
 /// Checks whether a later success or upload in the log resolves the error.
 pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolution {
-    let sightings_of = |says: Says| {
+    let sightings_of = |says: LineMeaning| {
         log.sightings
             .iter()
-            .filter(move |other| other.signature.says == says)
+            .filter(move |other| other.signature.meaning == says)
     };
     // One entry for each success. `None` if its order relative to the error is unknown.
-    let success_is_later: Vec<Option<bool>> = sightings_of(Says::Succeeded)
+    let success_is_later: Vec<Option<bool>> = sightings_of(LineMeaning::Succeeded)
         .map(|other| is_later(other, sighting))
         .collect();
     let has_succeeded = success_is_later.contains(&Some(true));
     let is_storage_error = cause.side() == Side::Storage;
 
     if sighting.is_from_collector {
-        let uploads_resumed = log.last_binlog_line > sighting.last && is_storage_error;
+        let uploads_resumed = log.last_binlog_line > sighting.last_position && is_storage_error;
         // A successful backup shows only that the storage is reachable, not that the collector
         // works.
         let is_resolved = uploads_resumed || (cause.is_connection_failure() && has_succeeded);
@@ -267,11 +274,13 @@ pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolu
     }
 
     // Later chunks do not resolve the error if the client abandoned an upload after it.
-    let gave_up = sightings_of(Says::GaveUp).map(|other| other.last).max();
+    let gave_up = sightings_of(LineMeaning::UploadAbandoned)
+        .map(|other| other.last_position)
+        .max();
     let uploads_resumed = is_storage_error
-        && log.last_chunk_line > sighting.last
-        && gave_up.is_none_or(|position| position < sighting.last);
-    let is_same_pod = log.uploader == sighting.writer;
+        && log.last_chunk_line > sighting.last_position
+        && gave_up.is_none_or(|position| position < sighting.last_position);
+    let is_same_pod = log.uploader_pod == sighting.writer_pod;
     let is_order_unknown = success_is_later.contains(&None) || (uploads_resumed && !is_same_pod);
 
     if has_succeeded || (uploads_resumed && is_same_pod) {
@@ -289,7 +298,7 @@ pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolu
 /// different pods, line order means nothing, and a short time gap is not enough: pods that run in
 /// parallel can have different outcomes.
 fn is_later(sighting: &Sighting, other: &Sighting) -> Option<bool> {
-    let is_same_pod = sighting.writer == other.writer;
+    let is_same_pod = sighting.writer_pod == other.writer_pod;
     if let (Some(time), Some(other_time)) = (sighting.last_time, other.last_time)
         && time.is_zoned == other_time.is_zoned
         && time.at != other_time.at
@@ -304,5 +313,5 @@ fn is_later(sighting: &Sighting, other: &Sighting) -> Option<bool> {
         };
     }
 
-    is_same_pod.then_some(sighting.last > other.last)
+    is_same_pod.then_some(sighting.last_position > other.last_position)
 }

@@ -27,7 +27,7 @@ impl Observed {
     pub(super) fn object_logs(&self) -> Vec<Log> {
         let last_successes: Vec<&BackupObject> = all_locations(self)
             .iter()
-            .filter_map(|location| LocationHistory::new(self, location).last_good)
+            .filter_map(|location| LocationHistory::new(self, location).last_good_backup)
             .collect();
 
         let mut logs = Vec::new();
@@ -41,12 +41,12 @@ impl Observed {
         }
 
         for pod in &self.pods {
-            logs.push(self.pod_log(pod, self.backup_context(&pod.backup, pod.meta.created)));
+            logs.push(self.pod_log(pod, self.backup_context(&pod.backup, pod.meta.created_at)));
         }
 
         for job in &self.jobs {
             if let Some(failure) = &job.failure {
-                let context = self.backup_context(&job.backup, job.meta.created);
+                let context = self.backup_context(&job.backup, job.meta.created_at);
                 let line = StatusLine::Message(format!("Failed: {failure}"));
                 logs.push(build_log(
                     format!("Job {}", job.meta.name),
@@ -65,7 +65,7 @@ impl Observed {
         logs.extend(self.cluster_log());
         logs.extend(self.missed_run_logs());
 
-        logs.retain(|log| log.lines > 0);
+        logs.retain(|log| log.line_count > 0);
         logs.sort_by_key(|log| log.context.time);
         logs
     }
@@ -95,7 +95,7 @@ impl Observed {
         self.binlog_context(if is_stuck(pod, self.read_at) {
             Some(self.read_at)
         } else {
-            ended.or(pod.meta.created)
+            ended.or(pod.meta.created_at)
         })
     }
 
@@ -117,8 +117,10 @@ impl Observed {
 
     /// Reports the error message and state of a Backup.
     fn backup_log(&self, backup: &BackupObject) -> Log {
-        let mut context =
-            self.backup_context(&backup.meta.name, backup.completed.or(backup.meta.created));
+        let mut context = self.backup_context(
+            &backup.meta.name,
+            backup.completed_at.or(backup.meta.created_at),
+        );
         let mut lines = Vec::new();
         if !backup.error.is_empty() {
             lines.push(StatusLine::Message(backup.error.clone()));
@@ -245,7 +247,7 @@ impl Observed {
                     "persistentvolumeclaim \"{}\" is {}, StorageClass {class}",
                     claim.meta.name, claim.phase
                 );
-                let context = self.backup_context(&backup, claim.meta.created);
+                let context = self.backup_context(&backup, claim.meta.created_at);
                 let name = format!("PersistentVolumeClaim {}", claim.meta.name);
 
                 Some(build_log(
@@ -313,9 +315,11 @@ impl Observed {
             .any(mentions_collector);
         let may_hide_cause =
             |failed_read: &FailedRead| failed_read.label != PodRole::Operator.pods_label();
-        let has_failing_backup = all_locations(self)
-            .iter()
-            .any(|location| !LocationHistory::new(self, location).failing.is_empty());
+        let has_failing_backup = all_locations(self).iter().any(|location| {
+            !LocationHistory::new(self, location)
+                .failing_backups
+                .is_empty()
+        });
         let is_collector_down = is_collector_failing(self) || lacks_collector(self);
 
         !is_collector_blamed
@@ -327,9 +331,9 @@ impl Observed {
     /// Reports scheduled runs for which the operator created no Backup.
     fn missed_run_logs(&self) -> impl Iterator<Item = Log> {
         self.missed_runs.iter().filter_map(|schedule| {
-            let runs = schedule.missed.as_ref()?;
+            let runs = schedule.missed_runs.as_ref()?;
             // `missed_runs` only has schedules with at least one such run.
-            let more = runs.without_backup - 1;
+            let more = runs.skipped_count - 1;
             let more = if more > 0 {
                 format!(", and for {more} more")
             } else {
@@ -337,13 +341,13 @@ impl Observed {
             };
             let line = format!(
                 "no Backup object for the run due {}{more}",
-                runs.first_without?
+                runs.first_skipped_at?
             );
             let storage = Some(schedule.storage.clone());
             let context = LogContext {
                 source: LogOrigin::ObjectStatus,
                 storage,
-                time: runs.last_without,
+                time: runs.last_skipped_at,
                 ..LogContext::default()
             };
 

@@ -29,8 +29,7 @@ pub const BACKUPS_LABEL: &str = "Backups";
 pub struct ClusterSnapshot {
     /// When the objects were read. The diagnosis uses this as the current time.
     #[serde(rename = "at")]
-    // RENAME: read_at
-    pub at: Timestamp,
+    pub read_at: Timestamp,
     /// The API server, for display.
     pub server: String,
     /// The namespace of the cluster.
@@ -52,8 +51,7 @@ pub struct ClusterSnapshot {
     /// Pods of an in-cluster storage server that fail to start.
     #[serde(default)]
     #[serde(rename = "servers")]
-    // RENAME: storage_server_pods
-    pub servers: Vec<Value>,
+    pub storage_server_pods: Vec<Value>,
     /// Warning events in the namespace.
     pub events: Vec<Value>,
     /// Persistent volume claims.
@@ -101,8 +99,7 @@ pub struct Observed {
     /// The pods of the operator.
     pub operators: Vec<PodState>,
     /// The pods of an in-cluster storage server that fail to start.
-    // RENAME: storage_server_pods
-    pub servers: Vec<PodState>,
+    pub storage_server_pods: Vec<PodState>,
     /// Warning events, oldest first.
     pub events: Vec<ObservedEvent>,
     /// Persistent volume claims.
@@ -128,7 +125,7 @@ impl ClusterSnapshot {
             &mut self.pods,
             &mut self.collectors,
             &mut self.operators,
-            &mut self.servers,
+            &mut self.storage_server_pods,
             &mut self.events,
             &mut self.claims,
         ];
@@ -149,7 +146,9 @@ impl Observed {
             .map_or("", |cluster| cluster.cr_version.as_str());
         let mut backups = BackupObject::from_namespace_list(&snapshot.backups, version);
         backups.retain(|backup| backup.cluster == snapshot.name);
-        backups.sort_by(|a, b| (a.meta.created, &a.meta.name).cmp(&(b.meta.created, &b.meta.name)));
+        backups.sort_by(|a, b| {
+            (a.meta.created_at, &a.meta.name).cmp(&(b.meta.created_at, &b.meta.name))
+        });
 
         let mut events: Vec<ObservedEvent> = snapshot
             .events
@@ -166,7 +165,7 @@ impl Observed {
         });
 
         let mut observed = Self {
-            read_at: snapshot.at,
+            read_at: snapshot.read_at,
             namespace: snapshot.namespace.clone(),
             name: snapshot.name.clone(),
             backup_spec: cluster.as_ref().and_then(|cluster| cluster.backup().ok()),
@@ -176,7 +175,7 @@ impl Observed {
             pods: parse_pods(&snapshot.pods),
             collectors: parse_pods(&snapshot.collectors),
             operators: parse_pods(&snapshot.operators),
-            servers: parse_pods(&snapshot.servers),
+            storage_server_pods: parse_pods(&snapshot.storage_server_pods),
             events,
             claims: snapshot.claims.iter().map(ClaimState::from_value).collect(),
             lease: snapshot.lease.as_ref().map(LeaseState::from_value),
@@ -223,9 +222,9 @@ impl Observed {
             .flat_map(|clock| clock.schedules);
         let has_missed = |schedule: &ScheduleClock| {
             schedule
-                .missed
+                .missed_runs
                 .as_ref()
-                .is_some_and(|runs| runs.without_backup > 0)
+                .is_some_and(|runs| runs.skipped_count > 0)
         };
 
         schedules.filter(has_missed).collect()
@@ -291,6 +290,6 @@ impl Observed {
 /// Parses pods and sorts them oldest first.
 fn parse_pods(objects: &[Value]) -> Vec<PodState> {
     let mut pods: Vec<PodState> = objects.iter().map(PodState::from_value).collect();
-    pods.sort_by(|a, b| (a.meta.created, &a.meta.name).cmp(&(b.meta.created, &b.meta.name)));
+    pods.sort_by(|a, b| (a.meta.created_at, &a.meta.name).cmp(&(b.meta.created_at, &b.meta.name)));
     pods
 }

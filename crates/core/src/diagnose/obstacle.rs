@@ -48,7 +48,7 @@ pub(super) fn find_obstacles(
         .iter()
         .filter_map(|backup| check_runtime(observed, backup));
     let deleted_pods = history
-        .failing
+        .failing_backups
         .iter()
         .filter_map(|backup| check_deleted_pods(observed, backup));
 
@@ -136,7 +136,7 @@ fn unavailable_minio_image(container: &ContainerState) -> Option<&str> {
 /// Reports a storage server that cannot start because the `MinIO` images disappeared from Docker
 /// Hub in 2026.
 fn check_server_image(observed: &Observed) -> Option<Finding> {
-    let (pod, image) = observed.servers.iter().find_map(|pod| {
+    let (pod, image) = observed.storage_server_pods.iter().find_map(|pod| {
         let image = pod.containers.iter().find_map(unavailable_minio_image)?;
         Some((pod, image))
     })?;

@@ -8,11 +8,15 @@ use super::cause::{Cause, Confidence};
 use super::evidence::{Log, LogOrigin};
 use super::meaning::collector_fails;
 use super::probe::{includes_write, is_probe, is_unused_storage_probe};
-use super::signature::Says;
+use super::signature::LineMeaning;
 use super::suspect::{Citation, MAX_CITATIONS, Suspect};
 
 /// The kinds of line that report a failure without giving its cause.
-const FAILURES: [Says; 3] = [Says::Failed, Says::GaveUp, Says::HungUp];
+const FAILURES: [LineMeaning; 3] = [
+    LineMeaning::Failed,
+    LineMeaning::UploadAbandoned,
+    LineMeaning::ConnectionBroke,
+];
 
 /// Returns `Healthy` or `CannotTell` for logs that show no current cause, with the supporting
 /// lines.
@@ -50,7 +54,7 @@ pub(super) fn healthy_or_unknown(
     };
 
     let (cause, citations) = if is_healthy {
-        (Cause::Healthy, cite_lines(logs, &[Says::Succeeded]))
+        (Cause::Healthy, cite_lines(logs, &[LineMeaning::Succeeded]))
     } else {
         (Cause::CannotTell, cite_lines(logs, &FAILURES))
     };
@@ -61,19 +65,19 @@ pub(super) fn healthy_or_unknown(
         confidence,
         operations: Vec::new(),
         endpoint: None,
-        count: citations.len() as u64,
+        line_count: citations.len() as u64,
         citations,
         is_from_outside,
     }
 }
 
 /// Cites a few lines of the `wanted` kinds.
-fn cite_lines(logs: &[&Log], wanted: &[Says]) -> Vec<Citation> {
+fn cite_lines(logs: &[&Log], wanted: &[LineMeaning]) -> Vec<Citation> {
     let mut citations = Vec::new();
     for log in logs {
         for sighting in &log.sightings {
-            if wanted.contains(&sighting.signature.says)
-                && let Some(line) = sighting.lines.last()
+            if wanted.contains(&sighting.signature.meaning)
+                && let Some(line) = sighting.sample_lines.last()
             {
                 citations.push(Citation::new(log, sighting, line));
             }
@@ -94,20 +98,22 @@ fn cite_lines(logs: &[&Log], wanted: &[Says]) -> Vec<Citation> {
 
 /// Returns whether a backup or the binlog collector is still failing at the end of `log`.
 fn ends_in_failure(log: &Log) -> bool {
-    let has_failure = FAILURES.iter().any(|failure| log.says(*failure));
+    let has_failure = FAILURES
+        .iter()
+        .any(|failure| log.has_line_meaning(*failure));
     (has_failure && !ends_in_success(log)) || collector_fails(log)
 }
 
 /// Returns whether `log` reports a success with no failure after it.
 pub(super) fn ends_in_success(log: &Log) -> bool {
-    let last_position = |wanted: &[Says]| {
+    let last_position = |wanted: &[LineMeaning]| {
         let matching = log
             .sightings
             .iter()
-            .filter(|sighting| wanted.contains(&sighting.signature.says));
-        matching.map(|sighting| sighting.last).max()
+            .filter(|sighting| wanted.contains(&sighting.signature.meaning));
+        matching.map(|sighting| sighting.last_position).max()
     };
-    last_position(&[Says::Succeeded])
+    last_position(&[LineMeaning::Succeeded])
         .is_some_and(|succeeded| last_position(&FAILURES).is_none_or(|failed| failed < succeeded))
 }
 
@@ -127,8 +133,9 @@ pub(super) fn log_caveats(logs: &[&Log], suspects: &[Suspect]) -> Vec<String> {
     };
 
     // A successful log that supports none of the suspected causes may be newer than the failure.
-    let uncited_success =
-        supplied().find(|log| !is_probe(&log.name) && log.says(Says::Succeeded) && !is_cited(log));
+    let uncited_success = supplied().find(|log| {
+        !is_probe(&log.name) && log.has_line_meaning(LineMeaning::Succeeded) && !is_cited(log)
+    });
     if !suspects.is_empty()
         && let Some(log) = uncited_success
     {
@@ -138,7 +145,7 @@ pub(super) fn log_caveats(logs: &[&Log], suspects: &[Suspect]) -> Vec<String> {
         ));
     }
 
-    let empty = supplied().filter(|log| log.bytes == 0);
+    let empty = supplied().filter(|log| log.byte_count == 0);
     notes.extend(empty.map(|log| format!("`{}` is empty", log.name)));
     let truncated = logs.iter().filter(|log| log.has_long_line);
     notes.extend(truncated.map(|log| {

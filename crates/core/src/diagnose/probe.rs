@@ -8,7 +8,7 @@ use super::cause::{Cause, Confidence};
 use super::evidence::{Log, LogOrigin};
 use super::line_text::{endpoint, truncate_for_display};
 use super::scanner::Scanner;
-use super::signature::{Proof, Says};
+use super::signature::{LineMeaning, Proof};
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::redact::line::redact_line;
 
@@ -61,8 +61,8 @@ pub fn scan_probe(name: &str, probe: &ProbeLog) -> Log {
     }
 
     Log {
-        summary,
-        leftovers,
+        probe_summary: summary,
+        leftover_warnings: leftovers,
         ..scanner.finish()
     }
 }
@@ -96,7 +96,9 @@ pub(super) fn max_confidence(log: &Log, cause: Cause) -> Confidence {
     }
     if cause.is_connection_failure() {
         Confidence::Likely
-    } else if cause.is_credential_failure() && log.says(Says::UsedEnvironmentKeys) {
+    } else if cause.is_credential_failure()
+        && log.has_line_meaning(LineMeaning::UsedEnvironmentKeys)
+    {
         Confidence::Possible
     } else {
         Confidence::Certain
@@ -105,13 +107,13 @@ pub(super) fn max_confidence(log: &Log, cause: Cause) -> Confidence {
 
 /// Returns whether `log` is a probe of a storage that the next backup does not depend on.
 pub(super) fn is_unused_storage_probe(log: &Log) -> bool {
-    is_probe(&log.name) && log.says(Says::UnusedStorage)
+    is_probe(&log.name) && log.has_line_meaning(LineMeaning::UnusedStorage)
 }
 
 /// Returns whether a success in `log` includes a write. A probe must have written its test object
 /// for that.
 pub(super) fn includes_write(log: &Log) -> bool {
-    !is_probe(&log.name) || log.says(Says::Proves(Proof::Write))
+    !is_probe(&log.name) || log.has_line_meaning(LineMeaning::Proves(Proof::Write))
 }
 
 /// Returns whether the logs show errors, several storages were probed, and it is unknown which one
@@ -125,13 +127,18 @@ pub(super) fn is_failed_storage_ambiguous(logs: &[Log], failed: Option<&str>) ->
 }
 
 fn is_user_log_with_errors(log: &Log) -> bool {
-    let is_error = |says: Says| matches!(says, Says::Cause(..) | Says::Failed | Says::GaveUp);
+    let is_error = |says: LineMeaning| {
+        matches!(
+            says,
+            LineMeaning::Cause(..) | LineMeaning::Failed | LineMeaning::UploadAbandoned
+        )
+    };
     let is_user_supplied = log.context.source == LogOrigin::Supplied && !is_probe(&log.name);
     is_user_supplied
         && log
             .sightings
             .iter()
-            .any(|sighting| is_error(sighting.signature.says))
+            .any(|sighting| is_error(sighting.signature.meaning))
 }
 
 /// Returns the matching lines of the user-supplied logs that show errors, each with the endpoint
@@ -148,7 +155,7 @@ pub fn error_lines(logs: &[Log]) -> Option<Vec<(&str, Option<String>)>> {
     let lines = logs
         .iter()
         .flat_map(|log| &log.sightings)
-        .flat_map(|sighting| &sighting.lines);
+        .flat_map(|sighting| &sighting.sample_lines);
 
     Some(
         lines
@@ -169,8 +176,8 @@ pub(super) fn probe_notes(logs: &[Log]) -> Vec<String> {
         let sightings = log
             .sightings
             .iter()
-            .filter(|sighting| sighting.signature.says == Says::Noted);
-        for line in sightings.flat_map(|sighting| &sighting.lines) {
+            .filter(|sighting| sighting.signature.meaning == LineMeaning::ProbeNote);
+        for line in sightings.flat_map(|sighting| &sighting.sample_lines) {
             let text = line
                 .text
                 .trim_start_matches(ProbeFinding::Note.line_prefix());
@@ -185,14 +192,13 @@ pub(super) fn probe_notes(logs: &[Log]) -> Vec<String> {
 }
 
 /// Returns the kinds of access that the probe found to work.
-// RENAME: proven_access
-pub(super) fn proofs(log: &Log) -> Vec<Proof> {
-    let proof = |says: Says| match says {
-        Says::Proves(proof) => Some(proof),
+pub(super) fn proven_access(log: &Log) -> Vec<Proof> {
+    let proof = |says: LineMeaning| match says {
+        LineMeaning::Proves(proof) => Some(proof),
         _ => None,
     };
     log.sightings
         .iter()
-        .filter_map(|sighting| proof(sighting.signature.says))
+        .filter_map(|sighting| proof(sighting.signature.meaning))
         .collect()
 }

@@ -10,8 +10,8 @@ use super::cause::{Cause, Confidence, Side};
 use super::evidence::{DatedLog, Log};
 use super::judge::judge_logs;
 use super::line_subject::StorageHosts;
-use super::probe::{is_probe, probed_storage, proofs};
-use super::signature::{Proof, Says};
+use super::probe::{is_probe, probed_storage, proven_access};
+use super::signature::{LineMeaning, Proof};
 use super::suspect::Suspect;
 
 /// The result of probing one location.
@@ -30,14 +30,12 @@ pub struct ProbeSummary {
     /// Whether an S3 server responded.
     #[serde(default)]
     #[serde(rename = "answers")]
-    // RENAME: server_responded
-    pub answers: bool,
+    pub server_responded: bool,
     /// The steps of the probe, in order.
     pub summary: String,
     /// Warnings about test objects left in the bucket. In JSON, they are part of `summary`.
     #[serde(skip)]
-    // RENAME: leftover_warnings
-    pub leftovers: Vec<String>,
+    pub leftover_warnings: Vec<String>,
 }
 
 /// A disagreement between the logs and the probe.
@@ -47,12 +45,10 @@ pub struct Contradiction {
     pub kind: Mismatch,
     /// The cause according to the logs.
     #[serde(rename = "logs")]
-    // RENAME: log_cause
-    pub logs: Cause,
+    pub log_cause: Cause,
     /// The cause according to the probe.
     #[serde(rename = "probe")]
-    // RENAME: probe_cause
-    pub probe: Cause,
+    pub probe_cause: Cause,
 }
 
 /// How the logs and the probe disagree.
@@ -70,8 +66,8 @@ pub enum Mismatch {
 impl Contradiction {
     /// Explains the disagreement in one sentence.
     pub fn explanation(&self) -> String {
-        let logs = self.logs.name();
-        let probe = self.probe.name();
+        let logs = self.log_cause.name();
+        let probe = self.probe_cause.name();
         match self.kind {
             Mismatch::OnlyTheLogs => format!(
                 "the logs show {logs}, but the probe from this machine does not: it is over, or only the cluster has it"
@@ -90,15 +86,16 @@ impl Contradiction {
 pub(super) fn summarize_probes(logs: &[Log]) -> Vec<ProbeSummary> {
     let probes = logs.iter().filter(|log| is_probe(&log.name));
     let summarize = |log: &Log| {
-        let leading = judge_logs(&[DatedLog::current(log)], &StorageHosts::default()).leading;
+        let leading =
+            judge_logs(&[DatedLog::current(log)], &StorageHosts::default()).leading_suspect;
         ProbeSummary {
             storage: probed_storage(&log.name).map(str::to_owned),
             cause: leading.cause,
             confidence: leading.confidence,
-            has_errors: log.says(Says::Failed),
-            answers: !proofs(log).is_empty(),
-            summary: log.summary.clone(),
-            leftovers: log.leftovers.clone(),
+            has_errors: log.has_line_meaning(LineMeaning::Failed),
+            server_responded: !proven_access(log).is_empty(),
+            summary: log.probe_summary.clone(),
+            leftover_warnings: log.leftover_warnings.clone(),
         }
     };
 
@@ -118,9 +115,12 @@ pub(super) fn find_contradiction(
         return None;
     }
 
-    let proofs: Vec<Proof> = probes.iter().flat_map(|dated| proofs(dated.log)).collect();
-    let logs = judge_logs(&logs, hosts).leading;
-    let probe = judge_logs(&probes, hosts).leading;
+    let proofs: Vec<Proof> = probes
+        .iter()
+        .flat_map(|dated| proven_access(dated.log))
+        .collect();
+    let logs = judge_logs(&logs, hosts).leading_suspect;
+    let probe = judge_logs(&probes, hosts).leading_suspect;
     let shows_failure = |suspect: &Suspect| {
         suspect.cause.side() != Side::None && suspect.confidence > Confidence::Possible
     };
@@ -133,8 +133,8 @@ pub(super) fn find_contradiction(
 
     Some(Contradiction {
         kind,
-        logs: logs.cause,
-        probe: probe.cause,
+        log_cause: logs.cause,
+        probe_cause: probe.cause,
     })
 }
 
@@ -208,7 +208,10 @@ mod tests {
         let logs = [(name_a.as_str(), READS_SUCCEED), (name_b.as_str(), REFUSED)];
         let diagnosis = diagnose_logs(Some("minio-a"), &logs);
         assert_eq!(
-            (diagnosis.leading.cause, diagnosis.leading.confidence),
+            (
+                diagnosis.leading_suspect.cause,
+                diagnosis.leading_suspect.confidence
+            ),
             (Cause::Healthy, Confidence::Possible)
         );
 
@@ -228,7 +231,7 @@ mod tests {
 
         assert_eq!(summary, expected);
         assert_eq!(
-            diagnose_logs(Some("minio-b"), &logs).leading.cause,
+            diagnose_logs(Some("minio-b"), &logs).leading_suspect.cause,
             Cause::EndpointUnreachable
         );
     }
@@ -238,7 +241,7 @@ mod tests {
         let mismatch = |pod: &str, probe: &str| {
             diagnose_logs(None, &[("pod.log", pod), (PROBE_LOG_NAME, probe)])
                 .contradiction
-                .map(|found| (found.kind, found.logs))
+                .map(|found| (found.kind, found.log_cause))
         };
         let timeout = "Connect timeout on endpoint URL: \"http://minio:9000/b\"\n";
 

@@ -16,8 +16,7 @@ const UNKNOWN_KEY_LOG: &str =
 
 /// A generated backup run.
 #[derive(Debug, Clone, Copy)]
-// RENAME: BackupRun
-struct Run {
+struct BackupRun {
     hour: u8,
     storage: &'static str,
     succeeded: bool,
@@ -36,13 +35,13 @@ fn time(hour: u8, minute: u8) -> String {
 }
 
 /// Returns a snapshot with a Backup for each run and a pod for each failed run.
-fn snapshot(runs: &[Run]) -> ClusterSnapshot {
+fn snapshot(runs: &[BackupRun]) -> ClusterSnapshot {
     let s3_storage = |host: &str| json!({"type": "s3", "s3": {"bucket": "b", "endpointUrl": format!("https://{host}:9000")}});
     let backup_spec = json!({"storages": {"first": s3_storage("minio.a.example"), "second": s3_storage("minio.b.example")}});
     let cluster = json!({"apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster",
         "metadata": {"name": "c", "namespace": "pxc", "generation": 1},
         "spec": {"backup": backup_spec}, "status": {"state": "ready", "observedGeneration": 1}});
-    let backup = |(number, run): (usize, &Run)| {
+    let backup = |(number, run): (usize, &BackupRun)| {
         let mut status = json!({"state": if run.succeeded { "Succeeded" } else { "Failed" }});
         if run.succeeded {
             status["completed"] = time(run.hour, 30).into();
@@ -52,7 +51,7 @@ fn snapshot(runs: &[Run]) -> ClusterSnapshot {
             "spec": {"pxcCluster": "c", "storageName": run.storage}, "status": status})
     };
 
-    let pod = |(number, run): (usize, &Run)| {
+    let pod = |(number, run): (usize, &BackupRun)| {
         let ended = json!({"exitCode": 1, "reason": "Error"});
         json!({"apiVersion": "v1", "kind": "Pod",
             "metadata": {"name": format!("p{number}"), "namespace": "pxc", "creationTimestamp": time(run.hour, 1),
@@ -63,7 +62,7 @@ fn snapshot(runs: &[Run]) -> ClusterSnapshot {
 
     let failed = runs.iter().enumerate().filter(|(_, run)| !run.succeeded);
     ClusterSnapshot {
-        at: "2026-11-23T01:00:00Z".parse::<Timestamp>().unwrap(),
+        read_at: "2026-11-23T01:00:00Z".parse::<Timestamp>().unwrap(),
         namespace: "pxc".to_owned(),
         name: "c".to_owned(),
         cluster: Some(cluster),
@@ -74,7 +73,7 @@ fn snapshot(runs: &[Run]) -> ClusterSnapshot {
 }
 
 /// Diagnoses the first storage from the snapshot and the logs of its pods.
-fn diagnose_first_storage(snapshot: &ClusterSnapshot, runs: &[Run]) -> Diagnosis {
+fn diagnose_first_storage(snapshot: &ClusterSnapshot, runs: &[BackupRun]) -> Diagnosis {
     let observed = Observed::from_snapshot(snapshot);
     let log = |log_id: ContainerLogId| {
         // The pod of run N is named `pN`.
@@ -99,12 +98,12 @@ fn diagnose_first_storage(snapshot: &ClusterSnapshot, runs: &[Run]) -> Diagnosis
 }
 
 /// Generates runs at distinct hours, oldest first.
-fn runs() -> impl Strategy<Value = Vec<Run>> {
+fn runs() -> impl Strategy<Value = Vec<BackupRun>> {
     let storage = proptest::sample::select(vec!["first", "second"]);
     proptest::collection::btree_map(0..23_u8, (storage, any::<bool>()), 1..8).prop_map(|by_hour| {
         by_hour
             .into_iter()
-            .map(|(hour, (storage, succeeded))| Run {
+            .map(|(hour, (storage, succeeded))| BackupRun {
                 hour,
                 storage,
                 succeeded,
@@ -154,16 +153,16 @@ proptest! {
             Some(_) => Cause::EndpointUnreachable,
             None => Cause::CannotTell,
         };
-        prop_assert_eq!(diagnosis.leading.cause, expected);
+        prop_assert_eq!(diagnosis.leading_suspect.cause, expected);
         let context = diagnosis.context.unwrap();
         prop_assert_eq!(
-            context.since.is_some(),
+            context.failure_period.is_some(),
             newest.is_some_and(|run| !run.succeeded)
         );
 
         let second = runs.iter().rfind(|run| run.storage == "second");
         let elsewhere: Vec<Cause> = diagnosis
-            .elsewhere
+            .other_failures
             .iter()
             .map(|other| other.suspect.cause)
             .collect();
@@ -192,7 +191,7 @@ proptest! {
             run.storage = "first";
             run.succeeded = run.hour % 2 == 1;
         }
-        runs.push(Run {
+        runs.push(BackupRun {
             hour: 23,
             storage: "first",
             succeeded: false,
@@ -200,7 +199,7 @@ proptest! {
 
         let diagnosis = diagnose_first_storage(&hide_objects(snapshot(&runs), forbidden), &runs);
 
-        let cause = diagnosis.leading.cause;
+        let cause = diagnosis.leading_suspect.cause;
         prop_assert!(
             cause == Cause::EndpointUnreachable || cause == Cause::CannotTell && forbidden.pods,
             "{:?}",
@@ -211,8 +210,8 @@ proptest! {
             context.failed_reads.len(),
             flags.iter().filter(|flag| **flag).count()
         );
-        prop_assert!(forbidden.backups || context.since.is_some());
-        prop_assert!(!forbidden.backups || context.last_good.is_none());
+        prop_assert!(forbidden.backups || context.failure_period.is_some());
+        prop_assert!(!forbidden.backups || context.last_good_backup.is_none());
         prop_assert!(
             context
                 .findings
@@ -244,7 +243,7 @@ proptest! {
         secret in "sesame[a-zA-Z0-9/+]{6,20}",
         index in 0..5_usize,
     ) {
-        let mut snapshot = snapshot(&[Run {
+        let mut snapshot = snapshot(&[BackupRun {
             hour: 3,
             storage: "first",
             succeeded: false,

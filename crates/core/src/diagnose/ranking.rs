@@ -24,8 +24,7 @@ const MAX_ERROR_LINE_DISTANCE: u64 = 2;
 /// A sighting (a group of matching lines) with its log and its interpretation.
 pub(super) struct Clue<'a> {
     /// The position of the log in the evidence.
-    // RENAME: log_index
-    pub(super) index: usize,
+    pub(super) log_index: usize,
     pub(super) log: &'a Log,
     pub(super) sighting: &'a Sighting,
     pub(super) meaning: Meaning,
@@ -58,7 +57,7 @@ enum HostPriority {
 
 impl Rank {
     fn new(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Self {
-        let mut logs: Vec<usize> = clues.iter().map(|clue| clue.index).collect();
+        let mut logs: Vec<usize> = clues.iter().map(|clue| clue.log_index).collect();
         logs.dedup();
         Self {
             priority: host_priority(clues),
@@ -67,7 +66,7 @@ impl Rank {
             log_count: logs.len(),
             last_position: clues
                 .iter()
-                .map(|clue| (clue.index, clue.sighting.last))
+                .map(|clue| (clue.log_index, clue.sighting.last_position))
                 .max(),
             line_count: clues.iter().map(|clue| clue.sighting.count).sum(),
         }
@@ -212,7 +211,7 @@ fn is_explained_by(code: &Clue<'_>, message: &Clue<'_>) -> bool {
     let specific = message.sighting;
     let names_operation = |sighting: &Sighting| {
         sighting
-            .lines
+            .sample_lines
             .iter()
             .all(|line| operation(&line.text).is_some())
     };
@@ -220,9 +219,9 @@ fn is_explained_by(code: &Clue<'_>, message: &Clue<'_>) -> bool {
     generic.signature.is_general
         && !specific.signature.is_general
         && message.meaning.cause.is_server_response()
-        && code.index == message.index
-        && is_near(generic.first, specific.first)
-        && is_near(generic.last, specific.last)
+        && code.log_index == message.log_index
+        && is_near(generic.first_position, specific.first_position)
+        && is_near(generic.last_position, specific.last_position)
         // If each names an S3 operation, they are separate errors.
         && !(names_operation(generic) && names_operation(specific))
 }
@@ -270,15 +269,18 @@ fn build_suspect(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Su
     strongest.sort_by_key(|clue| {
         (
             Reverse(clue.meaning.confidence),
-            clue.index,
-            clue.sighting.first,
+            clue.log_index,
+            clue.sighting.first_position,
         )
     });
 
     let lines = || {
-        strongest
-            .iter()
-            .flat_map(|clue| clue.sighting.lines.iter().map(move |line| (clue, line)))
+        strongest.iter().flat_map(|clue| {
+            clue.sighting
+                .sample_lines
+                .iter()
+                .map(move |line| (clue, line))
+        })
     };
 
     let mut operations: Vec<String> = lines()
@@ -317,7 +319,7 @@ fn build_suspect(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Su
         operations,
         endpoint: storage_endpoint,
         citations,
-        count: clues.iter().map(|clue| clue.sighting.count).sum(),
+        line_count: clues.iter().map(|clue| clue.sighting.count).sum(),
         is_from_outside: clues
             .iter()
             .all(|clue| is_from_outside(clue.log, clue.sighting)),

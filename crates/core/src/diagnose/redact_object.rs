@@ -83,7 +83,7 @@ fn binlog_expiry_settings(configuration: &str) -> String {
 /// environment variables.
 fn mask_strings(value: &mut Value, redactor: &Redactor) {
     match value {
-        Value::String(text) => *text = redactor.external_output(text),
+        Value::String(text) => *text = redactor.redact_external_output(text),
         Value::Array(items) => items
             .iter_mut()
             .for_each(|item| mask_strings(item, redactor)),

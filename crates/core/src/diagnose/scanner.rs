@@ -68,8 +68,7 @@ impl Scanner {
 
     /// Also undoes copy-and-paste damage, such as wrapped lines.
     #[must_use]
-    // RENAME: with_paste_cleanup
-    pub fn pasted(self) -> Self {
+    pub fn with_paste_cleanup(self) -> Self {
         Self {
             lines: LineDecoder::new(true),
             ..self
@@ -78,22 +77,26 @@ impl Scanner {
 
     /// Consumes the next block of the log.
     pub fn feed(&mut self, block: &[u8]) {
-        self.log.bytes += block.len() as u64;
+        self.log.byte_count += block.len() as u64;
         let lines = self.lines.feed(block);
         self.scan_lines(&lines);
     }
 
     /// Records a line under the given signatures, without matching its text.
     pub(super) fn feed_known_line(&mut self, signature_ids: &[&str], line: &str) {
-        self.log.bytes += line.len() as u64 + 1;
-        self.log.lines += 1;
+        self.log.byte_count += line.len() as u64 + 1;
+        self.log.line_count += 1;
         let text = redact_line(line);
         for signature in SIGNATURES
             .iter()
             .filter(|signature| signature_ids.contains(&signature.id))
         {
-            self.log
-                .record_match(signature, self.log.lines, &text, LogTime::from_line(&text));
+            self.log.record_match(
+                signature,
+                self.log.line_count,
+                &text,
+                LogTime::from_line(&text),
+            );
         }
     }
 
@@ -103,7 +106,7 @@ impl Scanner {
         let rest = std::mem::replace(&mut self.lines, LineDecoder::new(false)).finish();
         self.scan_lines(&rest);
         // Count a last line that has no line break.
-        self.log.lines += u64::from(!rest.is_empty() && !rest.ends_with(b"\n"));
+        self.log.line_count += u64::from(!rest.is_empty() && !rest.ends_with(b"\n"));
         self.log.order_by_time(self.progress);
         self.log
     }
@@ -112,7 +115,7 @@ impl Scanner {
     /// them are only counted and shown to the redactor, because a multiline secret may start there.
     fn scan_lines(&mut self, block: &[u8]) {
         let matcher = Matcher::get();
-        let mut number = self.log.lines + 1;
+        let mut number = self.log.line_count + 1;
         let mut consumed = 0;
         let mut from = 0;
         while let Some(at) = matcher.find_trigger(block, from) {
@@ -133,18 +136,18 @@ impl Scanner {
             let [first, last] = found.map(|at| {
                 let (start, end) = line_bounds(block, at);
                 let line = decode_log_line(&block[start..end.min(start + MAX_SHORT_LINE_LENGTH)]);
-                let number = self.log.lines + 1 + count_lines(&block[..at]);
+                let number = self.log.line_count + 1 + count_lines(&block[..at]);
                 LinePosition {
                     number,
                     at: LogTime::from_line(&line),
-                    writer: pod_prefix(&line).map(str::to_owned),
+                    writer_pod: pod_prefix(&line).map(str::to_owned),
                 }
             });
 
             *recorded = Some((recorded.take().map_or(first, |(first, _)| first), last));
         }
 
-        self.log.lines += count_lines(block);
+        self.log.line_count += count_lines(block);
     }
 
     /// Matches a candidate line. Errors tend to repeat, so results are cached, except near a
@@ -238,8 +241,8 @@ mod tests {
                 (
                     sighting.signature.id,
                     sighting.count,
-                    sighting.first,
-                    sighting.last,
+                    sighting.first_position,
+                    sighting.last_position,
                 )
             })
             .collect()
@@ -285,14 +288,14 @@ mod tests {
         assert_eq!(
             (
                 sighting.count,
-                sighting.first,
-                sighting.last,
-                sighting.lines.len()
+                sighting.first_position,
+                sighting.last_position,
+                sighting.sample_lines.len()
             ),
             (61, 1, 61, 2)
         );
         assert_eq!(
-            sighting.lines[0].text,
+            sighting.sample_lines[0].text,
             "2026-11-22T10:00:00.5Z password=*** (AccessDenied)"
         );
     }
@@ -317,7 +320,7 @@ mod tests {
         scanner.feed(b"successfully uploaded chunk: a\nx\nsuccessfully uploaded chunk: AccessDenied.ibd\ny\n");
         let log = scanner.finish();
         assert_eq!(
-            (log.last_chunk_line, log.lines, log.sightings.len()),
+            (log.last_chunk_line, log.line_count, log.sightings.len()),
             (3, 4, 0)
         );
     }

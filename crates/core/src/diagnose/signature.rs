@@ -7,24 +7,20 @@ use super::cause::{Cause, Confidence};
 
 /// The meaning of a line that matches a signature.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: LineMeaning
-pub enum Says {
+pub enum LineMeaning {
     /// A specific cause, with the confidence that this line alone gives.
     Cause(Cause, Confidence),
     /// A failure with no specific cause.
     Failed,
     /// A connection broke or a gateway timed out. The storage counts as unreachable unless it
     /// accepted earlier parts of the upload.
-    // RENAME: ConnectionBroke
-    HungUp,
+    ConnectionBroke,
     /// A backup or an upload succeeded, which resolves earlier errors.
     Succeeded,
     /// An upload was abandoned. Later uploads do not make up for it.
-    // RENAME: UploadAbandoned
-    GaveUp,
+    UploadAbandoned,
     /// `bucket.host` does not resolve. xbcloud tries that name first, and MinIO rarely has it.
-    // RENAME: UnresolvedBucketHost
-    BucketHost,
+    UnresolvedBucketHost,
     /// A probe confirmed a level of access.
     Proves(Proof),
     /// A probe used the user's own keys, which may not be those of the storage.
@@ -32,8 +28,7 @@ pub enum Says {
     /// A probe checked a storage that is not in use.
     UnusedStorage,
     /// An informational note from a probe.
-    // RENAME: ProbeNote
-    Noted,
+    ProbeNote,
     /// A user ran a storage client.
     ManualCommand,
     /// A backup script ran a storage client.
@@ -59,24 +54,19 @@ pub struct Signature {
     /// The name in reports and tests.
     pub id: &'static str,
     /// The meaning of a matching line.
-    // RENAME: meaning
-    pub says: Says,
+    pub meaning: LineMeaning,
     /// The line must contain one of these. Empty for probe findings and object states, which are
     /// recorded by id.
-    // RENAME: any_of
-    pub any: &'static [&'static str],
+    pub any_of: &'static [&'static str],
     /// If not empty, the line must also contain one of these.
-    // RENAME: and_any_of
-    pub with: &'static [&'static str],
+    pub and_any_of: &'static [&'static str],
     /// The line must contain none of these.
-    // RENAME: none_of
-    pub without: &'static [&'static str],
+    pub none_of: &'static [&'static str],
     /// Whether servers use this message for many problems. A specific cause in the same line then
     /// takes precedence.
     pub is_general: bool,
     /// Advice on where to investigate if no cause is found.
-    // RENAME: investigation_advice
-    pub look: Option<&'static str>,
+    pub investigation_advice: Option<&'static str>,
     /// Where the message is documented.
     pub source: &'static str,
 }
@@ -85,12 +75,12 @@ impl Signature {
     /// The defaults for a row of the table.
     pub(super) const EMPTY: Self = Self {
         id: "",
-        says: Says::FalseAlarm,
-        any: &[],
-        with: &[],
-        without: &[],
+        meaning: LineMeaning::FalseAlarm,
+        any_of: &[],
+        and_any_of: &[],
+        none_of: &[],
         is_general: false,
-        look: None,
+        investigation_advice: None,
         source: "",
     };
 }

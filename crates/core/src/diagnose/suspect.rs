@@ -25,8 +25,7 @@ pub struct Suspect {
     /// The strongest supporting lines.
     pub citations: Vec<Citation>,
     /// The total number of supporting lines.
-    // RENAME: line_count
-    pub count: u64,
+    pub line_count: u64,
     /// Whether all evidence comes from probes or manual commands, which may use another network
     /// path than the pods.
     pub(super) is_from_outside: bool,
@@ -66,8 +65,7 @@ pub struct Citation {
     pub signature: String,
     /// Where the signature is documented.
     #[serde(rename = "known_from")]
-    // RENAME: documented_in
-    pub known_from: String,
+    pub documented_in: String,
 }
 
 impl Citation {
@@ -85,7 +83,7 @@ impl Citation {
             line: (log.context.source != LogOrigin::ObjectStatus).then_some(line.number),
             text: truncate_for_display(&line.text),
             signature: sighting.signature.id.to_owned(),
-            known_from: sighting.signature.source.to_owned(),
+            documented_in: sighting.signature.source.to_owned(),
         }
     }
 }

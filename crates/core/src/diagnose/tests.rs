@@ -18,7 +18,7 @@ fn diagnose_logs(logs: &[&str]) -> Diagnosis {
 fn leading_cause(logs: &[&str]) -> (Cause, Confidence) {
     let Suspect {
         cause, confidence, ..
-    } = diagnose_logs(logs).leading;
+    } = diagnose_logs(logs).leading_suspect;
     (cause, confidence)
 }
 
@@ -27,18 +27,23 @@ fn s3_error_code_determines_the_cause() {
     let log = "x\nAn error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: no\nxbcloud: Probe failed. Please check your credentials and endpoint settings.\n";
     let diagnosis = diagnose_logs(&[log]);
     assert_eq!(
-        (diagnosis.leading.cause, diagnosis.leading.confidence),
+        (
+            diagnosis.leading_suspect.cause,
+            diagnosis.leading_suspect.confidence
+        ),
         (Cause::AccessKeyUnknown, Confidence::Certain)
     );
     assert_eq!(
         (
-            diagnosis.leading.citations[0].line,
-            diagnosis.leading.operations.as_slice()
+            diagnosis.leading_suspect.citations[0].line,
+            diagnosis.leading_suspect.operations.as_slice()
         ),
         (Some(2), &["ListObjectsV2".to_owned()][..])
     );
     assert!(
-        diagnosis.others.is_empty() && diagnosis.resolved.is_empty() && diagnosis.notes.is_empty()
+        diagnosis.other_suspects.is_empty()
+            && diagnosis.resolved_suspects.is_empty()
+            && diagnosis.notes.is_empty()
     );
 }
 
@@ -47,10 +52,13 @@ fn error_followed_by_success_is_resolved() {
     let log = "xbcloud: S3 error message: SlowDown\nsuccessfully uploaded chunk: a\n2026-11-22 03:00:00 [INFO] Backup was finished successfully\n";
     let diagnosis = diagnose_logs(&[log]);
     assert_eq!(
-        (diagnosis.leading.cause, diagnosis.leading.confidence),
+        (
+            diagnosis.leading_suspect.cause,
+            diagnosis.leading_suspect.confidence
+        ),
         (Cause::Healthy, Confidence::Likely)
     );
-    assert_eq!(diagnosis.resolved[0].cause, Cause::Throttled);
+    assert_eq!(diagnosis.resolved_suspects[0].cause, Cause::Throttled);
 
     // A later upload resolves the throttling, which leaves the database error.
     let log = "xbcloud: S3 error message: SlowDown\nsuccessfully uploaded chunk: a\n[ERROR] Backup was unsuccessful: Donor disappeared\n";
@@ -68,9 +76,12 @@ fn error_followed_by_success_is_resolved() {
 fn database_error_ranks_below_the_storage_error_before_it() {
     let log = "An error occurred (XMinioStorageFull) when calling the PutObject operation: full\n[ERROR] Cannot find node for backup\n";
     let diagnosis = diagnose_logs(&[log]);
-    assert_eq!(diagnosis.leading.cause, Cause::StorageFull);
+    assert_eq!(diagnosis.leading_suspect.cause, Cause::StorageFull);
     assert_eq!(
-        (diagnosis.others[0].cause, diagnosis.others[0].confidence),
+        (
+            diagnosis.other_suspects[0].cause,
+            diagnosis.other_suspects[0].confidence
+        ),
         (Cause::DatabaseSide, Confidence::Possible)
     );
     assert_eq!(
@@ -106,10 +117,13 @@ fn certain_causes_with_different_remedies_become_likely() {
         "(InvalidAccessKeyId)\n",
     ]);
     assert_eq!(
-        (diagnosis.leading.cause, diagnosis.leading.confidence),
+        (
+            diagnosis.leading_suspect.cause,
+            diagnosis.leading_suspect.confidence
+        ),
         (Cause::AccessKeyUnknown, Confidence::Likely)
     );
-    assert_eq!(diagnosis.others[0].cause, Cause::BucketMissing);
+    assert_eq!(diagnosis.other_suspects[0].cause, Cause::BucketMissing);
 }
 
 #[test]
@@ -128,7 +142,7 @@ fn notes_a_successful_log_next_to_a_failed_one() {
         "(AccessDenied)\n",
         "[INFO] Backup was finished successfully\n",
     ]);
-    assert_eq!(diagnosis.leading.cause, Cause::AccessDenied);
+    assert_eq!(diagnosis.leading_suspect.cause, Cause::AccessDenied);
     assert_eq!(
         diagnosis.notes,
         [
@@ -143,7 +157,7 @@ fn internal_error_on_write_suggests_checking_the_quota() {
         let diagnosis = diagnose_logs(&[&format!(
             "An error occurred (InternalError) when calling the {operation} operation: try again\n"
         )]);
-        assert_eq!(diagnosis.leading.cause, Cause::CannotTell);
+        assert_eq!(diagnosis.leading_suspect.cause, Cause::CannotTell);
         diagnosis
             .notes
             .iter()
@@ -160,11 +174,17 @@ fn lost_quorum_outranks_missing_bucket() {
                An error occurred (SlowDownRead) when calling the HeadBucket operation: is unreadable\n";
     let diagnosis = diagnose_logs(&[log]);
     assert_eq!(
-        (diagnosis.leading.cause, diagnosis.leading.confidence),
+        (
+            diagnosis.leading_suspect.cause,
+            diagnosis.leading_suspect.confidence
+        ),
         (Cause::QuorumLost, Confidence::Certain)
     );
     assert_eq!(
-        (diagnosis.others[0].cause, diagnosis.others[0].confidence),
+        (
+            diagnosis.other_suspects[0].cause,
+            diagnosis.other_suspects[0].confidence
+        ),
         (Cause::BucketMissing, Confidence::Possible)
     );
 }
@@ -186,11 +206,17 @@ fn error_about_an_unrelated_host_is_noted_but_never_leads() {
     let unrelated_error = "Could not connect to the endpoint URL: \"https://old.example:9000/b\"\n";
     let diagnosis = diagnose_with_known_storage(unrelated_error);
     assert_eq!(
-        (diagnosis.leading.cause, diagnosis.leading.confidence),
+        (
+            diagnosis.leading_suspect.cause,
+            diagnosis.leading_suspect.confidence
+        ),
         (Cause::CannotTell, Confidence::Possible)
     );
     assert_eq!(
-        (diagnosis.others[0].cause, diagnosis.others[0].confidence),
+        (
+            diagnosis.other_suspects[0].cause,
+            diagnosis.other_suspects[0].confidence
+        ),
         (Cause::EndpointUnreachable, Confidence::Possible)
     );
 
@@ -203,7 +229,10 @@ fn error_about_an_unrelated_host_is_noted_but_never_leads() {
     );
     let diagnosis = diagnose_with_known_storage(&mixed);
     assert_eq!(
-        (diagnosis.leading.cause, diagnosis.leading.confidence),
+        (
+            diagnosis.leading_suspect.cause,
+            diagnosis.leading_suspect.confidence
+        ),
         (Cause::AccessDenied, Confidence::Possible)
     );
 
@@ -214,7 +243,10 @@ fn error_about_an_unrelated_host_is_noted_but_never_leads() {
     );
     let diagnosis = diagnose_with_known_storage(&both);
     assert_eq!(
-        (diagnosis.leading.cause, diagnosis.leading.confidence),
+        (
+            diagnosis.leading_suspect.cause,
+            diagnosis.leading_suspect.confidence
+        ),
         (Cause::EndpointUnreachable, Confidence::Likely)
     );
     assert_eq!(diagnosis.notes, [note]);
@@ -224,10 +256,13 @@ fn error_about_an_unrelated_host_is_noted_but_never_leads() {
     let with_hosts = diagnose_with_known_storage(storage_error);
     let without_hosts = diagnose_logs(&[storage_error]);
     assert_eq!(
-        (with_hosts.leading.cause, with_hosts.leading.confidence),
         (
-            without_hosts.leading.cause,
-            without_hosts.leading.confidence
+            with_hosts.leading_suspect.cause,
+            with_hosts.leading_suspect.confidence
+        ),
+        (
+            without_hosts.leading_suspect.cause,
+            without_hosts.leading_suspect.confidence
         )
     );
     assert_eq!(with_hosts.notes, without_hosts.notes);
@@ -237,8 +272,8 @@ fn error_about_an_unrelated_host_is_noted_but_never_leads() {
 fn errors_of_other_services_are_not_blamed_on_the_storage() {
     let version = "ERROR failed to ensure version {\"error\": \"Post \\\"https://check.percona.com/versions/v1\\\": dial tcp: lookup check.percona.com: no such host\"}\n";
     let diagnosis = diagnose_logs(&[version]);
-    assert_eq!(diagnosis.leading.cause, Cause::CannotTell);
-    assert!(diagnosis.others.is_empty());
+    assert_eq!(diagnosis.leading_suspect.cause, Cause::CannotTell);
+    assert!(diagnosis.other_suspects.is_empty());
     assert_eq!(
         diagnosis.notes,
         [
@@ -273,11 +308,17 @@ fn much_later_failure_outranks_an_earlier_one() {
     let diagnosis = diagnose_logs(&[&(key("2026-11-21") + &refused("2026-11-22"))]);
 
     assert_eq!(
-        (diagnosis.leading.cause, diagnosis.leading.confidence),
+        (
+            diagnosis.leading_suspect.cause,
+            diagnosis.leading_suspect.confidence
+        ),
         (Cause::EndpointUnreachable, Confidence::Likely)
     );
     assert_eq!(
-        (diagnosis.others[0].cause, diagnosis.others[0].confidence),
+        (
+            diagnosis.other_suspects[0].cause,
+            diagnosis.other_suspects[0].confidence
+        ),
         (Cause::AccessKeyUnknown, Confidence::Possible)
     );
 
@@ -317,17 +358,23 @@ fn log_that_ends_before_a_successful_log_is_resolved() {
     let success = |start: &str| format!("{start} [INFO] Backup was finished successfully\n");
     let diagnosis = diagnose_logs(&[failed, &success("2026-11-22T03:00:00Z")]);
     assert_eq!(
-        (diagnosis.leading.cause, diagnosis.leading.confidence),
+        (
+            diagnosis.leading_suspect.cause,
+            diagnosis.leading_suspect.confidence
+        ),
         (Cause::Healthy, Confidence::Likely)
     );
-    assert_eq!(diagnosis.resolved[0].cause, Cause::EndpointUnreachable);
+    assert_eq!(
+        diagnosis.resolved_suspects[0].cause,
+        Cause::EndpointUnreachable
+    );
     assert_eq!(
         diagnosis.notes,
         ["`log0` ends before the successful backup in `log1`"]
     );
 
     let diagnosis = diagnose_logs(&[failed, &success("2026-11-22 03:00:00")]);
-    assert_eq!(diagnosis.leading.cause, Cause::Healthy);
+    assert_eq!(diagnosis.leading_suspect.cause, Cause::Healthy);
     assert_eq!(
         diagnosis.notes,
         [
@@ -343,7 +390,7 @@ fn log_that_ends_before_a_successful_log_is_resolved() {
     for start in ["2026-11-20T03:00:00Z", "2026-11-21 09:00:00", ""] {
         let diagnosis = diagnose_logs(&[failed, &success(start)]);
         assert_eq!(
-            (diagnosis.leading.cause, diagnosis.notes.as_slice()),
+            (diagnosis.leading_suspect.cause, diagnosis.notes.as_slice()),
             (
                 Cause::EndpointUnreachable,
                 &expected_notes.map(str::to_owned)[..]
@@ -370,7 +417,10 @@ fn completed_upload_alone_is_not_a_successful_backup() {
     let refused = "xbcloud: Operation failed. Error: Couldn't connect to server\n";
     let diagnosis = diagnose_logs(&[&format!("{refused}{upload}")]);
     assert_eq!(
-        (diagnosis.leading.cause, diagnosis.resolved[0].cause),
+        (
+            diagnosis.leading_suspect.cause,
+            diagnosis.resolved_suspects[0].cause
+        ),
         (Cause::CannotTell, Cause::EndpointUnreachable)
     );
 }
@@ -384,7 +434,10 @@ fn full_disk_in_a_probe_means_the_storage_is_full() {
         ..Evidence::default()
     });
     assert_eq!(
-        (diagnosis.leading.cause, diagnosis.leading.confidence),
+        (
+            diagnosis.leading_suspect.cause,
+            diagnosis.leading_suspect.confidence
+        ),
         (Cause::StorageFull, Confidence::Likely)
     );
 }
@@ -444,7 +497,7 @@ fn connection_and_key_errors_of_manual_commands_are_only_possible() {
     let mc = format!("mc: <ERROR> Unable to list folder. {dial}");
     let typed = format!("aws --endpoint-url https://minio.a.example:9000 s3 ls s3://pxc\n\n{aws}");
     for log in [&mc, &typed] {
-        let leading = diagnose_logs(&[log]).leading;
+        let leading = diagnose_logs(&[log]).leading_suspect;
         assert_eq!(
             (leading.cause, leading.confidence),
             (Cause::EndpointUnreachable, Confidence::Possible),
@@ -465,7 +518,7 @@ fn connection_and_key_errors_of_manual_commands_are_only_possible() {
         format!("{mc}xbcloud: {dial}"),
     ];
     for log in scripts {
-        let leading = diagnose_logs(&[&log]).leading;
+        let leading = diagnose_logs(&[&log]).leading_suspect;
         assert_eq!(
             (leading.cause, leading.confidence),
             (Cause::EndpointUnreachable, Confidence::Certain),
@@ -509,7 +562,10 @@ fn success_of_another_pod_resolves_an_error_only_if_clearly_later() {
     ] {
         let diagnosis = diagnose_logs(&[&log]);
         assert_eq!(
-            (diagnosis.leading.cause, diagnosis.others[0].cause),
+            (
+                diagnosis.leading_suspect.cause,
+                diagnosis.other_suspects[0].cause
+            ),
             (Cause::CannotTell, Cause::EndpointUnreachable),
             "{log}"
         );

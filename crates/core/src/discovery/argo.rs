@@ -59,7 +59,7 @@ pub(super) fn read_claims(value: &Value, file: &RepoPath) -> Vec<DeployClaim> {
             is_generated: false,
             owner: Owner {
                 controller: Controller::ArgoCd,
-                object: object.id.to_string(),
+                display_name: object.id.to_string(),
                 file: file.clone(),
                 manifest: object.value.clone(),
                 namespace: spec

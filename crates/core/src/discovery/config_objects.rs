@@ -38,8 +38,7 @@ pub(super) struct ConfigObjects<'a> {
     scan: &'a TreeScan<'a>,
     /// Maps a name to the files that mention it. Built on first use. An entry is removed once its
     /// files are parsed.
-    // RENAME: files_by_mentioned_name
-    mentions: Option<BTreeMap<String, Vec<&'a RepoPath>>>,
+    files_by_mentioned_name: Option<BTreeMap<String, Vec<&'a RepoPath>>>,
     parsed: BTreeSet<&'a RepoPath>,
     by_name: BTreeMap<String, Matches>,
 }
@@ -48,7 +47,7 @@ impl<'a> ConfigObjects<'a> {
     pub(super) fn new(scan: &'a TreeScan<'a>) -> Self {
         Self {
             scan,
-            mentions: None,
+            files_by_mentioned_name: None,
             parsed: BTreeSet::new(),
             by_name: BTreeMap::new(),
         }
@@ -90,9 +89,9 @@ impl<'a> ConfigObjects<'a> {
 
     /// Parses the files that mention a name.
     fn load(&mut self, name: &str) -> anyhow::Result<()> {
-        let mentions = match &mut self.mentions {
+        let mentions = match &mut self.files_by_mentioned_name {
             Some(mentions) => mentions,
-            None => self.mentions.insert(index_names(self.scan)?),
+            None => self.files_by_mentioned_name.insert(index_names(self.scan)?),
         };
 
         for file in mentions.remove(name).unwrap_or_default() {

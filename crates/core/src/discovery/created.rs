@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use memchr::memmem;
 
-use super::kustomization::{Kustomization, NAMES, find_in_folder};
+use super::kustomization::{KUSTOMIZATION_FILE_NAMES, Kustomization, find_in_folder};
 use super::manifest_file::{Content, ManifestFile};
 use super::{IndexedTree, Root, list_build_inputs};
 use crate::failure::Failure;
@@ -34,7 +34,7 @@ impl CreatedKustomization {
     /// # Errors
     /// Fails if the tree cannot be read.
     pub fn read(files: &dyn Files, folder: &RepoPath) -> anyhow::Result<Option<Self>> {
-        let file = folder.join(NAMES[0])?;
+        let file = folder.join(KUSTOMIZATION_FILE_NAMES[0])?;
         let Some(Entry::File { .. }) = files.entry(file.as_str())? else {
             return Ok(None);
         };
@@ -61,7 +61,7 @@ impl CreatedKustomization {
     pub fn find_all(files: &dyn Files, paths: &[(String, Entry)]) -> anyhow::Result<Vec<Self>> {
         paths
             .iter()
-            .filter(|(path, _)| path.rsplit('/').next() == Some(NAMES[0]))
+            .filter(|(path, _)| path.rsplit('/').next() == Some(KUSTOMIZATION_FILE_NAMES[0]))
             .filter_map(|(path, _)| RepoPath::parse(path).ok())
             .filter_map(|file| Self::read(files, &file.parent()).transpose())
             .collect()

@@ -28,7 +28,7 @@ pub(super) fn read_claim(value: &Value, file: &RepoPath) -> Option<DeployClaim> 
 
     let owner = Owner {
         controller: Controller::Flux,
-        object: object.id.to_string(),
+        display_name: object.id.to_string(),
         file: file.clone(),
         manifest: object.value.clone(),
         namespace: text_field(spec, "targetNamespace"),

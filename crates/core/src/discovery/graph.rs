@@ -35,8 +35,7 @@ pub(super) struct IncludeGraph {
     /// The files that kustomizations use as patches.
     patches: BTreeSet<RepoPath>,
     /// The error for each unreadable cluster manifest (by file) and kustomization (by folder).
-    // RENAME: read_errors
-    pub(super) broken: BTreeMap<RepoPath, Failure>,
+    pub(super) read_errors: BTreeMap<RepoPath, Failure>,
 }
 
 impl IncludeGraph {
@@ -53,13 +52,13 @@ impl IncludeGraph {
                 .or_default()
                 .files
                 .push(path.clone());
-            graph.broken.insert(path.parent(), failure.clone());
+            graph.read_errors.insert(path.parent(), failure.clone());
         }
 
         for (folder, node) in &graph.nodes {
             if node.files.len() > 1 {
                 graph
-                    .broken
+                    .read_errors
                     .insert(folder.clone(), multiple_files_error(folder, &node.files));
             }
         }
@@ -67,7 +66,7 @@ impl IncludeGraph {
         for (path, error) in &scan.clusters {
             if let Some(error) = error {
                 graph
-                    .broken
+                    .read_errors
                     .insert(path.clone(), unreadable_file_error(path, error.clone()));
             }
         }
@@ -116,7 +115,7 @@ impl IncludeGraph {
                 }
             }
             Err(failure) => {
-                self.broken
+                self.read_errors
                     .insert(folder, unreadable_file_error(&file.path, failure));
             }
         }
@@ -164,7 +163,7 @@ impl IncludeGraph {
         ancestors: &mut Vec<RepoPath>,
         visited: &mut BTreeSet<RepoPath>,
     ) -> Option<Failure> {
-        if let Some(failure) = self.broken.get(path) {
+        if let Some(failure) = self.read_errors.get(path) {
             return Some(failure.clone());
         }
         if ancestors.contains(path) {

@@ -36,8 +36,7 @@ pub(super) type FileObject = (RepoPath, Object);
 pub(super) struct WrittenOwners<'a> {
     pub(super) objects: &'a BTreeMap<RepoPath, Vec<Object>>,
     /// The `GitRepository` and `AppProject` objects.
-    // RENAME: sources_and_projects
-    pub(super) settings: &'a [FileObject],
+    pub(super) sources_and_projects: &'a [FileObject],
     pub(super) owners: &'a Owners,
     pub(super) repository: &'a ThisRepository,
 }
@@ -156,7 +155,7 @@ impl Walker<'_> {
             .filter(|claim| claim.owner.controller == Controller::Flux)
         {
             claim.revision = flux_revision(claim, &traversal.git_repositories)
-                .or_else(|| flux_revision(claim, self.written.settings));
+                .or_else(|| flux_revision(claim, self.written.sources_and_projects));
         }
         Ok(traversal)
     }
@@ -268,14 +267,18 @@ impl Walker<'_> {
             return Ok(Vec::new());
         }
 
-        let mut claims = read_claims(object, file, self.written.settings);
+        let mut claims = read_claims(object, file, self.written.sources_and_projects);
         if argo::is_application_set(&object.value) {
             for application in generate_applications(object, self.scan)? {
-                claims.extend(read_claims(&application, file, self.written.settings));
+                claims.extend(read_claims(
+                    &application,
+                    file,
+                    self.written.sources_and_projects,
+                ));
             }
             for claim in &mut claims {
                 claim.is_generated = true;
-                claim.owner.object = object.id.to_string();
+                claim.owner.display_name = object.id.to_string();
             }
         }
 

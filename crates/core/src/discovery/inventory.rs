@@ -31,8 +31,7 @@ pub struct Inventory {
     pub discovery: RepoDiscovery,
     /// Further kustomizations that have a cluster. No known owner deploys them, but something else
     /// may.
-    // RENAME: unowned_roots
-    pub unowned: Vec<Root>,
+    pub unowned_roots: Vec<Root>,
     /// The clusters that leeward cannot change.
     pub unmanaged: Vec<UnmanagedCluster>,
     installations: BTreeMap<RepoPath, Vec<Installation>>,
@@ -89,7 +88,7 @@ impl IndexedTree<'_> {
         let unmanaged = self.unmanaged_clusters(&roots)?;
         Ok(Inventory {
             discovery,
-            unowned,
+            unowned_roots: unowned,
             unmanaged,
             installations,
         })

@@ -14,11 +14,10 @@ use crate::suggestion::{Hint, quoted};
 use super::resolve::{PathKind, resolve};
 
 /// The names Kustomize looks for; two in one folder are an error.
-// RENAME: KUSTOMIZATION_FILE_NAMES
-pub const NAMES: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
+pub const KUSTOMIZATION_FILE_NAMES: [&str; 3] =
+    ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 /// The fields that include other kustomizations and manifests.
-// RENAME: INCLUDE_FIELDS
-pub(super) const INCLUDES: [&str; 3] = ["resources", "bases", "components"];
+pub(super) const INCLUDE_FIELDS: [&str; 3] = ["resources", "bases", "components"];
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct Kustomization {
@@ -74,7 +73,7 @@ impl Kustomization {
 
     /// Returns the entries that include manifests and other kustomizations.
     pub fn includes(&self) -> impl Iterator<Item = &str> {
-        INCLUDES
+        INCLUDE_FIELDS
             .iter()
             .filter_map(|name| self.field(name)?.as_array())
             .flatten()
@@ -88,7 +87,7 @@ impl Kustomization {
 /// Fails if the folder has several kustomization files or cannot be read.
 pub fn find_in_folder(files: &dyn Files, folder: &RepoPath) -> anyhow::Result<Option<RepoPath>> {
     let mut found = Vec::new();
-    for name in NAMES {
+    for name in KUSTOMIZATION_FILE_NAMES {
         let file = folder.join(name)?;
         if resolve(files, &file)?.is_some_and(|resolved| resolved.kind == PathKind::File) {
             found.push(file);
@@ -105,7 +104,11 @@ pub fn find_in_folder(files: &dyn Files, folder: &RepoPath) -> anyhow::Result<Op
 /// Returns the error for a folder with several kustomization files.
 pub(super) fn multiple_files_error(folder: &RepoPath, found: &[RepoPath]) -> Failure {
     let mut found = found.to_vec();
-    found.sort_by_key(|file| NAMES.iter().position(|name| *name == file.name()));
+    found.sort_by_key(|file| {
+        KUSTOMIZATION_FILE_NAMES
+            .iter()
+            .position(|name| *name == file.name())
+    });
     let names: Vec<String> = found
         .iter()
         .map(|file| format!("`{}`", file.name()))

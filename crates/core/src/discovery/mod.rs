@@ -85,10 +85,9 @@ pub fn any_manifest_contains(
     text: &str,
 ) -> anyhow::Result<bool> {
     let finder = memmem::Finder::new(text);
-    for (path, _) in paths
-        .iter()
-        .filter(|(path, entry)| matches!(entry, Entry::File { .. }) && scan::is_yaml(path))
-    {
+    for (path, _) in paths.iter().filter(|(path, entry)| {
+        matches!(entry, Entry::File { .. }) && scan::has_yaml_or_json_name(path)
+    }) {
         if finder.find(&files.read(path)?).is_some() {
             return Ok(true);
         }

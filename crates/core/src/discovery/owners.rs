@@ -31,15 +31,13 @@ pub(super) struct Owners {
     by_folder: BTreeMap<RepoPath, Vec<usize>>,
     /// The predicted deployments of each `ApplicationSet`. They show which Kubernetes clusters
     /// (sites) a folder goes to, but do not make the set an owner of that folder.
-    // RENAME: predicted_deployments
-    predicted: Vec<Deployment>,
+    predicted_deployments: Vec<Deployment>,
     /// The components that controllers add to their builds.
     pub(super) components: BTreeSet<RepoPath>,
     /// Files with an owner whose path is generated at run time.
     dynamic_path_files: Vec<RepoPath>,
     /// Files that may contain an owner but cannot be parsed.
-    // RENAME: unreadable_files
-    unreadable: Vec<RepoPath>,
+    unreadable_files: Vec<RepoPath>,
     /// Whether Argo CD lets builds read files outside of their folders.
     pub(super) allows_outside_files: bool,
     /// Whether assumptions about sources are worth reporting: there are several sources, or remotes
@@ -56,7 +54,7 @@ pub(super) fn find(
     let mut owners = Owners::default();
     let mut objects: BTreeMap<RepoPath, Vec<Object>> = BTreeMap::new();
     let mut settings = Vec::new();
-    for file in &scan.owners {
+    for file in &scan.controller_candidates {
         let parsed = documents::parse_matching(&file.text, |document| {
             mentions_controller(document.as_bytes())
         });
@@ -66,7 +64,7 @@ pub(super) fn find(
         if has_application_set || is_template {
             owners.dynamic_path_files.push(file.path.clone());
         } else if is_unreadable {
-            owners.unreadable.push(file.path.clone());
+            owners.unreadable_files.push(file.path.clone());
         }
 
         if file.encoding_error.is_some() {
@@ -107,7 +105,7 @@ pub(super) fn find(
     // Second pass: read the objects as each site applies them, with its patches and variables.
     let written = WrittenOwners {
         objects: &objects,
-        settings: &settings,
+        sources_and_projects: &settings,
         owners: &as_written,
         repository: &repository,
     };
@@ -162,7 +160,7 @@ impl Owners {
             self.components
                 .extend(deployment.components().map(|(_, folder)| folder));
             if deployment.claim.is_generated {
-                self.predicted.push(deployment);
+                self.predicted_deployments.push(deployment);
             } else {
                 self.deployments.push(deployment);
             }
@@ -174,7 +172,7 @@ impl Owners {
 
     /// Returns the deployments, including the predicted ones.
     pub(super) fn all_deployments(&self) -> impl Iterator<Item = &Deployment> {
-        self.deployments.iter().chain(&self.predicted)
+        self.deployments.iter().chain(&self.predicted_deployments)
     }
 
     /// Drops the deployments that may come from another repository and overlap with a more certain
@@ -265,7 +263,7 @@ impl Owners {
             );
         }
 
-        if let Some(files) = format_file_list(&self.unreadable) {
+        if let Some(files) = format_file_list(&self.unreadable_files) {
             findings.push(Finding::note(
                 "owner-unreadable",
                 format!("these files cannot be read, so what they deploy is not known: {files}"),

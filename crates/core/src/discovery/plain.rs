@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 
 use super::deployment::{Deployment, ManifestScope};
 use super::graph::IncludeGraph;
-use super::kustomization::NAMES as KUSTOMIZATION_NAMES;
+use super::kustomization::KUSTOMIZATION_FILE_NAMES;
 use super::manifest_file::{Content, ManifestFile};
 use super::scan::TreeScan;
 use super::source_ignore::{Patterns, SourceIgnore, is_ignored_by_default};
@@ -25,8 +25,7 @@ use crate::model::config;
 use crate::model::path::RepoPath;
 
 /// Returns whether a deployment of a plain folder applies a file directly.
-// RENAME: applies_file
-pub(super) fn applies(deployment: &Deployment, file: &RepoPath, graph: &IncludeGraph) -> bool {
+pub(super) fn applies_file(deployment: &Deployment, file: &RepoPath, graph: &IncludeGraph) -> bool {
     let folder = &deployment.folder;
     let is_reached = match deployment.claim.scope {
         ManifestScope::FolderOnly => file.parent() == *folder,
@@ -60,7 +59,7 @@ pub(super) fn outermost_kustomization(
 /// controller.
 fn has_manifest_name(file: &RepoPath, scope: Option<ManifestScope>) -> bool {
     if config::CONFIG_FILE_NAMES.contains(&file.as_str())
-        || KUSTOMIZATION_NAMES.contains(&file.name())
+        || KUSTOMIZATION_FILE_NAMES.contains(&file.name())
     {
         return false;
     }
@@ -187,7 +186,7 @@ impl FolderLister<'_> {
         deployment: Option<&Deployment>,
     ) -> anyhow::Result<Listing> {
         // The file that leeward would create. It has no effect if Flux ignores it.
-        let kustomization = folder.join(KUSTOMIZATION_NAMES[0])?;
+        let kustomization = folder.join(KUSTOMIZATION_FILE_NAMES[0])?;
         let claim = deployment.map(|deployment| &deployment.claim);
         let source_ignore_rules =
             claim.map(|claim| self.ignore.find_source_rules(&claim.owner, &kustomization));
@@ -254,7 +253,7 @@ impl FolderLister<'_> {
         {
             // Add the subfolder once, at its kustomization file, and skip everything else in it.
             let is_subfolder_kustomization =
-                path.parent() == subfolder && KUSTOMIZATION_NAMES.contains(&path.name());
+                path.parent() == subfolder && KUSTOMIZATION_FILE_NAMES.contains(&path.name());
             if is_subfolder_kustomization && !is_ignored_by_default(&path) {
                 self.add_manifest(&path, subfolder, rules, listing);
             }

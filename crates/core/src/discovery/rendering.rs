@@ -19,8 +19,7 @@ use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
 /// The folder of the in-memory kustomization that applies a controller's settings.
-// RENAME: WRAPPER_FOLDER
-const WRAPPER: &str = ".leeward-render";
+const WRAPPER_FOLDER: &str = ".leeward-render";
 /// Tells the user what is missing from a result whose build failed.
 pub(super) const UNAPPLIED_PATCHES: &str =
     "the patches of a kustomization that leeward cannot build";
@@ -174,7 +173,7 @@ impl<'a> ResourceIndex<'a> {
 
         if input.has_controller_changes() {
             if let Ok(built) =
-                kustomize::build(&input.wrap(files, &texts), WRAPPER, &options, cache)
+                kustomize::build(&input.wrap(files, &texts), WRAPPER_FOLDER, &options, cache)
             {
                 texts = vec![built.text];
             } else {
@@ -205,7 +204,7 @@ impl<'a> ResourceIndex<'a> {
     /// Returns whether the deployment of a plain folder picks up a resource.
     fn is_applied_directly(&self, deployment: &Deployment, resource: &RepoPath) -> bool {
         if !self.graph.nodes.contains_key(resource) {
-            return plain::applies(deployment, resource, self.graph);
+            return plain::applies_file(deployment, resource, self.graph);
         }
         // The resource is a kustomization. Only Flux builds those, and only the outermost ones.
         deployment.claim.scope == ManifestScope::FluxGenerated
@@ -232,11 +231,11 @@ impl BuildInput {
 
         let changes = BTreeMap::from([
             (
-                format!("{WRAPPER}/kustomization.yaml"),
+                format!("{WRAPPER_FOLDER}/kustomization.yaml"),
                 Some(kustomization.to_string().into_bytes()),
             ),
             (
-                format!("{WRAPPER}/objects.yaml"),
+                format!("{WRAPPER_FOLDER}/objects.yaml"),
                 Some(manifests.join("\n---\n").into_bytes()),
             ),
         ]);

@@ -33,8 +33,7 @@ impl fmt::Display for Controller {
 pub struct Owner {
     pub controller: Controller,
     /// The kind and name, such as `Kustomization flux-system/pxc` or `Application argocd/pxc`.
-    // RENAME: display_name
-    pub object: String,
+    pub display_name: String,
     pub file: RepoPath,
     /// The object's full manifest.
     pub manifest: serde_json::Value,
@@ -53,7 +52,7 @@ pub struct Owner {
 impl Owner {
     /// Returns whether both owners have the same controller, kind, namespace and name.
     pub fn is_same(&self, other: &Self) -> bool {
-        (&self.object, self.controller) == (&other.object, other.controller)
+        (&self.display_name, self.controller) == (&other.display_name, other.controller)
     }
 }
 
@@ -208,7 +207,7 @@ impl Root {
         let message = match &self.owner {
             Some(owner) => format!(
                 "`{}` has no kustomization: {} `{}` applies its manifests as they are",
-                self.path, owner.controller, owner.object
+                self.path, owner.controller, owner.display_name
             ),
             None => format!(
                 "`{}` has no kustomization, and no Flux or Argo CD object in the repository deploys it",

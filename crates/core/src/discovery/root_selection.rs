@@ -26,15 +26,12 @@ pub(super) struct RootSelection<'a> {
     policy: UnreadableRoots,
     roots: BTreeMap<RepoPath, Root>,
     /// The error of each unreadable root.
-    // RENAME: unreadable_roots
-    unreadable: BTreeMap<RepoPath, Failure>,
+    unreadable_roots: BTreeMap<RepoPath, Failure>,
     /// Cluster manifests that nothing includes or deploys.
-    // RENAME: unreached_manifests
-    unreached: Vec<RepoPath>,
+    unreached_manifests: Vec<RepoPath>,
     /// Top-level kustomizations that were passed over because a controller deploys their cluster
     /// from another folder.
-    // RENAME: skipped_kustomizations
-    left_out: BTreeSet<RepoPath>,
+    skipped_kustomizations: BTreeSet<RepoPath>,
     /// Notes about sources that are only assumed to be this repository.
     assumptions: BTreeSet<String>,
     /// The folders without a kustomization that have already been listed.
@@ -51,9 +48,9 @@ impl<'a> RootSelection<'a> {
             tree,
             policy,
             roots: BTreeMap::new(),
-            unreadable: BTreeMap::new(),
-            unreached: Vec::new(),
-            left_out: BTreeSet::new(),
+            unreadable_roots: BTreeMap::new(),
+            unreached_manifests: Vec::new(),
+            skipped_kustomizations: BTreeSet::new(),
             assumptions: BTreeSet::new(),
             plain_folders: BTreeSet::new(),
         };
@@ -78,9 +75,9 @@ impl<'a> RootSelection<'a> {
                 .filter(|folder| !self.roots.contains_key(folder))
             {
                 if let Some(failure) = self.tree.graph.find_build_error(&folder) {
-                    self.unreadable.insert(folder, failure);
+                    self.unreadable_roots.insert(folder, failure);
                 } else {
-                    self.left_out.insert(folder);
+                    self.skipped_kustomizations.insert(folder);
                 }
             }
         } else if !top_level.is_empty() {
@@ -95,7 +92,7 @@ impl<'a> RootSelection<'a> {
             // cycle is reported.
             self.get_or_add_root(folder);
         } else if !is_broken && !self.tree.is_rendered_elsewhere(file) {
-            self.unreached.push(file.clone());
+            self.unreached_manifests.push(file.clone());
         }
 
         Ok(())
@@ -114,7 +111,7 @@ impl<'a> RootSelection<'a> {
                 self.add_kustomization(&folder, deployment)?;
                 is_deployed = true;
             }
-            if tree.is_plain(deployment) && plain::applies(deployment, file, &tree.graph) {
+            if tree.is_plain(deployment) && plain::applies_file(deployment, file, &tree.graph) {
                 self.add_plain(deployment)?;
                 is_deployed = true;
             }
@@ -146,11 +143,12 @@ impl<'a> RootSelection<'a> {
             let error = root
                 .manifests
                 .iter()
-                .find_map(|file| self.tree.graph.broken.get(file));
+                .find_map(|file| self.tree.graph.read_errors.get(file));
             if self.policy == UnreadableRoots::Skip
                 && let Some(failure) = error
             {
-                self.unreadable.insert(folder.clone(), failure.clone());
+                self.unreadable_roots
+                    .insert(folder.clone(), failure.clone());
             } else {
                 self.roots.insert(folder.clone(), root);
             }
@@ -175,7 +173,11 @@ impl<'a> RootSelection<'a> {
             }
         }
 
-        let folders: BTreeSet<RepoPath> = self.unreached.iter().map(RepoPath::parent).collect();
+        let folders: BTreeSet<RepoPath> = self
+            .unreached_manifests
+            .iter()
+            .map(RepoPath::parent)
+            .collect();
         for folder in folders {
             if self.tree.graph.nodes.contains_key(&folder) {
                 self.get_or_add_root(&folder);
@@ -194,7 +196,7 @@ impl<'a> RootSelection<'a> {
             if self.policy == UnreadableRoots::Skip
                 && let Some(failure) = self.tree.graph.find_build_error(folder)
             {
-                self.unreadable.insert(folder.clone(), failure);
+                self.unreadable_roots.insert(folder.clone(), failure);
                 return None;
             }
 
@@ -224,16 +226,16 @@ impl<'a> RootSelection<'a> {
             .deployments
             .iter()
             .map(|deployment| deployment.folder.clone());
-        for folder in deployed.chain(self.unreached.iter().map(RepoPath::parent)) {
-            if let Some(failure) = graph.broken.get(&folder) {
-                self.unreadable
+        for folder in deployed.chain(self.unreached_manifests.iter().map(RepoPath::parent)) {
+            if let Some(failure) = graph.read_errors.get(&folder) {
+                self.unreadable_roots
                     .entry(folder)
                     .or_insert_with(|| failure.clone());
             }
         }
 
-        self.unreached
-            .retain(|file| !self.unreadable.contains_key(&file.parent()));
+        self.unreached_manifests
+            .retain(|file| !self.unreadable_roots.contains_key(&file.parent()));
         self.add_unowned_plain()?;
         for root in self.roots.values_mut() {
             self.tree.apply_load_restrictor(root);
@@ -254,7 +256,7 @@ impl<'a> RootSelection<'a> {
             );
         }
 
-        findings.extend(self.unreadable.iter().map(|(folder, failure)| {
+        findings.extend(self.unreadable_roots.iter().map(|(folder, failure)| {
             let message = format!("`{folder}` is left out: {}", failure.message);
             let finding = Finding::warn("kustomization-unreadable", message);
             match &failure.hint {
@@ -264,9 +266,13 @@ impl<'a> RootSelection<'a> {
         }));
 
         let is_known = |folder: &&RepoPath| {
-            self.roots.contains_key(*folder) || self.unreadable.contains_key(*folder)
+            self.roots.contains_key(*folder) || self.unreadable_roots.contains_key(*folder)
         };
-        for folder in self.left_out.iter().filter(|folder| !is_known(folder)) {
+        for folder in self
+            .skipped_kustomizations
+            .iter()
+            .filter(|folder| !is_known(folder))
+        {
             let message = format!(
                 "`{folder}` has a cluster, but is left out: no Flux Kustomization or Argo CD \
                  Application in this repository deploys it"
@@ -275,7 +281,7 @@ impl<'a> RootSelection<'a> {
             findings.push(Finding::warn("root-left-out", message).hint(hint));
         }
 
-        findings.extend(self.unreached.iter().map(|file| {
+        findings.extend(self.unreached_manifests.iter().map(|file| {
             let message =
                 format!("`{file}` has a cluster that is not deployed: nothing includes the file");
             Finding::note("cluster-unreached", message)
@@ -300,7 +306,7 @@ fn ownership_finding(root: &Root) -> Option<Finding> {
 
     let names: Vec<String> = root
         .owners()
-        .map(|owner| format!("{} `{}`", owner.controller, owner.object))
+        .map(|owner| format!("{} `{}`", owner.controller, owner.display_name))
         .collect();
     let message = format!(
         "`{path}` is deployed by several objects, so a change affects all of them: {}",

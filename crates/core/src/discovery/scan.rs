@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use memchr::memmem;
 
-use super::kustomization::NAMES as KUSTOMIZATION_NAMES;
+use super::kustomization::KUSTOMIZATION_FILE_NAMES as KUSTOMIZATION_NAMES;
 use super::resolve::{PathKind, resolve};
 use super::{config_objects, documents, helm};
 use crate::failure::{Failure, refused};
@@ -86,8 +86,7 @@ pub(super) struct TreeScan<'a> {
     /// Kustomization files that are invalid symbolic links, each with its error.
     pub(super) invalid_links: Vec<(RepoPath, Failure)>,
     /// Files that may contain a Flux or Argo CD object.
-    // RENAME: controller_candidates
-    pub(super) owners: Vec<TextFile>,
+    pub(super) controller_candidates: Vec<TextFile>,
     /// Files that may have a `ConfigMap` or a Secret.
     pub(super) config_candidates: Vec<RepoPath>,
     /// Files that may have a Helm release or backup values.
@@ -108,7 +107,7 @@ impl<'a> TreeScan<'a> {
             clusters: Vec::new(),
             kustomizations: Vec::new(),
             invalid_links: Vec::new(),
-            owners: Vec::new(),
+            controller_candidates: Vec::new(),
             config_candidates: Vec::new(),
             helm_candidates: Vec::new(),
             has_links: paths
@@ -118,7 +117,7 @@ impl<'a> TreeScan<'a> {
 
         let kind_finder = memmem::Finder::new(PXC_KIND);
         for (raw_path, entry) in paths {
-            if !matches!(entry, Entry::File { .. }) || !is_yaml(raw_path) {
+            if !matches!(entry, Entry::File { .. }) || !has_yaml_or_json_name(raw_path) {
                 continue;
             }
 
@@ -148,7 +147,8 @@ impl<'a> TreeScan<'a> {
             }
 
             if mentions_controller(content.as_bytes()) {
-                scan.owners.push(TextFile::decode(path, &bytes));
+                scan.controller_candidates
+                    .push(TextFile::decode(path, &bytes));
             }
         }
 
@@ -203,8 +203,7 @@ impl<'a> TreeScan<'a> {
 }
 
 /// Returns whether the name is that of a YAML, JSON or kustomization file.
-// RENAME: has_yaml_or_json_name
-pub(super) fn is_yaml(path: &str) -> bool {
+pub(super) fn has_yaml_or_json_name(path: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or(path);
     KUSTOMIZATION_NAMES.contains(&name)
         || matches!(name.rsplit_once('.'), Some((_, "yaml" | "yml" | "json")))

@@ -78,8 +78,7 @@ pub struct SecretTree<'a> {
 
 /// An object that may be the one searched for, with the root or file that it comes from.
 #[derive(Clone, Copy)]
-// RENAME: CandidateObject
-struct Candidate<'a> {
+struct CandidateObject<'a> {
     unit: &'a DeployUnit,
     object: &'a Object,
 }
@@ -145,7 +144,7 @@ impl SecretSources {
             });
 
             let is_nearest =
-                |candidate: &Candidate<'_>| self.is_nearest_reader(cluster, candidate, name);
+                |candidate: &CandidateObject<'_>| self.is_nearest_reader(cluster, candidate, name);
             let nearest: Vec<_> = candidates.iter().copied().filter(is_nearest).collect();
             if nearest.is_empty() && !candidates.is_empty() {
                 return self.ambiguous(&candidates);
@@ -159,7 +158,7 @@ impl SecretSources {
         let Some(candidate) = unique_candidate(&candidates) else {
             return self.ambiguous(&candidates);
         };
-        let Some(mut source) = origin::trace(&self.manifests, candidate) else {
+        let Some(mut source) = origin::trace_source(&self.manifests, candidate) else {
             return self.ambiguous(&candidates);
         };
 
@@ -180,7 +179,7 @@ impl SecretSources {
 
     /// Returns the objects with `role` on the cluster's site. Prefers the cluster's own root, then
     /// other built roots.
-    fn find_on_site(&self, cluster: &ClusterId, role: &SecretRole) -> Vec<Candidate<'_>> {
+    fn find_on_site(&self, cluster: &ClusterId, role: &SecretRole) -> Vec<CandidateObject<'_>> {
         let in_root = self.manifests.find_in_root(role, cluster);
         if !in_root.is_empty() {
             return in_root;
@@ -201,7 +200,7 @@ impl SecretSources {
     fn is_nearest_reader(
         &self,
         cluster: &ClusterId,
-        candidate: &Candidate<'_>,
+        candidate: &CandidateObject<'_>,
         name: &str,
     ) -> bool {
         if self.sites.relate(cluster, candidate.unit) == SiteRelation::DeployedSeparately {
@@ -235,7 +234,7 @@ impl SecretSources {
     fn find_store(
         &self,
         cluster: &ClusterId,
-        deployments: &[Candidate<'_>],
+        deployments: &[CandidateObject<'_>],
     ) -> Result<Object, String> {
         let external = deployments[0].object;
         let name = external
@@ -258,19 +257,19 @@ impl SecretSources {
         match deployments
             .iter()
             .chain(&stores)
-            .find_map(Candidate::patching_owner)
+            .find_map(CandidateObject::patching_owner)
         {
             Some(owner) => Err(format!(
                 "`{}` may change the address after the build",
-                owner.object
+                owner.display_name
             )),
             None => Ok(store.object.clone()),
         }
     }
 
-    fn ambiguous(&self, candidates: &[Candidate<'_>]) -> SecretLookup {
-        let locate = |candidate: &Candidate<'_>| {
-            origin::trace(&self.manifests, *candidate)
+    fn ambiguous(&self, candidates: &[CandidateObject<'_>]) -> SecretLookup {
+        let locate = |candidate: &CandidateObject<'_>| {
+            origin::trace_source(&self.manifests, *candidate)
                 .map_or_else(|| candidate.unit.path.clone(), |source| source.file)
         };
         let paths: BTreeSet<RepoPath> = candidates.iter().map(locate).collect();
@@ -279,7 +278,7 @@ impl SecretSources {
 }
 
 /// Returns the first candidate if all of them are the same object.
-fn unique_candidate<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
+fn unique_candidate<'a>(candidates: &[CandidateObject<'a>]) -> Option<CandidateObject<'a>> {
     let first = *candidates.first()?;
     candidates
         .iter()

@@ -11,15 +11,16 @@ use crate::kustomize::files::Entry;
 use crate::model::path::RepoPath;
 
 /// The default exclusions that can match a YAML file (`sourceignore` in fluxcd/pkg).
-// RENAME: DEFAULT_EXCLUSIONS
-const DEFAULTS: &str = ".github .circleci .travis.yml .gitlab-ci.yml appveyor.yml .drone.yml cloudbuild.yaml \
+const DEFAULT_EXCLUSIONS: &str = ".github .circleci .travis.yml .gitlab-ci.yml appveyor.yml .drone.yml cloudbuild.yaml \
     codeship-services.yml codeship-steps.yml .goreleaser.yml .sops.yaml .flux.yaml";
 
 /// Returns whether Flux leaves out a file by default.
 pub(super) fn is_ignored_by_default(file: &RepoPath) -> bool {
-    file.as_str()
-        .split('/')
-        .any(|part| DEFAULTS.split_whitespace().any(|name| name == part))
+    file.as_str().split('/').any(|part| {
+        DEFAULT_EXCLUSIONS
+            .split_whitespace()
+            .any(|name| name == part)
+    })
 }
 
 /// The ignore rules of a repository.
@@ -46,7 +47,7 @@ impl SourceIgnore {
         }
 
         for file in scan
-            .owners
+            .controller_candidates
             .iter()
             .filter(|file| file.text.contains("ignore"))
         {

@@ -200,7 +200,7 @@ fn overlay_deployed_by_flux_is_the_only_root() {
     let owner = root.owner.clone().unwrap();
     assert_eq!(root.restrictor, Restrictor::None);
     assert_eq!(
-        (owner.object.as_str(), owner.namespace.as_deref()),
+        (owner.display_name.as_str(), owner.namespace.as_deref()),
         ("Kustomization flux-system/pxc", Some("pxc"))
     );
 
@@ -235,7 +235,7 @@ fn argo_applications_in_lists_with_several_sources_deploy_their_paths() {
     assert_eq!(root_paths(&discovery), "a b");
     let owner = discovery.roots[1].owner.clone().unwrap();
     assert_eq!(discovery.roots[1].restrictor, Restrictor::RootOnly);
-    assert_eq!(owner.object, "Application a");
+    assert_eq!(owner.display_name, "Application a");
     assert_eq!(
         owner.suspension_reason.as_deref(),
         Some("spec.syncPolicy.automated is not set")
@@ -259,7 +259,7 @@ fn an_app_of_apps_is_followed_to_the_folder_that_holds_the_cluster() {
 
     assert_eq!(root_paths(&discovery), "pxc");
     assert_eq!(
-        discovery.roots[0].owner.as_ref().unwrap().object,
+        discovery.roots[0].owner.as_ref().unwrap().display_name,
         "Application argocd/pxc"
     );
 }

@@ -59,8 +59,7 @@ pub struct UnmanagedCluster {
     /// The backup settings, as far as they can be read.
     pub backup: Option<BackupSpec>,
     /// Descriptions of the inputs that were not evaluated and may change the settings.
-    // RENAME: unread_inputs
-    pub unread: Vec<String>,
+    pub unread_inputs: Vec<String>,
 }
 
 impl UnmanagedCluster {
@@ -72,7 +71,7 @@ impl UnmanagedCluster {
             file: file.clone(),
             settings_files: Vec::new(),
             backup: None,
-            unread: Vec::new(),
+            unread_inputs: Vec::new(),
         }
     }
 
@@ -127,8 +126,8 @@ impl fmt::Display for UnmanagedCluster {
             let files: Vec<&str> = self.settings_files.iter().map(RepoPath::as_str).collect();
             write!(f, " (backup settings: `{}`)", files.join("`, `"))?;
         }
-        if !self.unread.is_empty() {
-            write!(f, " (not read: {})", self.unread.join(", "))?;
+        if !self.unread_inputs.is_empty() {
+            write!(f, " (not read: {})", self.unread_inputs.join(", "))?;
         }
         Ok(())
     }
@@ -256,7 +255,7 @@ impl IndexedTree<'_> {
             let root = deployment.folder.clone();
             let origin = ClusterOrigin::Component {
                 field: field.to_owned(),
-                owner: owner.object.clone(),
+                owner: owner.display_name.clone(),
                 root,
             };
             let rendered =
@@ -271,7 +270,7 @@ impl IndexedTree<'_> {
                     UnmanagedCluster::from_object(&Object::new(value), origin.clone(), &owner.file);
                 cluster.settings_files.extend(files.iter().cloned());
                 if !rendered.is_exact {
-                    cluster.unread.push(UNAPPLIED_PATCHES.to_owned());
+                    cluster.unread_inputs.push(UNAPPLIED_PATCHES.to_owned());
                 }
                 clusters.push(cluster);
             }

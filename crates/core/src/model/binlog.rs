@@ -29,8 +29,7 @@ pub struct BinlogExpiry {
     pub seconds: Option<u64>,
     /// The source of the value.
     #[serde(rename = "from")]
-    // RENAME: source
-    pub from: ExpiryFrom,
+    pub source: ExpiryFrom,
 }
 
 /// The source of a binlog expiry.
@@ -53,7 +52,7 @@ impl BinlogExpiry {
     pub fn from_user(seconds: u64) -> Self {
         Self {
             seconds: Some(seconds).filter(|seconds| *seconds > 0),
-            from: ExpiryFrom::User,
+            source: ExpiryFrom::User,
         }
     }
 
@@ -84,7 +83,7 @@ impl BinlogExpiry {
             } else {
                 Some(seconds)
             },
-            from: ExpiryFrom::Configuration,
+            source: ExpiryFrom::Configuration,
         };
 
         // There are two options for the expiry. Both values below are in seconds.
@@ -105,15 +104,15 @@ impl BinlogExpiry {
             (None, Some(expiry)) if expiry > 0 || is_mysql_57 => configured(expiry),
             _ if is_purge_disabled => Self {
                 seconds: None,
-                from: ExpiryFrom::Configuration,
+                source: ExpiryFrom::Configuration,
             },
             _ if is_mysql_57 => Self {
                 seconds: None,
-                from: ExpiryFrom::Default57,
+                source: ExpiryFrom::Default57,
             },
             _ => Self {
                 seconds: Some(DEFAULT_SECONDS),
-                from: ExpiryFrom::Default8,
+                source: ExpiryFrom::Default8,
             },
         }
     }
@@ -199,7 +198,10 @@ mod tests {
     fn expiry(configuration: &str) -> (Option<u64>, ExpiryFrom) {
         let image = "percona/percona-xtradb-cluster:8.0.42-33.1";
         let object = json!({"spec": {"pxc": {"image": image, "configuration": configuration}}});
-        let BinlogExpiry { seconds, from } = BinlogExpiry::from_cluster(&object);
+        let BinlogExpiry {
+            seconds,
+            source: from,
+        } = BinlogExpiry::from_cluster(&object);
         (seconds, from)
     }
 
@@ -249,7 +251,7 @@ mod tests {
             BinlogExpiry::from_cluster(&json!({})),
             BinlogExpiry {
                 seconds: unset.0,
-                from: unset.1
+                source: unset.1
             }
         );
     }
@@ -275,7 +277,7 @@ mod tests {
             let found = BinlogExpiry::from_cluster(
                 &json!({"spec": {"pxc": {"image": image, "configuration": configuration}}}),
             );
-            (found.seconds, found.from)
+            (found.seconds, found.source)
         };
         let image = "registry:5000/percona-xtradb-cluster:5.7.44-31.65";
 

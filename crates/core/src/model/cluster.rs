@@ -68,8 +68,7 @@ pub struct BackupSource {
     pub object: ObjectId,
     /// The JSON pointer to the backup settings in the object.
     #[serde(rename = "block")]
-    // RENAME: json_pointer
-    pub block: String,
+    pub json_pointer: String,
 }
 
 /// A cluster in the output of a build.
@@ -137,7 +136,7 @@ impl Cluster {
             },
             backup_source: BackupSource {
                 object: object.id.clone(),
-                block: block.to_owned(),
+                json_pointer: block.to_owned(),
             },
             cr_version: text("/spec/crVersion"),
             init_image: text("/spec/initContainer/image").or_else(|| text("/spec/initImage")),

@@ -97,11 +97,9 @@ pub struct Incident {
     pub opened_at: String,
     pub cluster: IncidentCluster,
     #[serde(rename = "from")]
-    // RENAME: affected
-    pub from: AffectedStorages,
+    pub affected: AffectedStorages,
     #[serde(rename = "to")]
-    // RENAME: destination
-    pub to: IncidentTarget,
+    pub destination: IncidentTarget,
     pub schedules: Vec<MovedSchedule>,
     pub pitr: PitrBefore,
     /// The Backup that showed that the target works. Set from stage resume on.
@@ -224,8 +222,7 @@ pub struct IncidentTarget {
     pub storages: Vec<String>,
     /// The storage for binlogs, or empty if they do not move.
     #[serde(rename = "binlogs")]
-    // RENAME: binlog_storage
-    pub binlogs: String,
+    pub binlog_storage: String,
 }
 
 /// A schedule that the incident renamed and pointed at the target.
@@ -289,28 +286,28 @@ impl Incident {
         let earlier_storages = earlier.destination_storages();
         let was_in_use = |storage| {
             earlier_storages.contains(storage)
-                || (is_pending_move && earlier.from.storages.contains(storage))
+                || (is_pending_move && earlier.affected.storages.contains(storage))
         };
 
         self.cluster.is_same_cluster(&earlier.cluster)
             && self.id != earlier.id
             && self.opened_at > earlier.opened_at
             && (self.action == Action::Rotate || self.has_moved())
-            && self.from.storages.iter().any(was_in_use)
+            && self.affected.storages.iter().any(was_in_use)
     }
 
     /// Returns whether this incident affects a storage that `earlier` sent backups or binlogs to.
     pub fn affects_target_of(&self, earlier: &Self) -> bool {
-        let to = &earlier.to;
-        self.from
+        let to = &earlier.destination;
+        self.affected
             .storages
             .iter()
-            .any(|storage| to.storages.contains(storage) || to.binlogs == *storage)
+            .any(|storage| to.storages.contains(storage) || to.binlog_storage == *storage)
     }
 
     /// Returns whether binlogs go to a new location.
     pub fn moves_binlogs(&self) -> bool {
-        self.pitr.was_enabled && !self.to.binlogs.is_empty()
+        self.pitr.was_enabled && !self.destination.binlog_storage.is_empty()
     }
 
     /// Returns whether the affected storages currently use rotated keys.
@@ -321,8 +318,8 @@ impl Incident {
     /// Returns the Secret that a key rotation has switched to. Returns `None` for other actions,
     /// after a failback, and if the keys were replaced inside the same Secret.
     pub(crate) fn new_secret_in_use(&self) -> Option<&str> {
-        if self.has_new_keys() && !self.to.target.is_empty() {
-            Some(&self.to.target)
+        if self.has_new_keys() && !self.destination.target.is_empty() {
+            Some(&self.destination.target)
         } else {
             None
         }
@@ -349,7 +346,7 @@ impl Incident {
             .collect();
         if storages.is_empty() {
             // No schedule moved, as in a key rotation.
-            self.from.storages.clone()
+            self.affected.storages.clone()
         } else {
             storages.into_iter().cloned().collect()
         }
@@ -360,7 +357,7 @@ impl Incident {
         if self.stage == Stage::Failback {
             self.original_storages()
         } else {
-            self.to.storages.clone()
+            self.destination.storages.clone()
         }
     }
 }

@@ -125,8 +125,7 @@ pub enum ErrorReason {
     /// The object was not requested: a Secret without `--secrets`, or an object that is not in the
     /// live files.
     #[serde(rename = "not-asked")]
-    // RENAME: NotRequested
-    NotAsked,
+    NotRequested,
     /// leeward does not model this behaviour of the controller.
     NotModelled,
     /// The result depends on which of two controllers runs first.
@@ -136,7 +135,10 @@ pub enum ErrorReason {
 impl ErrorReason {
     /// Returns whether a required request failed, which makes the command fail.
     pub fn is_failure(self) -> bool {
-        !matches!(self, Self::NotAsked | Self::NotModelled | Self::Undecided)
+        !matches!(
+            self,
+            Self::NotRequested | Self::NotModelled | Self::Undecided
+        )
     }
 }
 
@@ -149,8 +151,7 @@ pub struct LiveData {
     pub dry_runs: BTreeMap<ObjectId, Result<Value, RequestError>>,
     /// OpenAPI v3 documents by `group/version` (`v1` for the core group), as `/openapi/v3` serves
     /// them.
-    // RENAME: openapi_documents
-    pub documents: BTreeMap<String, Value>,
+    pub openapi_documents: BTreeMap<String, Value>,
 }
 
 /// The namespaces to search for an object.

@@ -12,15 +12,13 @@ use crate::failure::{Failure, refused};
 use crate::suggestion::Hint;
 
 /// The oldest supported operator.
-// RENAME: OLDEST_SUPPORTED
-const OLDEST: Version = Version {
+const OLDEST_SUPPORTED: Version = Version {
     major: 1,
     minor: 10,
     patch: 0,
 };
 /// The newest operator whose behaviour this module describes.
-// RENAME: NEWEST_KNOWN
-const NEWEST: Version = Version {
+const NEWEST_KNOWN: Version = Version {
     major: 1,
     minor: 20,
     patch: 0,
@@ -30,93 +28,91 @@ const NEWEST: Version = Version {
 struct NewerField {
     name: &'static str,
     /// The first minor version of the operator whose CRD has the field.
-    // RENAME: min_operator_minor
-    operator: u32,
+    min_operator_minor: u32,
     /// The first minor `crVersion` with which the field has an effect, or 0 for any.
-    // RENAME: min_cr_minor
-    cr: u32,
+    min_cr_minor: u32,
 }
 
 const NEWER_FIELDS: &[NewerField] = &[
     NewerField {
         name: "verifyTLS",
-        operator: 11,
-        cr: 0,
+        min_operator_minor: 11,
+        min_cr_minor: 0,
     },
     NewerField {
         name: "azure",
-        operator: 12,
-        cr: 0,
+        min_operator_minor: 12,
+        min_cr_minor: 0,
     },
     NewerField {
         name: "allowParallel",
-        operator: 13,
-        cr: 0,
+        min_operator_minor: 13,
+        min_cr_minor: 0,
     },
     NewerField {
         name: "containerOptions",
-        operator: 14,
-        cr: 0,
+        min_operator_minor: 14,
+        min_cr_minor: 0,
     },
     NewerField {
         name: "topologySpreadConstraints",
-        operator: 14,
-        cr: 0,
+        min_operator_minor: 14,
+        min_cr_minor: 0,
     },
     NewerField {
         name: "activeDeadlineSeconds",
-        operator: 16,
-        cr: 16,
+        min_operator_minor: 16,
+        min_cr_minor: 16,
     },
     NewerField {
         name: "startingDeadlineSeconds",
-        operator: 17,
-        cr: 0,
+        min_operator_minor: 17,
+        min_cr_minor: 0,
     },
     NewerField {
         name: "suspendedDeadlineSeconds",
-        operator: 17,
-        cr: 0,
+        min_operator_minor: 17,
+        min_cr_minor: 0,
     },
     NewerField {
         name: "retention",
-        operator: 18,
-        cr: 0,
+        min_operator_minor: 18,
+        min_cr_minor: 0,
     },
     NewerField {
         name: "deleteFromStorage",
-        operator: 18,
-        cr: 18,
+        min_operator_minor: 18,
+        min_cr_minor: 18,
     },
     NewerField {
         name: "runningDeadlineSeconds",
-        operator: 19,
-        cr: 0,
+        min_operator_minor: 19,
+        min_cr_minor: 0,
     },
     NewerField {
         name: "caBundle",
-        operator: 19,
-        cr: 19,
+        min_operator_minor: 19,
+        min_cr_minor: 19,
     },
     NewerField {
         name: "prefix",
-        operator: 20,
-        cr: 0,
+        min_operator_minor: 20,
+        min_cr_minor: 0,
     },
     NewerField {
         name: "forcePathStyle",
-        operator: 20,
-        cr: 0,
+        min_operator_minor: 20,
+        min_cr_minor: 0,
     },
     NewerField {
         name: "skipBucketExistsCheck",
-        operator: 20,
-        cr: 0,
+        min_operator_minor: 20,
+        min_cr_minor: 0,
     },
     NewerField {
         name: "checksumAlgorithm",
-        operator: 20,
-        cr: 0,
+        min_operator_minor: 20,
+        min_cr_minor: 0,
     },
 ];
 
@@ -220,15 +216,12 @@ pub enum VersionSource {
 pub struct VersionRules {
     pub operator: Version,
     #[serde(rename = "operator_from")]
-    // RENAME: operator_source
-    pub operator_from: VersionSource,
+    pub operator_source: VersionSource,
     /// `spec.crVersion`.
     #[serde(rename = "cr")]
-    // RENAME: cr_version
-    pub cr: Version,
+    pub cr_version: Version,
     #[serde(rename = "cr_from")]
-    // RENAME: cr_version_source
-    pub cr_from: VersionSource,
+    pub cr_version_source: VersionSource,
 }
 
 impl VersionRules {
@@ -242,13 +235,16 @@ impl VersionRules {
         let (operator, operator_from) = resolve_version(given_operator, given_cr);
         let (cr, cr_from) = resolve_version(given_cr, given_operator);
 
-        let is_supported = |version: Version| version >= OLDEST && version.major == OLDEST.major;
-        let unsupported = format!("is not supported: leeward knows {OLDEST} to {NEWEST}");
+        let is_supported = |version: Version| {
+            version >= OLDEST_SUPPORTED && version.major == OLDEST_SUPPORTED.major
+        };
+        let unsupported =
+            format!("is not supported: leeward knows {OLDEST_SUPPORTED} to {NEWEST_KNOWN}");
         // Check `crVersion` first, because `--operator-version` cannot fix it.
         if cr_from == VersionSource::Given && !is_supported(cr) {
             let failure = refused(format!("`crVersion` {cr} {unsupported}"));
-            let raise = format!("raise `spec.crVersion` to {OLDEST} or newer");
-            return Err(if cr < OLDEST {
+            let raise = format!("raise `spec.crVersion` to {OLDEST_SUPPORTED} or newer");
+            return Err(if cr < OLDEST_SUPPORTED {
                 failure.hint(raise)
             } else {
                 failure
@@ -262,34 +258,33 @@ impl VersionRules {
 
         Ok(Self {
             operator,
-            operator_from,
-            cr,
-            cr_from,
+            operator_source: operator_from,
+            cr_version: cr,
+            cr_version_source: cr_from,
         })
     }
 
     pub fn is_newer_than_known(&self) -> bool {
-        (self.operator.major, self.operator.minor) > (NEWEST.major, NEWEST.minor)
+        (self.operator.major, self.operator.minor) > (NEWEST_KNOWN.major, NEWEST_KNOWN.minor)
     }
 
     /// Returns whether the CRD has a field. An unknown field is either dropped or makes the whole
     /// apply fail.
     pub fn crd_has_field(&self, field: &str) -> bool {
-        find_newer_field(field).is_none_or(|since| self.operator.minor >= since.operator)
+        find_newer_field(field).is_none_or(|since| self.operator.minor >= since.min_operator_minor)
     }
 
     /// Returns whether a field has an effect.
-    // RENAME: honours_field
-    pub fn honours(&self, field: &str) -> bool {
+    pub fn honours_field(&self, field: &str) -> bool {
         self.crd_has_field(field)
-            && find_newer_field(field).is_none_or(|since| self.cr.minor >= since.cr)
+            && find_newer_field(field)
+                .is_none_or(|since| self.cr_version.minor >= since.min_cr_minor)
     }
 
     /// Returns whether these versions have a quirk. The numbers are minor versions: 13 is 1.13.
-    // RENAME: has_quirk
-    pub fn has(&self, quirk: Quirk) -> bool {
+    pub fn has_quirk(&self, quirk: Quirk) -> bool {
         let operator = self.operator.minor;
-        let cr = self.cr.minor;
+        let cr = self.cr_version.minor;
         match quirk {
             Quirk::OrphansDataOnDelete => operator <= 11,
             Quirk::PanicsOnEvery => operator >= 12,
@@ -309,7 +304,7 @@ impl VersionRules {
     /// Returns whether retention deletes anything: operators from 1.16 on look for labels that
     /// older clusters do not give their Backups.
     pub fn prunes(&self) -> bool {
-        self.has(Quirk::PrunesByLegacyLabels) || self.cr.minor >= 16
+        self.has_quirk(Quirk::PrunesByLegacyLabels) || self.cr_version.minor >= 16
     }
 }
 
@@ -321,7 +316,7 @@ fn resolve_version(given: Option<Version>, fallback: Option<Version>) -> (Versio
     match (given, fallback) {
         (Some(version), _) => (version, VersionSource::Given),
         (None, Some(version)) => (version, VersionSource::Inferred),
-        (None, None) => (NEWEST, VersionSource::Assumed),
+        (None, None) => (NEWEST_KNOWN, VersionSource::Assumed),
     }
 }
 
@@ -334,19 +329,19 @@ mod tests {
         let version = |text| Some(Version::parse(text).unwrap());
         let rules = VersionRules::new(None, version("1.18.0")).unwrap();
         assert_eq!(
-            (rules.operator.minor, rules.operator_from),
+            (rules.operator.minor, rules.operator_source),
             (18, VersionSource::Inferred)
         );
 
         let rules = VersionRules::new(version("1.19.1"), None).unwrap();
         assert_eq!(
-            (rules.cr.patch, rules.cr_from),
+            (rules.cr_version.patch, rules.cr_version_source),
             (1, VersionSource::Inferred)
         );
 
         let rules = VersionRules::new(None, None).unwrap();
         assert_eq!(
-            (rules.operator.minor, rules.cr_from),
+            (rules.operator.minor, rules.cr_version_source),
             (20, VersionSource::Assumed)
         );
         assert!(
@@ -371,13 +366,17 @@ mod tests {
     fn a_field_can_depend_on_both_the_operator_and_the_cr_version() {
         let version = |text| Some(Version::parse(text).unwrap());
         let rules_for = |operator, cr| VersionRules::new(version(operator), version(cr)).unwrap();
-        let ca_support =
-            |rules: VersionRules| (rules.crd_has_field("caBundle"), rules.honours("caBundle"));
+        let ca_support = |rules: VersionRules| {
+            (
+                rules.crd_has_field("caBundle"),
+                rules.honours_field("caBundle"),
+            )
+        };
         assert_eq!(ca_support(rules_for("1.18.0", "1.18.0")), (false, false));
         assert_eq!(ca_support(rules_for("1.20.0", "1.18.0")), (true, false));
         assert_eq!(ca_support(rules_for("1.20.0", "1.19.0")), (true, true));
         assert!(
-            rules_for("1.10.0", "1.10.0").honours("nodeSelector"),
+            rules_for("1.10.0", "1.10.0").honours_field("nodeSelector"),
             "all versions support an unlisted field"
         );
     }

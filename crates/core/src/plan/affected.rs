@@ -65,7 +65,11 @@ pub(super) fn find_affected(
     };
 
     if !storages.iter().any(|name| backup.uses(name)) {
-        return Err(unused_storage_finding(&storages, backup, &subject.history));
+        return Err(unused_storage_finding(
+            &storages,
+            backup,
+            &subject.other_incidents,
+        ));
     }
 
     let affected = AffectedSet { storages, endpoint };

@@ -29,7 +29,7 @@ impl<'a> BinlogDestination<'a> {
         let pitr = &subject.without_overlay.backup.pitr;
         let storage = pitr.storage.as_deref()?;
         let paused_by: Vec<&Incident> = subject
-            .history
+            .other_incidents
             .iter()
             .filter(|incident| has_paused_pitr(incident, storage))
             .collect();
@@ -67,7 +67,7 @@ fn has_paused_pitr(incident: &Incident, storage: &str) -> bool {
     let destination = if incident.action == Action::Buffer {
         &incident.pitr.original_storage
     } else {
-        &incident.to.binlogs
+        &incident.destination.binlog_storage
     };
     incident.stage == Stage::Protect && incident.pitr.was_enabled && destination == storage
 }

@@ -116,7 +116,7 @@ fn added_storages(
 ) -> Vec<BackupChange> {
     let role = |name: &str, kind: &str| match kind {
         "filesystem" => StorageRole::Buffer,
-        _ if name == incident.to.binlogs => StorageRole::Binlogs,
+        _ if name == incident.destination.binlog_storage => StorageRole::Binlogs,
         _ => StorageRole::Backups,
     };
     let new_storages = after
@@ -129,7 +129,7 @@ fn added_storages(
         role: role(&storage.name, storage.kind()),
     };
     let (binlogs, backups): (Vec<_>, Vec<_>) =
-        new_storages.partition(|storage| storage.name == incident.to.binlogs);
+        new_storages.partition(|storage| storage.name == incident.destination.binlog_storage);
 
     backups.into_iter().chain(binlogs).map(to_change).collect()
 }
@@ -150,7 +150,12 @@ fn changed_storage_fields(
 
         let mut fields = Vec::new();
         diff_fields(&storage.value, &updated.value, &mut Vec::new(), &mut fields);
-        for FieldDifference { path, was, now } in fields {
+        for FieldDifference {
+            path,
+            before: was,
+            after: now,
+        } in fields
+        {
             let Some(now) = now else {
                 return Err(unexpected_difference(
                     incident,
@@ -173,10 +178,8 @@ fn changed_storage_fields(
 /// A field with two different values. `None` means that the field is absent.
 struct FieldDifference {
     path: Vec<String>,
-    // RENAME: before
-    was: Option<Value>,
-    // RENAME: after
-    now: Option<Value>,
+    before: Option<Value>,
+    after: Option<Value>,
 }
 
 /// Compares two mappings recursively, and appends to `differences`. Lists are compared as a whole.
@@ -200,8 +203,8 @@ fn diff_fields(
                     }
                     (old, new) => differences.push(FieldDifference {
                         path: path.clone(),
-                        was: old.cloned(),
-                        now: new.cloned(),
+                        before: old.cloned(),
+                        after: new.cloned(),
                     }),
                 }
 
@@ -211,8 +214,8 @@ fn diff_fields(
         _ if before != after => {
             differences.push(FieldDifference {
                 path: path.clone(),
-                was: Some(before.clone()),
-                now: Some(after.clone()),
+                before: Some(before.clone()),
+                after: Some(after.clone()),
             });
         }
         _ => {}
@@ -258,7 +261,11 @@ fn changed_pitr_fields(
         &mut Vec::new(),
         &mut fields,
     );
-    let change = |FieldDifference { path, was, now }| {
+    let change = |FieldDifference {
+                      path,
+                      before: was,
+                      after: now,
+                  }| {
         let field = path.join("/");
         match (field.as_str(), now) {
             ("enabled" | "storageName", Some(now)) => Ok(BackupChange::SetPitr { field, was, now }),

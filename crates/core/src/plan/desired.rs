@@ -26,10 +26,8 @@ pub(super) struct DesiredState {
 pub(super) struct BackupDraft {
     /// The raw `spec.backup`.
     pub block: Value,
-    // RENAME: destination
-    pub to: IncidentTarget,
-    // RENAME: moved_schedules
-    pub moved: Vec<MovedSchedule>,
+    pub destination: IncidentTarget,
+    pub moved_schedules: Vec<MovedSchedule>,
 }
 
 /// Parses an edited `spec.backup`, and turns an error into a refusal.

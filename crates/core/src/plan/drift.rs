@@ -59,17 +59,17 @@ pub(super) fn needs_protect_again(
         return false;
     }
 
-    let to = &incident.to;
+    let to = &incident.destination;
 
     // `to.binlogs` is empty if the binlogs did not move.
     let mut target_storages = to
         .storages
         .iter()
-        .chain([&to.binlogs])
+        .chain([&to.binlog_storage])
         .filter(|name| !name.is_empty());
     let has_lost_storage = target_storages.any(|name| !backup.storages.contains_key(name));
     let has_lost_binlogs =
-        incident.moves_binlogs() && backup.pitr.storage.as_ref() != Some(&to.binlogs);
+        incident.moves_binlogs() && backup.pitr.storage.as_ref() != Some(&to.binlog_storage);
 
     has_lost_storage
         || has_lost_binlogs
@@ -92,7 +92,7 @@ fn is_on_old_storage(incident: &Incident, schedule: &Schedule, history: &[Incide
             && other.destination_storages().contains(&schedule.storage)
     };
     incident.has_moved()
-        && incident.from.storages.contains(&schedule.storage)
+        && incident.affected.storages.contains(&schedule.storage)
         && !history.iter().any(has_moved_back)
 }
 
@@ -121,7 +121,7 @@ fn suggest_move(
         .flag("--incident", next_id(&incident.id, &taken))
         .flag("--cluster", incident.cluster.to_selector())
         .flag("--storage", &schedule.storage)
-        .flag("--to", &latest.to.target)
+        .flag("--to", &latest.destination.target)
         .optional_flag(
             "--action",
             (incident.action == Action::Move).then_some("move"),

@@ -34,7 +34,7 @@ pub(super) fn move_to_target(
     };
     let cluster_target = entry::ClusterTarget::new(subject, target)?;
     refuse_same_endpoint(request.action, affected, target.name(), &cluster_target)?;
-    target.name().clone_into(&mut draft.to.target);
+    target.name().clone_into(&mut draft.destination.target);
 
     let backup = &subject.without_overlay.backup;
     let moved: Vec<&Schedule> = backup
@@ -48,7 +48,7 @@ pub(super) fn move_to_target(
     let needs_separate_storages =
         cluster_target.supports_subfolders() && can_any_coincide(&moved, subject, target.name());
     for schedule in &moved {
-        let original_name = schedule_name::original_name(&schedule.name, &subject.history);
+        let original_name = schedule_name::original_name(&schedule.name, &subject.other_incidents);
         let dedicated_to = if needs_separate_storages {
             Some(original_name)
         } else {
@@ -58,8 +58,8 @@ pub(super) fn move_to_target(
             cluster_target.schedule_storage(dedicated_to, &backup.storages[&schedule.storage])?;
         add_storage(&mut draft.block, &entry, subject.rules)?;
         move_schedule(request, subject, schedule, &entry.name, &mut draft)?;
-        if !draft.to.storages.contains(&entry.name) {
-            draft.to.storages.push(entry.name);
+        if !draft.destination.storages.contains(&entry.name) {
+            draft.destination.storages.push(entry.name);
         }
     }
 
@@ -173,10 +173,14 @@ fn move_schedule(
     let (original_name, new_name) = if is_planned {
         (schedule.name.as_str(), schedule.name.clone())
     } else {
-        let original_name = schedule_name::original_name(&schedule.name, &subject.history);
+        let original_name = schedule_name::original_name(&schedule.name, &subject.other_incidents);
         let new_name = schedule_name::name_during_incident(original_name, &request.incident);
         schedule_name::check_length(&schedule.name)?;
-        schedule_name::check_unused(&new_name, &subject.without_overlay.backup, &subject.history)?;
+        schedule_name::check_unused(
+            &new_name,
+            &subject.without_overlay.backup,
+            &subject.other_incidents,
+        )?;
         (original_name, new_name)
     };
 
@@ -191,7 +195,7 @@ fn move_schedule(
     for entry in entries.filter_map(Value::as_object_mut) {
         if entry.get("name").and_then(Value::as_str) == Some(&schedule.name) {
             // Record the user's own retention, not the short one of an earlier move to volumes.
-            retention::restore_after_buffer(entry, &subject.history);
+            retention::restore_after_buffer(entry, &subject.other_incidents);
             original_retention = entry
                 .get("retention")
                 .or(entry.get("keep"))
@@ -206,7 +210,7 @@ fn move_schedule(
         }
     }
 
-    draft.moved.push(MovedSchedule {
+    draft.moved_schedules.push(MovedSchedule {
         original_name: original_name.to_owned(),
         new_name,
         original_storage: schedule.storage.clone(),
@@ -258,7 +262,7 @@ fn move_pitr(
     }
     add_storage(&mut draft.block, &entry, subject.rules)?;
     ensure_mapping(&mut draft.block, "pitr").insert("storageName".to_owned(), json!(entry.name));
-    draft.to.binlogs = entry.name;
+    draft.destination.binlog_storage = entry.name;
     Ok(())
 }
 

@@ -7,14 +7,15 @@ use crate::suggestion::{ArgumentValue, Subcommand, SuggestedCommand, placeholder
 /// storage and target.
 pub fn protect_command(incident: &Incident) -> SuggestedCommand {
     // For a key rotation, `to.target` is the new Secret, or empty if the Secret keeps its name.
-    let has_new_secret = incident.action == Action::Rotate && !incident.to.target.is_empty();
+    let has_new_secret =
+        incident.action == Action::Rotate && !incident.destination.target.is_empty();
 
     SuggestedCommand::leeward(Subcommand::Propose)
         .flag("--incident", &incident.id)
         .flag("--cluster", incident.cluster.to_selector())
         .optional_flag(
             "--credentials-secret",
-            has_new_secret.then_some(&incident.to.target),
+            has_new_secret.then_some(&incident.destination.target),
         )
 }
 
@@ -38,7 +39,7 @@ pub(super) fn leave_buffer_command(buffer: &Incident) -> SuggestedCommand {
         .flag("--cluster", buffer.cluster.to_selector())
         .flag(
             "--storage",
-            ArgumentValue::known_or(buffer.to.storages.first(), "STORAGE"),
+            ArgumentValue::known_or(buffer.destination.storages.first(), "STORAGE"),
         )
         .flag("--to", placeholder("TARGET"))
 }

@@ -15,8 +15,8 @@ pub fn find_open_incident<'a>(
     action: Action,
     endpoint: &str,
 ) -> Option<&'a Incident> {
-    let matching =
-        known.filter(|incident| incident.action == action && incident.from.endpoint == endpoint);
+    let matching = known
+        .filter(|incident| incident.action == action && incident.affected.endpoint == endpoint);
     matching.max_by(|a, b| a.opened_at.cmp(&b.opened_at))
 }
 

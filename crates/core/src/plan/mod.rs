@@ -69,12 +69,10 @@ pub struct ClusterPlan {
     /// The changes that the merge causes. They differ from `changes` if the base has an earlier
     /// stage.
     #[serde(rename = "effect")]
-    // RENAME: changes_on_merge
-    pub effect: Vec<BackupChange>,
+    pub changes_on_merge: Vec<BackupChange>,
     /// The backup spec after the merge.
     #[serde(rename = "desired")]
-    // RENAME: desired_spec
-    pub desired: BackupSpec,
+    pub desired_spec: BackupSpec,
     pub findings: Vec<Finding>,
 }
 
@@ -92,13 +90,13 @@ impl ClusterPlan {
     /// Returns a plan that leaves the cluster unchanged.
     fn refused(subject: PlanSubject, refusal: Finding) -> Self {
         Self {
-            desired: subject.without_overlay.backup.clone(),
+            desired_spec: subject.without_overlay.backup.clone(),
             cluster: subject.without_overlay,
             rules: subject.rules,
             incident: None,
             state: None,
             changes: Vec::new(),
-            effect: Vec::new(),
+            changes_on_merge: Vec::new(),
             findings: vec![refusal],
         }
     }
@@ -178,8 +176,8 @@ fn plan_cluster(request: &StageRequest, subject: PlanSubject) -> ClusterPlan {
         incident: Some(desired.incident),
         state: Some(state),
         changes: desired.changes,
-        effect,
-        desired: desired.backup,
+        changes_on_merge: effect,
+        desired_spec: desired.backup,
         findings,
     }
 }
@@ -203,7 +201,7 @@ fn check_cluster(
     if subject.incident_in_base.is_some() && matches!(request.stage, Stage::Resume | Stage::Cleanup)
     {
         let history: Vec<Incident> = subject
-            .history
+            .other_incidents
             .iter()
             .chain([&desired.incident])
             .cloned()

@@ -79,8 +79,7 @@ pub struct PlanSubject {
     /// This incident, if a stage of it is already merged.
     pub incident_in_base: Option<Incident>,
     /// Other incidents of this cluster in the base.
-    // RENAME: other_incidents
-    pub history: Vec<Incident>,
+    pub other_incidents: Vec<Incident>,
     /// For stage `cleanup`: the earlier incidents that this one builds on. They end with it.
     pub underlying_incidents: Vec<Incident>,
     /// For stages `resume` and `failback`: the evidence that the destination works.
@@ -90,8 +89,7 @@ pub struct PlanSubject {
     /// For stage `cleanup`: the number of Backups on each storage, or `None` if they were not read.
     pub backup_counts: Option<BTreeMap<String, usize>>,
     /// The reason why `backup_counts` is missing although an API server was selected.
-    // RENAME: backup_count_error
-    pub backups_unknown: Option<Failure>,
+    pub backup_count_error: Option<Failure>,
     /// For stage `failback`: the Backups on the failed storages that are being deleted.
     pub terminating_backups: Vec<String>,
 }

@@ -31,7 +31,7 @@ pub(super) fn rotate_keys(
     };
 
     // Backups stay where they are, so the affected storages are also the destination.
-    draft.to.storages.clone_from(&affected.storages);
+    draft.destination.storages.clone_from(&affected.storages);
     match request.new_secret.as_deref() {
         Some(new_secret) if new_secret != old_secret => {
             Ok(switch_secret(subject, affected, new_secret, draft))
@@ -86,11 +86,13 @@ fn switch_secret(
     }
 
     // A rotation records the new Secret as its target.
-    new_secret.clone_into(&mut draft.to.target);
+    new_secret.clone_into(&mut draft.destination.target);
     if let Some(binlogs) = BinlogDestination::find(subject)
         && affected.contains(binlogs.storage)
     {
-        binlogs.storage.clone_into(&mut draft.to.binlogs);
+        binlogs
+            .storage
+            .clone_into(&mut draft.destination.binlog_storage);
         draft.block["pitr"]["enabled"] = Value::Bool(false);
     }
 

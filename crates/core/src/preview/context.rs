@@ -14,8 +14,7 @@ pub(crate) struct RootContext<'a> {
     pub(crate) options: &'a PreviewOptions,
     pub(crate) shared: &'a SharedPreviewData<'a>,
     /// The objects of the root at the head commit.
-    // RENAME: head_object_ids
-    pub(crate) after: &'a [ObjectId],
+    pub(crate) head_object_ids: &'a [ObjectId],
 }
 
 impl RootContext<'_> {
@@ -25,7 +24,7 @@ impl RootContext<'_> {
         let is_namespace = |other: &ObjectId| {
             other.kind == "Namespace" && Some(&other.name) == id.namespace.as_ref()
         };
-        self.after.iter().any(is_namespace)
+        self.head_object_ids.iter().any(is_namespace)
             || self.controller.argo.has_option("CreateNamespace=true")
     }
 
@@ -33,7 +32,7 @@ impl RootContext<'_> {
     /// first.
     pub(crate) fn creates_kind(&self, id: &ObjectId) -> bool {
         let suffix = format!(".{}", id.group);
-        self.after
+        self.head_object_ids
             .iter()
             .any(|other| other.kind == "CustomResourceDefinition" && other.name.ends_with(&suffix))
     }

@@ -163,8 +163,12 @@ pub(crate) fn has_differences(preview: &RootPreview) -> bool {
             object.action,
             ObjectAction::Create | ObjectAction::Change | ObjectAction::Delete
         );
-        acts || [&object.intended, &object.effective, &object.drift]
-            .iter()
-            .any(|changes| !changes.is_empty())
+        acts || [
+            &object.intended_changes,
+            &object.effective_changes,
+            &object.drift,
+        ]
+        .iter()
+        .any(|changes| !changes.is_empty())
     })
 }

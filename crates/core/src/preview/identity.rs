@@ -64,8 +64,7 @@ pub(crate) fn pair_manifests(root_change: &RootChange) -> Vec<ManifestPair<'_>> 
 }
 
 /// Looks up the result of reading an object, falling back to other API versions.
-// RENAME: find_read_result
-pub(crate) fn find_reading<'a>(live: &'a LiveData, id: &ObjectId) -> Option<&'a ReadResult> {
+pub(crate) fn find_read_result<'a>(live: &'a LiveData, id: &ObjectId) -> Option<&'a ReadResult> {
     let in_other_api_version = || {
         live.objects
             .iter()

@@ -76,6 +76,5 @@ pub struct MergeTarget {
     /// Whether this is the remote's default branch, if known.
     pub is_default: Option<bool>,
     /// The URLs of the repository's remotes, without credentials.
-    // RENAME: remote_urls
-    pub addresses: Vec<String>,
+    pub remote_urls: Vec<String>,
 }

@@ -32,8 +32,7 @@ pub enum Basis {
     ServerVerified,
     /// No prediction was possible.
     #[serde(rename = "nothing")]
-    // RENAME: NoPrediction
-    Nothing,
+    NoPrediction,
 }
 
 /// A field that differs. A list counts as one field, because its items have no stable path.
@@ -53,8 +52,7 @@ pub struct FieldChange {
     /// `kubectl-edit, 2026-11-20`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[serde(rename = "by")]
-    // RENAME: changed_by
-    pub by: Option<String>,
+    pub changed_by: Option<String>,
 }
 
 /// A field whose outcome cannot be predicted.
@@ -65,8 +63,7 @@ pub struct UnsureField {
     /// The path for display.
     pub path: String,
     #[serde(rename = "why")]
-    // RENAME: reason
-    pub why: String,
+    pub reason: String,
 }
 
 /// The preview of one object.
@@ -82,18 +79,15 @@ pub struct ObjectPreview {
     pub basis: Basis,
     /// Changes from the base commit to the head commit.
     #[serde(rename = "intended")]
-    // RENAME: intended_changes
-    pub intended: Vec<FieldChange>,
+    pub intended_changes: Vec<FieldChange>,
     /// Changes from the base commit to the live object, except defaults and fields that operators
     /// add.
     pub drift: Vec<FieldChange>,
     /// Changes to the live object when the controller applies the head commit.
     #[serde(rename = "effective")]
-    // RENAME: effective_changes
-    pub effective: Vec<FieldChange>,
+    pub effective_changes: Vec<FieldChange>,
     #[serde(rename = "unsure")]
-    // RENAME: unsure_fields
-    pub unsure: Vec<UnsureField>,
+    pub unsure_fields: Vec<UnsureField>,
     /// Notes and warnings for the reviewer.
     pub findings: Vec<Finding>,
 }
@@ -104,7 +98,7 @@ impl FieldChange {
         UnsureField {
             pointer: self.pointer,
             path: self.path,
-            why: why.to_owned(),
+            reason: why.to_owned(),
         }
     }
 
@@ -112,24 +106,24 @@ impl FieldChange {
     pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
         [&mut self.pointer, &mut self.path]
             .into_iter()
-            .chain(&mut self.by)
+            .chain(&mut self.changed_by)
     }
 }
 
 impl ObjectPreview {
     pub fn changes_mut(&mut self) -> impl Iterator<Item = &mut FieldChange> {
-        self.intended
+        self.intended_changes
             .iter_mut()
             .chain(&mut self.drift)
-            .chain(&mut self.effective)
+            .chain(&mut self.effective_changes)
     }
 
     /// Returns the strings to redact, apart from those in changes.
     pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
         let unsure = self
-            .unsure
+            .unsure_fields
             .iter_mut()
-            .flat_map(|field| [&mut field.pointer, &mut field.path, &mut field.why]);
+            .flat_map(|field| [&mut field.pointer, &mut field.path, &mut field.reason]);
         let findings = self.findings.iter_mut().flat_map(Finding::texts_mut);
         self.error
             .iter_mut()

@@ -48,8 +48,7 @@ pub(crate) fn any_spec() -> impl Strategy<Value = Value> {
 }
 
 /// Returns an object of a kind that has no schema.
-// RENAME: schemaless_object
-pub(crate) fn thing(spec: &Value) -> Value {
+pub(crate) fn schemaless_object(spec: &Value) -> Value {
     json!({"apiVersion": "example.org/v1", "kind": "Thing", "metadata": {"name": "x", "namespace": "pxc"}, "spec": spec})
 }
 
@@ -195,7 +194,7 @@ const UNREAD_REASONS: [ErrorReason; 8] = [
     ErrorReason::Unreachable,
     ErrorReason::TimedOut,
     ErrorReason::CannotTell,
-    ErrorReason::NotAsked,
+    ErrorReason::NotRequested,
 ];
 const READ_FAILURES: [ErrorReason; 4] = [
     ErrorReason::Forbidden,
@@ -209,7 +208,7 @@ proptest! {
 
     #[test]
     fn unchanged_manifest_gives_an_empty_preview(spec in any_spec()) {
-        let manifest = thing(&spec);
+        let manifest = schemaless_object(&spec);
         for method in METHODS {
             let live = live_state(&[applied(&manifest, method)], owner(method));
             let preview = preview_change(&[&manifest], &[&manifest], &live, method);
@@ -229,8 +228,8 @@ proptest! {
         (manager, operation) in any_manager(),
         manual_spec in any_spec(),
     ) {
-        let before = thing(&before);
-        let after = thing(&after);
+        let before = schemaless_object(&before);
+        let after = schemaless_object(&after);
         for method in METHODS {
             // Record the manual edit only if it changes a value.
             let mut object = applied(&before, method);
@@ -259,15 +258,15 @@ proptest! {
         before in any_spec(),
         after in any_spec(),
     ) {
-        let before = thing(&before);
-        let after = thing(&after);
+        let before = schemaless_object(&before);
+        let after = schemaless_object(&after);
         for method in METHODS {
             let live = live_state(&[applied(&before, method)], owner(method));
             let preview = preview_change(&[&before], &[&after], &live, method);
 
             let object = &preview.objects[0];
-            let changes_in_git = !object.intended.is_empty();
-            let changes_in_cluster = !object.effective.is_empty();
+            let changes_in_git = !object.intended_changes.is_empty();
+            let changes_in_cluster = !object.effective_changes.is_empty();
             prop_assert_eq!(changes_in_git, changes_in_cluster, "{:?} {:?}", method, object);
             prop_assert_eq!(&object.findings, &[], "{:?}", method);
         }
@@ -280,8 +279,8 @@ proptest! {
         reason_index in 0..UNREAD_REASONS.len(),
     ) {
         let reason = UNREAD_REASONS[reason_index];
-        let before = thing(&before);
-        let after = thing(&after);
+        let before = schemaless_object(&before);
+        let after = schemaless_object(&after);
         for method in METHODS {
             let mut live = live_state(&[], owner(method));
             let unread = ReadResult::Unread(RequestError::new(reason, "no"));
@@ -306,9 +305,9 @@ proptest! {
         failure_index in 0..READ_FAILURES.len(),
         is_failed in any::<bool>(),
     ) {
-        let reason = if is_failed { READ_FAILURES[failure_index] } else { ErrorReason::NotAsked };
-        let before = thing(&before);
-        let after = thing(&after);
+        let reason = if is_failed { READ_FAILURES[failure_index] } else { ErrorReason::NotRequested };
+        let before = schemaless_object(&before);
+        let after = schemaless_object(&after);
         for method in METHODS {
             let mut live = live_state(&[applied(&before, method)], owner(method));
             let unread = || ReadResult::Unread(RequestError::new(reason, "no answer"));
@@ -370,7 +369,7 @@ fn argocd_cm() -> ObjectId {
 
 #[test]
 fn distinguishes_an_absent_owner_from_an_unread_one() {
-    let manifest = thing(&json!({"a": 1}));
+    let manifest = schemaless_object(&json!({"a": 1}));
     let outcome_with = |reading: Option<ReadResult>| {
         let mut live = live_state(&[applied(&manifest, ApplyMethod::Flux)], kustomization());
         live.objects.remove(&Object::new(kustomization()).id);
@@ -456,15 +455,15 @@ fn secret_that_is_a_common_word_does_not_garble_messages() {
         json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "x", "namespace": "pxc"},
             "stringData": {"key": word}})
     };
-    let before = thing(&json!({"a": {"happen": "manual"}}));
-    let after = thing(&json!({"a": {"happen": "change"}}));
+    let before = schemaless_object(&json!({"a": {"happen": "manual"}}));
+    let after = schemaless_object(&json!({"a": {"happen": "change"}}));
     let mut owner = kustomization();
     owner["spec"]["ignore"] = json!([{"paths": ["/spec/a/happen"]}]);
     let mut reading = live_state(&[applied(&before, ApplyMethod::Flux)], owner.clone());
     let id = Object::new(secret("x")).id;
     reading.objects.insert(
         id,
-        ReadResult::Unread(RequestError::new(ErrorReason::NotAsked, "no")),
+        ReadResult::Unread(RequestError::new(ErrorReason::NotRequested, "no")),
     );
     let words = ["happen", "manual", "change", "intended", "leaves"].map(secret);
 
@@ -476,7 +475,7 @@ fn secret_that_is_a_common_word_does_not_garble_messages() {
         assert!(message.contains("` will not change: "), "{message}");
         let value = word["stringData"]["key"].as_str().unwrap();
         assert!(
-            !format!("{:?}", preview.objects[0].intended).contains(&format!("\"{value}\"")),
+            !format!("{:?}", preview.objects[0].intended_changes).contains(&format!("\"{value}\"")),
             "{preview:?}"
         );
     }
@@ -500,10 +499,10 @@ fn a_changed_secret_shows_as_changed() {
 
     let object = &preview.objects[0];
     assert_eq!(object.action, ObjectAction::Change);
-    assert_eq!(object.effective.len(), 2);
+    assert_eq!(object.effective_changes.len(), 2);
     assert!(
         object
-            .effective
+            .effective_changes
             .iter()
             .all(|change| change.before.is_some() && change.before != change.after)
     );
@@ -517,12 +516,12 @@ fn a_changed_secret_shows_as_changed() {
     let object = &preview.objects[0];
 
     assert_eq!(
-        (object.action, object.effective.len()),
+        (object.action, object.effective_changes.len()),
         (ObjectAction::CannotTell, 0)
     );
 
     let values: Vec<_> = object
-        .intended
+        .intended_changes
         .iter()
         .map(|change| (change.before.clone(), change.after.clone()))
         .collect();

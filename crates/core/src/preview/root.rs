@@ -12,7 +12,7 @@ use super::controller::settings::OwnerName;
 use super::controller::source_check::{SourceCheck, check_source};
 use super::controller::{related, source_check, unmodelled};
 use super::flux::{inventory, variables};
-use super::identity::{ManifestPair, find_reading, pair_manifests};
+use super::identity::{ManifestPair, find_read_result, pair_manifests};
 use super::object::preview_object;
 use super::phrases::{DELETES, EMPTY_NOT_ALLOWED, NOT_AUTOMATED, SUSPENDED};
 use super::shared::SharedPreviewData;
@@ -70,7 +70,7 @@ pub fn preview_among(
         live,
         options,
         shared,
-        after: &after,
+        head_object_ids: &after,
     };
 
     let mut objects: Vec<ObjectPreview> = pairs
@@ -97,7 +97,7 @@ pub fn preview_among(
             findings.extend(api_refusal_warning);
             if let Some(substitution) = &controller.flux.substitution {
                 // This also marks unchanged objects as `CannotTell` if a variable has no value.
-                findings.extend(variables::check_variables(
+                findings.extend(variables::warn_and_mark_variable_errors(
                     substitution,
                     &pairs,
                     &mut objects,
@@ -170,7 +170,7 @@ pub fn objects_to_dry_run(
 
     for pair in pair_manifests(root_change) {
         let Some(manifest) = pair.after else { continue };
-        let live_object = find_reading(live, pair.id).and_then(ReadResult::found);
+        let live_object = find_read_result(live, pair.id).and_then(ReadResult::found);
         let value = desired_object(manifest, pair.id, controller, live_object).value;
         if !is_skipped(&value) && !live_object.is_some_and(is_skipped) {
             objects.push(Object {

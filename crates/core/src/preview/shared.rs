@@ -90,7 +90,7 @@ fn schema_key(id: &ObjectId) -> SchemaKey {
 
 /// Prefers the cluster's OpenAPI document to the embedded schemas.
 fn load_schema(id: &ObjectId, live: &LiveData, options: &PreviewOptions) -> KindSchema {
-    let document: Option<&Value> = live.documents.get(&id.api_version());
+    let document: Option<&Value> = live.openapi_documents.get(&id.api_version());
     let from_cluster = document.and_then(|document| KindSchema::from_openapi(document, id));
     let embedded = || KindSchema::embedded(id, options.operator.as_deref());
     from_cluster

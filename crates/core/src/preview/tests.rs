@@ -46,7 +46,7 @@ fn with_edit(
 fn effective(object: &ObjectPreview) -> Vec<String> {
     let text = |value: &Option<Value>| crosscheck::format_value(value.as_ref());
     object
-        .effective
+        .effective_changes
         .iter()
         .map(|change| {
             format!(
@@ -203,7 +203,11 @@ fn a_storage_that_leaves_git_leaves_the_cluster() {
             "{method:?}"
         );
         assert_eq!(
-            (object.action, object.intended.len(), object.findings.len()),
+            (
+                object.action,
+                object.intended_changes.len(),
+                object.findings.len()
+            ),
             (ObjectAction::Change, 1, 0)
         );
     }
@@ -233,13 +237,13 @@ fn manual_change_is_reported_as_drift_with_a_revert_warning() {
         let drift: Vec<_> = object
             .drift
             .iter()
-            .map(|change| (change.path.as_str(), change.by.as_deref()))
+            .map(|change| (change.path.as_str(), change.changed_by.as_deref()))
             .collect();
 
         assert_eq!(drift, [("spec.pxc.size", Some("kubectl-edit, 2026-11-20"))]);
         assert_eq!(
             object
-                .intended
+                .intended_changes
                 .iter()
                 .map(|change| change.path.as_str())
                 .collect::<Vec<_>>(),
@@ -312,8 +316,8 @@ fn unread_object_has_an_unknown_outcome() {
 
         let object = &preview.objects[0];
         assert_eq!(
-            (object.action, object.basis, object.intended.len()),
-            (ObjectAction::CannotTell, Basis::Nothing, 1)
+            (object.action, object.basis, object.intended_changes.len()),
+            (ObjectAction::CannotTell, Basis::NoPrediction, 1)
         );
         assert_eq!(preview.has_failure(), reading.is_some());
     }
@@ -475,7 +479,7 @@ fn absent_object_is_created_with_warnings_about_missing_prerequisites() {
         );
 
         let paths: Vec<&str> = object
-            .effective
+            .effective_changes
             .iter()
             .map(|change| change.path.as_str())
             .collect();

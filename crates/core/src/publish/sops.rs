@@ -15,8 +15,7 @@ use crate::suggestion::quoted;
 /// The sections of a Secret with values. The first one overrides the second.
 const SECTIONS: [&str; 2] = ["stringData", "data"];
 /// The metadata that `sops encrypt` reproduces from the flags of [`encrypt_command`].
-// RENAME: REPRODUCIBLE_METADATA
-const REPRODUCIBLE: [&str; 6] = [
+const REPRODUCIBLE_METADATA: [&str; 6] = [
     "age",
     "pgp",
     "encrypted_regex",
@@ -164,7 +163,7 @@ fn encrypt_command(file: &RepoPath, secret: &Object) -> Option<String> {
     let is_reproducible = metadata
         .as_object()?
         .iter()
-        .all(|(name, value)| REPRODUCIBLE.contains(&name.as_str()) || is_unset(value));
+        .all(|(name, value)| REPRODUCIBLE_METADATA.contains(&name.as_str()) || is_unset(value));
     if !is_reproducible {
         return None;
     }

@@ -34,8 +34,7 @@ pub const MIN_SECRET_LENGTH: usize = 4;
 #[derive(Clone, Default)]
 pub struct Redactor {
     /// `None` if no secrets are known, so that only URLs are redacted.
-    // RENAME: known_secrets
-    known: Option<Arc<KnownSecrets>>,
+    known_secrets: Option<Arc<KnownSecrets>>,
 }
 
 struct KnownSecrets {
@@ -55,7 +54,7 @@ impl Redactor {
         }
         let finder = SecretFinder::new(forms.iter().filter(|form| form.len() >= MIN_SECRET_LENGTH));
         Self {
-            known: Some(Arc::new(KnownSecrets { forms, finder })),
+            known_secrets: Some(Arc::new(KnownSecrets { forms, finder })),
         }
     }
 
@@ -89,31 +88,28 @@ impl Redactor {
     }
 
     /// Redacts the output of another program, including anything that only looks like a credential.
-    // RENAME: redact_external_output
-    pub fn external_output(&self, text: &str) -> String {
+    pub fn redact_external_output(&self, text: &str) -> String {
         redact_lines(&self.replace_known(text, &[]))
     }
 
     /// Redacts a message from another program, including anything that only looks like a
     /// credential. The result is one line without control characters, truncated after `max_chars`.
-    // RENAME: redact_external_message
-    pub fn external_message(&self, text: &str, max_chars: usize) -> String {
+    pub fn redact_external_message(&self, text: &str, max_chars: usize) -> String {
         // Use the most decoded form that contains a known secret, if there is one.
         let decoded = decodings(text)
             .into_iter()
             .rev()
             .find(|decoded| self.replace_known(decoded, &[]) != *decoded);
         // Redact again after joining the lines, because a secret may have been split across them.
-        self.single_line(
-            &self.external_output(decoded.as_deref().unwrap_or(text)),
+        self.redact_to_single_line(
+            &self.redact_external_output(decoded.as_deref().unwrap_or(text)),
             max_chars,
         )
     }
 
     /// Redacts a text and returns it as one line without control characters, truncated after
     /// `max_chars`.
-    // RENAME: redact_to_single_line
-    pub fn single_line(&self, text: &str, max_chars: usize) -> String {
+    pub fn redact_to_single_line(&self, text: &str, max_chars: usize) -> String {
         let words: Vec<&str> = text
             .split(is_invisible)
             .filter(|word| !word.is_empty())
@@ -195,7 +191,7 @@ impl Redactor {
 
     /// Replaces the known secrets. Overlapping secrets become one placeholder.
     fn replace_known(&self, text: &str, exempt_phrases: &[&str]) -> String {
-        let Some(known) = &self.known else {
+        let Some(known) = &self.known_secrets else {
             return text.to_owned();
         };
         if known.forms.contains(text) {
@@ -226,8 +222,7 @@ impl std::fmt::Debug for Redactor {
 
 /// Redacts the `user:password` part of every URL in a text. For use where no secret values are
 /// known.
-// RENAME: redact_url_credentials
-pub fn url_credentials(text: &str) -> String {
+pub fn redact_url_credentials(text: &str) -> String {
     Redactor::default().redact(text)
 }
 

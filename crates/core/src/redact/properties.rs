@@ -36,7 +36,7 @@ proptest! {
         let redactor = Redactor::new([&secret]);
         let encoded = ENCODINGS[encoding](&secret);
         let text = format!("{before} {encoded} {after}");
-        let message = redactor.external_message(&text, 400);
+        let message = redactor.redact_external_message(&text, 400);
         for form in ENCODINGS.iter().map(|encoding| encoding(&secret)).chain([secret.clone()]) {
             prop_assert!(!message.contains(&form), "{form} in {message}");
         }
@@ -122,12 +122,12 @@ fn a_message_is_one_line_without_controls_and_credentials() {
         ),
         ("100% of a+b", "100% of a+b"),
     ] {
-        assert_eq!(redactor.external_message(input, 99), expected);
+        assert_eq!(redactor.redact_external_message(input, 99), expected);
     }
 
     assert_eq!(
         redactor
-            .external_message(&"ä".repeat(99), 9)
+            .redact_external_message(&"ä".repeat(99), 9)
             .chars()
             .count(),
         10

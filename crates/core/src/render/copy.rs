@@ -25,12 +25,10 @@ pub struct CopyScript {
     pub kubeconfig: String,
     /// The local folder for the restore manifests.
     #[serde(rename = "restores")]
-    // RENAME: restore_folder
-    pub restores: String,
+    pub restore_folder: String,
     /// One message for each item that is not copied, with the reason.
     #[serde(rename = "left_out")]
-    // RENAME: skip_messages
-    pub left_out: Vec<String>,
+    pub skip_messages: Vec<String>,
     /// The storages. The one that copies go to is called `TO`.
     pub remotes: Vec<RcloneRemote>,
     pub backups: Vec<BackupCopy>,

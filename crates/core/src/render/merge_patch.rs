@@ -103,7 +103,7 @@ impl MergePatch {
         cluster_name: &str,
     ) -> Vec<u8> {
         let mut operations = Vec::new();
-        collect_operations(&self.0, spec, &backup_source.block, &mut operations);
+        collect_operations(&self.0, spec, &backup_source.json_pointer, &mut operations);
 
         self.render_file(&operations.into(), cluster_name)
     }
@@ -116,7 +116,7 @@ impl MergePatch {
             return None;
         };
         let mut document = document.clone();
-        merge_values(document.pointer_mut(&backup_source.block)?, &self.0);
+        merge_values(document.pointer_mut(&backup_source.json_pointer)?, &self.0);
 
         file.set_document(0, document, SCHEDULE_RENAMES)?;
         file.to_bytes()
@@ -141,7 +141,7 @@ impl MergePatch {
 
 /// Returns the keys that lead to the backup spec: `/spec/backup` gives `spec` and `backup`.
 fn split_pointer(backup_source: &BackupSource) -> Vec<&str> {
-    backup_source.block.split('/').skip(1).collect()
+    backup_source.json_pointer.split('/').skip(1).collect()
 }
 
 /// Changes the fields of a schedule that differ between `old` and `new`. Later build steps may set

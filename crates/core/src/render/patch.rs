@@ -58,7 +58,7 @@ pub fn render_backup_patch(
 ) -> anyhow::Result<Vec<u8>> {
     let mut builder = PatchBuilder {
         cluster,
-        spec_pointer: &cluster.backup_source.block,
+        spec_pointer: &cluster.backup_source.json_pointer,
         created_parents: Vec::new(),
     };
     let steps: Vec<PatchStep> = changes
@@ -87,33 +87,33 @@ fn summary(incident: &Incident, cluster_name: &str) -> String {
     match incident.action {
         Action::Failover => format!(
             "backups of {cluster_name} go to {} while {from} is down",
-            incident.to.target
+            incident.destination.target
         ),
         Action::Buffer => {
             format!(
                 "backups of {cluster_name} go to volumes of {} while {from} is down",
-                incident.to.target
+                incident.destination.target
             )
         }
         Action::Rotate if incident.stage == Stage::Failback => {
             format!("{cluster_name} has its old keys for {from} again")
         }
-        Action::Rotate if incident.to.target.is_empty() => {
+        Action::Rotate if incident.destination.target.is_empty() => {
             format!("{cluster_name} takes up new keys for {from}")
         }
         Action::Rotate => format!(
             "{cluster_name} takes its keys for {from} from Secret {}",
-            incident.to.target
+            incident.destination.target
         ),
         Action::Move if incident.has_moved() => {
             format!(
                 "backups of {cluster_name} go to {}, not to {from}",
-                incident.to.target
+                incident.destination.target
             )
         }
         Action::Move => format!(
             "{cluster_name} gets storage {} beside {from}; nothing moves yet",
-            incident.to.target
+            incident.destination.target
         ),
     }
 }
@@ -121,10 +121,10 @@ fn summary(incident: &Incident, cluster_name: &str) -> String {
 /// Returns the endpoint of the failed storages if it has a dot, as a domain name or an IPv4 address
 /// does. Otherwise returns their names.
 fn describe_failed_storage(incident: &Incident) -> String {
-    if incident.from.endpoint.contains('.') {
-        incident.from.endpoint.clone()
+    if incident.affected.endpoint.contains('.') {
+        incident.affected.endpoint.clone()
     } else {
-        incident.from.storages.join(" and ")
+        incident.affected.storages.join(" and ")
     }
 }
 
@@ -245,7 +245,7 @@ impl PatchBuilder<'_> {
         let mut ops = self.create_parents(&path[..path.len() - 1]);
         ops.extend(self.set(&path, new).unwrap_or_default());
         PatchStep {
-            comment: format!("{comment} ({})", incident.from.storages.join(", ")),
+            comment: format!("{comment} ({})", incident.affected.storages.join(", ")),
             ops,
         }
     }
@@ -342,7 +342,7 @@ impl PatchBuilder<'_> {
             }
             ("enabled", Action::Rotate) => "Point-in-time recovery waits for a backup with the new keys (stage resume): its collector is only replaced while the cluster is ready.".to_owned(),
             ("enabled", Action::Failover | Action::Move) => {
-                format!("Point-in-time recovery waits for a full backup on {} (stage resume): on a dead bucket it stops every backup.", incident.to.target)
+                format!("Point-in-time recovery waits for a full backup on {} (stage resume): on a dead bucket it stops every backup.", incident.destination.target)
             }
             _ => "Binlogs go to the new place, beside the full backups that they follow.".to_owned(),
         };

@@ -32,13 +32,11 @@ pub const CONDITIONS: [&str; 6] = [
 
 /// A post-condition that does not hold.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-// RENAME: ProofMismatch
-pub struct Mismatch {
+pub struct ProofMismatch {
     /// One of [`CONDITIONS`].
     pub condition: &'static str,
     #[serde(rename = "object")]
-    // RENAME: object_name
-    pub object: String,
+    pub object_name: String,
     /// A JSON pointer into the object. Empty for the whole object.
     pub path: String,
     /// The value that the plan expects.
@@ -56,15 +54,14 @@ pub struct ProofInput<'a> {
     /// The objects built with the change.
     pub after: &'a [&'a Object],
     /// The Secrets that the user named in `leeward.yaml` or in a flag. They may exist outside Git.
-    // RENAME: declared_secrets
-    pub declared: &'a BTreeSet<String>,
+    pub declared_secrets: &'a BTreeSet<String>,
 }
 
 /// Checks all post-conditions.
 ///
 /// # Errors
 /// Returns the first condition that does not hold.
-pub fn prove(input: &ProofInput) -> Result<(), Box<Mismatch>> {
+pub fn prove(input: &ProofInput) -> Result<(), Box<ProofMismatch>> {
     let after: BTreeMap<&ObjectId, &Object> = input
         .after
         .iter()
@@ -74,9 +71,9 @@ pub fn prove(input: &ProofInput) -> Result<(), Box<Mismatch>> {
         // The object that holds the cluster's backup spec, and the JSON pointer to the spec in it.
         let backup_source = &plan.cluster.backup_source;
         let object = after.get(&backup_source.object).ok_or_else(|| {
-            Box::new(Mismatch {
+            Box::new(ProofMismatch {
                 condition: CHANGES_APPLIED,
-                object: backup_source.object.to_string(),
+                object_name: backup_source.object.to_string(),
                 path: String::new(),
                 wanted: Some(Value::String("the cluster".to_owned())),
                 found: None,
@@ -85,7 +82,7 @@ pub fn prove(input: &ProofInput) -> Result<(), Box<Mismatch>> {
 
         let found = object
             .value
-            .pointer(&backup_source.block)
+            .pointer(&backup_source.json_pointer)
             .unwrap_or(&Value::Null);
         check_backup_spec(input, plan, found)?;
     }
@@ -99,21 +96,21 @@ fn check_backup_spec(
     input: &ProofInput,
     plan: &ClusterPlan,
     found: &Value,
-) -> Result<(), Box<Mismatch>> {
+) -> Result<(), Box<ProofMismatch>> {
     let backup_source = &plan.cluster.backup_source;
     let mismatch =
         |condition: &'static str, path: &str, wanted: Option<&Value>, found: Option<&Value>| {
-            Box::new(Mismatch {
+            Box::new(ProofMismatch {
                 condition,
-                object: backup_source.object.to_string(),
-                path: format!("{}{path}", backup_source.block),
+                object_name: backup_source.object.to_string(),
+                path: format!("{}{path}", backup_source.json_pointer),
                 wanted: wanted.cloned(),
                 found: found.cloned(),
             })
         };
 
     if let Some(difference) =
-        first_difference(Some(&plan.desired.value), Some(found), String::new())
+        first_difference(Some(&plan.desired_spec.value), Some(found), String::new())
     {
         return Err(mismatch(
             CHANGES_APPLIED,
@@ -123,8 +120,14 @@ fn check_backup_spec(
         ));
     }
 
-    let backup = BackupSpec::from_value(found)
-        .map_err(|_| mismatch(CHANGES_APPLIED, "", Some(&plan.desired.value), Some(found)))?;
+    let backup = BackupSpec::from_value(found).map_err(|_| {
+        mismatch(
+            CHANGES_APPLIED,
+            "",
+            Some(&plan.desired_spec.value),
+            Some(found),
+        )
+    })?;
     if let Some(name) = find_missing_storage(&backup) {
         return Err(mismatch(
             STORAGES_EXIST,
@@ -192,7 +195,7 @@ fn find_unknown_secret(
     let produced = produced_secrets(input.after, plan.cluster.id.namespace.as_deref());
     let before = referenced(&plan.cluster.backup);
     let is_known = |name: &String| {
-        produced.contains(name) || input.declared.contains(name) || before.contains(name)
+        produced.contains(name) || input.declared_secrets.contains(name) || before.contains(name)
     };
 
     referenced(backup).into_iter().find(|name| !is_known(name))
@@ -264,14 +267,14 @@ fn find_unplanned_schedule_change<'a>(
 fn check_rest_unchanged(
     input: &ProofInput,
     after: &BTreeMap<&ObjectId, &Object>,
-) -> Result<(), Box<Mismatch>> {
+) -> Result<(), Box<ProofMismatch>> {
     let spec_pointers: BTreeMap<&ObjectId, &str> = input
         .plans
         .iter()
         .map(|plan| {
             (
                 &plan.cluster.backup_source.object,
-                plan.cluster.backup_source.block.as_str(),
+                plan.cluster.backup_source.json_pointer.as_str(),
             )
         })
         .collect();
@@ -289,9 +292,9 @@ fn check_rest_unchanged(
         let old = before.get(id).map_or(Value::Null, outside_backup_spec);
         let new = after.get(id).map_or(Value::Null, outside_backup_spec);
         if let Some(difference) = first_difference(Some(&old), Some(&new), String::new()) {
-            return Err(Box::new(Mismatch {
+            return Err(Box::new(ProofMismatch {
                 condition: OTHER_OBJECTS_UNCHANGED,
-                object: id.to_string(),
+                object_name: id.to_string(),
                 path: difference.path,
                 wanted: difference.wanted.cloned(),
                 found: difference.found.cloned(),

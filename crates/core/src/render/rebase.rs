@@ -19,7 +19,7 @@ pub fn rebase_patch(patch: &[u8], incident: &Incident, cluster: &Cluster) -> Opt
     let document = yaml::parse_documents(std::str::from_utf8(patch).ok()?)
         .ok()?
         .pop()?;
-    let prefix = format!("{}/schedule/", cluster.backup_source.block);
+    let prefix = format!("{}/schedule/", cluster.backup_source.json_pointer);
     let index_of = |operation| split_path(operation, &prefix).map(|(index, _)| index);
     let field_of = |operation| split_path(operation, &prefix).map_or("", |(_, field)| field);
     let operations: Vec<&Value> = document.as_array()?.iter().collect();
@@ -27,7 +27,7 @@ pub fn rebase_patch(patch: &[u8], incident: &Incident, cluster: &Cluster) -> Opt
     let schedules = &cluster.backup.schedules;
     // A schedule on a failed storage that the incident does not list may be a listed one, renamed.
     let may_have_renamed_schedule = schedules.iter().any(|schedule| {
-        incident.from.storages.contains(&schedule.storage)
+        incident.affected.storages.contains(&schedule.storage)
             && !incident
                 .schedules
                 .iter()

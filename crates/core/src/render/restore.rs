@@ -23,8 +23,7 @@ pub struct RestoreManifest {
     pub backup: String,
     /// The storage with the binlogs that follow the backup. Empty if none are known.
     #[serde(rename = "binlogs")]
-    // RENAME: binlog_storage
-    pub binlogs: String,
+    pub binlog_storage: String,
     /// Explains in a comment why `binlogs` is empty.
     pub no_binlogs_reason: String,
 }
@@ -88,7 +87,7 @@ mod tests {
             description: "the newest backup on minio-b: yes".to_owned(),
             name: restore_name("new", "minio-a-1122-with-a-long", "on"),
             backup: "on".to_owned(),
-            binlogs: binlogs.to_owned(),
+            binlog_storage: binlogs.to_owned(),
             no_binlogs_reason: reason.to_owned(),
         };
         let file = render_restores(

@@ -52,7 +52,7 @@ impl Variables<'_> {
 
         // The plan appends a folder to the bucket, so only the start can match: `dr/pxc` becomes
         // `${BUCKET}/pxc`.
-        let target = written_storage(&incident.to.target);
+        let target = written_storage(&incident.destination.target);
         if let Some(written) = target["s3"]["bucket"].as_str()
             && let Some(Value::String(bucket)) = storage.pointer_mut("/s3/bucket")
             && let Some(folder) =
@@ -62,7 +62,7 @@ impl Variables<'_> {
         }
         self.restore_value(storage, target);
 
-        for name in &incident.from.storages {
+        for name in &incident.affected.storages {
             for field in POD_FIELDS {
                 if let Some(value) = storage.get_mut(field) {
                     self.restore_value(value, &written_storage(name)[field]);

@@ -56,8 +56,7 @@ pub struct StorageLine {
     pub backup_count: usize,
     /// The number of backups that stay until a user deletes them.
     #[serde(rename = "for_somebody")]
-    // RENAME: kept_indefinitely_count
-    pub kept_indefinitely: usize,
+    pub kept_indefinitely_count: usize,
     /// The estimated time at which retention deletes the last backup that expires by itself.
     #[serde(rename = "about")]
     pub estimated_deletion: Option<Timestamp>,
@@ -102,8 +101,8 @@ impl RetainedBackupLine {
             storage: backup.storage.clone(),
             schedule: backup.schedule.clone().filter(|name| !name.is_empty()),
             state: backup.state.to_string(),
-            created: backup.meta.created,
-            completed: backup.completed,
+            created: backup.meta.created_at,
+            completed: backup.completed_at,
             destination: backup.destination.clone(),
             bytes,
             retention_reason: retained.reason.as_str(),
@@ -126,7 +125,7 @@ impl StorageLine {
             name: name.to_owned(),
             is_written_to,
             backup_count: on_storage.len(),
-            kept_indefinitely: on_storage
+            kept_indefinitely_count: on_storage
                 .iter()
                 .filter(|retained| retained.reason.needs_manual_deletion())
                 .count(),
@@ -144,15 +143,15 @@ impl StorageLine {
     /// Explains why a storage that is no longer written to is still needed.
     fn describe_remaining_backups(&self) -> String {
         let mut parts = Vec::new();
-        if self.kept_indefinitely > 0 {
+        if self.kept_indefinitely_count > 0 {
             parts.push(pluralize(
-                self.kept_indefinitely,
+                self.kept_indefinitely_count,
                 "stays until you delete it",
                 "stay until you delete them",
             ));
         }
 
-        let expiring = self.backup_count - self.kept_indefinitely;
+        let expiring = self.backup_count - self.kept_indefinitely_count;
         if expiring > 0 {
             let last_day = self
                 .estimated_deletion

@@ -73,7 +73,7 @@ pub(super) fn detail_lines(report: &ClockReport) -> Vec<String> {
         Some(format!(
             "`{}` {}",
             schedule.name,
-            format_time(schedule.next?)
+            format_time(schedule.next_run_at?)
         ))
     };
     let next_runs: Vec<String> = clock.schedules.iter().filter_map(next_run).collect();
@@ -95,7 +95,7 @@ pub(super) fn detail_lines(report: &ClockReport) -> Vec<String> {
     if clock
         .schedules
         .iter()
-        .any(|schedule| schedule.keeps.is_some())
+        .any(|schedule| schedule.retention_count.is_some())
     {
         let retention = "deletes nothing while backups fail";
         entries.push(("retention", retention.to_owned()));
@@ -103,7 +103,12 @@ pub(super) fn detail_lines(report: &ClockReport) -> Vec<String> {
 
     entries.extend(describe_bucket_lifecycle(clock).map(|text| ("lifecycle", text)));
     entries.extend(describe_binlog_expiry(clock).map(|text| ("binlogs", text)));
-    entries.extend(clock.unknown.iter().map(|text| ("not known", text.clone())));
+    entries.extend(
+        clock
+            .open_questions
+            .iter()
+            .map(|text| ("not known", text.clone())),
+    );
     entries.extend(
         clock
             .assumptions
@@ -127,7 +132,7 @@ pub(super) fn write_summary<'a>(
     // A clock that was computed from Git alone knows no backups, which does not mean there are
     // none.
     let lacks_backup = |report: &&ClockReport| {
-        report.clock.from != ClockFrom::Git && report.clock.restorable.is_none()
+        report.clock.data_source != ClockFrom::Git && report.clock.restore_point.is_none()
     };
     let unprotected: Vec<&str> = clocks
         .iter()
@@ -205,15 +210,15 @@ fn explain_deadline(reason: FirstLoss, is_past: bool) -> &'static str {
 
 /// Describes the data that would be lost if the database failed now. Git alone cannot tell.
 fn describe_risk(clock: &RiskClock) -> Option<String> {
-    if clock.from == ClockFrom::Git {
+    if clock.data_source == ClockFrom::Git {
         return None;
     }
-    let Some((seconds, point)) = clock.at_risk_seconds.zip(clock.restorable.as_ref()) else {
+    let Some((seconds, point)) = clock.at_risk_seconds.zip(clock.restore_point.as_ref()) else {
         return Some(NO_BACKUP.to_owned());
     };
 
     let describe_point = |point: &RestorePoint| {
-        let source = if point.by_binlogs {
+        let source = if point.replays_binlogs {
             "binlogs after"
         } else {
             "end of"
@@ -226,11 +231,11 @@ fn describe_risk(clock: &RiskClock) -> Option<String> {
         format_duration(seconds),
         describe_point(point)
     );
-    let Some(failed_storage) = &point.needs else {
+    let Some(failed_storage) = &point.required_failed_storage else {
         return Some(risk);
     };
 
-    let fallback = clock.restorable_without_failed.as_ref();
+    let fallback = clock.restore_point_on_working_storage.as_ref();
     let otherwise = fallback.map_or_else(
         || "nothing can be restored".to_owned(),
         |point| format!("only to {}", describe_point(point)),
@@ -249,22 +254,22 @@ fn describe_newest_backup(clock: &RiskClock) -> Option<String> {
             .unwrap_or_default();
         format!(
             "{} ({schedule}on `{}`)",
-            format_time(backup.at),
+            format_time(backup.completed_at),
             backup.storage
         )
     };
 
     let newest = describe_backup(clock.newest_backup.as_ref()?);
     let needs_failed_storage = clock
-        .restorable
+        .restore_point
         .as_ref()
-        .is_some_and(|point| point.needs.is_some());
-    Some(match &clock.newest_elsewhere {
+        .is_some_and(|point| point.required_failed_storage.is_some());
+    Some(match &clock.newest_on_working_storage {
         Some(other) => format!(
             "{newest}; the newest on another storage {}",
             describe_backup(other)
         ),
-        None if needs_failed_storage && clock.restorable_without_failed.is_none() => {
+        None if needs_failed_storage && clock.restore_point_on_working_storage.is_none() => {
             format!("{newest}; none on another storage")
         }
         None => newest,
@@ -278,9 +283,11 @@ fn describe_pitr(clock: &RiskClock) -> String {
         .as_ref()
         .map(|name| format!(", into `{name}`, which failed"))
         .unwrap_or_default();
-    let reach = match (pitr.state, pitr.until, &pitr.backup) {
+    let reach = match (pitr.state, pitr.restorable_until, &pitr.backup_before_gap) {
         (PitrState::Off, ..) => "off".to_owned(),
-        (PitrState::Until, Some(until), _) => format!("reaches to {}", format_time(until)),
+        (PitrState::RestorableUntil, Some(until), _) => {
+            format!("reaches to {}", format_time(until))
+        }
         (PitrState::Gap, _, Some(backup)) => {
             format!(
                 "binlogs after `{backup}` have a gap: it does not work until the next full backup"
@@ -294,7 +301,7 @@ fn describe_pitr(clock: &RiskClock) -> String {
 }
 
 fn describe_missed_runs(schedule: &ScheduleClock) -> Option<String> {
-    let missed = schedule.missed.as_ref()?;
+    let missed = schedule.missed_runs.as_ref()?;
     let describe_runs = |count: u32, singular: &str, plural: &str, first: Option<Timestamp>| {
         let since = first
             .map(|first| format!(" (first {})", format_time(first)))
@@ -302,17 +309,17 @@ fn describe_missed_runs(schedule: &ScheduleClock) -> Option<String> {
         (count > 0).then(|| pluralize(count, singular, plural) + &since)
     };
     let failed = describe_runs(
-        missed.failed,
+        missed.failed_count,
         "backup failed",
         "backups failed",
-        missed.first_failed,
+        missed.first_failed_at,
     );
 
     let not_started = describe_runs(
-        missed.without_backup,
+        missed.skipped_count,
         "run did not start",
         "runs did not start",
-        missed.first_without,
+        missed.first_skipped_at,
     );
     let parts: Vec<String> = failed.into_iter().chain(not_started).collect();
 

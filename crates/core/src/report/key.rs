@@ -65,12 +65,10 @@ pub struct KeyCall {
     pub operation: &'static str,
     /// `allowed`, `refused` or `unknown`.
     #[serde(rename = "answer")]
-    // RENAME: result
-    pub answer: &'static str,
+    pub result: &'static str,
     /// The code of the refusal, or the reason why the result is unknown.
     #[serde(rename = "why")]
-    // RENAME: reason
-    pub why: Option<String>,
+    pub reason: Option<String>,
 }
 
 impl KeyCall {
@@ -82,16 +80,16 @@ impl KeyCall {
         };
         Self {
             operation,
-            answer,
-            why,
+            result: answer,
+            reason: why,
         }
     }
 
     fn describe(&self) -> String {
-        match &self.why {
-            Some(why) if self.answer == "refused" => format!("refused: {why}"),
+        match &self.reason {
+            Some(why) if self.result == "refused" => format!("refused: {why}"),
             Some(why) => format!("no clear answer: {why}"),
-            None => self.answer.to_owned(),
+            None => self.result.to_owned(),
         }
     }
 }
@@ -104,7 +102,7 @@ impl KeyReport {
             folders
                 .iter()
                 .flat_map(|folder| &folder.calls)
-                .any(|call| call.answer == answer)
+                .any(|call| call.result == answer)
         };
 
         if any_call_is("refused") {
@@ -137,7 +135,7 @@ impl KeyReport {
 
         let Some((call, failing_folders)) = grouped
             .iter()
-            .find(|(call, _)| call.answer == deciding_answer)
+            .find(|(call, _)| call.result == deciding_answer)
         else {
             let folders = pluralize(places.len(), "folder", "folders");
             return match self.operation {
@@ -154,7 +152,7 @@ impl KeyReport {
             &abbreviate_list(failing_folders)
         };
         let operation = call.operation;
-        let why = call.why.as_deref().unwrap_or_default();
+        let why = call.reason.as_deref().unwrap_or_default();
 
         match self.works {
             None => {

@@ -38,7 +38,7 @@ pub(super) fn serialize<S: Serializer>(
 ) -> Result<S::Ok, S::Error> {
     let next = next
         .clone()
-        .map(|hint| hint.redacted(redact::url_credentials));
+        .map(|hint| hint.redacted(redact::redact_url_credentials));
     let next_step = match &next {
         Some(Hint::Command(command)) => describe(command),
         _ => None,

@@ -9,8 +9,7 @@ pub struct Overview {
     /// Whether the incidents could be read.
     pub are_incidents_known: bool,
     /// How many clusters there are.
-    // RENAME: cluster_count
-    pub clusters: usize,
+    pub cluster_count: usize,
     /// The storages that they back up to.
     pub storages: Vec<String>,
     /// The clusters that leeward cannot change, each with its files.
@@ -31,7 +30,7 @@ pub struct OverviewError {
 pub fn render_overview(report: &Overview) -> String {
     let mut writer = TextWriter::default();
     if report.are_incidents_known {
-        let clusters = match (report.clusters, report.storages.as_slice()) {
+        let clusters = match (report.cluster_count, report.storages.as_slice()) {
             // Clusters exist, but all are unmanaged. They are listed below.
             (0, _) if !report.unmanaged.is_empty() => String::new(),
             (0, _) => "No cluster was found.".to_owned(),

@@ -44,7 +44,7 @@ pub fn pull_body(
     let preview = preview.map(|preview| {
         let mut preview = preview.clone();
         preview.base.commit.clear();
-        preview.requests = None;
+        preview.request_count = None;
         preview
     });
 

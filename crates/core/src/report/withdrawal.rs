@@ -28,8 +28,7 @@ pub struct WithdrawalReport {
     /// first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[serde(rename = "open")]
-    // RENAME: open_incidents
-    pub open: Vec<String>,
+    pub open_incidents: Vec<String>,
     #[serde(flatten, serialize_with = "next_step::serialize")]
     pub next: Option<Hint>,
 }
@@ -50,8 +49,7 @@ pub enum Removal {
     Absent,
     /// The deletion failed, so the branch may still exist.
     #[serde(rename = "left")]
-    // RENAME: Failed
-    Left,
+    Failed,
 }
 
 impl Report for WithdrawalReport {
@@ -97,8 +95,8 @@ impl Report for WithdrawalReport {
                     "nothing to withdraw: no open proposal on {} {locations}",
                     self.branch
                 ));
-                if !self.open.is_empty() {
-                    writer.rows("open", [abbreviate_list(&self.open)]);
+                if !self.open_incidents.is_empty() {
+                    writer.rows("open", [abbreviate_list(&self.open_incidents)]);
                 }
             }
             None => {}
@@ -133,7 +131,7 @@ mod tests {
             local,
             remote,
             pull_request: None,
-            open: Vec::new(),
+            open_incidents: Vec::new(),
             next: None,
         };
 
@@ -144,7 +142,7 @@ mod tests {
             "removed   leeward/a-1122/protect here and on origin, was 1234567\n"
         );
         assert_eq!(
-            text(report(id, Removal::Removed, remote(Removal::Left))),
+            text(report(id, Removal::Removed, remote(Removal::Failed))),
             "removed   leeward/a-1122/protect here, was 1234567\n"
         );
         assert_eq!(
@@ -154,7 +152,7 @@ mod tests {
 
         // An unreachable remote is not reported as lacking the branch.
         assert_eq!(
-            text(report(None, Removal::Absent, remote(Removal::Left))),
+            text(report(None, Removal::Absent, remote(Removal::Failed))),
             "nothing to withdraw: no open proposal on leeward/a-1122/protect here\n"
         );
     }

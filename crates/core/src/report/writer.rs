@@ -166,7 +166,11 @@ impl TextWriter {
     pub(super) fn next_commands<'a>(&mut self, commands: impl IntoIterator<Item = &'a Hint>) {
         let commands: Vec<String> = commands
             .into_iter()
-            .map(|hint| hint.clone().redacted(redact::url_credentials).to_string())
+            .map(|hint| {
+                hint.clone()
+                    .redacted(redact::redact_url_credentials)
+                    .to_string()
+            })
             .collect();
         if commands.is_empty() {
             return;

@@ -19,8 +19,7 @@ pub enum FollowedBackup {
     /// The backup exists but cannot prove this change. Holds its namespace and the explanation.
     Unrelated(String, String),
     /// A test of an earlier version of the change is still running and has to finish first.
-    // RENAME: EarlierTestRunning
-    Earlier(Box<BackupObject>, BackupPods),
+    EarlierTestRunning(Box<BackupObject>, BackupPods),
     /// No Backup has this namespace and name.
     Absent(String, String),
     /// A read failed. The string names what was being read.
@@ -39,10 +38,8 @@ pub enum FollowedBackup {
 pub struct BackupPods {
     /// The pods with a problem, newest first.
     pub failing: Vec<FailingPod>,
-    // RENAME: failed_count
-    pub failed: u32,
-    // RENAME: running_count
-    pub running: u32,
+    pub failed_count: u32,
+    pub running_count: u32,
     /// The Job's maximum number of retries.
     pub backoff_limit: Option<u32>,
     pub read_error: Option<RequestError>,
@@ -70,7 +67,7 @@ pub fn check_backup(followed: &FollowedBackup, now: Timestamp) -> Check {
             Check::failed(CheckName::Backup, format!("there is no Backup `{name}`")),
         ),
         FollowedBackup::Unread(subject, error) => Check::unread(CheckName::Backup, subject, error),
-        FollowedBackup::Earlier(backup, pods) => {
+        FollowedBackup::EarlierTestRunning(backup, pods) => {
             let message = format!(
                 "`{}` {}; it belongs to an earlier state of the change, so a new backup has to follow it",
                 backup.meta.name,
@@ -135,7 +132,7 @@ fn check_existing(backup: &BackupObject, pods: &BackupPods, now: Timestamp) -> C
     let name = &backup.meta.name;
 
     // For a failed backup, the cause of the failure matters more than its deletion.
-    if let Some(since) = backup.meta.deleted
+    if let Some(since) = backup.meta.deletion_requested_at
         && backup.state != BackupState::Failed
     {
         let earlier_state = if backup.state == BackupState::Succeeded {
@@ -162,7 +159,7 @@ fn check_existing(backup: &BackupObject, pods: &BackupPods, now: Timestamp) -> C
 
     let age = backup
         .meta
-        .created
+        .created_at
         .map(|created| format!(", since {}", format_elapsed(created, now)))
         .unwrap_or_default();
     let progress = describe_progress(backup, pods);
@@ -242,7 +239,7 @@ pub fn describe_progress(backup: &BackupObject, pods: &BackupPods) -> String {
         .backoff_limit
         .map(|retries| format!(" of {}", retries + 1))
         .unwrap_or_default();
-    let attempts = match (pods.failed, pods.running) {
+    let attempts = match (pods.failed_count, pods.running_count) {
         (0, 0) => String::new(),
         (0, _) => ", its pod runs".to_owned(),
         (1, 0) => format!(", 1 try{of_total} failed"),
@@ -256,7 +253,7 @@ pub fn describe_progress(backup: &BackupObject, pods: &BackupPods) -> String {
 
 /// Returns how long a backup took: ` in 4 min 12 s`.
 fn duration_suffix(backup: &BackupObject) -> String {
-    let times = backup.meta.created.zip(backup.completed);
+    let times = backup.meta.created_at.zip(backup.completed_at);
     times
         .map(|(created, completed)| format!(" in {}", format_elapsed(created, completed)))
         .unwrap_or_default()
@@ -307,8 +304,8 @@ mod tests {
 
         BackupPods {
             failing: vec![failing],
-            failed: 2,
-            running: 1,
+            failed_count: 2,
+            running_count: 1,
             backoff_limit: Some(10),
             read_error: None,
         }
@@ -347,7 +344,7 @@ mod tests {
     fn fails_for_a_backup_that_is_being_deleted() {
         for (state, earlier_state) in [("Succeeded", "Succeeded, and "), ("Running", "")] {
             let mut deleting = object(&json!({"state": state, "destination": "s3://b/x"}));
-            deleting.meta.deleted = "2026-11-22T10:04:00Z".parse().ok();
+            deleting.meta.deletion_requested_at = "2026-11-22T10:04:00Z".parse().ok();
             let message =
                 format!("`b1` {earlier_state}is being deleted since 2026-11-22T10:04:00Z");
             let hint = Some("--test-backup".to_owned());
@@ -361,8 +358,10 @@ mod tests {
     #[test]
     fn waits_for_a_test_of_an_earlier_version_of_the_change() {
         let message = "`b1` is Running; it belongs to an earlier state of the change, so a new backup has to follow it";
-        let earlier =
-            FollowedBackup::Earlier(object(&json!({"state": "Running"})), BackupPods::default());
+        let earlier = FollowedBackup::EarlierTestRunning(
+            object(&json!({"state": "Running"})),
+            BackupPods::default(),
+        );
         assert_eq!(
             run_check(&earlier),
             (Outcome::Waiting, message.to_owned(), None)

@@ -52,11 +52,11 @@ pub fn check_binlog_coverage(
 
     let covers_a_backup = backups.iter().any(|backup| {
         backup.state == BackupState::Succeeded
-            && backup.meta.deleted.is_none()
+            && backup.meta.deletion_requested_at.is_none()
             && criteria.is_on_target(backup)
             && backup
                 .meta
-                .created
+                .created_at
                 .is_some_and(|created| created.as_second() >= first_event_second)
     });
 

@@ -88,7 +88,7 @@ fn find_declared_controller<'a>(
                 if preview::is_different_owner(&owner.manifest, object) =>
             {
                 fallback = Some(ControllerState::Mismatched {
-                    name: &owner.object,
+                    name: &owner.display_name,
                     manifest: &owner.manifest,
                 });
             }
@@ -96,10 +96,10 @@ fn find_declared_controller<'a>(
                 return Some(classify_controller(object, live, desired));
             }
             Some(ReadResult::Unread(error)) => {
-                return Some(ControllerState::Unread(&owner.object, error));
+                return Some(ControllerState::Unread(&owner.display_name, error));
             }
             Some(ReadResult::Absent(_)) | None => {
-                fallback = fallback.or(Some(ControllerState::Absent(&owner.object)));
+                fallback = fallback.or(Some(ControllerState::Absent(&owner.display_name)));
             }
         }
     }

@@ -63,7 +63,7 @@ impl DesiredCluster {
         }
 
         let live = LiveData {
-            documents: schemas.clone(),
+            openapi_documents: schemas.clone(),
             ..live.clone()
         };
         let controller =
@@ -110,7 +110,7 @@ impl DesiredCluster {
             .filter(|change| is_backup_field(&change.pointer) && change.before.is_some());
 
         // An unpredictable parent, such as `/spec`, makes the backup settings unpredictable too.
-        let uncertain = object.unsure.iter().filter(|field| {
+        let uncertain = object.unsure_fields.iter().filter(|field| {
             is_backup_field(&field.pointer) || BACKUP_POINTER.starts_with(&field.pointer)
         });
 
@@ -118,11 +118,11 @@ impl DesiredCluster {
             drifted: drifted
                 .map(|change| DriftedField {
                     path: change.path.clone(),
-                    changed_by: change.by.clone(),
+                    changed_by: change.changed_by.clone(),
                 })
                 .collect(),
             unsure: uncertain
-                .map(|field| (field.path.clone(), field.why.clone()))
+                .map(|field| (field.path.clone(), field.reason.clone()))
                 .collect(),
             summary: self.summarize_backup_spec(),
         }

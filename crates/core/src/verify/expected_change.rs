@@ -39,7 +39,7 @@ impl ExpectedChange<'_> {
             incident: &self.incident.id,
             cluster: self.desired.name(),
             storages: self.storages,
-            since: self.merged_at,
+            merged_at: self.merged_at,
             change_digest: self.digest,
             spec: self.backup_spec(),
         }
@@ -87,17 +87,18 @@ impl ExpectedChange<'_> {
     }
 
     pub fn is_on_failed_storage(&self, backup: &BackupObject) -> bool {
-        self.incident.action.is_outage() && self.incident.from.storages.contains(&backup.storage)
+        self.incident.action.is_outage()
+            && self.incident.affected.storages.contains(&backup.storage)
     }
 
     /// Returns the names of the Secrets that the new storages use, each with the keys that it
     /// needs.
     pub fn required_secrets(&self) -> BTreeMap<&str, BTreeSet<&str>> {
-        let target = &self.incident.to;
+        let target = &self.incident.destination;
         let mut secrets: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
 
         // `binlogs` is empty if the binlogs do not move.
-        let storage_names = target.storages.iter().chain([&target.binlogs]);
+        let storage_names = target.storages.iter().chain([&target.binlog_storage]);
         for name in storage_names.filter(|name| !name.is_empty()) {
             let Some(storage) = self.backup_spec().storages.get(name) else {
                 continue;

@@ -34,7 +34,7 @@ pub fn check_location(backup: &BackupObject, storage: &Storage) -> Check {
         "s3" => {}
         "filesystem" if backup.destination.starts_with("pvc/") => {
             return Check::passed(
-                CheckName::Place,
+                CheckName::Location,
                 format!("it is on its own volume, `{}`", backup.destination),
             );
         }
@@ -43,14 +43,14 @@ pub fn check_location(backup: &BackupObject, storage: &Storage) -> Check {
                 "leeward cannot check the location of a backup of type `{kind}`: `{}`",
                 backup.destination
             );
-            return Check::cannot_tell(CheckName::Place, message);
+            return Check::cannot_tell(CheckName::Location, message);
         }
     }
 
     match location_mismatch(&backup.destination, backup.endpoint(), storage) {
-        Some(reason) => Check::failed(CheckName::Place, format!("it {reason}")),
+        Some(reason) => Check::failed(CheckName::Location, format!("it {reason}")),
         None => Check::passed(
-            CheckName::Place,
+            CheckName::Location,
             format!(
                 "it is on {}, below {}",
                 storage.endpoint(),

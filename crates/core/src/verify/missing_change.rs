@@ -58,8 +58,8 @@ fn moved_schedule_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<Str
             ));
         };
 
-        if !incident.to.storages.contains(&schedule.storage) {
-            let expected = incident.to.storages.join("`, `");
+        if !incident.destination.storages.contains(&schedule.storage) {
+            let expected = incident.destination.storages.join("`, `");
             return Some(format!(
                 "schedule `{}` has storage `{}` in the build, not `{expected}`",
                 moved.new_name, schedule.storage
@@ -92,10 +92,12 @@ fn pitr_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
         Stage::Resume if incident.moves_binlogs() && !is_on => {
             Some("point-in-time recovery is off in the build".to_owned())
         }
-        Stage::Resume if incident.moves_binlogs() && storage != incident.to.binlogs => {
+        Stage::Resume
+            if incident.moves_binlogs() && storage != incident.destination.binlog_storage =>
+        {
             Some(format!(
                 "point-in-time recovery has storage `{storage}` in the build, not `{}`",
-                incident.to.binlogs
+                incident.destination.binlog_storage
             ))
         }
         _ => None,
@@ -104,7 +106,7 @@ fn pitr_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
 
 /// Finds a new storage that is missing.
 fn storage_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
-    for name in &incident.to.storages {
+    for name in &incident.destination.storages {
         if !spec.storages.contains_key(name) {
             return Some(format!(
                 "the build has no storage `{name}`, to which backups were moved"
@@ -113,7 +115,7 @@ fn storage_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     }
 
     // The name is empty if the binlogs did not move.
-    let binlog_storage = &incident.to.binlogs;
+    let binlog_storage = &incident.destination.binlog_storage;
     if binlog_storage.is_empty() || spec.storages.contains_key(binlog_storage) {
         return None;
     }
@@ -128,7 +130,7 @@ fn secret_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     let new_secret = incident.new_secret_in_use()?;
 
     let mut rotated = incident
-        .to
+        .destination
         .storages
         .iter()
         .filter_map(|name| spec.storages.get(name));
@@ -147,7 +149,7 @@ fn restart_annotation_mismatch(incident: &Incident, spec: &BackupSpec) -> Option
     let binlog_storage = &incident.pitr.original_storage;
     let is_rotated_in_place = incident.has_new_keys() && incident.new_secret_in_use().is_none();
     let collector_uses_keys =
-        incident.pitr.was_enabled && incident.from.storages.contains(binlog_storage);
+        incident.pitr.was_enabled && incident.affected.storages.contains(binlog_storage);
     let needs_restart = is_rotated_in_place && collector_uses_keys;
     if !needs_restart {
         return None;
@@ -201,7 +203,7 @@ confirmed_backup: null
         incident.action = Action::Rotate;
         new_secret
             .unwrap_or_default()
-            .clone_into(&mut incident.to.target);
+            .clone_into(&mut incident.destination.target);
         incident
     }
 
@@ -266,7 +268,7 @@ confirmed_backup: null
     #[test]
     fn pitr_may_stay_on_if_the_binlogs_did_not_move() {
         let mut incident = failover_at(Stage::Protect);
-        incident.to.binlogs.clear();
+        incident.destination.binlog_storage.clear();
         let mut spec = protected_spec("keys");
         spec["pitr"] = json!({"enabled": true, "storageName": "archive"});
         spec["storages"] = json!({"minio-b": {"type": "s3"}});

@@ -21,8 +21,7 @@ pub enum BackupFiles {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct BackupFileTotals {
     /// The number of data objects.
-    // RENAME: part_count
-    pub parts: u64,
+    pub part_count: u64,
     pub bytes: u64,
     /// The size of the `.md5` file, if it exists.
     pub md5_bytes: Option<u64>,
@@ -44,17 +43,17 @@ pub fn check_objects(files: &BackupFiles) -> Option<Check> {
 fn check_totals(totals: &BackupFileTotals) -> Check {
     let failed = |message: String| Check::failed(CheckName::Objects, message);
     let passed = |message: String| Check::passed(CheckName::Objects, message);
-    if totals.parts == 0 {
+    if totals.part_count == 0 {
         return failed("there are no files at its location".to_owned());
     }
     if totals.bytes == 0 {
         return failed(format!(
             "there are {} objects, all of them empty",
-            totals.parts
+            totals.part_count
         ));
     }
 
-    let objects = describe_objects(totals.parts, totals.bytes);
+    let objects = describe_objects(totals.part_count, totals.bytes);
     match totals.md5_bytes {
         None => failed(format!(
             "{objects}, but no `.md5`, which a backup writes last"
@@ -104,7 +103,7 @@ mod tests {
     fn bytes_and_the_md5_are_both_needed() {
         let run_check = |parts, bytes, md5_bytes| {
             let check = check_objects(&BackupFiles::Counted(BackupFileTotals {
-                parts,
+                part_count: parts,
                 bytes,
                 md5_bytes,
             }))

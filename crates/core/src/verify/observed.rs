@@ -31,7 +31,7 @@ pub struct ObservedCheckInput<'a> {
 
 pub fn check_observed(input: &ObservedCheckInput<'_>) -> Check {
     let cluster = input.cluster;
-    if let Some(since) = cluster.meta.deleted {
+    if let Some(since) = cluster.meta.deletion_requested_at {
         return Check::failed(
             CheckName::Observed,
             format!("the cluster is being deleted since {since}"),

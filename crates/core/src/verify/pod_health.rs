@@ -109,7 +109,7 @@ pub fn explain_crash(
         logs: vec![scanner.finish()],
         ..Evidence::default()
     })
-    .leading;
+    .leading_suspect;
 
     let message = match likeliest.cause {
         Cause::CannotTell | Cause::Healthy => "it failed, and its log names no cause".to_owned(),

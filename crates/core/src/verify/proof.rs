@@ -19,8 +19,7 @@ pub struct ProofCriteria<'a> {
     /// The storages on which a backup counts.
     pub storages: &'a [String],
     /// When the current version of the change was merged.
-    // RENAME: merged_at
-    pub since: Option<Timestamp>,
+    pub merged_at: Option<Timestamp>,
     /// Identifies that version in the labels of test backups.
     pub change_digest: &'a str,
     /// The cluster's `spec.backup` in Git.
@@ -52,7 +51,7 @@ impl ProofCriteria<'_> {
         if backup.state != BackupState::Succeeded {
             return Some(format!("is {}", backup.state));
         }
-        if let Some(since) = backup.meta.deleted {
+        if let Some(since) = backup.meta.deletion_requested_at {
             return Some(format!("is being deleted since {since}"));
         }
 
@@ -120,7 +119,7 @@ impl ProofCriteria<'_> {
         if let Some(tested) = &backup.tested_change
             && tested.incident == self.incident
         {
-            if tested.change == self.change_digest {
+            if tested.digest == self.change_digest {
                 return None;
             }
             let reason =
@@ -129,12 +128,16 @@ impl ProofCriteria<'_> {
         }
 
         // Any other backup must not predate the merge. If that time is unknown, it is accepted.
-        let since = self.since?;
-        if backup.meta.created.is_some_and(|created| created >= since) {
+        let since = self.merged_at?;
+        if backup
+            .meta
+            .created_at
+            .is_some_and(|created| created >= since)
+        {
             return None;
         }
 
-        let created = backup.meta.created.map_or_else(
+        let created = backup.meta.created_at.map_or_else(
             || "an unknown time".to_owned(),
             |created| created.to_string(),
         );
@@ -169,7 +172,7 @@ mod tests {
             incident: "i",
             cluster: "c1",
             storages: &storages,
-            since,
+            merged_at: since,
             change_digest: "0a",
             spec: &spec,
         };

@@ -27,20 +27,20 @@ pub fn select_restores(
     let usable = backups.iter().filter(|backup| {
         backup.cluster == change.desired.name()
             && backup.state == BackupState::Succeeded
-            && backup.meta.deleted.is_none()
+            && backup.meta.deletion_requested_at.is_none()
     });
     let newest_on = |storages: &[String]| {
         usable
             .clone()
             .filter(|backup| storages.contains(&backup.storage))
-            .max_by_key(|backup| backup.completed)
+            .max_by_key(|backup| backup.completed_at)
     };
 
     let mut selected = Vec::new();
     let verified = usable
         .clone()
         .find(|backup| Some(backup.meta.name.as_str()) == verified_backup);
-    if let Some(backup) = verified.or_else(|| newest_on(&incident.to.storages)) {
+    if let Some(backup) = verified.or_else(|| newest_on(&incident.destination.storages)) {
         let pitr = pitr_on_new_storage(change, backup, collector_created_at);
         selected.push(build_restore(
             "new",
@@ -52,8 +52,8 @@ pub fn select_restores(
     }
 
     // In a key rotation, the old and the new storages are the same, and none has failed.
-    let mut failed_storages = incident.from.storages.clone();
-    failed_storages.retain(|name| !incident.to.storages.contains(name));
+    let mut failed_storages = incident.affected.storages.clone();
+    failed_storages.retain(|name| !incident.destination.storages.contains(name));
     if let Some(backup) = newest_on(&failed_storages) {
         let pitr = pitr_on_failed_storage(change, backup);
         selected.push(build_restore(
@@ -78,7 +78,7 @@ fn pitr_on_new_storage<'a>(
         .active_pitr_storage()
         .unwrap_or_default();
     let was_collecting_before_backup = collector_created_at
-        .zip(backup.meta.created)
+        .zip(backup.meta.created_at)
         .is_some_and(|(collector_created, backup_created)| collector_created <= backup_created);
 
     let reason = if storage.is_empty() {
@@ -129,7 +129,7 @@ fn build_restore(
     pitr: Pitr<'_>,
 ) -> RestoreManifest {
     let completed = backup
-        .completed
+        .completed_at
         .map(|time| format!(" of {time}"))
         .unwrap_or_default();
     let (binlogs, no_binlogs_reason) = match pitr {
@@ -145,7 +145,7 @@ fn build_restore(
             &format!("{}/{}", backup.meta.namespace, backup.meta.name),
         ),
         backup: backup.meta.name.clone(),
-        binlogs,
+        binlog_storage: binlogs,
         no_binlogs_reason,
     }
 }

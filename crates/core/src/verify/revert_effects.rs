@@ -34,7 +34,7 @@ fn schedule_effect(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     let reverted: Vec<_> = spec
         .schedules
         .iter()
-        .filter(|schedule| incident.from.storages.contains(&schedule.storage))
+        .filter(|schedule| incident.affected.storages.contains(&schedule.storage))
         .collect();
     let storage = &reverted.first()?.storage;
     let names: Vec<&str> = reverted
@@ -71,7 +71,11 @@ fn pitr_effect(incident: &Incident, spec: &BackupSpec, has_earlier_stage: bool) 
     };
 
     // A key rotation never left the original storage.
-    let is_original_storage = incident.from.storages.iter().any(|from| from == storage);
+    let is_original_storage = incident
+        .affected
+        .storages
+        .iter()
+        .any(|from| from == storage);
     if is_rotation || !is_original_storage {
         return None;
     }
@@ -91,7 +95,7 @@ fn pitr_effect(incident: &Incident, spec: &BackupSpec, has_earlier_stage: bool) 
 fn credentials_effect(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     let new_secret = incident.new_secret_in_use()?;
     let mut rotated = incident
-        .from
+        .affected
         .storages
         .iter()
         .filter_map(|name| spec.storages.get(name));

@@ -14,7 +14,7 @@ const MUST_PASS: [CheckName; 5] = [
     CheckName::Intended,
     CheckName::Observed,
     CheckName::Backup,
-    CheckName::Place,
+    CheckName::Location,
 ];
 
 /// A check that blocks the next stage.
@@ -69,13 +69,13 @@ impl Verdict {
 #[cfg(test)]
 mod tests {
     use super::CheckName::{
-        Applied, Backup, Collector, Intended, Lock, Merged, Objects, Observed, Place, Secret,
+        Applied, Backup, Collector, Intended, Location, Lock, Merged, Objects, Observed, Secret,
     };
     use super::Outcome::{CannotTell, Failed, Passed, Waiting};
     use super::*;
 
     const ALL: [CheckName; 10] = [
-        Merged, Applied, Intended, Observed, Secret, Lock, Collector, Backup, Place, Objects,
+        Merged, Applied, Intended, Observed, Secret, Lock, Collector, Backup, Location, Objects,
     ];
 
     /// Returns the blocking check if `name` has `outcome` and all other checks passed.

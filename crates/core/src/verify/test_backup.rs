@@ -96,7 +96,7 @@ impl TestBackup<'_> {
 
         // No new test is allowed, so follow the unsuccessful one to report its failure.
         if let Some(latest) = latest
-            && latest.meta.deleted.is_none()
+            && latest.meta.deletion_requested_at.is_none()
         {
             return BackupChoice::Follow(name(latest));
         }
@@ -138,7 +138,8 @@ impl TestBackup<'_> {
 
     /// Returns whether a backup succeeded in the right location, or still may.
     fn can_prove_change(&self, backup: &BackupObject) -> bool {
-        let is_unusable = backup.state == BackupState::Failed || backup.meta.deleted.is_some();
+        let is_unusable =
+            backup.state == BackupState::Failed || backup.meta.deletion_requested_at.is_some();
         !is_unusable && !self.criteria.is_misplaced(backup)
     }
 
@@ -158,11 +159,12 @@ impl TestBackup<'_> {
     /// Finished ones win.
     fn best_existing_backup(&self, backups: &[Value]) -> Option<String> {
         let parsed = backups.iter().map(BackupObject::from_value);
-        let is_candidate =
-            |backup: &BackupObject| backup.meta.deleted.is_none() && self.criteria.covers(backup);
+        let is_candidate = |backup: &BackupObject| {
+            backup.meta.deletion_requested_at.is_none() && self.criteria.covers(backup)
+        };
         let best = parsed
             .filter(is_candidate)
-            .max_by_key(|backup| (backup.state.is_finished(), backup.meta.created));
+            .max_by_key(|backup| (backup.state.is_finished(), backup.meta.created_at));
         best.map(|backup| backup.meta.name)
     }
 
@@ -174,7 +176,7 @@ impl TestBackup<'_> {
         // Old operators truncate Job names. If that cut off the number, two backups would share one
         // Job.
         let mut incident = self.criteria.incident;
-        if self.rules.has(Quirk::CutsJobNames) {
+        if self.rules.has_quirk(Quirk::CutsJobNames) {
             incident = incident.get(..SHORT_INCIDENT_ID_LENGTH).unwrap_or(incident);
         }
         format!("leeward-{incident}-")
@@ -195,7 +197,7 @@ impl TestBackup<'_> {
 
         for (field, seconds) in deadlines
             .into_iter()
-            .filter(|(field, _)| self.rules.honours(field))
+            .filter(|(field, _)| self.rules.honours_field(field))
         {
             spec[field] = seconds.into();
         }
@@ -226,7 +228,7 @@ impl TestBackup<'_> {
 }
 
 fn is_in_progress(backup: &BackupObject) -> bool {
-    !backup.state.is_finished() && backup.meta.deleted.is_none()
+    !backup.state.is_finished() && backup.meta.deletion_requested_at.is_none()
 }
 
 #[cfg(test)]

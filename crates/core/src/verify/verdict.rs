@@ -30,15 +30,14 @@ pub enum CheckName {
     Backup,
     /// The backup reports the location that Git declares.
     #[serde(rename = "place")]
-    // RENAME: Location
-    Place,
+    Location,
     /// The backup's files are in the bucket.
     Objects,
 }
 
 impl_as_str! { CheckName:
     Merged "merged", Applied "applied", Intended "intended", Observed "observed", Secret "secret", Lock "lock",
-    Collector "collector", Backup "backup", Place "place", Objects "objects"
+    Collector "collector", Backup "backup", Location "place", Objects "objects"
 }
 
 /// The outcome of a check, ordered from best to worst.

@@ -103,17 +103,17 @@ pub(super) fn read(
         gaps.push(FailedRead {
             label: format!("the logs of {dropped} older pods"),
             error: RequestError::new(
-                ErrorReason::NotAsked,
+                ErrorReason::NotRequested,
                 format!("no more than {MAX_LOGS} logs are read"),
             ),
         });
     }
 
-    for log in logs.iter().filter(|log| log.lines >= MAX_LINES) {
+    for log in logs.iter().filter(|log| log.line_count >= MAX_LINES) {
         gaps.push(FailedRead {
             label: format!("the start of the log of {}", log.name),
             error: RequestError::new(
-                ErrorReason::NotAsked,
+                ErrorReason::NotRequested,
                 format!("the last {MAX_LINES} lines of a log are read"),
             ),
         });

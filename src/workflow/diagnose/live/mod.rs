@@ -54,7 +54,7 @@ pub(super) fn collect(
         ..
     } = live;
     let empty = ClusterSnapshot {
-        at: now,
+        read_at: now,
         server: client.describe(),
         namespace,
         name,

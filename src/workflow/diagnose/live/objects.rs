@@ -180,7 +180,7 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
         queries.push(ListQuery {
             description: "pods of the storage",
             listing,
-            destination: |snapshot| &mut snapshot.servers,
+            destination: |snapshot| &mut snapshot.storage_server_pods,
         });
     }
 
@@ -215,7 +215,7 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
             .iter()
             .any(|container| container.waiting.is_some())
     };
-    snapshot.servers.retain(has_waiting_container);
+    snapshot.storage_server_pods.retain(has_waiting_container);
 
     if snapshot.operators.is_empty() && !snapshot.failed_reads.iter().any(is_operator_gap) {
         let error = RequestError::new(

@@ -59,7 +59,7 @@ fn remove_ignored_token(mut secret: Value, cr_version: &str) -> Value {
         return secret;
     };
     let uses_token = VersionRules::new(None, Some(version))
-        .is_ok_and(|rules| !rules.has(Quirk::IgnoresSessionToken));
+        .is_ok_and(|rules| !rules.has_quirk(Quirk::IgnoresSessionToken));
     if !uses_token && let Some(data) = secret["data"].as_object_mut() {
         data.remove("AWS_SESSION_TOKEN");
     }

@@ -56,5 +56,5 @@ fn shows_failure(log: &ProbeLog) -> bool {
         logs: vec![scan_probe(PROBE_LOG_NAME, log)],
         ..Evidence::default()
     });
-    diagnosis.leading.cause.side() != Side::None
+    diagnosis.leading_suspect.cause.side() != Side::None
 }

@@ -20,7 +20,7 @@ pub(crate) struct BrokenRoot {
 impl BrokenRoot {
     /// Flattens and redacts the error.
     pub(crate) fn failure(&self) -> Failure {
-        let message = redact::url_credentials(&format!("{:#}", self.error));
+        let message = redact::redact_url_credentials(&format!("{:#}", self.error));
         Failure {
             kind: kind_of(&self.error),
             message,
@@ -39,10 +39,10 @@ impl BaseState<'_> {
             discovery::list_build_inputs(self.files, &broken.root.path).is_err()
         };
         let mentioning = self
-            .broken
+            .broken_roots
             .iter()
             .find(|broken| self.mentions(&broken.root, &[name]));
-        mentioning.or_else(|| self.broken.iter().find(has_unknown_files))
+        mentioning.or_else(|| self.broken_roots.iter().find(has_unknown_files))
     }
 
     /// Returns a finding for each skipped root. It is a warning if the root's files mention the

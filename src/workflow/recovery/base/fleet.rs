@@ -50,8 +50,9 @@ impl BaseState<'_> {
     /// Warns about each configured context whose key matches no cluster, unless a cluster may be
     /// unread.
     pub(crate) fn find_unused_contexts(&self) -> Vec<Finding> {
-        let knows_all_clusters =
-            self.has_all_roots && self.broken.is_empty() && self.inventory.unowned.is_empty();
+        let knows_all_clusters = self.has_all_roots
+            && self.broken_roots.is_empty()
+            && self.inventory.unowned_roots.is_empty();
         if !knows_all_clusters {
             return Vec::new();
         }
@@ -87,7 +88,7 @@ impl BaseState<'_> {
     /// Returns the fleet of the base, including the roots that `--cluster` leaves out.
     pub(crate) fn fleet(&self) -> anyhow::Result<Fleet> {
         // If this run has built every root, the loop below adds all clusters without another build.
-        let mut fleet = if self.has_all_roots && self.inventory.unowned.is_empty() {
+        let mut fleet = if self.has_all_roots && self.inventory.unowned_roots.is_empty() {
             Fleet::new(self.config.clone())
         } else {
             load_fleet(
@@ -100,7 +101,7 @@ impl BaseState<'_> {
         for (path, built) in &self.roots {
             fleet.add_root(&built.root, self.clusters_of(path));
         }
-        if !self.broken.is_empty() {
+        if !self.broken_roots.is_empty() {
             fleet.mark_incomplete();
         }
 

@@ -87,7 +87,7 @@ impl BaseState<'_> {
 
         for FoundIncident { incident, .. } in merged.clone() {
             if let Some(broken) = self
-                .broken
+                .broken_roots
                 .iter()
                 .find(|broken| broken.root.path.as_str() == incident.cluster.root)
             {

@@ -55,7 +55,7 @@ pub(crate) fn find_instances(
         } else {
             ""
         };
-        let description = format!("`{}` {site}{repetition}", owner.object);
+        let description = format!("`{}` {site}{repetition}", owner.display_name);
 
         distinct.entry(key).or_insert(ClusterInstance {
             description,

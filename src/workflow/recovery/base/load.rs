@@ -77,11 +77,11 @@ impl<'a> BaseState<'a> {
                 .chain(config_warning)
                 .chain(warnings)
                 .collect(),
-            deployed,
+            deployed_roots: deployed,
             inventory,
-            unset_variables: Vec::new(),
-            broken: Vec::new(),
-            created: FileChanges::new(),
+            unset_variable_warnings: Vec::new(),
+            broken_roots: Vec::new(),
+            created_kustomizations: FileChanges::new(),
         };
 
         state.build_roots(roots)?;
@@ -132,14 +132,14 @@ impl<'a> BaseState<'a> {
                     }
                     self.add_root(loaded);
                 }
-                Err(error) => self.broken.push(BrokenRoot { root, error }),
+                Err(error) => self.broken_roots.push(BrokenRoot { root, error }),
             }
         }
 
         // A broken root is skipped, unless the user named it or no other root has a cluster.
         let can_skip_broken = self.has_all_roots && !self.clusters.is_empty();
-        if !self.broken.is_empty() && !can_skip_broken {
-            let error = self.broken.swap_remove(0).error;
+        if !self.broken_roots.is_empty() && !can_skip_broken {
+            let error = self.broken_roots.swap_remove(0).error;
             return Err(error.context(format!("failed to read the clusters of {}", base.name)));
         }
 
@@ -151,12 +151,12 @@ impl<'a> BaseState<'a> {
             root,
             built,
             clusters,
-            created,
+            created_kustomization: created,
             conversion_refusal,
-            unset_variables,
+            unset_variable_warning: unset_variables,
         } = loaded;
 
-        self.unset_variables.extend(unset_variables);
+        self.unset_variable_warnings.extend(unset_variables);
         for cluster in &clusters {
             *self
                 .short_name_counts
@@ -166,7 +166,7 @@ impl<'a> BaseState<'a> {
 
         let first = self.clusters.len();
         self.clusters.extend(clusters);
-        self.created.extend(created);
+        self.created_kustomizations.extend(created);
         let clusters = first..self.clusters.len();
         self.roots.insert(
             root.path.clone(),

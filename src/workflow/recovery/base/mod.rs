@@ -77,19 +77,15 @@ pub(crate) struct BaseState<'a> {
     /// The findings of discovery.
     pub findings: Vec<Finding>,
     /// The roots that a Flux or Argo CD object in this repository deploys, sorted by path.
-    // RENAME: deployed_roots
-    pub deployed: Vec<Root>,
+    pub deployed_roots: Vec<Root>,
     /// The installations of each root, and the clusters outside all roots.
     pub inventory: Inventory,
     /// A warning for each root that uses a Flux variable without a value.
-    // RENAME: unset_variable_warnings
-    pub unset_variables: Vec<(RepoPath, Finding)>,
+    pub unset_variable_warnings: Vec<(RepoPath, Finding)>,
     /// The roots that are skipped because they cannot be read.
-    // RENAME: broken_roots
-    pub broken: Vec<BrokenRoot>,
+    pub broken_roots: Vec<BrokenRoot>,
     /// The generated kustomizations for folders of plain manifests.
-    // RENAME: created_kustomizations
-    pub created: FileChanges,
+    pub created_kustomizations: FileChanges,
 }
 
 impl BaseState<'_> {
@@ -147,7 +143,7 @@ impl BaseState<'_> {
         let is_generated = root
             .kustomization
             .as_ref()
-            .is_some_and(|file| self.created.contains_key(file));
+            .is_some_and(|file| self.created_kustomizations.contains_key(file));
         if is_generated && !self.request.create_kustomization {
             let root_as_in_git = Root {
                 kustomization: None,

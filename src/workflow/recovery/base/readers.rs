@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::discovery::kustomization::{Kustomization, NAMES as KUSTOMIZATION_FILE_NAMES};
+use crate::discovery::kustomization::{KUSTOMIZATION_FILE_NAMES, Kustomization};
 use crate::discovery::{PathKind, resolve};
 use crate::kustomize::files::{Entry, Files};
 use crate::model::path::RepoPath;

@@ -25,13 +25,11 @@ pub(crate) struct LoadedRoot {
     pub built: BuildOutput,
     pub clusters: Vec<Cluster>,
     /// The generated kustomization, if the root is a folder of plain manifests.
-    // RENAME: created_kustomization
-    pub created: FileChanges,
+    pub created_kustomization: FileChanges,
     /// The reason why no kustomization can be generated for such a folder.
     pub conversion_refusal: Option<Failure>,
     /// The root's path and a warning, if a Flux variable has no value.
-    // RENAME: unset_variable_warning
-    pub unset_variables: Option<(RepoPath, Finding)>,
+    pub unset_variable_warning: Option<(RepoPath, Finding)>,
 }
 
 impl LoadedRoot {
@@ -55,7 +53,7 @@ impl LoadedRoot {
                 // The only changed file is the generated kustomization.
                 root.kustomization = changes.keys().next().cloned();
                 Ok(Self {
-                    created: changes,
+                    created_kustomization: changes,
                     ..Self::from_build(root, built)?
                 })
             }
@@ -63,7 +61,7 @@ impl LoadedRoot {
             // The folder cannot get a kustomization, so its clusters cannot be recovered. They are
             // still read, so that the report can name those that stay on the failed storage.
             Err(error) if is_refusal(&error) => {
-                let message = redact::url_credentials(&format!("{error:#}"));
+                let message = redact::redact_url_credentials(&format!("{error:#}"));
                 let refusal = Failure {
                     hint: hint_of(&error).cloned(),
                     ..refused(message)
@@ -88,9 +86,9 @@ impl LoadedRoot {
             root,
             built,
             clusters,
-            created: FileChanges::new(),
+            created_kustomization: FileChanges::new(),
             conversion_refusal: None,
-            unset_variables,
+            unset_variable_warning: unset_variables,
         })
     }
 }

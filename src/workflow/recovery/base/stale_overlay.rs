@@ -97,7 +97,7 @@ impl BaseState<'_> {
                 return false;
             }
 
-            let old_storages = &incident.from.storages;
+            let old_storages = &incident.affected.storages;
             incident.has_moved() && old_storages.iter().any(|name| cluster.backup.uses(name))
         })
     }

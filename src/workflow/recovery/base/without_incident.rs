@@ -94,7 +94,7 @@ impl BaseState<'_> {
             .collect();
 
         // Start from the kustomizations that were generated for folders without one.
-        let mut changes = self.created.clone();
+        let mut changes = self.created_kustomizations.clone();
 
         for merged in self
             .incidents
@@ -134,7 +134,7 @@ impl BaseState<'_> {
         let files = with_changes(self.files, &changes);
         let changed_files: Vec<&RepoPath> = changes
             .keys()
-            .filter(|path| !self.created.contains_key(path))
+            .filter(|path| !self.created_kustomizations.contains_key(path))
             .collect();
         let mut rebuilt = BTreeMap::new();
 
@@ -198,7 +198,7 @@ impl BaseState<'_> {
             };
 
             // Try a build that keeps the overlay of `id` and lacks the earlier ones.
-            let mut trial = self.created.clone();
+            let mut trial = self.created_kustomizations.clone();
             remove_earlier(&mut trial)?;
             let files = with_changes(self.files, &trial);
             let built = self

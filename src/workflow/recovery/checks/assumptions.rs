@@ -24,7 +24,7 @@ pub(crate) fn warn_unset_variables(
             .any(|selected_cluster| selected_cluster.id.root == *root)
     };
     state
-        .unset_variables
+        .unset_variable_warnings
         .iter()
         .filter(|(root, _)| is_selected(root))
         .map(|(_, warning)| warning.clone())

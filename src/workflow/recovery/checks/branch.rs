@@ -30,7 +30,8 @@ impl Recovery {
         request: &RecoveryRequest,
     ) -> anyhow::Result<bool> {
         let base = repository.base(request.repository.base.as_deref())?;
-        Ok(base.commit.id == self.base.commit.id && list_branch_heads(repository)? == self.heads)
+        Ok(base.commit.id == self.base.commit.id
+            && list_branch_heads(repository)? == self.branch_heads)
     }
 
     /// Checks the tree of a proposal again after other people, or a newer base, changed it.
@@ -61,7 +62,7 @@ impl Recovery {
     ) -> anyhow::Result<()> {
         let plans_by_root = group_by_root(&self.plan);
         let roots = self.roots.iter().map(|(root, _)| root);
-        let builds = build_branch_roots(files, roots, &self.remotes, &self.builder)?;
+        let builds = build_branch_roots(files, roots, &self.remote_urls, &self.builder)?;
         for ((root, before), after) in self.roots.iter().zip(builds) {
             let plans: Vec<&ClusterPlan> = plans_by_root[&root.path]
                 .iter()
@@ -75,9 +76,9 @@ impl Recovery {
             prove_plans(&plans, baseline, &after).map_err(|mismatch| {
                 let message = format!(
                     "with the other commits on the branch, `{}` differs from the plan at `{}`",
-                    mismatch.object, mismatch.path
+                    mismatch.object_name, mismatch.path
                 );
-                let range = format!("{}..{}", self.base.commit.short(), tip.short());
+                let range = format!("{}..{}", self.base.commit.short_id(), tip.short_id());
                 refused(message).hint(SuggestedCommand::git("log").operand(range))
             })?;
         }

@@ -64,7 +64,7 @@ fn check_revisions(installations: &[Installation], base_branch: &BaseBranch) -> 
             let followed = revision.describe();
             messages.insert(format!(
                 "`{}` follows {followed}: a merge into {base} changes nothing there until that revision has it",
-                owner.object
+                owner.display_name
             ));
         }
     }

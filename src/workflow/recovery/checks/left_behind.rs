@@ -74,7 +74,7 @@ pub(crate) fn find_left_behind(
     // No Flux or Argo CD object in Git deploys these roots, so their clusters may not be running.
     let unowned: BTreeSet<_> = state
         .inventory
-        .unowned
+        .unowned_roots
         .iter()
         .map(|root| &root.path)
         .collect();
@@ -142,7 +142,9 @@ fn read_other_roots(
     findings: &mut Vec<Finding>,
 ) -> anyhow::Result<Vec<LoadedRoot>> {
     let Inventory {
-        discovery, unowned, ..
+        discovery,
+        unowned_roots: unowned,
+        ..
     } = &state.inventory;
     let mut roots = unowned.clone();
 
@@ -237,7 +239,7 @@ impl<'a> OldStorage<'a> {
             " with a Secret of the same name"
         };
 
-        redact::url_credentials(&format!(
+        redact::redact_url_credentials(&format!(
             "{certainty} backing up to `{}`{secret}",
             locations.join("`, `")
         ))
@@ -264,7 +266,7 @@ impl<'a> OldStorage<'a> {
 
     fn usage_by_unmanaged(&self, cluster: &UnmanagedCluster) -> Option<Usage> {
         let backup = match &cluster.backup {
-            Some(backup) if cluster.unread.is_empty() => backup,
+            Some(backup) if cluster.unread_inputs.is_empty() => backup,
             // Some or all of its settings could not be read.
             _ => return Some(Usage::Possible),
         };

@@ -127,9 +127,9 @@ impl Neighbours {
 /// Returns the deployed or already built root at `folder`, if that root has a kustomization.
 fn find_kustomized_root<'a>(state: &'a BaseState, folder: &RepoPath) -> Option<&'a Root> {
     let position = state
-        .deployed
+        .deployed_roots
         .binary_search_by(|root| root.path.cmp(folder));
-    let deployed = position.ok().map(|index| &state.deployed[index]);
+    let deployed = position.ok().map(|index| &state.deployed_roots[index]);
     let built = state.roots.get(folder).map(|built| &built.root);
     deployed
         .into_iter()

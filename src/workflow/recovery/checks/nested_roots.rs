@@ -23,7 +23,7 @@ pub(crate) fn refuse_roots_in_plain_folders(state: &BaseState, plan: &Plan) -> a
         .collect();
 
     for outer in state
-        .deployed
+        .deployed_roots
         .iter()
         .filter(|root| root.kustomization.is_none())
     {
@@ -52,7 +52,7 @@ fn nested_roots_error(
     let owner = outer
         .owner
         .as_ref()
-        .map(|owner| format!("{} `{}`", owner.controller, owner.object));
+        .map(|owner| format!("{} `{}`", owner.controller, owner.display_name));
     let owner = owner.unwrap_or_else(|| "a controller".to_owned());
     let message = format!(
         "{owner} applies every file in `{}` directly, so it would apply the files of the recovery too",

@@ -77,7 +77,7 @@ pub(crate) fn prove_cleanup(
     Ok(Proven {
         changes,
         clusters: clusters.into_values().collect(),
-        before,
+        original_files: before,
     })
 }
 
@@ -95,7 +95,7 @@ fn write_root(
         .map(|plan| PlannedOverlay {
             plan,
             folder: path.clone(),
-            merged: None,
+            merged_overlay: None,
         })
         .collect();
 

@@ -189,10 +189,10 @@ impl PermanentWriter<'_> {
     ) -> anyhow::Result<RepoPath> {
         let id = &plan.cluster.id;
         let incident = plan.incident.as_ref().context("the plan was refused")?;
-        let target = if incident.to.target.is_empty() {
+        let target = if incident.destination.target.is_empty() {
             &incident.id
         } else {
-            &incident.to.target
+            &incident.destination.target
         };
         let cluster = if self.editor.root.overlays.len() > 1 {
             format!("-{}", id.name)

@@ -118,7 +118,7 @@ impl PermanentWriter<'_> {
             .map_err(|mismatch| {
                 refused(format!(
                     "without the overlay, `{}` would differ at `{}`",
-                    mismatch.object, mismatch.path
+                    mismatch.object_name, mismatch.path
                 ))
                 .hint(SuggestedCommand::leeward(Subcommand::Status))
             })
@@ -173,7 +173,7 @@ impl PermanentWriter<'_> {
         let BaseState {
             readers,
             roots,
-            deployed,
+            deployed_roots: deployed,
             ..
         } = self.state;
         let is_root = |folder: &RepoPath| {
@@ -190,7 +190,7 @@ impl PermanentWriter<'_> {
 }
 
 pub(super) fn changes_backup_spec(plan: &ClusterPlan) -> bool {
-    plan.cluster.backup.value != plan.desired.value
+    plan.cluster.backup.value != plan.desired_spec.value
 }
 
 impl Edits {

@@ -91,7 +91,7 @@ impl Recovery {
             .plan
             .clusters
             .iter()
-            .filter(|plan| !plan.effect.is_empty())
+            .filter(|plan| !plan.changes_on_merge.is_empty())
             .map(|plan| &plan.cluster.id);
         let access_by_cluster: BTreeMap<_, _> = changed
             .map(|id| (id, access_for(&self.config, id, &options.access)))
@@ -128,7 +128,11 @@ impl Recovery {
 
     fn check_changes_cluster(&self) -> Result<(), Failure> {
         let stage = self.plan.stage;
-        let changes_no_cluster = self.plan.clusters.iter().all(|plan| plan.effect.is_empty());
+        let changes_no_cluster = self
+            .plan
+            .clusters
+            .iter()
+            .all(|plan| plan.changes_on_merge.is_empty());
 
         if stage == Stage::Cleanup || (stage == Stage::Failback && changes_no_cluster) {
             let message = format!("stage {} changes files, not the cluster", stage.as_str());
@@ -199,7 +203,7 @@ fn json_patch(plan: &ClusterPlan, current: &Cluster) -> anyhow::Result<String> {
         .incident
         .as_ref()
         .ok_or_else(|| refused("the plan was refused"))?;
-    let rendered = render_backup_patch(incident, &plan.effect, current, &name)?;
+    let rendered = render_backup_patch(incident, &plan.changes_on_merge, current, &name)?;
     let steps = yaml::parse_documents(&String::from_utf8_lossy(&rendered))?
         .pop()
         .unwrap_or_else(|| json!([]));
@@ -208,7 +212,7 @@ fn json_patch(plan: &ClusterPlan, current: &Cluster) -> anyhow::Result<String> {
     let redactor = Redactor::new(
         secret_values(&steps)
             .into_iter()
-            .chain(secret_values(&plan.desired.value)),
+            .chain(secret_values(&plan.desired_spec.value)),
     );
     let contains_secret = redactor.redact(&text) != text;
     if contains_secret {

@@ -142,7 +142,7 @@ impl<'a> Suspender<'a> {
             if installation.is_generated || is_on_third_server {
                 let message = format!(
                     "`{}` would undo the suspension, and the script cannot suspend it",
-                    owner.object
+                    owner.display_name
                 );
                 return Err(refused(message).hint("leave out --direct"));
             }

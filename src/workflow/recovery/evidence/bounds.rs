@@ -29,11 +29,9 @@ const PITR_ENABLED: &str = "/spec/backup/pitr/enabled";
 pub struct BackupBounds {
     /// The commit time at which the current storages reached the base. A time in the future is not
     /// clamped to now, because it would then differ from run to run.
-    // RENAME: merged_at
-    pub since: Option<Timestamp>,
+    pub merged_at: Option<Timestamp>,
     /// A digest of the overlay's settings that decide where backups go.
-    // RENAME: change_digest
-    pub change: String,
+    pub change_digest: String,
 }
 
 /// Returns the bounds for the merged overlay in `folder`. They never start before the incident was
@@ -72,8 +70,8 @@ pub fn find_backup_bounds(
     }
 
     Ok(BackupBounds {
-        since,
-        change: overlay_digest(&tree, folder, incident.action)?,
+        merged_at: since,
+        change_digest: overlay_digest(&tree, folder, incident.action)?,
     })
 }
 

@@ -103,7 +103,7 @@ fn find_requirement<'a>(
         stage: incident.stage,
         repository: state.repository,
         base: state.base,
-        merged,
+        merged_incident: merged,
         cluster,
         bounds,
         now,
@@ -117,7 +117,7 @@ fn accept_confirmation(
 ) -> BackupProof {
     let resuming = requirements
         .iter()
-        .filter(|requirement| has_resume_stage(&requirement.merged.incident))
+        .filter(|requirement| has_resume_stage(&requirement.merged_incident.incident))
         .count();
     match confirmed_backup {
         Some(name) if resuming > 1 => refuted(format!(

@@ -41,9 +41,9 @@ pub(crate) fn find_failed_storages<'a>(
     // Note when each location last became an incident's target. If that was after its failure, the
     // location has already recovered. The times are RFC 3339, and sort as text.
     let mut last_moved_to: BTreeMap<BucketLocation, &str> = BTreeMap::new();
-    for incident in &current.known {
+    for incident in &current.open_incidents {
         for location in incident
-            .to
+            .destination
             .storages
             .iter()
             .filter_map(|name| locate(incident, name))
@@ -56,13 +56,13 @@ pub(crate) fn find_failed_storages<'a>(
     let mut seen = BTreeSet::new();
     let mut failed_storages = Vec::new();
     let others = current
-        .known
+        .open_incidents
         .iter()
         .filter(|incident| incident.id != current.id.as_str());
 
     for incident in others.filter(|incident| incident.action.is_outage()) {
-        for name in &incident.from.storages {
-            let endpoint = incident.from.endpoint.clone();
+        for name in &incident.affected.storages {
+            let endpoint = incident.affected.endpoint.clone();
             // The incident records only the endpoint. Take the bucket from the cluster's storage,
             // unless that storage points to another endpoint by now.
             let bucket = locate(incident, name)
@@ -98,8 +98,7 @@ pub(crate) fn find_failed_storages<'a>(
 ///
 /// # Errors
 /// Fails if the cluster cannot be read.
-// RENAME: find_recovery_evidence
-pub(crate) fn find_repair_evidence(
+pub(crate) fn find_recovery_evidence(
     state: &BaseState,
     live: &LiveBackups,
     failure: &PriorStorageFailure,
@@ -123,7 +122,7 @@ pub(crate) fn find_repair_evidence(
     // (deployed folder) count, because the same endpoint may be a different server elsewhere.
     let verdicts = state.request.verdicts.iter().map(|saved| &saved.report);
     for verdict in verdicts.filter(|verdict| verdict.cluster.root == cluster.id.root.as_str()) {
-        if is_after_failure(verdict.at.parse().ok())
+        if is_after_failure(verdict.read_at.parse().ok())
             && let Some(backup) = &verdict.backup
             && backup.state == "Succeeded"
             && is_failed_storage(&backup.storage)
@@ -157,7 +156,7 @@ pub(crate) fn find_repair_evidence(
 
     let evidence = backups.iter().find(|backup| {
         backup.state == BackupState::Succeeded
-            && is_after_failure(backup.meta.created)
+            && is_after_failure(backup.meta.created_at)
             && is_failed_storage(&backup.storage)
             && confirmed_backup.is_none_or(|name| *name == backup.meta.name)
     });

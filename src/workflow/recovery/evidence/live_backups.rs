@@ -82,7 +82,7 @@ impl<'a> LiveBackups<'a> {
 
             match lookup {
                 BackupLookup::NotRequested => {}
-                BackupLookup::Unknown(failure) => subject.backups_unknown = Some(failure),
+                BackupLookup::Unknown(failure) => subject.backup_count_error = Some(failure),
                 BackupLookup::Found(backups) => record_backups(subject, backups),
             }
         }
@@ -191,13 +191,13 @@ fn record_backups(subject: &mut PlanSubject, backups: &[BackupObject]) {
     let failed = subject
         .incident_in_base
         .as_ref()
-        .map(|incident| incident.from.storages.as_slice())
+        .map(|incident| incident.affected.storages.as_slice())
         .unwrap_or_default();
 
     let mut counts = BTreeMap::new();
     for backup in backups {
         *counts.entry(backup.storage.clone()).or_default() += 1;
-        if backup.meta.deleted.is_some() && failed.contains(&backup.storage) {
+        if backup.meta.deletion_requested_at.is_some() && failed.contains(&backup.storage) {
             subject.terminating_backups.push(backup.meta.name.clone());
         }
     }

@@ -31,8 +31,7 @@ pub(crate) struct BackupRequirement<'a> {
     pub(crate) repository: &'a Repository,
     pub(crate) base: &'a Base,
     /// The incident as the base has it.
-    // RENAME: merged_incident
-    pub(crate) merged: &'a FoundIncident,
+    pub(crate) merged_incident: &'a FoundIncident,
     /// The cluster as the base has it.
     pub(crate) cluster: &'a Cluster,
     pub(crate) bounds: BackupBounds,
@@ -105,7 +104,7 @@ impl BackupRequirement<'_> {
             None => BackupProof::Verdict {
                 backup: backup.name.clone(),
                 storage: backup.storage.clone(),
-                at: verdict.at.clone(),
+                at: verdict.read_at.clone(),
             },
         })
     }
@@ -129,7 +128,7 @@ impl BackupRequirement<'_> {
             ));
         }
 
-        let verified_at: Timestamp = verdict.at.parse().ok()?;
+        let verified_at: Timestamp = verdict.read_at.parse().ok()?;
         if verified_at > self.now.saturating_add(MAX_CLOCK_SKEW).unwrap_or(self.now) {
             return Some(format!("is dated {verified_at}, which is in the future"));
         }
@@ -153,8 +152,8 @@ impl BackupRequirement<'_> {
         let local_commit = self.repository.commit_by_id(&verdict.commit);
         let short_id = local_commit
             .as_ref()
-            .map_or(commit.as_str(), |commit| commit.short());
-        let digest = match (&verdict.change, &local_commit) {
+            .map_or(commit.as_str(), |commit| commit.short_id());
+        let digest = match (&verdict.change_digest, &local_commit) {
             (Some(digest), _) => digest.clone(),
             (None, None) => {
                 return Ok(Some(format!(
@@ -169,14 +168,14 @@ impl BackupRequirement<'_> {
             }
             (None, Some(commit)) => overlay_digest(
                 &self.repository.tree(commit)?,
-                &self.merged.folder,
+                &self.merged_incident.folder,
                 self.incident().action,
             )?,
         };
 
         let message =
             format!("is for commit `{short_id}`: the storages or their keys changed since then");
-        Ok((digest != self.bounds.change).then_some(message))
+        Ok((digest != self.bounds.change_digest).then_some(message))
     }
 
     /// Checks the Backup called `confirmed_backup`, or else the newest valid one.
@@ -190,8 +189,8 @@ impl BackupRequirement<'_> {
             incident: &self.incident().id,
             cluster: &self.cluster.id.name,
             storages: &accepted_storages,
-            since: self.bounds.since,
-            change_digest: &self.bounds.change,
+            merged_at: self.bounds.merged_at,
+            change_digest: &self.bounds.change_digest,
             spec: &self.cluster.backup,
         };
 
@@ -209,7 +208,7 @@ impl BackupRequirement<'_> {
 
             return match criteria
                 .rejection_reason(backup)
-                .or_else(|| self.find_age_problem(backup.meta.created))
+                .or_else(|| self.find_age_problem(backup.meta.created_at))
             {
                 Some(reason) => refuted(format!("Backup `{name}` does not count: it {reason}")),
                 None => accept(backup),
@@ -217,16 +216,16 @@ impl BackupRequirement<'_> {
         }
 
         let valid = backups.iter().filter(|backup| criteria.is_met_by(backup));
-        if let Some(backup) =
-            valid.max_by(|a, b| (a.meta.created, &a.meta.name).cmp(&(b.meta.created, &b.meta.name)))
-        {
-            return match self.find_age_problem(backup.meta.created) {
+        if let Some(backup) = valid.max_by(|a, b| {
+            (a.meta.created_at, &a.meta.name).cmp(&(b.meta.created_at, &b.meta.name))
+        }) {
+            return match self.find_age_problem(backup.meta.created_at) {
                 Some(reason) => refuted(format!("the newest backup there {reason}")),
                 None => accept(backup),
             };
         }
 
-        let since = self.bounds.since.map_or_else(
+        let since = self.bounds.merged_at.map_or_else(
             || self.incident().opened_at.clone(),
             |since| since.to_string(),
         );
@@ -303,16 +302,16 @@ impl BackupRequirement<'_> {
         if self.stage == Stage::Failback {
             return self.incident().original_storages();
         }
-        let to = &self.incident().to;
+        let to = &self.incident().destination;
         if to.storages.is_empty() {
-            vec![to.binlogs.clone()]
+            vec![to.binlog_storage.clone()]
         } else {
             to.storages.clone()
         }
     }
 
     fn incident(&self) -> &Incident {
-        &self.merged.incident
+        &self.merged_incident.incident
     }
 
     fn namespace(&self) -> &str {

@@ -11,7 +11,9 @@ use super::base::without_incident::BaseWithoutIncident;
 use super::base::{BaseState, BuiltRoot};
 use super::config::work_tree_config_with_target;
 use super::evidence::collect::attach_backup_proofs;
-use super::evidence::failed_storages::{FailedStorage, find_failed_storages, find_repair_evidence};
+use super::evidence::failed_storages::{
+    FailedStorage, find_failed_storages, find_recovery_evidence,
+};
 use super::evidence::live_backups::LiveBackups;
 use super::request::RecoveryRequest;
 use super::selection::clusters::SelectedCluster;
@@ -132,7 +134,7 @@ fn build_subject(
         .iter()
         .map(|FailedStorage { storage, incident }| {
             Ok(PriorStorageFailure {
-                recovery: find_repair_evidence(state, live, storage, incident, &current)?,
+                recovery: find_recovery_evidence(state, live, storage, incident, &current)?,
                 ..storage.clone()
             })
         });
@@ -148,7 +150,7 @@ fn build_subject(
         is_binlog_location_empty: cluster_config.and_then(|entry| entry.binlogs_empty)
             == Some(true),
         incident_in_base: incidents().find(is_current).cloned(),
-        history: incidents()
+        other_incidents: incidents()
             .filter(|incident| !is_current(incident))
             .cloned()
             .collect(),
@@ -156,7 +158,7 @@ fn build_subject(
         // `collect_subjects` fills in the next four fields.
         proof: BackupProof::Unchecked,
         backup_counts: None,
-        backups_unknown: None,
+        backup_count_error: None,
         terminating_backups: Vec::new(),
         failed_storages: failed_storages.collect::<anyhow::Result<_>>()?,
         target_names: targets.cloned().collect(),

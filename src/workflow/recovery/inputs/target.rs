@@ -102,10 +102,10 @@ fn action_mismatch_hint(state: &BaseState, resolved: &ResolvedIncident, target: 
     // The new incident starts from where backups go now: the open incident's target if that
     // incident is merged, and otherwise its original storage.
     let storages = if let Some(merged) = state.incidents_in_base().find(is_current) {
-        Some(&merged.to.storages)
+        Some(&merged.destination.storages)
     } else {
-        let proposed = resolved.known.iter().find(is_current);
-        proposed.map(|incident| &incident.from.storages)
+        let proposed = resolved.open_incidents.iter().find(is_current);
+        proposed.map(|incident| &incident.affected.storages)
     };
 
     match storages.and_then(|storages| storages.first()) {
@@ -120,14 +120,14 @@ fn action_mismatch_hint(state: &BaseState, resolved: &ResolvedIncident, target: 
 /// Gives an unnamed volume target the name that it has in the open incident.
 fn keep_buffer_name(state: &BaseState, resolved: &ResolvedIncident, mut inline: Target) -> Target {
     let open = resolved
-        .known
+        .open_incidents
         .iter()
         .find(|incident| incident.id == resolved.id.as_str());
     if state.request.target.name.is_none()
         && let Target::Filesystem(buffer) = &mut inline
         && let Some(open) = open
     {
-        buffer.name.clone_from(&open.to.target);
+        buffer.name.clone_from(&open.destination.target);
     }
     inline
 }
@@ -147,7 +147,7 @@ fn read_target_from_overlay(
     }
     let merged = state
         .merged_overlay(&resolved.id, &cluster.id)
-        .filter(|merged| merged.incident.to.target == target)?;
+        .filter(|merged| merged.incident.destination.target == target)?;
     let patch = state
         .files
         .read(merged.folder.join("backup-patch.yaml").ok()?.as_str())

@@ -19,15 +19,14 @@ use crate::model::yaml::has_same_values;
 use crate::render::overlay::{
     ActivationMethod, OVERLAY_FILES, Overlay, OverlayPlacement, patch_target, render_overlay,
 };
-use crate::render::proof::Mismatch;
+use crate::render::proof::ProofMismatch;
 use crate::render::yaml_edit;
 use crate::suggestion::{Hint, placeholder};
 use crate::workflow::recovery::changes::{FileChanges, read_with_changes, with_changes};
 
 /// An activation method, and the position of the overlay's entry in its list.
 #[derive(Clone, Copy)]
-// RENAME: ActivationCandidate
-struct Candidate {
+struct ActivationCandidate {
     method: ActivationMethod,
     /// Whether a merged entry stays ahead of entries that were added after it. Otherwise it goes
     /// last.
@@ -37,7 +36,7 @@ struct Candidate {
 /// The reason why a candidate does not work.
 enum Rejection {
     /// The build with these changes differs from the plan.
-    Mismatch(Box<Mismatch>, FileChanges),
+    Mismatch(Box<ProofMismatch>, FileChanges),
     /// The patch cannot be rendered for this method, or does not build.
     Unrenderable(String),
 }
@@ -77,7 +76,7 @@ impl RootEditor<'_> {
         let method = *self.methods.first().context("no activation method")?;
 
         let mut without_overlays = FileChanges::new();
-        for merged in overlays.iter().filter_map(|overlay| overlay.merged) {
+        for merged in overlays.iter().filter_map(|overlay| overlay.merged_overlay) {
             remove_overlay(
                 merged,
                 &self.root.kustomization,
@@ -95,9 +94,9 @@ impl RootEditor<'_> {
                 return Ok(None);
             };
 
-            let candidate = Candidate {
+            let candidate = ActivationCandidate {
                 method,
-                keeps_position: overlay.merged.is_some(),
+                keeps_position: overlay.merged_overlay.is_some(),
             };
             let without_overlay = self.vacate_folder(overlay, &changes)?;
             match self.add_overlay(overlay, &input, candidate, &changes, without_overlay)? {
@@ -126,11 +125,11 @@ impl RootEditor<'_> {
     ) -> anyhow::Result<ActivatedCluster> {
         let mut candidates = Vec::new();
         for &method in self.methods {
-            candidates.push(Candidate {
+            candidates.push(ActivationCandidate {
                 method,
                 keeps_position: true,
             });
-            candidates.push(Candidate {
+            candidates.push(ActivationCandidate {
                 method,
                 keeps_position: false,
             });
@@ -163,7 +162,11 @@ impl RootEditor<'_> {
                         .into());
                 }
                 Rejection::Mismatch(mismatch, _) => {
-                    let Mismatch { object, path, .. } = *mismatch;
+                    let ProofMismatch {
+                        object_name: object,
+                        path,
+                        ..
+                    } = *mismatch;
                     format!("with a component, `{object}` would differ from the plan at `{path}`")
                 }
                 Rejection::Unrenderable(message) => message,
@@ -177,12 +180,12 @@ impl RootEditor<'_> {
     fn try_candidate(
         &self,
         overlays: &[PlannedOverlay],
-        candidate: Candidate,
+        candidate: ActivationCandidate,
         changes: &mut FileChanges,
     ) -> anyhow::Result<AttemptOutcome> {
         let overlay = overlays.last().context("no cluster to activate")?;
 
-        if candidate.keeps_position && overlay.merged.is_none() {
+        if candidate.keeps_position && overlay.merged_overlay.is_none() {
             return Ok(AttemptOutcome::NotApplicable);
         }
 
@@ -242,7 +245,7 @@ impl RootEditor<'_> {
         &self,
         planned: &PlannedOverlay,
         patch_input: &Cluster,
-        candidate: Candidate,
+        candidate: ActivationCandidate,
         changes: &FileChanges,
         without_overlay: FileChanges,
     ) -> anyhow::Result<Option<FileChanges>> {
@@ -335,7 +338,7 @@ impl RootEditor<'_> {
         changes: &FileChanges,
     ) -> anyhow::Result<FileChanges> {
         let mut changes = changes.clone();
-        if let Some(merged) = overlay.merged {
+        if let Some(merged) = overlay.merged_overlay {
             remove_overlay(merged, &self.root.kustomization, self.files, &mut changes)?;
         }
 

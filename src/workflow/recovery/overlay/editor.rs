@@ -9,7 +9,7 @@ use crate::model::path::RepoPath;
 use crate::plan::ClusterPlan;
 use crate::redact::secret_values;
 use crate::render::overlay::ActivationMethod;
-use crate::render::proof::Mismatch;
+use crate::render::proof::ProofMismatch;
 use crate::workflow::recovery::base::BuiltRoot;
 use crate::workflow::recovery::changes::{FileChanges, with_changes};
 
@@ -38,8 +38,7 @@ pub(crate) struct PlannedOverlay<'a> {
     pub plan: &'a ClusterPlan,
     pub folder: RepoPath,
     /// The overlay of the same incident that is already in the base.
-    // RENAME: merged_overlay
-    pub merged: Option<&'a FoundIncident>,
+    pub merged_overlay: Option<&'a FoundIncident>,
 }
 
 /// A cluster whose change is in effect in a build that matches the plan.
@@ -49,14 +48,11 @@ pub(crate) struct ActivatedCluster {
     /// The reason why the preferred method was rejected.
     pub fallback_reason: Option<String>,
     /// The cluster's YAML in the build of the base.
-    // RENAME: yaml_before
-    pub before: String,
+    pub yaml_before: String,
     /// The cluster's YAML in the build of the result.
-    // RENAME: yaml_after
-    pub after: String,
+    pub yaml_after: String,
     /// The values to redact from `before` and `after`.
-    // RENAME: secret_values
-    pub secrets: Vec<String>,
+    pub secret_values: Vec<String>,
 }
 
 impl RootEditor<'_> {
@@ -83,9 +79,9 @@ impl RootEditor<'_> {
         ActivatedCluster {
             method,
             fallback_reason: None,
-            before,
-            after,
-            secrets,
+            yaml_before: before,
+            yaml_after: after,
+            secret_values: secrets,
         }
     }
 
@@ -94,7 +90,7 @@ impl RootEditor<'_> {
         &self,
         overlays: &[PlannedOverlay],
         built: &BuildOutput,
-    ) -> Result<(), Box<Mismatch>> {
+    ) -> Result<(), Box<ProofMismatch>> {
         prove_plans(
             &overlays
                 .iter()

@@ -68,8 +68,7 @@ impl IneffectiveOverlays {
     }
 
     /// Adds the findings to the plan, and counts the repair as an effect of merging it.
-    // RENAME: add_to_plan
-    pub(crate) fn report(mut self, plan: &mut Plan) {
+    pub(crate) fn add_to_plan(mut self, plan: &mut Plan) {
         for planned in &mut plan.clusters {
             let Some(overlay) = self.by_cluster.remove(&planned.cluster.id) else {
                 continue;
@@ -78,7 +77,7 @@ impl IneffectiveOverlays {
             // The planner assumed that the overlay works. If the real cluster has none of it, then
             // every planned change takes effect with the merge.
             if overlay.intended.is_some() && overlay.actual == planned.cluster.backup {
-                planned.effect.clone_from(&planned.changes);
+                planned.changes_on_merge.clone_from(&planned.changes);
             }
 
             planned.findings.insert(0, overlay.finding);
@@ -197,7 +196,7 @@ fn inspect_overlay(
         Stage::Protect => {
             incident.stage == Stage::Protect
                 && incident
-                    .to
+                    .destination
                     .storages
                     .iter()
                     .any(|name| !actual.storages.contains_key(name))

@@ -32,7 +32,7 @@ pub(crate) fn prove_overlays(
 ) -> anyhow::Result<Proven> {
     let roots = group_by_root(plan);
     // Start with the kustomizations that were generated for planned roots without one.
-    let mut changes = state.created.clone();
+    let mut changes = state.created_kustomizations.clone();
     changes.retain(|path, _| roots.contains_key(&path.parent()));
     if plan.stage == Stage::Failback {
         let ids = plan
@@ -54,7 +54,7 @@ pub(crate) fn prove_overlays(
             overlays.push(PlannedOverlay {
                 plan: cluster,
                 folder,
-                merged,
+                merged_overlay: merged,
             });
         }
 
@@ -121,7 +121,7 @@ pub(crate) fn prove_overlays(
     Ok(Proven {
         changes,
         clusters: clusters.into_values().collect(),
-        before,
+        original_files: before,
     })
 }
 
@@ -132,7 +132,7 @@ fn check_changed_paths(
     plan: &Plan,
     changes: &FileChanges,
 ) -> anyhow::Result<()> {
-    let mut allowed: BTreeSet<RepoPath> = state.created.keys().cloned().collect();
+    let mut allowed: BTreeSet<RepoPath> = state.created_kustomizations.keys().cloned().collect();
     for cluster in &plan.clusters {
         let root = &cluster.cluster.id.root;
         allowed.insert(state.kustomization(root)?);

@@ -9,7 +9,7 @@ use crate::builder::Extent;
 use crate::discovery::kustomization::Kustomization;
 use crate::failure::{Failure, refused};
 use crate::render::overlay::ActivationMethod;
-use crate::render::proof::Mismatch;
+use crate::render::proof::ProofMismatch;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 use crate::workflow::recovery::changes::{FileChanges, read_with_changes};
 
@@ -37,7 +37,7 @@ pub(crate) fn explain_mismatch(
     editor: &RootEditor,
     overlays: &[PlannedOverlay],
     changes: &FileChanges,
-    mismatch: &Mismatch,
+    mismatch: &ProofMismatch,
 ) -> anyhow::Result<Failure> {
     // Collections and container options may contain credentials, so their values are not shown.
     let describe = |value: &Option<Value>| match value {
@@ -49,7 +49,7 @@ pub(crate) fn explain_mismatch(
     };
     let message = format!(
         "`{}` would have {} at `{}`, but the plan wants {} ({})",
-        mismatch.object,
+        mismatch.object_name,
         describe(&mismatch.found),
         mismatch.path,
         describe(&mismatch.wanted),
@@ -86,7 +86,7 @@ fn find_overriding_field(
     editor: &RootEditor,
     overlays: &[PlannedOverlay],
     changes: &FileChanges,
-    mismatch: &Mismatch,
+    mismatch: &ProofMismatch,
 ) -> anyhow::Result<Option<String>> {
     let file = &editor.root.kustomization;
     let kustomization =
@@ -122,8 +122,8 @@ fn find_overriding_field(
 
 /// Returns whether `next` is at another field or condition of the same object. The proof stops at
 /// its first mismatch, so `before` then counts as fixed.
-fn is_next_mismatch(next: &Mismatch, before: &Mismatch) -> bool {
-    next.object == before.object
+fn is_next_mismatch(next: &ProofMismatch, before: &ProofMismatch) -> bool {
+    next.object_name == before.object_name
         && !next.path.is_empty()
         && (next.condition != before.condition || next.path != before.path)
 }

@@ -8,14 +8,14 @@ use crate::builder::BuildOutput;
 use crate::model::incident::Stage;
 use crate::model::object::Object;
 use crate::plan::ClusterPlan;
-use crate::render::proof::{Mismatch, ProofInput, prove};
+use crate::render::proof::{ProofInput, ProofMismatch, prove};
 
 /// Checks that `built` differs from `base` exactly as the plans require.
 pub(crate) fn prove_plans(
     plans: &[&ClusterPlan],
     base: &BuildOutput,
     built: &BuildOutput,
-) -> Result<(), Box<Mismatch>> {
+) -> Result<(), Box<ProofMismatch>> {
     let declared: BTreeSet<String> = plans
         .iter()
         .flat_map(|plan| declared_secrets(plan))
@@ -27,7 +27,7 @@ pub(crate) fn prove_plans(
         plans,
         before: &before,
         after: &after,
-        declared: &declared,
+        declared_secrets: &declared,
     })
 }
 
@@ -39,8 +39,9 @@ fn declared_secrets(plan: &ClusterPlan) -> Vec<String> {
     };
 
     let mut secrets = Vec::new();
-    for (name, storage) in &plan.desired.storages {
-        let is_target = incident.to.storages.contains(name) || incident.to.binlogs == *name;
+    for (name, storage) in &plan.desired_spec.storages {
+        let is_target = incident.destination.storages.contains(name)
+            || incident.destination.binlog_storage == *name;
         // A failback keeps every storage of the base.
         if is_target || incident.stage == Stage::Failback {
             let ca_secret = storage

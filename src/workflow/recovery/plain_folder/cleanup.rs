@@ -49,7 +49,7 @@ pub(crate) fn remove_created_kustomizations(
                 );
                 findings.push(Finding::note("kustomization-removed", message));
                 proven
-                    .before
+                    .original_files
                     .insert(file.clone(), state.files.read(file.as_str())?.to_vec());
                 proven.changes.insert(file, None);
             }
@@ -60,7 +60,7 @@ pub(crate) fn remove_created_kustomizations(
                 );
                 findings.push(Finding::warn(
                     "kustomization-stays",
-                    redact::url_credentials(&message),
+                    redact::redact_url_credentials(&message),
                 ));
             }
             Err(error) => return Err(error),
@@ -145,7 +145,7 @@ fn check_removable(
     if let Some(owner) = root.find_owner_requiring_kustomization() {
         return Err(refused(format!(
             "`{}` has `kustomize` settings, which require it",
-            owner.object
+            owner.display_name
         ))
         .into());
     }

@@ -9,7 +9,7 @@ mod objects;
 use super::base::BaseState;
 use super::changes::{FileChanges, with_changes};
 use crate::builder::{BuildOutput, Builder, Extent};
-use crate::discovery::kustomization::{NAMES, find_in_folder};
+use crate::discovery::kustomization::{KUSTOMIZATION_FILE_NAMES, find_in_folder};
 use crate::discovery::{IndexedTree, Root, find_incident_files, resolve};
 use crate::failure::{FailureKind, kind_of, refused};
 use crate::kustomize::files::{Entry, Files};
@@ -103,7 +103,7 @@ pub(crate) fn list_paths(
 
 fn render_kustomization(root: &Root, manifests: &[RepoPath]) -> anyhow::Result<FileChanges> {
     let bytes = render_new_kustomization(&root.to_resource_entries(manifests))?;
-    let [default_name, ..] = NAMES;
+    let [default_name, ..] = KUSTOMIZATION_FILE_NAMES;
     let file = root.path.join(default_name)?;
     Ok(FileChanges::from([(file, Some(bytes))]))
 }
@@ -207,7 +207,7 @@ pub(crate) fn is_refusal(error: &anyhow::Error) -> bool {
 /// folders are deployed.
 pub(crate) fn describe_conversions(state: &BaseState, changes: &FileChanges) -> Vec<Finding> {
     let created = state
-        .created
+        .created_kustomizations
         .keys()
         .filter(|file| changes.contains_key(file));
     let roots = created.filter_map(|file| state.roots.get(&file.parent()));

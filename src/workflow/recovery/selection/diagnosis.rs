@@ -61,7 +61,7 @@ impl SavedDiagnosis {
 
     /// Returns the name of the leading (most likely) cause.
     pub(crate) fn cause(&self) -> &'static str {
-        self.report.leading.cause.name()
+        self.report.leading_suspect.cause.name()
     }
 
     /// Finds the diagnosed storage in `clusters`, by name or else by endpoint.
@@ -74,7 +74,7 @@ impl SavedDiagnosis {
             .iter()
             .find_map(|name| all_storages().find(|(candidate, _)| *candidate == name));
         let on_endpoint = || {
-            let endpoint = self.report.leading.endpoint.as_ref()?;
+            let endpoint = self.report.leading_suspect.endpoint.as_ref()?;
             all_storages().find(|(_, storage)| is_host_of(endpoint, &storage.endpoint()))
         };
         let (name, storage) = named.or_else(on_endpoint)?;
@@ -92,7 +92,7 @@ impl SavedDiagnosis {
 
     /// Returns one sentence with the cause, the confidence and the first line of evidence.
     pub(crate) fn summarize(&self) -> String {
-        let leading = &self.report.leading;
+        let leading = &self.report.leading_suspect;
         let line = leading
             .evidence
             .first()
@@ -107,8 +107,8 @@ impl SavedDiagnosis {
 
     /// Returns a finding if the diagnosis does not recommend `action`.
     pub(crate) fn check_action(&self, action: Action) -> Option<Finding> {
-        let cause = self.report.leading.cause;
-        let confidence = self.report.leading.confidence.as_str();
+        let cause = self.report.leading_suspect.cause;
+        let confidence = self.report.leading_suspect.confidence.as_str();
         let remedy = cause.remedy();
         let is_recommended = match remedy {
             Remedy::Failover => matches!(action, Action::Failover | Action::Buffer),
@@ -162,7 +162,7 @@ pub(crate) fn check_diagnosis_subject(
     let warn = |diagnosed: &str, planned: &str| {
         let message = format!(
             "the diagnosis is about {}, not about {planned}: it does not support this plan",
-            redact::url_credentials(diagnosed)
+            redact::redact_url_credentials(diagnosed)
         );
         Finding::warn("diagnosis-foreign", message).hint(hint.clone())
     };
@@ -192,7 +192,7 @@ pub(crate) fn check_diagnosis_subject(
 
     // A diagnosis that names no storage can only be compared by its host.
     if subject.storages.is_empty() {
-        let host = diagnosis.report.leading.endpoint.as_ref()?;
+        let host = diagnosis.report.leading_suspect.endpoint.as_ref()?;
         let endpoints: Vec<String> = matching
             .iter()
             .filter_map(|selected_cluster| {

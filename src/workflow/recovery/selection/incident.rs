@@ -40,8 +40,7 @@ pub(crate) struct ResolvedIncident {
     /// Findings about incidents that were open before this run.
     pub findings: Vec<Finding>,
     /// Every open incident, in the base or on a branch.
-    // RENAME: open_incidents
-    pub known: Vec<Incident>,
+    pub open_incidents: Vec<Incident>,
 }
 
 /// Finds the open incident that this run continues, or starts a new one.
@@ -120,7 +119,7 @@ pub(crate) fn resolve_incident(
         cause,
         clock,
         findings,
-        known,
+        open_incidents: known,
     })
 }
 
@@ -180,7 +179,7 @@ fn resolve_cause(request: &RecoveryRequest, open: Option<&Incident>) -> Incident
 fn may_be_same_failure(incident: &Incident, failed: &BTreeSet<&String>) -> bool {
     incident.action != Action::Rotate
         || incident
-            .from
+            .affected
             .storages
             .iter()
             .any(|storage| failed.contains(storage))
@@ -265,7 +264,7 @@ fn describe_open_incidents(
 
     let is_other = |incident: &&Incident| {
         let is_open =
-            !incident.stage.has_reached(Stage::Failback) && incident.from.endpoint == endpoint;
+            !incident.stage.has_reached(Stage::Failback) && incident.affected.endpoint == endpoint;
         is_open && open.is_none_or(|open| open.id != incident.id)
     };
     let mut others: Vec<&Incident> = known.iter().filter(is_other).collect();

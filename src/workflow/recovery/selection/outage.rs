@@ -31,8 +31,7 @@ struct EndpointUsage {
     endpoint: String,
     clusters: BTreeSet<ClusterId>,
     /// The number of schedules for each storage on the endpoint.
-    // RENAME: schedule_counts
-    schedules: BTreeMap<String, usize>,
+    schedule_counts: BTreeMap<String, usize>,
 }
 
 impl Outage {
@@ -149,7 +148,7 @@ impl Outage {
             .into_iter()
             .map(|merged| &merged.incident)
             .find(|incident| {
-                requested_id == Some(&*incident.id) || incident.from.endpoint == *endpoint
+                requested_id == Some(&*incident.id) || incident.affected.endpoint == *endpoint
             })?;
         incident.original_storages().into_iter().next()
     }
@@ -159,7 +158,11 @@ impl EndpointUsage {
     /// Returns an outage of this endpoint, named after the storage with the most schedules.
     fn to_outage(&self) -> Outage {
         // `max_by_key` returns the last maximum, so `rev` makes the first name win a tie.
-        let busiest = self.schedules.iter().rev().max_by_key(|(_, count)| **count);
+        let busiest = self
+            .schedule_counts
+            .iter()
+            .rev()
+            .max_by_key(|(_, count)| **count);
         Outage {
             storage: busiest.map(|(name, _)| name.clone()).unwrap_or_default(),
             endpoint: Some(self.endpoint.clone()),
@@ -234,12 +237,12 @@ fn outage_of_open_incident(
 
     if open
         .iter()
-        .any(|incident| incident.from.endpoint != first.from.endpoint)
+        .any(|incident| incident.affected.endpoint != first.affected.endpoint)
     {
         return Ok(None);
     }
 
-    let endpoint = Some(first.from.endpoint.clone());
+    let endpoint = Some(first.affected.endpoint.clone());
     Ok(first
         .original_storages()
         .into_iter()
@@ -278,14 +281,16 @@ fn rank_endpoints(clusters: &[&Cluster]) -> Vec<EndpointUsage> {
         for (name, storage) in counted {
             let endpoint_usage = usages.entry(storage.endpoint()).or_default();
             endpoint_usage.endpoint = storage.endpoint();
-            *endpoint_usage.schedules.entry(name.clone()).or_default() +=
-                cluster.backup.schedules_on(name).count();
+            *endpoint_usage
+                .schedule_counts
+                .entry(name.clone())
+                .or_default() += cluster.backup.schedules_on(name).count();
             endpoint_usage.clusters.insert(cluster.id.clone());
         }
     }
 
     let mut usages: Vec<EndpointUsage> = usages.into_values().collect();
-    usages.sort_by_key(|endpoint| Reverse(endpoint.schedules.values().sum::<usize>()));
+    usages.sort_by_key(|endpoint| Reverse(endpoint.schedule_counts.values().sum::<usize>()));
     usages
 }
 
@@ -302,8 +307,8 @@ pub(crate) fn resolve_storage_name(state: &BaseState, name: &str) -> String {
 
     let mut moved = state
         .incidents_in_base()
-        .filter(|incident| incident.has_moved() && incident.to.target == name);
-    let storage = moved.find_map(|incident| incident.to.storages.first());
+        .filter(|incident| incident.has_moved() && incident.destination.target == name);
+    let storage = moved.find_map(|incident| incident.destination.storages.first());
     storage.map_or(name, String::as_str).to_owned()
 }
 

@@ -97,7 +97,7 @@ fn target_of_open_incident(
     let is_continued = |incident: &&Incident| {
         let is_same_outage = match requested_id {
             Some(id) => incident.id == id,
-            None => incident.from.endpoint == failed_endpoint,
+            None => incident.affected.endpoint == failed_endpoint,
         };
         is_same_outage
             && incident.action != Action::Rotate
@@ -109,7 +109,7 @@ fn target_of_open_incident(
         .filter(is_continued)
         .max_by(|a, b| a.opened_at.cmp(&b.opened_at))?;
 
-    let name = &newest.to.target;
+    let name = &newest.destination.target;
     let cluster = state.cluster(&selected.first()?.id)?;
     // The target of a merged incident can be read back from its patch.
     let is_in_base = state

@@ -49,7 +49,7 @@ pub(crate) fn mention_unmanaged(state: &BaseState, mut failure: Failure) -> Fail
 pub(crate) fn list_clusters(clusters: &[&UnmanagedCluster]) -> String {
     let descriptions: BTreeSet<String> = clusters
         .iter()
-        .map(|cluster| redact::url_credentials(&cluster.to_string()))
+        .map(|cluster| redact::redact_url_credentials(&cluster.to_string()))
         .collect();
     Vec::from_iter(descriptions).join("; ")
 }

@@ -48,7 +48,7 @@ pub fn unknowns(facts: &ClockFacts<'_>) -> Vec<String> {
         .storages
         .values()
         .any(|storage| storage.kind() != "filesystem");
-    if uses_bucket && facts.bucket.lifecycle_days.is_none() {
+    if uses_bucket && facts.bucket_rules.lifecycle_days.is_none() {
         unknown.push("whether lifecycle rules of a bucket delete old backups".to_owned());
     }
 
@@ -112,7 +112,7 @@ pub fn assumptions(facts: &ClockFacts<'_>) -> Vec<String> {
     }
 
     if facts.backup.pitr.storage.is_some() {
-        assumptions.extend(binlog_expiry_assumption(facts.binlogs.from));
+        assumptions.extend(binlog_expiry_assumption(facts.binlog_expiry.source));
         assumptions.push("no node lost its binlogs through a full volume or by hand");
     }
 

@@ -62,8 +62,8 @@ pub(super) fn backup_expiries(
     facts: &ClockFacts<'_>,
     backups: &[SuccessfulBackup],
 ) -> Option<Expiries> {
-    let days = facts.bucket.lifecycle_days?;
-    let expiry = |backup: &SuccessfulBackup| earliest_expiry(facts, days, backup.began);
+    let days = facts.bucket_rules.lifecycle_days?;
+    let expiry = |backup: &SuccessfulBackup| earliest_expiry(facts, days, backup.started_at);
     Some(Expiries {
         days,
         oldest: backups.first().and_then(expiry),
@@ -81,7 +81,7 @@ fn earliest_expiry(facts: &ClockFacts<'_>, days: u32, written: Timestamp) -> Opt
         .ok()?;
     let by_rule = day.to_zoned(TimeZone::UTC).ok()?.timestamp();
     let locked = facts
-        .bucket
+        .bucket_rules
         .lock_days
         .map(|days| SignedDuration::from_hours(24 * i64::from(days)));
     let by_lock = locked.and_then(|locked| written.checked_add(locked).ok());
@@ -97,7 +97,7 @@ pub(super) fn binlog_clock(
     // Without a binlog storage, no binlogs are waiting to be uploaded.
     facts.backup.pitr.storage.as_ref()?;
 
-    let expiry = facts.binlogs;
+    let expiry = facts.binlog_expiry;
     let retention = expiry
         .seconds
         .and_then(|seconds| i64::try_from(seconds).ok())

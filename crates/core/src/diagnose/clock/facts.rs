@@ -19,16 +19,13 @@ pub struct ClockFacts<'a> {
     /// `spec.backup` from the live cluster if it was read, otherwise from Git.
     pub backup: &'a BackupSpec,
     /// How long the nodes keep binlogs.
-    // RENAME: binlog_expiry
-    pub binlogs: BinlogExpiry,
+    pub binlog_expiry: BinlogExpiry,
     /// The names of the storages that are known to have failed.
     pub failed_storages: &'a [String],
     /// The bucket's lifecycle and object lock rules.
-    // RENAME: bucket_rules
-    pub bucket: BucketRules,
+    pub bucket_rules: BucketRules,
     /// The schedules that a recovery has replaced.
-    // RENAME: replaced_schedules
-    pub replaced: Vec<ReplacedSchedule>,
+    pub replaced_schedules: Vec<ReplacedSchedule>,
     /// Whether `spec.pause` is set in Git.
     pub is_paused: bool,
     /// The live state, or `None` if the cluster was not read.
@@ -76,10 +73,10 @@ impl<'a> ClockFacts<'a> {
         Self {
             now,
             backup,
-            binlogs,
+            binlog_expiry: binlogs,
             failed_storages: &[],
-            bucket: BucketRules::default(),
-            replaced: Vec::new(),
+            bucket_rules: BucketRules::default(),
+            replaced_schedules: Vec::new(),
             is_paused: false,
             live: None,
             read_failed: false,
@@ -108,13 +105,12 @@ impl<'a> ClockFacts<'a> {
     }
 
     /// Returns the sorted names of the Backups that are being deleted.
-    // RENAME: terminating_backups
-    pub(super) fn terminating(&self) -> Vec<String> {
+    pub(super) fn terminating_backups(&self) -> Vec<String> {
         let terminating = self
             .backups()
             .into_iter()
             .flatten()
-            .filter(|backup| backup.meta.deleted.is_some());
+            .filter(|backup| backup.meta.deletion_requested_at.is_some());
         let mut names: Vec<String> = terminating.map(|backup| backup.meta.name.clone()).collect();
         names.sort();
         names

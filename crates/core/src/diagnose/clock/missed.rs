@@ -14,8 +14,7 @@ use crate::model::cron::Cron;
 use crate::model::observed::{BackupObject, BackupState};
 
 /// How long after its due time a run may take to create its Backup.
-// RENAME: BACKUP_CREATION_GRACE
-const GRACE: SignedDuration = SignedDuration::from_mins(2);
+const BACKUP_CREATION_GRACE: SignedDuration = SignedDuration::from_mins(2);
 /// Bounds the work for a frequent schedule with a long outage.
 const MAX_RUNS: usize = 100_000;
 
@@ -27,38 +26,31 @@ pub struct MissedRuns {
     pub since: Timestamp,
     /// Runs that were due and made no Backup object.
     #[serde(rename = "without_backup")]
-    // RENAME: skipped_count
-    pub without_backup: u32,
+    pub skipped_count: u32,
     /// The due time of the first run without a Backup.
     #[serde(rename = "first_without")]
-    // RENAME: first_skipped_at
-    pub first_without: Option<Timestamp>,
+    pub first_skipped_at: Option<Timestamp>,
     /// The due time of the last run without a Backup.
     #[serde(rename = "last_without")]
-    // RENAME: last_skipped_at
-    pub last_without: Option<Timestamp>,
+    pub last_skipped_at: Option<Timestamp>,
     /// Runs whose Backup failed.
     #[serde(rename = "failed")]
-    // RENAME: failed_count
-    pub failed: u32,
+    pub failed_count: u32,
     /// The creation time of the first failed Backup.
     #[serde(rename = "first_failed")]
-    // RENAME: first_failed_at
-    pub first_failed: Option<Timestamp>,
+    pub first_failed_at: Option<Timestamp>,
     /// The creation time of the last failed Backup.
     #[serde(rename = "last_failed")]
-    // RENAME: last_failed_at
-    pub last_failed: Option<Timestamp>,
+    pub last_failed_at: Option<Timestamp>,
     /// Runs whose Backup has not finished.
     #[serde(rename = "unfinished")]
-    // RENAME: unfinished_count
-    pub unfinished: u32,
+    pub unfinished_count: u32,
 }
 
 impl MissedRuns {
     /// Returns the number of runs that were skipped or failed.
     pub fn count(&self) -> u32 {
-        self.without_backup + self.failed
+        self.skipped_count + self.failed_count
     }
 }
 
@@ -74,13 +66,17 @@ pub(super) fn count_missed_runs(
     let mut backups: Vec<(Timestamp, &BackupObject)> = facts
         .backups()?
         .filter(|backup| backup.schedule.as_deref() == Some(schedule.name.as_str()))
-        .filter_map(|backup| Some((backup.meta.created?, backup)))
+        .filter_map(|backup| Some((backup.meta.created_at?, backup)))
         .collect();
     backups.sort_by_key(|&(created, backup)| (created, &backup.meta.name));
 
     let since = period_start(live, schedule, &backups)?;
     // A run that is still within its grace period has not been missed yet.
-    let until = facts.now.checked_sub(GRACE).ok()?.min(until);
+    let until = facts
+        .now
+        .checked_sub(BACKUP_CREATION_GRACE)
+        .ok()?
+        .min(until);
     let skipped = if live.is_paused {
         Vec::new()
     } else {
@@ -100,13 +96,13 @@ pub(super) fn count_missed_runs(
     let count = |runs: &[Timestamp]| u32::try_from(runs.len()).unwrap_or(u32::MAX);
     Some(MissedRuns {
         since,
-        without_backup: count(&skipped),
-        first_without: skipped.first().copied(),
-        last_without: skipped.last().copied(),
-        failed: count(&failed),
-        first_failed: failed.first().copied(),
-        last_failed: failed.last().copied(),
-        unfinished,
+        skipped_count: count(&skipped),
+        first_skipped_at: skipped.first().copied(),
+        last_skipped_at: skipped.last().copied(),
+        failed_count: count(&failed),
+        first_failed_at: failed.first().copied(),
+        last_failed_at: failed.last().copied(),
+        unfinished_count: unfinished,
     })
 }
 
@@ -132,7 +128,9 @@ fn runs_without_backup(
         };
         // A Backup belongs to this run if it was created within the grace period and before the
         // next run.
-        let grace_end = due.saturating_add(GRACE).unwrap_or(Timestamp::MAX);
+        let grace_end = due
+            .saturating_add(BACKUP_CREATION_GRACE)
+            .unwrap_or(Timestamp::MAX);
         let window_end = runs.peek().map_or(grace_end, |next| grace_end.min(*next));
 
         // Skip the Backups from before this run, then take the one that belongs to it.
@@ -162,7 +160,7 @@ fn period_start(
     let before_first_backup = || {
         backups
             .first()
-            .and_then(|(created, _)| created.checked_sub(GRACE).ok())
+            .and_then(|(created, _)| created.checked_sub(BACKUP_CREATION_GRACE).ok())
     };
     let schedule_start = live.schedule_starts.get(&schedule.name).copied();
 

@@ -28,12 +28,10 @@ use crate::model::cron::Cron;
 pub struct RiskClock {
     /// When the clock was computed.
     #[serde(rename = "at")]
-    // RENAME: computed_at
-    pub at: Timestamp,
+    pub computed_at: Timestamp,
     /// The source of the data.
     #[serde(rename = "from")]
-    // RENAME: data_source
-    pub from: ClockFrom,
+    pub data_source: ClockFrom,
     /// The newest successful backup that is not being deleted. Null if there is none or the cluster
     /// was not read.
     pub newest_backup: Option<SuccessfulBackup>,
@@ -41,18 +39,15 @@ pub struct RiskClock {
     pub oldest_backup: Option<SuccessfulBackup>,
     /// If the newest backup is on a failed storage, the newest one that is not.
     #[serde(rename = "newest_elsewhere")]
-    // RENAME: newest_on_working_storage
-    pub newest_elsewhere: Option<SuccessfulBackup>,
+    pub newest_on_working_storage: Option<SuccessfulBackup>,
     /// Point-in-time recovery.
     pub point_in_time: PitrCoverage,
     /// The newest point that a restore could reach.
     #[serde(rename = "restorable")]
-    // RENAME: restore_point
-    pub restorable: Option<RestorePoint>,
+    pub restore_point: Option<RestorePoint>,
     /// If `restorable` needs a failed storage, the newest restore point that does not.
     #[serde(rename = "restorable_without_failed")]
-    // RENAME: restore_point_on_working_storage
-    pub restorable_without_failed: Option<RestorePoint>,
+    pub restore_point_on_working_storage: Option<RestorePoint>,
     /// The seconds since the newest restore point. Changes in this period would be lost.
     pub at_risk_seconds: Option<i64>,
     /// The schedules in the order of `spec.backup`, followed by replaced schedules that missed
@@ -71,8 +66,7 @@ pub struct RiskClock {
     pub warnings: Vec<String>,
     /// Questions that the available data cannot answer.
     #[serde(rename = "unknown")]
-    // RENAME: open_questions
-    pub unknown: Vec<String>,
+    pub open_questions: Vec<String>,
     /// Assumptions that were not checked.
     pub assumptions: Vec<String>,
 }
@@ -99,26 +93,21 @@ pub struct ScheduleClock {
     /// The next due time. Null if the cron is invalid or never due, the cluster is paused, or the
     /// schedule was replaced.
     #[serde(rename = "next")]
-    // RENAME: next_run_at
-    pub next: Option<Timestamp>,
+    pub next_run_at: Option<Timestamp>,
     /// When its newest successful backup completed.
     #[serde(rename = "last_good")]
-    // RENAME: last_success_at
-    pub last_good: Option<Timestamp>,
+    pub last_success_at: Option<Timestamp>,
     /// The runs missed since then. Null if unknown.
     #[serde(rename = "missed")]
-    // RENAME: missed_runs
-    pub missed: Option<MissedRuns>,
+    pub missed_runs: Option<MissedRuns>,
     /// How many successful backups retention keeps. Null means all.
     #[serde(rename = "keeps")]
-    // RENAME: retention_count
-    pub keeps: Option<u64>,
+    pub retention_count: Option<u64>,
     /// Whether retention deletes the data with the Backup.
     pub deletes_data: bool,
     /// The backup that retention deletes after the next successful run.
     #[serde(rename = "evicts")]
-    // RENAME: next_pruned_backup
-    pub evicts: Option<String>,
+    pub next_pruned_backup: Option<String>,
 }
 
 /// Computes the risk clock.
@@ -133,7 +122,7 @@ pub fn compute(facts: &ClockFacts<'_>) -> RiskClock {
         .iter()
         .map(|schedule| schedule_clock(facts, schedule, &backups));
     let replaced = facts
-        .replaced
+        .replaced_schedules
         .iter()
         .filter_map(|replaced| replaced_schedule_clock(facts, replaced, &backups));
     let age_in_seconds = |point: &RestorePoint| {
@@ -145,26 +134,26 @@ pub fn compute(facts: &ClockFacts<'_>) -> RiskClock {
     };
 
     RiskClock {
-        at: facts.now,
-        from: if facts.live.is_some() {
+        computed_at: facts.now,
+        data_source: if facts.live.is_some() {
             ClockFrom::Cluster
         } else {
             ClockFrom::Git
         },
         newest_backup: backups.last().cloned(),
         oldest_backup: backups.first().cloned(),
-        newest_elsewhere: restore_points::newest_on_working_storage(facts, &backups),
+        newest_on_working_storage: restore_points::newest_on_working_storage(facts, &backups),
         point_in_time: restore_points::pitr_coverage(facts),
         at_risk_seconds: restorable.as_ref().map(age_in_seconds),
-        restorable,
-        restorable_without_failed,
+        restore_point: restorable,
+        restore_point_on_working_storage: restorable_without_failed,
         schedules: schedules.chain(replaced).collect(),
-        being_deleted: facts.terminating(),
+        being_deleted: facts.terminating_backups(),
         lifecycle,
         binlogs,
         act_before: deadlines::earliest_deadline(facts.now, lifecycle, binlogs),
         warnings: warnings(facts),
-        unknown: unknowns(facts),
+        open_questions: unknowns(facts),
         assumptions: assumptions(facts),
     }
 }
@@ -189,14 +178,14 @@ fn schedule_clock(
         name: schedule.name.clone(),
         storage: schedule.storage.clone(),
         cron: schedule.cron.clone(),
-        next,
-        last_good: scheduled.last().map(|backup| backup.at),
-        missed: cron
+        next_run_at: next,
+        last_success_at: scheduled.last().map(|backup| backup.completed_at),
+        missed_runs: cron
             .as_ref()
             .and_then(|cron| missed::count_missed_runs(facts, schedule, cron, facts.now)),
-        keeps,
+        retention_count: keeps,
         deletes_data,
-        evicts: next_evicted(keeps, &scheduled),
+        next_pruned_backup: next_evicted(keeps, &scheduled),
     }
 }
 
@@ -232,11 +221,11 @@ fn replaced_schedule_clock(
     }
 
     Some(ScheduleClock {
-        missed: Some(missed),
-        next: None,
-        keeps: None,
+        missed_runs: Some(missed),
+        next_run_at: None,
+        retention_count: None,
         deletes_data: false,
-        evicts: None,
+        next_pruned_backup: None,
         ..schedule_clock(facts, original, backups)
     })
 }

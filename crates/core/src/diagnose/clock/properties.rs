@@ -44,30 +44,32 @@ fn time_after(start: &str, minutes: i64, seconds: i64) -> String {
 
 /// A generated backup run. Its time is an offset from the start of the test period.
 #[derive(Debug, Clone)]
-// RENAME: ScheduledRun
-struct Run {
+struct ScheduledRun {
     minute: i64,
     second: i64,
-    outcome: Outcome,
+    outcome: RunOutcome,
 }
 
 #[derive(Debug, Clone, Copy)]
-// RENAME: RunOutcome
-enum Outcome {
+enum RunOutcome {
     Succeeded,
     Failed,
     Running,
     OtherScheduleSucceeded,
 }
 
-fn backup_objects(start: &str, runs: &[Run]) -> Vec<BackupObject> {
-    let to_object = |run: &Run| {
+fn backup_objects(start: &str, runs: &[ScheduledRun]) -> Vec<BackupObject> {
+    let to_object = |run: &ScheduledRun| {
         let created = time_after(start, run.minute, run.second);
         match run.outcome {
-            Outcome::Succeeded => successful_backup("daily", &created),
-            Outcome::Failed => backup_with_status("daily", &created, &json!({"state": "Failed"})),
-            Outcome::Running => backup_with_status("daily", &created, &json!({"state": "Running"})),
-            Outcome::OtherScheduleSucceeded => backup_with_status(
+            RunOutcome::Succeeded => successful_backup("daily", &created),
+            RunOutcome::Failed => {
+                backup_with_status("daily", &created, &json!({"state": "Failed"}))
+            }
+            RunOutcome::Running => {
+                backup_with_status("daily", &created, &json!({"state": "Running"}))
+            }
+            RunOutcome::OtherScheduleSucceeded => backup_with_status(
                 "other",
                 &created,
                 &json!({"state": "Succeeded", "completed": created}),
@@ -89,8 +91,8 @@ fn count_missed_by_brute_force(
         .iter()
         .filter(|backup| backup.schedule.as_deref() == Some("daily"))
         .collect();
-    daily.sort_by_key(|backup| backup.meta.created);
-    let created = |backup: &&BackupObject| backup.meta.created.unwrap();
+    daily.sort_by_key(|backup| backup.meta.created_at);
+    let created = |backup: &&BackupObject| backup.meta.created_at.unwrap();
     let successful = daily
         .iter()
         .filter(|backup| backup.state == crate::model::observed::BackupState::Succeeded);
@@ -128,15 +130,15 @@ fn count_missed_by_brute_force(
     Some(missed)
 }
 
-fn runs() -> impl Strategy<Value = Vec<Run>> {
+fn runs() -> impl Strategy<Value = Vec<ScheduledRun>> {
     let outcomes = vec![
-        Outcome::Succeeded,
-        Outcome::Failed,
-        Outcome::Running,
-        Outcome::OtherScheduleSucceeded,
+        RunOutcome::Succeeded,
+        RunOutcome::Failed,
+        RunOutcome::Running,
+        RunOutcome::OtherScheduleSucceeded,
     ];
     let run = (0_i64..1500, 0_i64..60, proptest::sample::select(outcomes)).prop_map(
-        |(minute, second, outcome)| Run {
+        |(minute, second, outcome)| ScheduledRun {
             minute,
             second,
             outcome,
@@ -162,9 +164,9 @@ proptest! {
 
         let clock = compute(&live_facts(&now, &spec, &backups));
         let missed = clock.schedules[0]
-            .missed
+            .missed_runs
             .as_ref()
-            .map(|missed| missed.without_backup as usize);
+            .map(|missed| missed.skipped_count as usize);
         prop_assert_eq!(
             missed,
             count_missed_by_brute_force(&Cron::parse(cron).unwrap(), &backups, time(&now))
@@ -203,14 +205,14 @@ proptest! {
         prop_assert!(missed(&earlier) <= missed(&later));
         prop_assert!(earlier.at_risk_seconds <= later.at_risk_seconds);
         prop_assert!(
-            earlier.schedules[0].next <= later.schedules[0].next
-                || later.schedules[0].next.is_none()
+            earlier.schedules[0].next_run_at <= later.schedules[0].next_run_at
+                || later.schedules[0].next_run_at.is_none()
         );
         if missed(&earlier) > 0 {
             prop_assert_eq!(first_missed_run(&earlier), first_missed_run(&later));
         }
         prop_assert_eq!(&earlier.newest_backup, &later.newest_backup);
-        prop_assert_eq!(&earlier.restorable, &later.restorable);
+        prop_assert_eq!(&earlier.restore_point, &later.restore_point);
         prop_assert_eq!(earlier.binlogs, later.binlogs);
         let deadline = |clock: &RiskClock| clock.act_before.map(|deadline| deadline.at);
         prop_assert_eq!(deadline(&earlier), deadline(&later));

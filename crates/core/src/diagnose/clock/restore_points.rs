@@ -22,12 +22,10 @@ pub struct SuccessfulBackup {
     pub storage: String,
     /// When the backup completed.
     #[serde(rename = "at")]
-    // RENAME: completed_at
-    pub at: Timestamp,
+    pub completed_at: Timestamp,
     /// When the backup started. Lifecycle expiry is calculated from this time.
     #[serde(skip)]
-    // RENAME: started_at
-    pub began: Timestamp,
+    pub started_at: Timestamp,
 }
 
 /// A point in time that the cluster can be restored to.
@@ -40,12 +38,10 @@ pub struct RestorePoint {
     pub backup: String,
     /// Whether the restore replays binlogs. If not, it stops at the end of the backup.
     #[serde(rename = "by_binlogs")]
-    // RENAME: replays_binlogs
-    pub by_binlogs: bool,
+    pub replays_binlogs: bool,
     /// A failed storage that must be available again for this restore.
     #[serde(rename = "needs")]
-    // RENAME: required_failed_storage
-    pub needs: Option<String>,
+    pub required_failed_storage: Option<String>,
 }
 
 /// The status of point-in-time recovery.
@@ -56,12 +52,10 @@ pub struct PitrCoverage {
     pub state: PitrState,
     /// The latest restorable time.
     #[serde(rename = "until")]
-    // RENAME: restorable_until
-    pub until: Option<Timestamp>,
+    pub restorable_until: Option<Timestamp>,
     /// The Backup after which the binlogs have a gap.
     #[serde(rename = "backup")]
-    // RENAME: backup_before_gap
-    pub backup: Option<String>,
+    pub backup_before_gap: Option<String>,
     /// The binlog storage, if it has failed.
     pub failed_storage: Option<String>,
 }
@@ -79,17 +73,16 @@ pub enum PitrState {
     /// backup.
     Gap,
     #[serde(rename = "until")]
-    // RENAME: RestorableUntil
-    Until,
+    RestorableUntil,
 }
 
 /// Returns the backups that succeeded and are not being deleted, the oldest first.
 pub(super) fn successful_backups(facts: &ClockFacts<'_>) -> Vec<SuccessfulBackup> {
     let summarize = |(time, backup): (Timestamp, &BackupObject)| SuccessfulBackup {
-        at: time,
-        began: backup
+        completed_at: time,
+        started_at: backup
             .meta
-            .created
+            .created_at
             .map_or(time, |created| created.min(time)),
         name: backup.meta.name.clone(),
         schedule: backup.schedule.as_deref().map(str::to_owned),
@@ -97,7 +90,7 @@ pub(super) fn successful_backups(facts: &ClockFacts<'_>) -> Vec<SuccessfulBackup
     };
 
     let mut backups: Vec<SuccessfulBackup> = usable_backups(facts).map(summarize).collect();
-    backups.sort_by(|a, b| (a.at, &a.name).cmp(&(b.at, &b.name)));
+    backups.sort_by(|a, b| (a.completed_at, &a.name).cmp(&(b.completed_at, &b.name)));
     backups
 }
 
@@ -127,21 +120,23 @@ pub(super) fn newest_restore_points(
     let sort_key = |point: &&RestorePoint| {
         (
             point.at,
-            point.needs.is_none(),
-            point.by_binlogs,
+            point.required_failed_storage.is_none(),
+            point.replays_binlogs,
             point.backup.clone(),
         )
     };
 
     let newest = points.iter().max_by_key(sort_key).cloned();
-    let needs_failed = newest.as_ref().is_some_and(|point| point.needs.is_some());
+    let needs_failed = newest
+        .as_ref()
+        .is_some_and(|point| point.required_failed_storage.is_some());
     if !needs_failed {
         return (newest, None);
     }
 
     let available = points
         .iter()
-        .filter(|point| point.needs.is_none())
+        .filter(|point| point.required_failed_storage.is_none())
         .max_by_key(sort_key);
 
     (newest, available.cloned())
@@ -157,8 +152,8 @@ fn all_restore_points(facts: &ClockFacts<'_>) -> Vec<RestorePoint> {
         points.push(RestorePoint {
             at: completed,
             backup: backup.meta.name.clone(),
-            by_binlogs: false,
-            needs: failed_storage.cloned(),
+            replays_binlogs: false,
+            required_failed_storage: failed_storage.cloned(),
         });
 
         if let Some(time) = backup.latest_restorable_time
@@ -167,8 +162,8 @@ fn all_restore_points(facts: &ClockFacts<'_>) -> Vec<RestorePoint> {
             points.push(RestorePoint {
                 at: time,
                 backup: backup.meta.name.clone(),
-                by_binlogs: true,
-                needs: failed_storage.or(failed_binlog_storage).cloned(),
+                replays_binlogs: true,
+                required_failed_storage: failed_storage.or(failed_binlog_storage).cloned(),
             });
         }
     }
@@ -205,7 +200,7 @@ pub(super) fn pitr_coverage(facts: &ClockFacts<'_>) -> PitrCoverage {
         PitrState::Gap
     } else if let Some(latest) = restorable_times.max() {
         until = Some(latest);
-        PitrState::Until
+        PitrState::RestorableUntil
     } else {
         PitrState::Unknown
     };
@@ -216,8 +211,8 @@ pub(super) fn pitr_coverage(facts: &ClockFacts<'_>) -> PitrCoverage {
         .find(|name| facts.backup.active_pitr_storage() == Some(name.as_str()));
     PitrCoverage {
         state,
-        until,
-        backup,
+        restorable_until: until,
+        backup_before_gap: backup,
         failed_storage: failed.cloned(),
     }
 }
@@ -228,7 +223,8 @@ fn usable_backups<'a>(
     facts: &ClockFacts<'a>,
 ) -> impl Iterator<Item = (Timestamp, &'a BackupObject)> + use<'a> {
     let backups = facts.backups().into_iter().flatten();
-    let usable = backups
-        .filter(|backup| backup.state == BackupState::Succeeded && backup.meta.deleted.is_none());
-    usable.filter_map(|backup| Some((backup.completed.or(backup.meta.created)?, backup)))
+    let usable = backups.filter(|backup| {
+        backup.state == BackupState::Succeeded && backup.meta.deletion_requested_at.is_none()
+    });
+    usable.filter_map(|backup| Some((backup.completed_at.or(backup.meta.created_at)?, backup)))
 }

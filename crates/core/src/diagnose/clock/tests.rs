@@ -84,7 +84,7 @@ impl RiskClock {
         let schedules = self
             .schedules
             .iter()
-            .filter_map(|schedule| Some((schedule, schedule.missed.as_ref()?)));
+            .filter_map(|schedule| Some((schedule, schedule.missed_runs.as_ref()?)));
         schedules.filter(|(_, missed)| missed.count() > 0)
     }
 }
@@ -93,7 +93,7 @@ impl RiskClock {
 pub(super) fn first_missed_run(clock: &RiskClock) -> Option<Timestamp> {
     clock
         .missed_runs()
-        .flat_map(|(_, missed)| [missed.first_without, missed.first_failed])
+        .flat_map(|(_, missed)| [missed.first_skipped_at, missed.first_failed_at])
         .flatten()
         .min()
 }
@@ -116,17 +116,21 @@ fn counts_skipped_failed_and_unfinished_runs() {
 
     let clock = compute(&live_facts("2026-11-24T10:13:00Z", &spec, &backups));
 
-    let missed = clock.schedules[0].missed.as_ref().unwrap();
+    let missed = clock.schedules[0].missed_runs.as_ref().unwrap();
     let span = (
         Some(time("2026-11-22T03:00:00Z")),
         Some(time("2026-11-23T03:00:00Z")),
     );
-    assert_eq!((missed.first_without, missed.last_without), span);
+    assert_eq!((missed.first_skipped_at, missed.last_skipped_at), span);
     assert_eq!(
-        (missed.without_backup, missed.failed, missed.unfinished),
+        (
+            missed.skipped_count,
+            missed.failed_count,
+            missed.unfinished_count
+        ),
         (2, 1, 1)
     );
-    assert_eq!(missed.first_failed, Some(time("2026-11-21T03:00:12Z")));
+    assert_eq!(missed.first_failed_at, Some(time("2026-11-21T03:00:12Z")));
     assert_eq!(first_missed_run(&clock), Some(time("2026-11-21T03:00:12Z")));
     assert_eq!(
         clock
@@ -138,20 +142,26 @@ fn counts_skipped_failed_and_unfinished_runs() {
     // The latest restorable time was 3 days, 7 hours and 12 minutes ago.
     assert_eq!(clock.at_risk_seconds, Some(60 * (3 * 1440 + 7 * 60 + 12)));
 
-    let point = clock.restorable.as_ref().unwrap();
+    let point = clock.restore_point.as_ref().unwrap();
     assert_eq!(
-        (point.at, point.by_binlogs),
+        (point.at, point.replays_binlogs),
         (time("2026-11-21T03:01:00Z"), true)
     );
 
     let pitr = &clock.point_in_time;
     assert_eq!(
-        (pitr.state, pitr.until),
-        (PitrState::Until, Some(time("2026-11-21T03:01:00Z")))
+        (pitr.state, pitr.restorable_until),
+        (
+            PitrState::RestorableUntil,
+            Some(time("2026-11-21T03:01:00Z"))
+        )
     );
-    assert_eq!(clock.schedules[0].next, Some(time("2026-11-25T03:00:00Z")));
     assert_eq!(
-        clock.schedules[0].evicts.as_deref(),
+        clock.schedules[0].next_run_at,
+        Some(time("2026-11-25T03:00:00Z"))
+    );
+    assert_eq!(
+        clock.schedules[0].next_pruned_backup.as_deref(),
         Some("cron-daily-2026-11-19T03:00:12Z")
     );
 }
@@ -162,7 +172,7 @@ fn a_run_has_two_minutes_to_make_its_backup() {
     let backups = [successful_backup("daily", "2026-11-21T03:00:12Z")];
     let missed = |now: &str| {
         compute(&live_facts(now, &spec, &backups)).schedules[0]
-            .missed
+            .missed_runs
             .clone()
             .unwrap()
             .count()
@@ -195,20 +205,30 @@ fn git_alone_gives_due_times_but_no_backups() {
     ));
 
     assert_eq!(
-        (clock.from, &clock.newest_backup, &clock.restorable),
+        (
+            clock.data_source,
+            &clock.newest_backup,
+            &clock.restore_point
+        ),
         (ClockFrom::Git, &None, &None)
     );
     assert_eq!(
         (clock.point_in_time.state, clock.act_before, clock.lifecycle),
         (PitrState::On, None, None)
     );
-    assert_eq!(clock.schedules[0].next, Some(time("2026-11-25T02:00:00Z")));
     assert_eq!(
-        (clock.schedules[0].missed.clone(), clock.schedules[1].next),
+        clock.schedules[0].next_run_at,
+        Some(time("2026-11-25T02:00:00Z"))
+    );
+    assert_eq!(
+        (
+            clock.schedules[0].missed_runs.clone(),
+            clock.schedules[1].next_run_at
+        ),
         (None, None)
     );
     assert_eq!(
-        clock.unknown,
+        clock.open_questions,
         [
             "which backups exist and which were missed: Git does not show it, and no cluster was read (`--context NAME`)",
             "whether lifecycle rules of a bucket delete old backups",
@@ -241,7 +261,7 @@ fn warns_about_bad_crons_a_paused_cluster_and_no_schedule() {
             clock
                 .schedules
                 .iter()
-                .map(|schedule| schedule.next.is_some())
+                .map(|schedule| schedule.next_run_at.is_some())
                 .collect::<Vec<_>>(),
         )
     };
@@ -303,7 +323,7 @@ fn reports_a_failed_read_as_the_reason_for_unknown_backups() {
     });
     let expected = "which backups exist and which were missed: Git does not show it, and the cluster could not be read";
 
-    assert_eq!(clock.unknown[0], expected);
+    assert_eq!(clock.open_questions[0], expected);
 }
 
 #[test]
@@ -312,7 +332,7 @@ fn binlog_deadline_is_newest_restore_point_plus_expiry() {
     let backups = [successful_backup("daily", "2026-11-21T03:00:00Z")];
     let deadlines = |expiry: BinlogExpiry, now: &str| {
         let clock = compute(&ClockFacts {
-            binlogs: expiry,
+            binlog_expiry: expiry,
             ..live_facts(now, &spec, &backups)
         });
         (clock.binlogs.unwrap().safe_until, clock.act_before)
@@ -362,7 +382,7 @@ fn backups_expire_at_midnight_unless_object_lock_lasts_longer() {
             lock_days,
         };
         let clock = compute(&ClockFacts {
-            bucket,
+            bucket_rules: bucket,
             ..live_facts("2026-11-22T03:00:00Z", &spec, &backups)
         });
         let expiries = clock.lifecycle.unwrap();
@@ -393,7 +413,7 @@ fn backups_expire_at_midnight_unless_object_lock_lasts_longer() {
         lock_days: None,
     };
     let clock = compute(&ClockFacts {
-        bucket,
+        bucket_rules: bucket,
         ..live_facts("2026-11-22T03:00:00Z", &spec, &backups)
     });
     let first = ActBefore {
@@ -418,7 +438,7 @@ fn binlog_gap_limits_restore_to_the_full_backup() {
     let pitr = &clock.point_in_time;
 
     assert_eq!(
-        (pitr.state, pitr.backup.as_deref()),
+        (pitr.state, pitr.backup_before_gap.as_deref()),
         (PitrState::Gap, Some("cron-daily-2026-11-21T03:00:00Z"))
     );
     assert_eq!(clock.at_risk_seconds, Some(7 * 3600));
@@ -431,12 +451,16 @@ fn ignores_terminating_backups_and_those_of_other_clusters() {
         successful_backup("daily", "2026-11-20T03:00:00Z"),
         successful_backup("daily", "2026-11-21T03:00:00Z"),
     ];
-    backups[0].meta.deleted = Some(time("2026-11-21T04:00:00Z"));
+    backups[0].meta.deletion_requested_at = Some(time("2026-11-21T04:00:00Z"));
     backups[1].cluster = "cluster2".to_owned();
     let clock = compute(&live_facts("2026-11-21T10:07:00Z", &spec, &backups));
 
     assert_eq!(
-        (clock.from, clock.newest_backup, clock.at_risk_seconds),
+        (
+            clock.data_source,
+            clock.newest_backup,
+            clock.at_risk_seconds
+        ),
         (ClockFrom::Cluster, None, None)
     );
     assert_eq!(clock.being_deleted, ["cron-daily-2026-11-20T03:00:00Z"]);
@@ -456,7 +480,7 @@ fn finds_newest_backup_on_a_working_storage() {
             failed_storages: failed,
             ..live_facts("2026-11-21T10:00:00Z", &spec, &backups)
         })
-        .newest_elsewhere
+        .newest_on_working_storage
     };
 
     assert_eq!(
@@ -471,9 +495,9 @@ fn missed_runs_are_unknown_without_a_backup_or_a_start_time() {
     let spec = backup_spec(&[("daily", "0 3 * * *")], PITR_OFF);
     let mut facts = live_facts("2026-11-24T10:00:00Z", &spec, &[]);
     let clock = compute(&facts);
-    assert_eq!(clock.schedules[0].missed, None);
+    assert_eq!(clock.schedules[0].missed_runs, None);
     assert_eq!(
-        clock.unknown[0],
+        clock.open_questions[0],
         "which backups `daily` missed: it has made none yet, and its start is not known"
     );
 
@@ -482,19 +506,19 @@ fn missed_runs_are_unknown_without_a_backup_or_a_start_time() {
     live.schedule_starts = [("daily".to_owned(), time("2026-11-22T12:00:00Z"))].into();
     assert_eq!(
         compute(&facts).schedules[0]
-            .missed
+            .missed_runs
             .as_ref()
             .unwrap()
-            .without_backup,
+            .skipped_count,
         2
     );
 
     // A paused cluster misses no runs.
     facts.live.as_mut().unwrap().is_paused = true;
     let clock = compute(&facts);
-    assert_eq!(clock.schedules[0].missed.as_ref().unwrap().count(), 0);
+    assert_eq!(clock.schedules[0].missed_runs.as_ref().unwrap().count(), 0);
     assert_eq!(
-        clock.unknown[0],
+        clock.open_questions[0],
         "when the next backup runs: the cluster is paused, and the operator makes none"
     );
 }
@@ -505,7 +529,7 @@ fn backup_dated_in_the_future_means_zero_risk() {
     let backups = [successful_backup("daily", "2026-11-21T03:00:00Z")];
     let clock = compute(&live_facts("2026-11-20T10:00:00Z", &spec, &backups));
     assert_eq!(clock.at_risk_seconds, Some(0));
-    assert_eq!(clock.schedules[0].missed.as_ref().unwrap().count(), 0);
+    assert_eq!(clock.schedules[0].missed_runs.as_ref().unwrap().count(), 0);
 }
 
 #[test]
@@ -525,7 +549,7 @@ fn missed_runs_of_a_replaced_schedule_count_until_the_replacement_succeeds() {
         facts.live.as_mut().unwrap().schedule_starts =
             [("daily-x".to_owned(), replaced.replaced_at)].into();
         let clock = compute(&ClockFacts {
-            replaced: vec![replaced.clone()],
+            replaced_schedules: vec![replaced.clone()],
             ..facts
         });
         let missed = |(schedule, missed): (&ScheduleClock, &MissedRuns)| {
@@ -567,13 +591,13 @@ fn reports_restore_points_with_and_without_the_failed_storage() {
             failed_storages: failed,
             ..live_facts("2026-11-21T10:00:00Z", &spec, &backups)
         });
-        let point = clock.restorable.unwrap();
-        let fallback = clock.restorable_without_failed;
+        let point = clock.restore_point.unwrap();
+        let fallback = clock.restore_point_on_working_storage;
         let failed = clock.point_in_time.failed_storage;
 
         (
             point.at.to_string(),
-            point.needs,
+            point.required_failed_storage,
             fallback.map(|point| point.at.to_string()),
             failed,
         )

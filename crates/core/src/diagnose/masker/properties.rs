@@ -3,8 +3,8 @@
 
 use proptest::prelude::*;
 
-use crate::diagnose::line_decoder::LINE_MAX;
-use crate::diagnose::line_text::WINDOW;
+use crate::diagnose::line_decoder::MAX_LINE_BYTES;
+use crate::diagnose::line_text::EXCERPT_BYTES;
 use crate::diagnose::{Masker, Scanner};
 
 /// Ways in which a secret can appear in one line. `{}` is the secret.
@@ -140,7 +140,11 @@ fn scan(log: &[u8], block_size: usize) -> Vec<String> {
     let describe = |sighting: &crate::diagnose::evidence::Sighting| {
         format!(
             "{} {} {} {} {:?}",
-            sighting.signature.id, sighting.count, sighting.first, sighting.last, sighting.lines
+            sighting.signature.id,
+            sighting.count,
+            sighting.first_position,
+            sighting.last_position,
+            sighting.sample_lines
         )
     };
     scanner.finish().sightings.iter().map(describe).collect()
@@ -179,7 +183,7 @@ fn check_masking(log: &str, secret: &str, block_size: usize) -> Result<(), TestC
         prop_assert!(offset.is_none(), "`{part}` of `{secret}`: {around:?}");
     }
 
-    let has_no_overlong_line = log.lines().all(|line| line.len() < LINE_MAX);
+    let has_no_overlong_line = log.lines().all(|line| line.len() < MAX_LINE_BYTES);
     let comparable = |entry: &String| {
         if has_no_overlong_line {
             entry.clone()
@@ -199,7 +203,7 @@ fn check_masking(log: &str, secret: &str, block_size: usize) -> Result<(), TestC
 
 /// Generates offsets near the start of a line and near the scanner's length limits.
 fn offset() -> impl Strategy<Value = usize> {
-    prop_oneof![8 => 0..200_usize, 4 => WINDOW / 2 - 150..WINDOW + 150, 1 => LINE_MAX - 9_000..LINE_MAX + 200]
+    prop_oneof![8 => 0..200_usize, 4 => EXCERPT_BYTES / 2 - 150..EXCERPT_BYTES + 150, 1 => MAX_LINE_BYTES - 9_000..MAX_LINE_BYTES + 200]
 }
 
 /// Generates mostly short secrets and a few very long ones.

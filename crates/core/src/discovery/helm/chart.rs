@@ -9,7 +9,7 @@ use super::release::{Release, ValuesLayer};
 use super::{CHART, CandidateFiles};
 use crate::discovery::documents::{items, text_field};
 use crate::discovery::rendering::read_text;
-use crate::discovery::scan::{TreeScan, is_yaml};
+use crate::discovery::scan::{TreeScan, has_yaml_or_json_name};
 use crate::model::path::RepoPath;
 
 /// A chart in the repository.
@@ -137,7 +137,7 @@ impl LocalCharts {
             releases.push(Release::new(&file, folder.as_str()));
             for (name, _) in scan.files.list(folder.as_str())? {
                 let is_default = ["values.yaml", "values.schema.json"].contains(&name.as_str());
-                if name.contains("values") && is_yaml(&name) && !is_default {
+                if name.contains("values") && has_yaml_or_json_name(&name) && !is_default {
                     let layers = vec![ValuesLayer::read(scan, folder, &name)?];
                     releases.push(Release {
                         layers,

@@ -101,7 +101,7 @@ fn find_release_objects(
         .filter(|(_, text)| text.contains("HelmRelease"));
     let argo = tree
         .scan
-        .owners
+        .controller_candidates
         .iter()
         .filter(|file| file.text.contains("argoproj.io/"));
 
@@ -162,7 +162,10 @@ fn describe_build<'a>(
     };
     let patches = files
         .iter()
-        .filter(|file| tree.graph.is_patch(file) || kustomization::NAMES.contains(&file.name()))
+        .filter(|file| {
+            tree.graph.is_patch(file)
+                || kustomization::KUSTOMIZATION_FILE_NAMES.contains(&file.name())
+        })
         .chain(patching_owner)
         .filter_map(|file| candidates.get_key_value(file))
         .filter(|(_, text)| text.contains("backup") && text.contains("values"))

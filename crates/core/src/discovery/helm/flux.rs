@@ -131,7 +131,7 @@ impl<'a> HelmReleaseReader<'a> {
         release.layers.push(ValuesLayer {
             files,
             values: spec["values"].clone(),
-            unread: None,
+            unread_source: None,
         });
         release.add_overrides(spec, &["postRenderers"]);
 

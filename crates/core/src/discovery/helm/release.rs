@@ -27,14 +27,13 @@ pub(super) struct ValuesLayer {
     pub(super) files: Vec<RepoPath>,
     pub(super) values: Value,
     /// A description of the source, if its values cannot be read.
-    // RENAME: unread_source
-    pub(super) unread: Option<String>,
+    pub(super) unread_source: Option<String>,
 }
 
 impl ValuesLayer {
     pub(super) fn unread(description: impl Into<String>) -> Self {
         Self {
-            unread: Some(description.into()),
+            unread_source: Some(description.into()),
             ..Self::default()
         }
     }
@@ -51,7 +50,7 @@ impl ValuesLayer {
                 Self {
                     files,
                     values: merge_all(&documents),
-                    unread: None,
+                    unread_source: None,
                 }
             }
             _ => Self {
@@ -119,7 +118,7 @@ impl Release {
             _ => ValuesLayer {
                 files: vec![self.file.clone()],
                 values: values.clone(),
-                unread: None,
+                unread_source: None,
             },
         });
     }
@@ -235,10 +234,10 @@ impl Release {
             file: self.file.clone(),
             settings_files,
             backup,
-            unread: self
+            unread_inputs: self
                 .layers
                 .iter()
-                .filter_map(|layer| layer.unread.clone())
+                .filter_map(|layer| layer.unread_source.clone())
                 .collect(),
         }
     }

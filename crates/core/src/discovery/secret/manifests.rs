@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::{Candidate, SecretTree};
+use super::{CandidateObject, SecretTree};
 use crate::discovery::kustomization::{self, Kustomization};
 use crate::discovery::{Owner, Root, argo, documents, list_build_inputs, scan};
 use crate::failure::Failure;
@@ -88,7 +88,7 @@ impl Manifests {
             let Ok(file) = RepoPath::parse(path) else {
                 continue;
             };
-            if scan::is_yaml(path) || all_inputs.contains(&file) {
+            if scan::has_yaml_or_json_name(path) || all_inputs.contains(&file) {
                 manifests.read_file(tree.files, file)?;
             }
         }
@@ -147,7 +147,7 @@ impl Manifests {
     }
 
     /// Returns the objects with a role that fit a cluster's namespace, on any site.
-    pub(super) fn find(&self, role: &SecretRole, cluster: &ClusterId) -> Vec<Candidate<'_>> {
+    pub(super) fn find(&self, role: &SecretRole, cluster: &ClusterId) -> Vec<CandidateObject<'_>> {
         let positions = self
             .index
             .get(role)
@@ -165,7 +165,7 @@ impl Manifests {
         &self,
         role: &SecretRole,
         cluster: &ClusterId,
-    ) -> Vec<Candidate<'_>> {
+    ) -> Vec<CandidateObject<'_>> {
         let positions = self
             .index
             .get(role)
@@ -178,9 +178,9 @@ impl Manifests {
             .collect()
     }
 
-    fn get(&self, position: Position) -> Candidate<'_> {
+    fn get(&self, position: Position) -> CandidateObject<'_> {
         let unit = &self.units[position.unit];
-        Candidate {
+        CandidateObject {
             unit,
             object: &unit.objects[position.object],
         }
@@ -211,7 +211,7 @@ impl Manifests {
         let bytes = files.read(file.as_str())?;
         let text = likely_text(&bytes);
 
-        let values = if kustomization::NAMES.contains(&file.name()) {
+        let values = if kustomization::KUSTOMIZATION_FILE_NAMES.contains(&file.name()) {
             read_generators(&text)
         } else {
             documents::parse_matching(&text, |part| {
@@ -247,7 +247,7 @@ impl Manifests {
     }
 }
 
-impl Candidate<'_> {
+impl CandidateObject<'_> {
     /// Returns the namespace that the object is deployed to, if Git shows it.
     pub(super) fn namespace(&self) -> Option<&str> {
         self.object

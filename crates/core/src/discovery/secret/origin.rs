@@ -6,7 +6,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
 use super::manifests::{GENERATOR, Manifests, list_env_files};
-use super::{Candidate, SecretForm, SecretSource};
+use super::{CandidateObject, SecretForm, SecretSource};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
@@ -14,15 +14,16 @@ const KEY_FIELDS: [&str; 2] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
 
 /// An object as written in its file, before the build.
 #[derive(Clone, Copy)]
-// RENAME: WrittenObject
-struct Written<'a> {
+struct WrittenObject<'a> {
     file: &'a RepoPath,
     object: &'a Object,
 }
 
 /// Returns the source of a deployed object, or `None` if no single file holds its key.
-// RENAME: trace_source
-pub(super) fn trace(manifests: &Manifests, candidate: Candidate<'_>) -> Option<SecretSource> {
+pub(super) fn trace_source(
+    manifests: &Manifests,
+    candidate: CandidateObject<'_>,
+) -> Option<SecretSource> {
     let deployed = candidate.object;
     let source = |file: &RepoPath, form| SecretSource {
         file: file.clone(),
@@ -37,7 +38,7 @@ pub(super) fn trace(manifests: &Manifests, candidate: Candidate<'_>) -> Option<S
             .objects
             .iter()
             .filter(|object| deployed.id.name.contains(&object.id.name));
-        inputs.extend(objects.map(|object| Written { file, object }));
+        inputs.extend(objects.map(|object| WrittenObject { file, object }));
     }
     // Put exact name matches first.
     inputs.sort_by_key(|input| input.object.id.name != deployed.id.name);

@@ -101,7 +101,7 @@ impl SiteMap {
         for (root, owner) in owners() {
             let entry_points = map.find_entry_points(owner);
             let mut unique_values = vec![(
-                UniquePerSite::OwnerFile(owner.object.clone()),
+                UniquePerSite::OwnerFile(owner.display_name.clone()),
                 owner.file.to_string(),
             )];
             if let Some(site) = map.roots.get_mut(&root.path) {

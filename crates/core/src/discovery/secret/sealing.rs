@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::manifests::SecretRole;
-use super::{Candidate, SecretSources, SecretTree, unique_candidate};
+use super::{CandidateObject, SecretSources, SecretTree, unique_candidate};
 use crate::kustomize::files::Entry;
 use crate::model::cluster::ClusterId;
 use crate::model::path::RepoPath;
@@ -95,7 +95,7 @@ fn has_generic_name(file: &RepoPath) -> bool {
 }
 
 /// Returns the Service that the chart of a Flux `HelmRelease` creates.
-fn read_controller(candidate: Candidate<'_>) -> Option<SealingController> {
+fn read_controller(candidate: CandidateObject<'_>) -> Option<SealingController> {
     let object = candidate.object;
     let target = object.string_at("/spec/targetNamespace");
     let release = match (object.string_at("/spec/releaseName"), target) {

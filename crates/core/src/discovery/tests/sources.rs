@@ -60,7 +60,7 @@ fn owner_names(discovery: &RepoDiscovery) -> Vec<&str> {
     );
     discovery.roots[0]
         .owners()
-        .map(|owner| owner.object.rsplit(['/', ' ']).next().unwrap())
+        .map(|owner| owner.display_name.rsplit(['/', ' ']).next().unwrap())
         .collect()
 }
 

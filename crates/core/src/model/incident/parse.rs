@@ -39,8 +39,8 @@ impl Incident {
 
         let mut incident: Self = yaml::parse(text)?;
         // leeward 0.1 recorded AWS endpoints without normalizing them.
-        if let Some(endpoint) = canonical_aws_endpoint(&incident.from.endpoint, None) {
-            incident.from.endpoint = endpoint;
+        if let Some(endpoint) = canonical_aws_endpoint(&incident.affected.endpoint, None) {
+            incident.affected.endpoint = endpoint;
         }
 
         IncidentId::parse(&incident.id)?;

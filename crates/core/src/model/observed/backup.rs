@@ -42,8 +42,7 @@ pub struct BackupObject {
     /// `status.error`. The operator leaves it empty when a Job fails (docs/operator.md 2).
     pub error: String,
     /// `status.completed`.
-    // RENAME: completed_at
-    pub completed: Option<Timestamp>,
+    pub completed_at: Option<Timestamp>,
     /// `status.destination`: `s3://bucket/prefix/name`, `pvc/name`, `azure://…`; empty until it is
     /// known.
     pub destination: String,
@@ -62,8 +61,7 @@ pub struct BackupObject {
 pub struct TestedChange {
     pub incident: String,
     /// The digest of the change on the base branch when the backup was created.
-    // RENAME: digest
-    pub change: String,
+    pub digest: String,
 }
 
 /// `status.state`.
@@ -107,7 +105,8 @@ impl BackupObject {
     /// Returns the position of the finalizer that makes the operator delete the data with the
     /// object. Without `rules`, the finalizer of any operator version counts.
     pub fn data_finalizer(&self, rules: Option<&VersionRules>) -> Option<usize> {
-        let honours_legacy = rules.is_none_or(|rules| rules.has(Quirk::HonoursLegacyFinalizer));
+        let honours_legacy =
+            rules.is_none_or(|rules| rules.has_quirk(Quirk::HonoursLegacyFinalizer));
         let deletes_data = |name: &String| {
             name == "percona.com/delete-backup" || (honours_legacy && name == "delete-s3-backup")
         };
@@ -141,7 +140,7 @@ impl BackupObject {
             tested_change: tested_change(labels),
             state: parse_state(status["state"].as_str().unwrap_or_default()),
             error: string_or_empty(&status["error"]),
-            completed: parse_time(&status["completed"]),
+            completed_at: parse_time(&status["completed"]),
             destination: string_or_empty(&status["destination"]),
             latest_restorable_time: parse_time(&status["latestRestorableTime"]),
             pitr_ready: is_pitr_ready(status),
@@ -181,7 +180,7 @@ impl BackupObject {
 
     /// Returns the label selector for the Backup's pods (docs/operator.md 2).
     pub fn pod_selector(&self, rules: &VersionRules) -> String {
-        if rules.cr.minor >= 16 {
+        if rules.cr_version.minor >= 16 {
             format!("{BACKUP_NAME_LABEL}={}", self.meta.name)
         } else if rules.operator.minor >= 13 {
             format!("{LEGACY_BACKUP_NAME_LABEL}={}", self.meta.name)
@@ -211,7 +210,7 @@ fn tested_change(labels: &Value) -> Option<TestedChange> {
     let label = |name: &str| labels[name].as_str().map(str::to_owned);
     Some(TestedChange {
         incident: label(INCIDENT_LABEL)?,
-        change: label(CHANGE_LABEL)?,
+        digest: label(CHANGE_LABEL)?,
     })
 }
 
@@ -256,7 +255,7 @@ mod tests {
             (backup.schedule.as_deref(), backup.state, backup.pitr_ready),
             (Some("daily"), BackupState::Succeeded, Some(false))
         );
-        assert_eq!(backup.completed, "2026-11-22T03:07:00Z".parse().ok());
+        assert_eq!(backup.completed_at, "2026-11-22T03:07:00Z".parse().ok());
         assert_eq!(
             (backup.destination.as_str(), &backup.s3["bucket"]),
             ("s3://a/b", &json!("a"))
@@ -274,7 +273,7 @@ mod tests {
             (None, BackupState::Other, None)
         );
         assert_eq!(
-            (backup.completed, backup.s3, backup.error),
+            (backup.completed_at, backup.s3, backup.error),
             (None, Value::Null, String::new())
         );
         assert_eq!(BackupObject::from_value(&json!({})).state, BackupState::New);

@@ -24,11 +24,9 @@ pub struct Meta {
     pub name: String,
     pub uid: String,
     /// `creationTimestamp`.
-    // RENAME: created_at
-    pub created: Option<Timestamp>,
+    pub created_at: Option<Timestamp>,
     /// `deletionTimestamp`.
-    // RENAME: deletion_requested_at
-    pub deleted: Option<Timestamp>,
+    pub deletion_requested_at: Option<Timestamp>,
     pub finalizers: Vec<String>,
     /// Zero if the object has no generation.
     pub generation: i64,
@@ -41,8 +39,8 @@ impl Meta {
             namespace: string_or_empty(&meta["namespace"]),
             name: string_or_empty(&meta["name"]),
             uid: string_or_empty(&meta["uid"]),
-            created: parse_time(&meta["creationTimestamp"]),
-            deleted: parse_time(&meta["deletionTimestamp"]),
+            created_at: parse_time(&meta["creationTimestamp"]),
+            deletion_requested_at: parse_time(&meta["deletionTimestamp"]),
             finalizers: string_list(&meta["finalizers"]),
             generation: meta["generation"].as_i64().unwrap_or_default(),
         }

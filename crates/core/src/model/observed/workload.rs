@@ -19,8 +19,7 @@ pub struct JobState {
     /// The name of the Job's Backup according to its labels, or empty.
     pub backup: String,
     /// The number of failed pods.
-    // RENAME: failed_pod_count
-    pub failed: u32,
+    pub failed_pod_count: u32,
     /// `spec.backoffLimit`.
     pub backoff_limit: Option<u32>,
     /// The reason of the condition `Failed` if it is true, such as `BackoffLimitExceeded` or
@@ -103,7 +102,7 @@ impl JobState {
         Self {
             meta: Meta::from_object(object),
             backup: owning_backup(object),
-            failed: count_or_zero(&status["failed"]),
+            failed_pod_count: count_or_zero(&status["failed"]),
             backoff_limit: object["spec"]["backoffLimit"]
                 .as_u64()
                 .and_then(|limit| u32::try_from(limit).ok()),
@@ -283,7 +282,11 @@ mod tests {
             &json!({"spec": {"backoffLimit": 10}, "status": {"failed": 3, "active": 1}}),
         );
         assert_eq!(
-            (running.failed, running.failure, running.backoff_limit),
+            (
+                running.failed_pod_count,
+                running.failure,
+                running.backoff_limit
+            ),
             (3, None, Some(10))
         );
 

@@ -18,7 +18,11 @@ pub fn target_from_patch(
     cluster: &ClusterId,
     has_name_clash: bool,
 ) -> Option<TargetEntry> {
-    let storage = incident.to.storages.first().unwrap_or(&incident.to.binlogs);
+    let storage = incident
+        .destination
+        .storages
+        .first()
+        .unwrap_or(&incident.destination.binlog_storage);
     let pointer = format!("/spec/backup/storages/{storage}");
     let value = patch
         .as_array()?
@@ -51,7 +55,7 @@ pub fn target_from_patch(
     // The storage that is named like the target has no subfolder. Those for a single schedule or
     // for binlogs have one.
     let storage_path = string_at("/s3/bucket")?;
-    let cluster_path = if *storage == incident.to.target {
+    let cluster_path = if *storage == incident.destination.target {
         storage_path.as_str()
     } else {
         let (parent, _subfolder) = storage_path.rsplit_once('/')?;

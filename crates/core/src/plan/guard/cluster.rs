@@ -27,7 +27,7 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
         && context.request.action.is_outage()
     {
         // Some operator versions also wait for failed Jobs until they are deleted.
-        let failed_jobs_block = rules.has(Quirk::CountsFailedJobs);
+        let failed_jobs_block = rules.has_quirk(Quirk::CountsFailedJobs);
         let blocking_state = if failed_jobs_block {
             "unfinished or failed"
         } else {
@@ -47,7 +47,7 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     }
 
     // A buffer writes backups to volumes, which the operator's sidecar cannot (docs/operator.md 3).
-    let has_gate = context.request.action == Action::Buffer && rules.has(Quirk::HasSidecar);
+    let has_gate = context.request.action == Action::Buffer && rules.has_quirk(Quirk::HasSidecar);
     let gate_caveat = if has_gate {
         ". Backups to volumes fail if the operator's feature gate `XtrabackupSidecar` is on"
     } else {

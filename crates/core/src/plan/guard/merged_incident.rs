@@ -23,14 +23,14 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
 fn check_failed_storages(context: &GuardContext, merged: &Incident) -> Vec<Finding> {
     let cluster = &context.subject.without_overlay;
     let mut findings = Vec::new();
-    for name in &merged.from.storages {
+    for name in &merged.affected.storages {
         let message = match cluster.backup.storages.get(name).map(Storage::endpoint) {
             None => format!(
                 "the failed storage `{name}` is no longer in Git, but Backups may still use it"
             ),
-            Some(endpoint) if endpoint != merged.from.endpoint => format!(
+            Some(endpoint) if endpoint != merged.affected.endpoint => format!(
                 "storage `{name}` failed on `{}` and is now on `{endpoint}`: its backups are still on the old one",
-                merged.from.endpoint
+                merged.affected.endpoint
             ),
             Some(_) => continue,
         };
@@ -54,7 +54,7 @@ fn check_moved_schedules(context: &GuardContext, merged: &Incident) -> Vec<Findi
 
         // In a planned move, the schedules are still on the old storage until this stage is merged.
         let should_be_on_target = merged.has_moved();
-        should_be_on_target && !merged.to.storages.contains(&schedule.storage)
+        should_be_on_target && !merged.destination.storages.contains(&schedule.storage)
     });
     let finding = |name: &str| {
         let message = format!(

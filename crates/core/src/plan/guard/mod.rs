@@ -35,8 +35,8 @@ pub(super) struct GuardContext<'a> {
 impl GuardContext<'_> {
     /// Returns the storages that this incident sends backups or binlogs to.
     fn target_storages(&self) -> impl Iterator<Item = &Storage> {
-        let to = &self.desired.incident.to;
-        let names = to.storages.iter().chain([&to.binlogs]);
+        let to = &self.desired.incident.destination;
+        let names = to.storages.iter().chain([&to.binlog_storage]);
         names.filter_map(|name| self.desired.backup.storages.get(name))
     }
 

@@ -83,23 +83,35 @@ fn fill_template(context: &GuardContext, template: &str) -> String {
         .unwrap_or_default();
     template
         .replace("{operator}", &rules.operator.to_string())
-        .replace("{cr}", &rules.cr.to_string())
-        .replace("{older}", &rules.operator.min(rules.cr).to_string())
+        .replace("{cr}", &rules.cr_version.to_string())
+        .replace("{older}", &rules.operator.min(rules.cr_version).to_string())
         .replace("{storage}", &subject.storage)
         .replace("{cluster}", &subject.without_overlay.id.name)
-        .replace("{binlogs}", &context.desired.incident.to.binlogs)
+        .replace(
+            "{binlogs}",
+            &context.desired.incident.destination.binlog_storage,
+        )
         .replace("{overlong}", overlong)
 }
 
 /// Up to 1.13, a restore deletes data before it finds out that the storage is down.
 fn restore_loses_nodes(context: &GuardContext) -> Option<Level> {
     let is_down = context.request.action != Action::Move && context.request.stage == Stage::Protect;
-    (context.subject.rules.has(Quirk::DeletesDataBeforeRestore) && is_down).then_some(Level::Warn)
+    (context
+        .subject
+        .rules
+        .has_quirk(Quirk::DeletesDataBeforeRestore)
+        && is_down)
+        .then_some(Level::Warn)
 }
 
 /// Up to 1.13, the operator tracks schedules by cluster name and ignores the namespace.
 fn confuses_cluster_names(context: &GuardContext) -> Option<Level> {
-    (context.subject.rules.has(Quirk::ConfusesSameNamedClusters) && context.subject.has_name_clash)
+    (context
+        .subject
+        .rules
+        .has_quirk(Quirk::ConfusesSameNamedClusters)
+        && context.subject.has_name_clash)
         .then_some(Level::Warn)
 }
 
@@ -135,7 +147,7 @@ fn lacks_init_script(context: &GuardContext) -> Option<Level> {
         .init_image
         .as_deref()
         .and_then(operator_release)
-        .unwrap_or(rules.cr);
+        .unwrap_or(rules.cr_version);
     let is_broken = rules.operator.minor >= 18 && init_release.minor <= 14;
 
     (is_broken && context.desired.incident.pitr.was_enabled).then_some(collector_bug_level(context))
@@ -155,22 +167,26 @@ fn backup_image_lacks_programs(context: &GuardContext) -> Option<Level> {
     let image = context.desired.backup.value["image"]
         .as_str()
         .and_then(operator_release)?;
-    (context.subject.rules.cr.minor <= 14 && image.minor >= 15).then_some(Level::Warn)
+    (context.subject.rules.cr_version.minor <= 14 && image.minor >= 15).then_some(Level::Warn)
 }
 
 /// Up to 1.12, the binlog collector always verifies certificates.
 fn ignores_verify_tls(context: &GuardContext) -> Option<Level> {
     let rules = context.subject.rules;
     let incident = &context.desired.incident;
-    let storage = context.desired.backup.storages.get(&incident.to.binlogs)?;
-    let is_ignored = rules.operator.min(rules.cr).minor <= 12 && !storage.verifies_tls();
+    let storage = context
+        .desired
+        .backup
+        .storages
+        .get(&incident.destination.binlog_storage)?;
+    let is_ignored = rules.operator.min(rules.cr_version).minor <= 12 && !storage.verifies_tls();
     is_ignored.then_some(collector_bug_level(context))
 }
 
 /// Only 1.16.0 puts the storage name into a backup's name twice, once without truncating it.
 fn names_too_long(context: &GuardContext) -> Option<Level> {
     find_overlong_storage(context)?;
-    let is_version_certain = context.subject.rules.operator_from == VersionSource::Given;
+    let is_version_certain = context.subject.rules.operator_source == VersionSource::Given;
     Some(if is_version_certain {
         Level::Refuse
     } else {
@@ -232,7 +248,7 @@ fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
         return Some(Finding::warn("version-newer", message));
     }
 
-    match (rules.operator_from, rules.cr_from) {
+    match (rules.operator_source, rules.cr_version_source) {
         (VersionSource::Assumed, _) => {
             let message = format!(
                 "the operator's version is not known: the rules of {} were used",
@@ -253,7 +269,7 @@ fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
 
             // The real operator may be newer, and then `prunes_nothing` or `lacks_init_script`
             // applies.
-            let (level, risk) = match rules.cr.minor {
+            let (level, risk) = match rules.cr_version.minor {
                 ..=14 => (
                     Level::Warn,
                     ": a newer one may delete no old backups and not start the binlog collector again",
@@ -268,7 +284,7 @@ fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
         (_, VersionSource::Inferred) => {
             let message = format!(
                 "`crVersion` is not set: assuming {}, the operator's version",
-                rules.cr
+                rules.cr_version
             );
             Some(Finding::note("version-assumed", message))
         }

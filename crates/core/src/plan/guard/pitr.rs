@@ -69,7 +69,7 @@ fn check_binlogs_on_volumes(context: &GuardContext) -> Option<Finding> {
 /// Refuses a schedule on volumes while PITR is on, or warns if the cluster already had one. From
 /// 1.19 on, a binlog gap then fails every reconciliation (docs/operator.md 12.12).
 fn check_schedule_on_volumes(context: &GuardContext) -> Option<Finding> {
-    if !context.subject.rules.has(Quirk::MarksGaps) {
+    if !context.subject.rules.has_quirk(Quirk::MarksGaps) {
         return None;
     }
 
@@ -171,8 +171,14 @@ fn check_unmoved_binlogs(context: &GuardContext) -> Option<Finding> {
     let storage = backup.storages.get(backup.active_pitr_storage()?)?;
 
     // An earlier incident already moved the binlogs to this target.
-    let mut earlier = context.subject.history.iter().map(|earlier| &earlier.to);
-    if earlier.any(|to| to.target == incident.to.target && to.binlogs == storage.name) {
+    let mut earlier = context
+        .subject
+        .other_incidents
+        .iter()
+        .map(|earlier| &earlier.destination);
+    if earlier
+        .any(|to| to.target == incident.destination.target && to.binlog_storage == storage.name)
+    {
         return None;
     }
 
@@ -183,18 +189,19 @@ fn check_unmoved_binlogs(context: &GuardContext) -> Option<Finding> {
     );
 
     // Suggest failing over that storage too, unless it is the one that the backups move to.
-    let hint = (storage.name != incident.to.target).then(|| Hint::flag("--storage", &storage.name));
+    let hint = (storage.name != incident.destination.target)
+        .then(|| Hint::flag("--storage", &storage.name));
     Some(Finding::warn("pitr-stays", message).optional_hint(hint))
 }
 
 /// Warns if only the binlogs moved, because scheduled backups then prove nothing about the target.
 fn check_binlog_only_target(context: &GuardContext) -> Option<Finding> {
     let incident = &context.desired.incident;
-    if incident.action == Action::Rotate || !incident.to.storages.is_empty() {
+    if incident.action == Action::Rotate || !incident.destination.storages.is_empty() {
         return None;
     }
 
-    let name = &incident.to.binlogs;
+    let name = &incident.destination.binlog_storage;
     let message = format!(
         "no schedule writes to the storage of `{name}`, so only an on-demand Backup proves that it works"
     );
@@ -208,7 +215,7 @@ fn check_location_is_empty(context: &GuardContext, level: Level) -> Option<Findi
         return None;
     }
 
-    let name = &context.desired.incident.to.binlogs;
+    let name = &context.desired.incident.destination.binlog_storage;
     let location = context.desired.backup.storages.get(name)?.location()?;
     let message = format!(
         "`{location}` may already contain binlogs, which would be mistaken for this cluster's: set `binlogsEmpty: true` if it is empty"
@@ -237,10 +244,10 @@ fn check_resume(context: &GuardContext) -> Vec<Finding> {
 /// Requires a successful Backup on the target, because PITR on a broken bucket stops every backup
 /// (docs/operator.md 9).
 fn check_backup_proof(context: &GuardContext) -> Finding {
-    let to = &context.desired.incident.to;
+    let to = &context.desired.incident.destination;
     let target_storages = if to.storages.is_empty() {
         // Only the binlogs moved.
-        std::slice::from_ref(&to.binlogs)
+        std::slice::from_ref(&to.binlog_storage)
     } else {
         &to.storages
     };
@@ -296,7 +303,7 @@ fn note_assumed_binlogs(context: &GuardContext) -> Option<Finding> {
 /// (docs/operator.md 12.10).
 fn check_matches_proven_storage(context: &GuardContext) -> Option<Finding> {
     let backup = &context.desired.backup;
-    let to = &context.desired.incident.to;
+    let to = &context.desired.incident.destination;
 
     // A rotation changes only the Secret: the collector has already worked with its own bucket and
     // TLS settings.
@@ -338,7 +345,7 @@ fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
     if incident.action != Action::Rotate {
         return None;
     }
-    let binlogs = backup.storages.get(&incident.to.binlogs)?;
+    let binlogs = backup.storages.get(&incident.destination.binlog_storage)?;
 
     let is_same_bucket = |name: &String| {
         backup
@@ -352,7 +359,7 @@ fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
         }
         // It is unknown which storage the backup used, so all candidates must be in that bucket.
         BackupProof::Unchecked | BackupProof::Refuted { .. } => {
-            incident.to.storages.iter().all(is_same_bucket)
+            incident.destination.storages.iter().all(is_same_bucket)
         }
     };
 
@@ -362,7 +369,7 @@ fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
 
     let message = format!(
         "no backup is known to have used Secret `{}` in the bucket of `{}`: if its keys are refused there, the binlog collector stops every backup",
-        incident.to.target, binlogs.name
+        incident.destination.target, binlogs.name
     );
     let hint = SuggestedCommand::leeward(Subcommand::Diagnose)
         .flag("--cluster", &context.subject.current.id)
@@ -377,7 +384,7 @@ fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
 /// Reports a binlog storage without a Secret. Unlike backups, the collector cannot use the node's
 /// role (docs/operator.md 8).
 fn check_credentials(context: &GuardContext, level: Level) -> Option<Finding> {
-    let name = &context.desired.incident.to.binlogs;
+    let name = &context.desired.incident.destination.binlog_storage;
     let storage = context
         .desired
         .backup
@@ -411,7 +418,11 @@ fn check_timeout(context: &GuardContext) -> Option<Finding> {
             .and_then(Value::as_f64)
     };
 
-    if context.subject.rules.has(Quirk::UploadIntervalIsTimeout) {
+    if context
+        .subject
+        .rules
+        .has_quirk(Quirk::UploadIntervalIsTimeout)
+    {
         let seconds = number("timeBetweenUploads").unwrap_or(DEFAULT_UPLOAD_INTERVAL);
         let message = format!(
             "`pitr.timeBetweenUploads` is {seconds}: if the collector needs longer to read all binlogs of the node, it starts over"
@@ -422,7 +433,11 @@ fn check_timeout(context: &GuardContext) -> Option<Finding> {
     }
 
     // The collectors with this quirk (crVersion 1.13 and older) also ignore `timeoutSeconds`.
-    if context.subject.rules.has(Quirk::CollectorSkipsStorageCheck) {
+    if context
+        .subject
+        .rules
+        .has_quirk(Quirk::CollectorSkipsStorageCheck)
+    {
         return None;
     }
 

@@ -140,7 +140,7 @@ fn check_transforms(context: &GuardContext) -> Vec<Finding> {
 fn transform_finding(owner: &Owner, transform: &Transform) -> Finding {
     let step = format!(
         "`{}` of {} `{}` in `{}`",
-        transform.field, owner.controller, owner.object, owner.file
+        transform.field, owner.controller, owner.display_name, owner.file
     );
     let id = "controller-transform";
     match transform.effect {
@@ -169,7 +169,7 @@ fn check_suspended(context: &GuardContext) -> Option<Finding> {
         .find_map(|owner| Some((owner, owner.suspension_reason.as_ref()?)))?;
     let message = format!(
         "{} `{}` will not apply a merged change by itself: {reason}",
-        owner.controller, owner.object
+        owner.controller, owner.display_name
     );
     Some(Finding::warn("controller-suspended", message))
 }
@@ -190,7 +190,7 @@ fn check_variables(context: &GuardContext) -> Option<Finding> {
 
     let message = format!(
         "a new value contains `{variable}`, which {} `{}` replaces",
-        owner.controller, owner.object
+        owner.controller, owner.display_name
     );
     Some(
         Finding::refuse("substitution", message)

@@ -97,7 +97,7 @@ pub(super) fn backup_name_prefix(name: &str) -> String {
 /// expressions.
 fn check_cron(schedule: &Schedule, rules: VersionRules) -> Option<Finding> {
     let reason = match find_hazard(&schedule.cron)? {
-        CronHazard::Every if !rules.has(Quirk::PanicsOnEvery) => return None,
+        CronHazard::Every if !rules.has_quirk(Quirk::PanicsOnEvery) => return None,
         CronHazard::Every => {
             "`@every` crashes the operator's reconcile: later schedules do not run and nothing is pruned, although the cluster shows ready"
         }
@@ -120,7 +120,7 @@ fn warn_pruning_stops(context: &GuardContext) -> Option<Finding> {
         .map(|schedule| schedule.name.as_str())
         .collect();
     let storages = context.desired.affected.storages.join("`, `");
-    let caveat = if context.subject.rules.has(Quirk::OrphansDataOnDelete) {
+    let caveat = if context.subject.rules.has_quirk(Quirk::OrphansDataOnDelete) {
         ", but not while the storage is down: their data would stay"
     } else {
         ""
@@ -202,7 +202,7 @@ fn explain_retention(context: &GuardContext, schedule: &Schedule) -> Vec<Finding
         ));
     }
 
-    if wants_to_keep_data && rules.honours("deleteFromStorage") {
+    if wants_to_keep_data && rules.honours_field("deleteFromStorage") {
         messages.push(format!(
             "schedule `{name}` has `deleteFromStorage: false`: pruned backups stay in the bucket, \
              but lose their Backup object"
@@ -211,7 +211,7 @@ fn explain_retention(context: &GuardContext, schedule: &Schedule) -> Vec<Finding
         messages.push(format!(
             "`deleteFromStorage: false` of schedule `{name}` has no effect with crVersion {}: \
              pruning deletes the data",
-            rules.cr
+            rules.cr_version
         ));
     }
 

@@ -27,7 +27,7 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
     let planned = planned.map(|(index, plan)| ComparedCluster {
         plan_index: Some(index),
         cluster: &plan.cluster,
-        desired: &plan.desired,
+        desired: &plan.desired_spec,
     });
     let unplanned = others.iter().map(|cluster| ComparedCluster {
         plan_index: None,

@@ -22,8 +22,7 @@ const MAX_COMPARED: usize = 10;
 struct WriterId {
     /// The index of the cluster. Planned clusters come first, so for them it is also the index of
     /// the plan.
-    // RENAME: cluster_index
-    cluster: usize,
+    cluster_index: usize,
     /// The position among the cluster's writers.
     position: usize,
 }
@@ -41,8 +40,7 @@ type WritersByCluster<'a> = BTreeMap<usize, Vec<LocationWriter<'a>>>;
 
 /// The writers that one cluster has at one location, before and after the change.
 struct ClusterWriters<'a> {
-    // RENAME: cluster_index
-    cluster: usize,
+    cluster_index: usize,
     before: &'a [LocationWriter<'a>],
     after: &'a [LocationWriter<'a>],
 }
@@ -75,7 +73,9 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
             plan.cluster.backup.active_pitr_storage(),
         )
     });
-    let after = writers_by_location(plans, others, |plan| (&plan.desired, planned_binlogs(plan)));
+    let after = writers_by_location(plans, others, |plan| {
+        (&plan.desired_spec, planned_binlogs(plan))
+    });
 
     let mut findings = Vec::new();
     for (location, clusters) in &after {
@@ -85,7 +85,7 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
                 .get(location)
                 .and_then(|clusters| clusters.get(&cluster));
             sharers.push(ClusterWriters {
-                cluster,
+                cluster_index: cluster,
                 before: previous.map(Vec::as_slice).unwrap_or_default(),
                 after: writers,
             });
@@ -98,7 +98,7 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
     findings
         .into_iter()
         .map(|clash| PlanFinding {
-            plan_index: clash.writers[0].cluster,
+            plan_index: clash.writers[0].cluster_index,
             finding: clash.finding,
         })
         .collect()
@@ -119,7 +119,7 @@ fn check_location(
     for (index, current) in sharers
         .iter()
         .enumerate()
-        .take_while(|(_, current)| current.cluster < plan_count)
+        .take_while(|(_, current)| current.cluster_index < plan_count)
     {
         // Comparing all pairs would take quadratic time, so use a window of the next few clusters.
         let window_end = sharers.len().min(index + 1 + MAX_COMPARED);
@@ -138,7 +138,7 @@ fn check_location(
         if skipped > 0 {
             let message = format!("{skipped} more clusters write to the same place `{location}`");
             let sorts_last = WriterId {
-                cluster: current.cluster,
+                cluster_index: current.cluster_index,
                 position: usize::MAX,
             };
             findings.push(ClashFinding {
@@ -203,7 +203,7 @@ fn find_clashes<'a>(
 }
 
 fn clash_kind(first: &LocationWriter, second: &LocationWriter) -> Option<ClashKind> {
-    let is_same_cluster = first.id.cluster == second.id.cluster;
+    let is_same_cluster = first.id.cluster_index == second.id.cluster_index;
     match (first.cron, second.cron) {
         // Two schedules. Within one cluster, they only clash if they can start together.
         (Some(first), Some(second)) if !is_same_cluster || cron::can_coincide(first, second) => {
@@ -224,7 +224,7 @@ fn describe_clash(clash: &Clash, location: &str, level: Level) -> Finding {
         kind,
     } = clash;
     let relation = match kind {
-        _ if first.id.cluster != second.id.cluster => "of two clusters",
+        _ if first.id.cluster_index != second.id.cluster_index => "of two clusters",
         ClashKind::Mix => "backups and binlogs",
         ClashKind::Overwrite => "whose crons can meet",
     };
@@ -273,7 +273,7 @@ fn writers_by_location<'a>(
             if let Some(location) = backup.storages.get(storage).and_then(Storage::location) {
                 let writer = LocationWriter {
                     id: WriterId {
-                        cluster: index,
+                        cluster_index: index,
                         position,
                     },
                     description,
@@ -318,7 +318,7 @@ fn planned_binlogs(plan: &ClusterPlan) -> Option<&str> {
     let planned = plan
         .incident
         .as_ref()
-        .map(|incident| incident.to.binlogs.as_str())
+        .map(|incident| incident.destination.binlog_storage.as_str())
         .filter(|name| !name.is_empty());
-    planned.or_else(|| plan.desired.active_pitr_storage())
+    planned.or_else(|| plan.desired_spec.active_pitr_storage())
 }

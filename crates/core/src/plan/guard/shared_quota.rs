@@ -78,8 +78,8 @@ pub(super) fn check(plans: &[ClusterPlan], targets: &[Option<Target>]) -> Vec<Pl
 /// Returns the most space that one cluster's volumes can take.
 fn peak_bytes(plan: &ClusterPlan) -> Option<u128> {
     // All schedules share the single storage of a buffer.
-    let storage_name = plan.incident.as_ref()?.to.storages.first()?;
-    let storage = plan.desired.storages.get(storage_name)?;
-    let volume_count = max_volumes(&plan.desired, storage)?;
+    let storage_name = plan.incident.as_ref()?.destination.storages.first()?;
+    let storage = plan.desired_spec.storages.get(storage_name)?;
+    let volume_count = max_volumes(&plan.desired_spec, storage)?;
     Some(volume_size(storage)?.bytes().saturating_mul(volume_count))
 }

@@ -46,7 +46,7 @@ pub fn check_instances(
     let location = storage.location()?;
 
     // Proposing a merged failover again only repairs its patch, and shares nothing new.
-    let has_same_target = merged.is_some_and(|merged| merged.to == incident.to);
+    let has_same_target = merged.is_some_and(|merged| merged.destination == incident.destination);
     let deployed_storage = instances.first()?.backup.storages.get(&storage.name);
     let is_repair = match deployed_storage.and_then(Storage::location) {
         Some(deployed_location) => has_same_target && deployed_location == location,
@@ -99,9 +99,13 @@ fn find_shared_storage<'a>(
     incident: &Incident,
     instances: &[ClusterInstance],
 ) -> Option<&'a Storage> {
-    let destination_names = incident.to.storages.iter().chain([&incident.to.binlogs]);
+    let destination_names = incident
+        .destination
+        .storages
+        .iter()
+        .chain([&incident.destination.binlog_storage]);
     destination_names
-        .filter_map(|name| plan.desired.storages.get(name))
+        .filter_map(|name| plan.desired_spec.storages.get(name))
         .find(|storage| is_shared(storage, plan, instances))
 }
 

@@ -161,7 +161,7 @@ fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Findin
     let finding = |field: &str| {
         // If the operator's CRD has the field, it is the cluster's `crVersion` that is too old.
         let (component, version) = if rules.crd_has_field(field) {
-            ("crVersion", rules.cr)
+            ("crVersion", rules.cr_version)
         } else {
             ("operator", rules.operator)
         };
@@ -191,7 +191,7 @@ fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Findin
 
     used_fields
         .into_iter()
-        .filter(|field| !rules.honours(field))
+        .filter(|field| !rules.honours_field(field))
         .map(finding)
         .collect()
 }
@@ -199,7 +199,7 @@ fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Findin
 /// Warns about a target without a region, because the default may be wrong for its server
 /// (docs/operator.md 1).
 fn check_region(context: &GuardContext) -> Option<Finding> {
-    if !context.subject.rules.has(Quirk::AssumesRegion) {
+    if !context.subject.rules.has_quirk(Quirk::AssumesRegion) {
         return None;
     }
 

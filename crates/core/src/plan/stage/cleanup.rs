@@ -73,8 +73,8 @@ pub(super) fn desired_state(
     // A cleanup without an incident still needs a record, so it gets one that moves nothing.
     let draft = || BackupDraft {
         block: block.clone(),
-        to: IncidentTarget::default(),
-        moved: Vec::new(),
+        destination: IncidentTarget::default(),
+        moved_schedules: Vec::new(),
     };
     let mut incident = subject
         .incident_in_base
@@ -85,12 +85,12 @@ pub(super) fn desired_state(
         refuse_unfinished(earlier, subject)?;
         // The earlier incident ends too, so this one takes over its changes.
         incident.schedules.extend(earlier.schedules.iter().cloned());
-        incident.to.storages.extend(
+        incident.destination.storages.extend(
             earlier
-                .to
+                .destination
                 .storages
                 .iter()
-                .chain([&earlier.to.binlogs])
+                .chain([&earlier.destination.binlog_storage])
                 .cloned(),
         );
     }
@@ -123,7 +123,7 @@ pub fn keep_storages(plan: &mut ClusterPlan, current: &BackupSpec) {
     // A storage that the plan would have removed may exist only in an overlay. Cleanup deletes the
     // overlay, so the storage has to be added to the user's manifests.
     for Storage { name, value } in current.storages.values().cloned() {
-        let was_to_be_removed = !plan.desired.storages.contains_key(&name);
+        let was_to_be_removed = !plan.desired_spec.storages.contains_key(&name);
         let is_in_manifests = plan.cluster.backup.storages.contains_key(&name);
         if was_to_be_removed && !is_in_manifests {
             plan.changes.push(BackupChange::AddStorage {
@@ -134,8 +134,8 @@ pub fn keep_storages(plan: &mut ClusterPlan, current: &BackupSpec) {
         }
     }
 
-    plan.desired.clone_from(current);
-    plan.effect.clear();
+    plan.desired_spec.clone_from(current);
+    plan.changes_on_merge.clear();
     plan.findings
         .retain(|finding| finding.id != "secret-unused");
 }
@@ -176,11 +176,11 @@ fn refuse_unfinished(merged: &Incident, subject: &PlanSubject) -> Result<(), Fin
             stage_hint(Stage::Failback),
         ),
         _ if merged.stage == Stage::Failback => return Ok(()),
-        Action::Buffer if merged.has_moved() && is_in_use(&merged.to.storages) => (
+        Action::Buffer if merged.has_moved() && is_in_use(&merged.destination.storages) => (
             "backups still go to volumes: move them to S3 first",
             leave_buffer_command(merged).into(),
         ),
-        Action::Move if !merged.has_moved() && is_in_use(&merged.from.storages) => (
+        Action::Move if !merged.has_moved() && is_in_use(&merged.affected.storages) => (
             "the backups have not moved yet: stage resume comes first",
             stage_hint(Stage::Resume),
         ),
@@ -213,7 +213,7 @@ fn find_vacated_storages(
             .chain([merged])
             .any(|incident| {
                 incident.action != Action::Rotate
-                    && (incident.from.storages.contains(name)
+                    && (incident.affected.storages.contains(name)
                         || incident.pitr.original_storage == *name)
             }),
         None if request.scope == StorageScope::OnlyStorage => *name == subject.storage,
@@ -310,7 +310,7 @@ fn kept_storages_finding(
     let names = storages.join("`, `");
     let Some(counts) = &subject.backup_counts else {
         let message = format!("storages stay, because their Backups were not read: `{names}`");
-        let (message, hint) = match &subject.backups_unknown {
+        let (message, hint) = match &subject.backup_count_error {
             Some(reason) => (
                 format!("{message}; {}", reason.message),
                 reason.hint.clone(),

@@ -34,7 +34,7 @@ pub(super) fn desired_state(
 
     // A rotation or a planned move cannot be undone once a later incident builds on it.
     if !merged.action.is_outage() {
-        refuse_superseded(merged, &subject.history)?;
+        refuse_superseded(merged, &subject.other_incidents)?;
     }
 
     let without_overlay = &subject.without_overlay.backup;
@@ -70,7 +70,7 @@ pub(super) fn desired_state(
     let changes = diff_specs(without_overlay, &backup, &incident)?;
     let affected = AffectedSet {
         storages: merged.original_storages(),
-        endpoint: merged.from.endpoint.clone(),
+        endpoint: merged.affected.endpoint.clone(),
     };
 
     Ok(DesiredState {
@@ -94,7 +94,7 @@ fn must_pause_pitr(merged: &Incident, subject: &PlanSubject) -> bool {
 
     let is_paused = !subject.current.backup.pitr.enabled;
     let had_volumes = subject
-        .history
+        .other_incidents
         .iter()
         .chain([merged])
         .any(|incident| incident.action == Action::Buffer);
@@ -106,7 +106,8 @@ fn must_pause_pitr(merged: &Incident, subject: &PlanSubject) -> bool {
 /// tested before the merge.
 fn restores_old_secret(merged: &Incident) -> bool {
     // For a rotation, `to.target` is the new Secret, or empty if the Secret kept its name.
-    let has_switched_secret = merged.action == Action::Rotate && !merged.to.target.is_empty();
+    let has_switched_secret =
+        merged.action == Action::Rotate && !merged.destination.target.is_empty();
     has_switched_secret && merged.stage != Stage::Failback
 }
 
@@ -129,7 +130,7 @@ pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> V
         // The first stage of a move only added a storage.
         Some(merged) if merged.action == Action::Move && !merged.has_moved() => Vec::new(),
         Some(merged) if merged.action == Action::Move => {
-            let target_storages = merged.to.storages.join("`, `");
+            let target_storages = merged.destination.storages.join("`, `");
             let message = format!(
                 "the schedules keep their names: each new backup deletes the oldest one, first those on `{target_storages}`"
             );
@@ -185,7 +186,7 @@ fn old_secret(subject: &PlanSubject) -> &str {
 
 /// Warns that both the old and the new Secret need working keys.
 fn secret_switch_warnings(merged: &Incident, subject: &PlanSubject) -> Vec<Finding> {
-    let new = &merged.to.target;
+    let new = &merged.destination.target;
     let old = old_secret(subject);
     let content = format!(
         "Secret `{old}` needs working keys before you merge this: no backup can prove them earlier"
@@ -217,7 +218,7 @@ fn check_backup_proof(subject: &PlanSubject, incident: &Incident) -> Finding {
         None
     };
     let latest_incident = subject
-        .history
+        .other_incidents
         .iter()
         .chain([incident])
         .max_by_key(|other| &other.opened_at)

@@ -34,7 +34,7 @@ fn refuse_passed_stage(request: &StageRequest, subject: &PlanSubject) -> Result<
         return Ok(());
     };
     if request.stage.has_reached(merged.stage)
-        || needs_protect_again(merged, &subject.current.backup, &subject.history)
+        || needs_protect_again(merged, &subject.current.backup, &subject.other_incidents)
     {
         return Ok(());
     }

@@ -29,8 +29,8 @@ pub(super) fn desired_state(
     let affected = find_affected(request, subject)?;
     let draft = BackupDraft {
         block: without_overlay.value.clone(),
-        to: IncidentTarget::default(),
-        moved: Vec::new(),
+        destination: IncidentTarget::default(),
+        moved_schedules: Vec::new(),
     };
     let draft = match request.action {
         Action::Rotate => rotate_keys(request, subject, &affected, draft)?,
@@ -85,7 +85,12 @@ fn annotate_key_expiry(
         return draft;
     }
 
-    for name in draft.to.storages.iter().chain([&draft.to.binlogs]) {
+    for name in draft
+        .destination
+        .storages
+        .iter()
+        .chain([&draft.destination.binlog_storage])
+    {
         let Some(entry) = draft.block["storages"].get_mut(name) else {
             continue;
         };
@@ -124,16 +129,17 @@ fn refuse_other_target(subject: &PlanSubject, draft: &BackupDraft) -> Result<(),
 
     // For a rotation, `to.target` is the new Secret. Repeating the rotation without that name would
     // switch back to the old Secret.
-    let drops_new_secret = draft.to.target.is_empty() && !merged.to.target.is_empty();
-    if merged.to.storages == draft.to.storages && !drops_new_secret {
+    let drops_new_secret =
+        draft.destination.target.is_empty() && !merged.destination.target.is_empty();
+    if merged.destination.storages == draft.destination.storages && !drops_new_secret {
         return Ok(());
     }
 
     let message = format!(
         "incident `{}` has already moved the backups to `{}`: another move needs a new incident",
-        merged.id, merged.to.target
+        merged.id, merged.destination.target
     );
-    let storage = ArgumentValue::known_or(merged.to.storages.first(), "NAME");
+    let storage = ArgumentValue::known_or(merged.destination.storages.first(), "NAME");
     Err(Finding::refuse("incident-moved", message).hint(Hint::flag("--storage", storage)))
 }
 
@@ -150,8 +156,8 @@ fn refuse_repeated_rotation(
 
     // An empty `to.target` means that there is no new Secret.
     let is_in_place = incident.action == Action::Rotate
-        && incident.to.target.is_empty()
-        && merged.to.target.is_empty();
+        && incident.destination.target.is_empty()
+        && merged.destination.target.is_empty();
     let is_repeat =
         is_in_place && diff_specs(&subject.current.backup, backup, incident)?.is_empty();
     if !is_repeat {
@@ -159,7 +165,7 @@ fn refuse_repeated_rotation(
     }
 
     let taken = subject
-        .history
+        .other_incidents
         .iter()
         .map(|incident| incident.id.as_str())
         .collect();
@@ -199,12 +205,12 @@ pub(super) fn new_incident(
             name: cluster.id.name.clone(),
             cr_version: cluster.cr_version.clone().unwrap_or_default(),
         },
-        from: AffectedStorages {
+        affected: AffectedStorages {
             storages: affected.storages.clone(),
             endpoint: affected.endpoint.clone(),
         },
-        to: draft.to,
-        schedules: draft.moved,
+        destination: draft.destination,
+        schedules: draft.moved_schedules,
         pitr: PitrBefore {
             was_enabled: BinlogDestination::find(subject).is_some(),
             original_storage: cluster.backup.pitr.storage.clone().unwrap_or_default(),

@@ -50,13 +50,13 @@ pub(super) fn desired_state(
     refuse_missing_storage(merged, current)?;
     let mut block = current.value.clone();
     if merged.action == Action::Move {
-        refuse_superseded(merged, &subject.history)?;
+        refuse_superseded(merged, &subject.other_incidents)?;
         refuse_changed_writers(merged, current)?;
-        switch_to_target(&mut block, merged, &subject.history);
+        switch_to_target(&mut block, merged, &subject.other_incidents);
     } else {
-        refuse_taken_over(merged, current, &subject.history)?;
+        refuse_taken_over(merged, current, &subject.other_incidents)?;
         refuse_wrong_binlog_storage(merged, current)?;
-        refuse_returned_schedule(merged, current, &subject.history)?;
+        refuse_returned_schedule(merged, current, &subject.other_incidents)?;
         if let Some(enabled) = block.pointer_mut("/pitr/enabled") {
             *enabled = Value::Bool(true);
         }
@@ -84,8 +84,8 @@ pub(super) fn desired_state(
     };
 
     let affected = AffectedSet {
-        storages: merged.from.storages.clone(),
-        endpoint: merged.from.endpoint.clone(),
+        storages: merged.affected.storages.clone(),
+        endpoint: merged.affected.endpoint.clone(),
     };
     let changes = diff_specs(&subject.without_overlay.backup, &backup, &incident)?;
     Ok(DesiredState {
@@ -113,7 +113,7 @@ fn remaining_schedules(merged: &Incident, subject: &PlanSubject) -> Vec<MovedSch
     // Keep the full list in three cases: a planned move matches schedules to storages by position,
     // another incident may have renamed a schedule that looks deleted, or no schedule would remain.
     let can_drop_deleted =
-        merged.action.is_outage() && subject.history.is_empty() && !remaining.is_empty();
+        merged.action.is_outage() && subject.other_incidents.is_empty() && !remaining.is_empty();
     if can_drop_deleted {
         remaining
     } else {
@@ -158,8 +158,8 @@ pub(super) fn refuse_superseded(merged: &Incident, history: &[Incident]) -> Resu
 fn refuse_changed_writers(merged: &Incident, current: &BackupSpec) -> Result<(), Finding> {
     let find_recorded = |name: &str| merged.schedules.iter().find(|moved| moved.new_name == name);
     for schedule in &current.schedules {
-        let is_on_old_storage = merged.from.storages.contains(&schedule.storage);
-        let is_on_target = merged.to.storages.contains(&schedule.storage);
+        let is_on_old_storage = merged.affected.storages.contains(&schedule.storage);
+        let is_on_target = merged.destination.storages.contains(&schedule.storage);
         let message = match find_recorded(&schedule.name) {
             None if is_on_old_storage && !merged.has_moved() => {
                 format!(
@@ -182,7 +182,7 @@ fn refuse_changed_writers(merged: &Incident, current: &BackupSpec) -> Result<(),
     let binlogs = current.pitr.storage.as_deref().unwrap_or_default();
     if merged.moves_binlogs()
         && binlogs != merged.pitr.original_storage
-        && binlogs != merged.to.binlogs
+        && binlogs != merged.destination.binlog_storage
     {
         let message = format!("point-in-time recovery now uses storage `{binlogs}`");
         return Err(Finding::refuse("pitr-elsewhere", message).hint(protect_command(merged)));
@@ -194,7 +194,13 @@ fn refuse_changed_writers(merged: &Incident, current: &BackupSpec) -> Result<(),
 /// Points the schedules and the binlogs of a planned move at their new storages.
 fn switch_to_target(block: &mut Value, merged: &Incident, history: &[Incident]) {
     // There is either one storage per schedule, in the same order, or a single shared one.
-    let storage_at = |index: usize| merged.to.storages.get(index).or(merged.to.storages.first());
+    let storage_at = |index: usize| {
+        merged
+            .destination
+            .storages
+            .get(index)
+            .or(merged.destination.storages.first())
+    };
     let schedules = block
         .get_mut("schedule")
         .and_then(Value::as_array_mut)
@@ -215,13 +221,17 @@ fn switch_to_target(block: &mut Value, merged: &Incident, history: &[Incident]) 
     }
 
     if merged.moves_binlogs() {
-        block["pitr"]["storageName"] = json!(merged.to.binlogs);
+        block["pitr"]["storageName"] = json!(merged.destination.binlog_storage);
     }
 }
 
 /// Refuses if a storage that the incident added has been removed.
 fn refuse_missing_storage(merged: &Incident, current: &BackupSpec) -> Result<(), Finding> {
-    let names = merged.to.storages.iter().chain([&merged.to.binlogs]);
+    let names = merged
+        .destination
+        .storages
+        .iter()
+        .chain([&merged.destination.binlog_storage]);
     let is_missing = |name: &&String| !name.is_empty() && !current.storages.contains_key(*name);
     let Some(name) = names.into_iter().find(is_missing) else {
         return Ok(());
@@ -238,8 +248,8 @@ fn refuse_taken_over(
 ) -> Result<(), Finding> {
     let opened_at = |incident: &Incident| incident.opened_at.parse::<Timestamp>().ok();
     let owns_binlog_storage = |incident: &&Incident| {
-        !incident.to.binlogs.is_empty()
-            && current.pitr.storage.as_ref() == Some(&incident.to.binlogs)
+        !incident.destination.binlog_storage.is_empty()
+            && current.pitr.storage.as_ref() == Some(&incident.destination.binlog_storage)
     };
     let later = history
         .iter()
@@ -249,7 +259,7 @@ fn refuse_taken_over(
 
     let message = format!(
         "the later incident `{}` moved point-in-time recovery to `{}`",
-        later.id, later.to.binlogs
+        later.id, later.destination.binlog_storage
     );
     Err(Finding::refuse("pitr-elsewhere", message).hint(Hint::flag("--incident", &later.id)))
 }
@@ -257,10 +267,10 @@ fn refuse_taken_over(
 /// Refuses if binlogs would go to a storage other than the incident's, or to the failed endpoint.
 fn refuse_wrong_binlog_storage(merged: &Incident, current: &BackupSpec) -> Result<(), Finding> {
     let pitr_storage = current.pitr.storage.as_deref().unwrap_or_default();
-    if pitr_storage != merged.to.binlogs {
+    if pitr_storage != merged.destination.binlog_storage {
         let message = format!(
             "point-in-time recovery uses storage `{pitr_storage}` in Git, but incident `{}` proved `{}`",
-            merged.id, merged.to.binlogs
+            merged.id, merged.destination.binlog_storage
         );
         return Err(Finding::refuse("pitr-elsewhere", message).hint(protect_command(merged)));
     }
@@ -270,7 +280,7 @@ fn refuse_wrong_binlog_storage(merged: &Incident, current: &BackupSpec) -> Resul
         .get(pitr_storage)
         .map(Storage::endpoint)
         .unwrap_or_default();
-    if merged.action != Action::Rotate && endpoint == merged.from.endpoint {
+    if merged.action != Action::Rotate && endpoint == merged.affected.endpoint {
         let message = format!(
             "point-in-time recovery would go to `{pitr_storage}` on `{endpoint}`, the failed endpoint"
         );

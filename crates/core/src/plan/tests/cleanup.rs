@@ -98,7 +98,10 @@ fn removes_a_storage_only_if_it_has_no_backups() {
         let is_removed = plan.changes.iter().any(
             |change| matches!(change, BackupChange::RemoveStorage { name } if name == "minio-a"),
         );
-        assert_eq!(is_removed, !plan.desired.storages.contains_key("minio-a"));
+        assert_eq!(
+            is_removed,
+            !plan.desired_spec.storages.contains_key("minio-a")
+        );
         is_removed
     };
 

@@ -40,8 +40,8 @@ fn restored(case: &PlanCase) -> Restored {
     assert!(!plan.is_refused(), "{:#?}", plan.findings);
     let original = &case.subject.without_overlay.backup;
     Restored {
-        schedules: original.schedules == plan.desired.schedules,
-        pitr: original.pitr == plan.desired.pitr,
+        schedules: original.schedules == plan.desired_spec.schedules,
+        pitr: original.pitr == plan.desired_spec.pitr,
     }
 }
 
@@ -57,7 +57,11 @@ fn schedules_and_binlogs_return_together() {
         let failed_back = failback(case);
         assert_eq!(restored(&failed_back), EVERYTHING);
         assert!(
-            failed_back.plan().desired.storages.contains_key("minio-b"),
+            failed_back
+                .plan()
+                .desired_spec
+                .storages
+                .contains_key("minio-b"),
             "its backups still need it"
         );
         failed_back.assert_findings(
@@ -105,7 +109,7 @@ fn storages_get_their_old_secret_back_and_binlogs_wait_for_a_backup_with_it() {
         "that backup had the new keys"
     );
     assert_eq!(
-        first.plan().desired.storages,
+        first.plan().desired_spec.storages,
         first.subject.without_overlay.backup.storages
     );
     assert_eq!(total_steps(&first), 2);
@@ -137,7 +141,7 @@ fn storages_get_their_old_secret_back_and_binlogs_wait_for_a_backup_with_it() {
 fn undoing_an_in_place_rotation_needs_a_backup_and_removes_the_annotation() {
     let rotation = failback(PlanCase::rotate(None));
     assert_eq!(
-        rotation.plan().desired,
+        rotation.plan().desired_spec,
         rotation.subject.without_overlay.backup
     );
 
@@ -163,7 +167,7 @@ fn refuses_to_undo_a_rotation_that_a_later_incident_builds_on() {
         ..later.subject.incident_in_base.unwrap()
     };
     let rotation = failback(PlanCase::rotate(Some("a-keys-2")))
-        .with_subject(|subject| subject.history.push(later));
+        .with_subject(|subject| subject.other_incidents.push(later));
 
     rotation.assert_findings(
         "incident-moved",
@@ -180,7 +184,7 @@ fn a_planned_move_is_taken_back_from_either_stage() {
     let early =
         failback(first.clone()).with_subject(|subject| subject.proof = BackupProof::Unchecked);
     assert_eq!(restored(&early), EVERYTHING);
-    assert_eq!(early.plan().effect, Vec::new());
+    assert_eq!(early.plan().changes_on_merge, Vec::new());
 
     let moved = first.merged().confirm_resume();
     let failed_back = failback(moved);
@@ -216,7 +220,10 @@ fn cleanup_after_failback_waits_until_the_target_has_no_backups() {
     );
 
     let done = clean_up(PlanCase::resume(), &[("minio-a", 2)]);
-    assert_eq!(done.plan().desired, done.subject.without_overlay.backup);
+    assert_eq!(
+        done.plan().desired_spec,
+        done.subject.without_overlay.backup
+    );
 
     // After a buffer, the second failback has to come first.
     let expected = "refuse: point-in-time recovery is still off: stage failback turns it on after a backup at home\n  hint: --stage failback";

@@ -111,11 +111,11 @@ impl PlanCase {
             has_name_clash: false,
             is_binlog_location_empty: true,
             incident_in_base: None,
-            history: Vec::new(),
+            other_incidents: Vec::new(),
             proof: BackupProof::Unchecked,
             failed_storages: Vec::new(),
             backup_counts: None,
-            backups_unknown: None,
+            backup_count_error: None,
             terminating_backups: Vec::new(),
             underlying_incidents: Vec::new(),
         };
@@ -147,7 +147,7 @@ impl PlanCase {
         let incident = plan
             .incident
             .unwrap_or_else(|| panic!("stage protect is refused: {:?}", plan.findings));
-        self.subject.current.backup = plan.desired;
+        self.subject.current.backup = plan.desired_spec;
         self.subject.incident_in_base = Some(incident);
         self
     }

@@ -15,7 +15,7 @@ use crate::plan::PlanSubject;
 fn deployed_by_flux(change: impl FnOnce(&mut Owner)) -> PlanCase {
     let mut owner = Owner {
         controller: Controller::Flux,
-        object: "Kustomization flux-system/pxc".to_owned(),
+        display_name: "Kustomization flux-system/pxc".to_owned(),
         file: RepoPath::parse("flux/pxc.yaml").unwrap(),
         manifest: serde_json::Value::Null,
         namespace: None,

@@ -38,7 +38,7 @@ fn refuses_if_a_later_incident_moved_the_binlogs() {
             let mut later = subject.incident_in_base.clone().unwrap();
             "inc2".clone_into(&mut later.id);
             opened_at.clone_into(&mut later.opened_at);
-            subject.history.push(later);
+            subject.other_incidents.push(later);
         })
     };
 
@@ -139,7 +139,10 @@ fn a_planned_move_reports_its_binlog_assumption_and_continued_pruning() {
         .confirm_resume();
     let plan = moved.plan();
     assert!(!plan.is_refused(), "{:#?}", plan.findings);
-    assert_eq!(plan.desired.active_pitr_storage(), Some("minio-b-binlogs"));
+    assert_eq!(
+        plan.desired_spec.active_pitr_storage(),
+        Some("minio-b-binlogs")
+    );
 
     moved.assert_findings(
         "binlogs-assumed",
@@ -177,7 +180,7 @@ fn refuses_a_planned_move_whose_writers_have_changed() {
     // Turning point-in-time recovery off is allowed, and the move leaves it off.
     let off = resume_after_edit("pitr: {enabled: false}").plan();
     assert!(
-        !off.is_refused() && !off.desired.pitr.enabled,
+        !off.is_refused() && !off.desired_spec.pitr.enabled,
         "{:#?}",
         off.findings
     );
@@ -193,7 +196,10 @@ fn a_planned_move_without_binlogs_has_a_second_stage_too() {
     let plan = case.plan();
 
     assert!(
-        !plan.is_refused() && plan.desired.schedules[0].storage.starts_with("minio-b"),
+        !plan.is_refused()
+            && plan.desired_spec.schedules[0]
+                .storage
+                .starts_with("minio-b"),
         "{:#?}",
         plan.findings
     );

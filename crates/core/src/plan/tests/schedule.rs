@@ -50,7 +50,7 @@ fn refuses_a_name_that_another_incident_used() {
     };
 
     PlanCase::failover()
-        .with_subject(|subject| subject.history.push(before))
+        .with_subject(|subject| subject.other_incidents.push(before))
         .assert_findings(
             "schedule-name-taken",
             "refuse: schedule name `daily-inc1` is taken: the operator prunes by name, and \
@@ -80,10 +80,10 @@ fn backups_that_leave_a_buffer_get_their_retention_back() {
                 .with_operator(version)
                 .with_subject(|subject| {
                     storage.clone_into(&mut subject.storage);
-                    subject.history = case.subject.history;
-                    subject.history.extend(plan.incident);
-                    subject.without_overlay.backup = plan.desired.clone();
-                    subject.current.backup = plan.desired;
+                    subject.other_incidents = case.subject.other_incidents;
+                    subject.other_incidents.extend(plan.incident);
+                    subject.without_overlay.backup = plan.desired_spec.clone();
+                    subject.current.backup = plan.desired_spec;
                 })
         };
 
@@ -115,14 +115,14 @@ fn backups_that_leave_a_buffer_get_their_retention_back() {
 
         for case in [&after_one_buffer, &after_two_buffers, &after_planned_move] {
             assert_eq!(
-                case.plan().desired.schedules[0].retention(),
+                case.plan().desired_spec.schedules[0].retention(),
                 expected,
                 "{fields}"
             );
         }
 
         let overridden = after_one_buffer.with_request(|request| request.retention = Some(3));
-        let (kept_backups, _) = overridden.plan().desired.schedules[0].retention();
+        let (kept_backups, _) = overridden.plan().desired_spec.schedules[0].retention();
         assert_eq!(kept_backups, Some(3));
     }
 }
@@ -290,7 +290,7 @@ fn shortened_names_fit_and_stay_distinct() {
     let plan = case.patch_manifest(&schedule_patch).plan();
 
     assert!(!plan.is_refused(), "{:?}", plan.findings);
-    let schedules = &plan.desired.schedules;
+    let schedules = &plan.desired_spec.schedules;
     assert!(
         schedules
             .iter()

@@ -65,7 +65,7 @@ fn a_collision_is_a_warning_across_roots_and_impossible_across_namespaces() {
 #[test]
 fn adds_the_namespace_to_the_location_if_cluster_names_clash() {
     let bucket = |case: &PlanCase| {
-        let desired = case.plan().desired;
+        let desired = case.plan().desired_spec;
         let storage = |name: &str| {
             desired.storages[name]
                 .string_field("bucket")
@@ -94,8 +94,14 @@ fn a_schedule_named_binlogs_gets_a_separate_location() {
     let case = PlanCase::failover().patch_manifest(coinciding);
     let plan = case.plan();
     assert!(!plan.is_refused(), "{:#?}", plan.findings);
-    assert_eq!(plan.desired.schedules[0].storage, "minio-b-binlogs-backups");
-    assert_eq!(plan.incident.unwrap().to.binlogs, "minio-b-binlogs");
+    assert_eq!(
+        plan.desired_spec.schedules[0].storage,
+        "minio-b-binlogs-backups"
+    );
+    assert_eq!(
+        plan.incident.unwrap().destination.binlog_storage,
+        "minio-b-binlogs"
+    );
 }
 
 #[test]

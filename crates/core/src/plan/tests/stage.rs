@@ -297,19 +297,21 @@ fn refuses_to_rotate_the_same_content_twice_in_one_incident() {
     });
     let next = next.with_subject(|subject| {
         subject.without_overlay = subject.current.clone();
-        subject.history.extend(subject.incident_in_base.take());
+        subject
+            .other_incidents
+            .extend(subject.incident_in_base.take());
     });
     let plan = next.plan();
 
     assert!(!plan.is_refused(), "{:#?}", plan.findings);
-    assert_eq!(plan.effect.len(), 1);
+    assert_eq!(plan.changes_on_merge.len(), 1);
 }
 
 #[test]
 fn records_and_preserves_the_key_expiry_date() {
     let expiry = |case: &PlanCase| {
         let plan = case.plan();
-        let storages = &plan.desired.storages;
+        let storages = &plan.desired_spec.storages;
         storages["minio-a"].value["annotations"]["leeward/key-expires"]
             .as_str()
             .map(str::to_owned)

@@ -121,8 +121,9 @@ fn refuses_fields_that_the_operator_drops() {
         .with_target("minio-b", ca)
         .with_operator("1.19.0")
         .assert_findings("ca-dropped", "");
-    let older_cr_version =
-        |subject: &mut crate::plan::PlanSubject| subject.rules.cr = rules("1.18.0").cr;
+    let older_cr_version = |subject: &mut crate::plan::PlanSubject| {
+        subject.rules.cr_version = rules("1.18.0").cr_version
+    };
     PlanCase::failover()
         .with_target("minio-b", ca)
         .with_subject(older_cr_version)
@@ -173,7 +174,7 @@ fn writes_no_field_that_the_operator_does_not_know() {
             .patch_manifest(options)
             .with_operator(version)
             .plan()
-            .desired
+            .desired_spec
             .storages;
         let fields = storages["minio-b"]
             .value
@@ -319,7 +320,10 @@ fn coinciding_schedules_get_separate_locations_on_a_listed_storage() {
         .patch_manifest(coinciding)
         .with_request(|request| request.scope = StorageScope::Endpoint);
     case.assert_findings("place-shared", "");
-    assert_eq!(case.plan().desired.schedules[0].storage, "archive-daily");
+    assert_eq!(
+        case.plan().desired_spec.schedules[0].storage,
+        "archive-daily"
+    );
 }
 
 /// Returns a storage on the default target's endpoint that failed in another incident.

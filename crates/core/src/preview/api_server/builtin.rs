@@ -26,8 +26,7 @@ pub(crate) struct BuiltinTables {
     pub(crate) groups: Vec<String>,
     /// The field managers of Kubernetes components and of the Percona operator.
     #[serde(rename = "components")]
-    // RENAME: component_managers
-    pub(crate) components: Vec<String>,
+    pub(crate) component_managers: Vec<String>,
     /// Fields that comparisons ignore, keyed by the JSON pointer of their parent.
     pub(crate) generated: FieldLists,
     pub(crate) immutable: FieldLists,
@@ -41,16 +40,13 @@ pub(crate) struct BuiltinTables {
     empty_structs: DefaultsTable,
     /// The JSON pointer to the pod template of each kind.
     #[serde(rename = "templates")]
-    // RENAME: pod_template_pointers
-    templates: BTreeMap<String, String>,
+    pod_template_pointers: BTreeMap<String, String>,
     /// The defaults of a pod spec.
     #[serde(rename = "pod")]
-    // RENAME: pod_defaults
-    pod: Value,
+    pod_defaults: Value,
     /// The defaults of a container.
     #[serde(rename = "container")]
-    // RENAME: container_defaults
-    container: Value,
+    container_defaults: Value,
 }
 
 pub(crate) static TABLES: LazyLock<BuiltinTables> = LazyLock::new(|| {
@@ -78,8 +74,8 @@ pub(crate) fn apply_defaults(id: &ObjectId, schema: &KindSchema, value: &mut Val
     if let Some(pod) =
         pod_template_pointer(id).and_then(|pointer| value.pointer_mut(&format!("{pointer}/spec")))
     {
-        insert_missing(Some(&mut *pod), &TABLES.pod);
-        insert_into_containers(pod, &TABLES.container);
+        insert_missing(Some(&mut *pod), &TABLES.pod_defaults);
+        insert_into_containers(pod, &TABLES.container_defaults);
     }
 }
 
@@ -102,7 +98,10 @@ pub(crate) fn table_key(id: &ObjectId) -> String {
 
 /// Returns the JSON pointer to the pod template, if the kind has one.
 pub(crate) fn pod_template_pointer(id: &ObjectId) -> Option<&'static str> {
-    TABLES.templates.get(&table_key(id)).map(String::as_str)
+    TABLES
+        .pod_template_pointers
+        .get(&table_key(id))
+        .map(String::as_str)
 }
 
 fn insert_from_table(table: &DefaultsTable, id: &ObjectId, value: &mut Value) {

@@ -35,7 +35,7 @@ pub(crate) fn three_way_merge(
             });
             for (key, value) in sent.iter().filter(|(_, value)| !value.is_null()) {
                 let last = last.get(key).unwrap_or(&Value::Null);
-                let child = node.map(|node| node.field(key));
+                let child = node.map(|node| node.child_or_any(key));
                 let new = live.get(key).map_or_else(
                     || value.clone(),
                     |live| three_way_merge(last, value, live, child),
@@ -75,7 +75,7 @@ fn merge_items(last: &Value, sent: &[Value], live: &[Value], node: &SchemaNode) 
             .get(&item_key(sent, merge))
             .copied()
             .unwrap_or(&Value::Null);
-        three_way_merge(last, sent, live, Some(node.element()))
+        three_way_merge(last, sent, live, Some(node.item_or_any()))
     })
 }
 

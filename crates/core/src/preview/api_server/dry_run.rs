@@ -23,8 +23,7 @@ use crate::preview::{ApplyMethod, Basis, FieldChange, ObjectPreview};
 const MAX_LISTED_PATHS: usize = 5;
 
 /// Corrects the prediction for an existing object, if a dry run was made.
-// RENAME: correct_update
-pub(crate) fn verify_update(
+pub(crate) fn correct_update(
     input: &ApplyInput<'_>,
     live: &LiveData,
     prediction: &mut Prediction,
@@ -53,8 +52,7 @@ pub(crate) fn verify_update(
 }
 
 /// Corrects the predicted `value` of a new object, if a dry run was made.
-// RENAME: correct_creation
-pub(crate) fn verify_creation(
+pub(crate) fn correct_creation(
     id: &ObjectId,
     value: &mut Value,
     schema: &KindSchema,
@@ -217,7 +215,7 @@ mod tests {
         let object = &preview.objects[0];
         Outcome {
             action: object.action,
-            effective_changes: object.effective.len(),
+            effective_changes: object.effective_changes.len(),
             finding_ids: object.findings.iter().map(|finding| finding.id).collect(),
         }
     }

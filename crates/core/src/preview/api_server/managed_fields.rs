@@ -73,7 +73,7 @@ impl FieldSet {
                 for (key, child) in fields {
                     set.children.insert(
                         PathElement::Field(key.clone()),
-                        Self::from_value(child, node.field(key)),
+                        Self::from_value(child, node.child_or_any(key)),
                     );
                 }
             }
@@ -81,7 +81,7 @@ impl FieldSet {
                 for item in items {
                     if let Some(step) = item_key(item, &node.server_merge) {
                         set.children
-                            .insert(step, Self::from_value(item, node.element()));
+                            .insert(step, Self::from_value(item, node.item_or_any()));
                     }
                 }
             }

@@ -20,7 +20,7 @@ pub(crate) fn refused_fields(value: &Value, node: &SchemaNode) -> Vec<String> {
     {
         collect_nulls(
             child,
-            node.field(key),
+            node.child_or_any(key),
             &FieldPath::default().child(key),
             &mut paths,
         );
@@ -38,7 +38,7 @@ fn collect_nulls(value: &Value, node: &SchemaNode, path: &FieldPath, paths: &mut
         Value::Null => paths.push(path.dotted()),
         Value::Object(fields) => {
             for (key, child) in fields {
-                collect_nulls(child, node.field(key), &path.child(key), paths);
+                collect_nulls(child, node.child_or_any(key), &path.child(key), paths);
             }
         }
         _ => {}

@@ -21,8 +21,7 @@ pub(crate) const RECREATES_ID: &str = "recreates-object";
 pub(crate) struct ApplyRefusal {
     /// The ID of the finding that reports it.
     id: &'static str,
-    // RENAME: reason
-    why: String,
+    reason: String,
     /// Whether the object fails validation. Controllers recreate such objects, but not those that
     /// admission denies.
     is_invalid: bool,
@@ -51,7 +50,7 @@ impl ApplyRefusal {
             if !paths.is_empty() {
                 return Some(Self {
                     id,
-                    why: format!("{} {problem}", quote_paths(paths)),
+                    reason: format!("{} {problem}", quote_paths(paths)),
                     is_invalid: id != UNDECLARED_ID,
                 });
             }
@@ -62,7 +61,7 @@ impl ApplyRefusal {
         let is_invalid = why.contains("immutable") || why.contains("is invalid");
         Some(Self {
             id: DRY_RUN_ID,
-            why,
+            reason: why,
             is_invalid,
         })
     }
@@ -85,7 +84,7 @@ pub(crate) fn adjust_update(
 ) -> Prediction {
     let Some(ApplyRefusal {
         id,
-        why,
+        reason: why,
         is_invalid,
     }) = refusal
     else {
@@ -129,12 +128,15 @@ pub(crate) fn adjust_update(
 
 /// Reports a refused creation in `preview`, and discards its effective changes.
 pub(crate) fn adjust_creation(refusal: Option<ApplyRefusal>, preview: &mut ObjectPreview) {
-    let Some(ApplyRefusal { id, why, .. }) = refusal else {
+    let Some(ApplyRefusal {
+        id, reason: why, ..
+    }) = refusal
+    else {
         return;
     };
     let message = format!("{why}: the apply fails, and the object is not created");
     preview.findings.push(Finding::warn(id, message));
-    preview.effective.clear();
+    preview.effective_changes.clear();
     preview.action = ObjectAction::Unchanged;
     if id == DRY_RUN_ID {
         preview.basis = Basis::ServerVerified;

@@ -59,7 +59,7 @@ fn merge_values(live: &Value, sent: &Value, node: &SchemaNode) -> Value {
             for (key, value) in sent {
                 let child = live.get(key).map_or_else(
                     || value.clone(),
-                    |old| merge_values(old, value, node.field(key)),
+                    |old| merge_values(old, value, node.child_or_any(key)),
                 );
                 merged.insert(key.clone(), child);
             }
@@ -67,7 +67,7 @@ fn merge_values(live: &Value, sent: &Value, node: &SchemaNode) -> Value {
         }
         (Value::Array(live), Value::Array(sent)) => {
             Value::Array(merge_lists(live, sent, &node.server_merge, |old, new| {
-                merge_values(old, new, node.element())
+                merge_values(old, new, node.item_or_any())
             }))
         }
         _ => sent.clone(),
@@ -166,7 +166,7 @@ fn remove_released(value: &Value, owned: &FieldSet, kept: &FieldSet, node: &Sche
                     child,
                     &PathElement::Field(key.clone()),
                     node.declares(key),
-                    node.field(key),
+                    node.child_or_any(key),
                 )?;
                 Some((key.clone(), child))
             });
@@ -177,7 +177,7 @@ fn remove_released(value: &Value, owned: &FieldSet, kept: &FieldSet, node: &Sche
                 items
                     .iter()
                     .filter_map(|item| match item_key(item, &node.server_merge) {
-                        Some(step) => remainder(item, &step, false, node.element()),
+                        Some(step) => remainder(item, &step, false, node.item_or_any()),
                         None => Some(item.clone()),
                     });
             Value::Array(remaining.collect())

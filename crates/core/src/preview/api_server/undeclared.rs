@@ -86,7 +86,7 @@ pub(crate) fn mark_unknown_outcome(
     );
     preview.error.get_or_insert(error);
     preview.action = ObjectAction::CannotTell;
-    preview.basis = Basis::Nothing;
+    preview.basis = Basis::NoPrediction;
 
-    preview.effective.clear();
+    preview.effective_changes.clear();
 }

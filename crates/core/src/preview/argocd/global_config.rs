@@ -44,7 +44,7 @@ pub(crate) fn infer_global_settings<'a>(
 
 fn unknown_ignore_rules_finding(argo: &ArgoSettings, error: &RequestError) -> Finding {
     let is_failure = error.reason.is_failure();
-    let is_respected = argo.respects_ignored();
+    let is_respected = argo.keeps_ignored_fields_on_sync();
     let consequence = if is_respected {
         "the sync leaves those fields alone"
     } else {

@@ -71,7 +71,11 @@ pub(crate) fn findings(controller: &RootController, live: &LiveData) -> Vec<Find
 fn window_applies(window: &Value, settings: &ArgoSettings) -> bool {
     let names: Vec<&str> = settings.name().into_iter().collect();
     let namespaces: Vec<&str> = settings.namespace.iter().map(String::as_str).collect();
-    let clusters: Vec<&str> = settings.clusters.iter().map(String::as_str).collect();
+    let clusters: Vec<&str> = settings
+        .destination_clusters
+        .iter()
+        .map(String::as_str)
+        .collect();
     let lists = [
         ("applications", names),
         ("namespaces", namespaces),

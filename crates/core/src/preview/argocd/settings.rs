@@ -59,21 +59,17 @@ pub(crate) struct ArgoSettings {
     /// `spec.project`.
     pub(crate) project: String,
     /// `spec.destination.name` and `spec.destination.server`.
-    // RENAME: destination_clusters
-    pub(crate) clusters: Vec<String>,
+    pub(crate) destination_clusters: Vec<String>,
     /// The name of the `ApplicationSet` that generates the Application.
     pub(crate) application_set: Option<String>,
     /// `spec.destination.namespace`.
     pub(crate) namespace: Option<String>,
     /// `spec.syncPolicy.syncOptions`.
-    // RENAME: sync_options
-    pub(crate) options: Vec<String>,
+    pub(crate) sync_options: Vec<String>,
     /// The rules of `argocd-cm`, followed by `spec.ignoreDifferences`.
-    // RENAME: ignore_rules
-    pub(crate) ignored: Vec<IgnoreRule>,
+    pub(crate) ignore_rules: Vec<IgnoreRule>,
     pub(crate) tracking: Tracking,
-    // RENAME: unmodelled_settings
-    pub(crate) not_modelled: Vec<UnmodelledSetting>,
+    pub(crate) unmodelled_settings: Vec<UnmodelledSetting>,
 }
 
 impl ArgoSettings {
@@ -126,16 +122,16 @@ impl ArgoSettings {
                 synced: to.to_owned(),
             }),
             project: text("/spec/project").unwrap_or("default").to_owned(),
-            clusters: ["name", "server"]
+            destination_clusters: ["name", "server"]
                 .iter()
                 .filter_map(|field| text(&format!("/spec/destination/{field}")).map(str::to_owned))
                 .collect(),
             application_set: application_set_name(owner),
             namespace: text("/spec/destination/namespace").map(str::to_owned),
-            options,
-            ignored,
+            sync_options: options,
+            ignore_rules: ignored,
             tracking: Tracking::from_config_map(config_map),
-            not_modelled,
+            unmodelled_settings: not_modelled,
         }
     }
 
@@ -171,8 +167,7 @@ impl ArgoSettings {
     }
 
     /// Returns whether the sync leaves ignored differences alone.
-    // RENAME: keeps_ignored_fields_on_sync
-    pub(crate) fn respects_ignored(&self) -> bool {
+    pub(crate) fn keeps_ignored_fields_on_sync(&self) -> bool {
         self.has_option("RespectIgnoreDifferences=true")
     }
 
@@ -189,7 +184,7 @@ impl ArgoSettings {
             .unwrap_or_default()
             .split(',');
         let mut options = object_options
-            .chain(self.options.iter().map(String::as_str))
+            .chain(self.sync_options.iter().map(String::as_str))
             .map(str::trim);
 
         // The first option with the same key decides, and those of the object come first.
@@ -322,7 +317,7 @@ mod tests {
         });
         let settings = ArgoSettings::from_application(&owner, None);
         let fields: Vec<&str> = settings
-            .not_modelled
+            .unmodelled_settings
             .iter()
             .map(|setting| setting.field.as_str())
             .collect();

@@ -16,8 +16,7 @@ pub(crate) const INSTANCE_LABEL: &str = "app.kubernetes.io/instance";
 pub(crate) struct Tracking {
     pub(crate) by_annotation: bool,
     /// The key of the tracking label, if one is used.
-    // RENAME: label_key
-    pub(crate) by_label: Option<String>,
+    pub(crate) label_key: Option<String>,
 }
 
 impl Tracking {
@@ -37,15 +36,15 @@ impl Tracking {
         match data("application.resourceTrackingMethod") {
             Some("label") => Self {
                 by_annotation: false,
-                by_label: Some(label),
+                label_key: Some(label),
             },
             Some("annotation+label") => Self {
                 by_annotation: true,
-                by_label: Some(label),
+                label_key: Some(label),
             },
             _ => Self {
                 by_annotation: true,
-                by_label: None,
+                label_key: None,
             },
         }
     }
@@ -59,7 +58,7 @@ impl Tracking {
             (label(live, INSTANCE_LABEL) == Some(name)).then(|| INSTANCE_LABEL.to_owned());
         (by_annotation || by_label.is_some()).then_some(Self {
             by_annotation,
-            by_label,
+            label_key: by_label,
         })
     }
 }

@@ -38,7 +38,7 @@ pub fn remove_roots_of_other_clusters(
             {
                 let message = format!(
                     "`{}` is not previewed: `{}` applies it to another cluster",
-                    change.built.path, owner.object
+                    change.built.path, owner.display_name
                 );
                 findings.push(Finding::warn("root-elsewhere", message).hint(&hint));
             }
@@ -136,7 +136,7 @@ mod tests {
         );
         let owner = Owner {
             controller,
-            object: "Owner ns/b".to_owned(),
+            display_name: "Owner ns/b".to_owned(),
             file: path.clone(),
             manifest,
             namespace: None,

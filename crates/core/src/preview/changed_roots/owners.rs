@@ -40,7 +40,7 @@ pub fn compare_owners(path: &RepoPath, base: &RootsByPath, head: &RootsByPath) -
     if new.len() > 1 {
         let names: Vec<String> = new
             .iter()
-            .map(|owner| format!("`{}`", owner.object))
+            .map(|owner| format!("`{}`", owner.display_name))
             .collect();
         let message = format!(
             "several objects apply `{path}`, and it is previewed for each: {}",
@@ -59,7 +59,7 @@ fn is_owned_by(root: &Root, owner: &Owner) -> bool {
 fn moved_owner_warning(path: &RepoPath, owner: &Owner, other: &RepoPath) -> Finding {
     let message = format!(
         "`{}` will apply `{other}` instead of `{path}`: objects that only `{path}` has are removed",
-        owner.object
+        owner.display_name
     );
     Finding::warn("owner-moves", message)
 }
@@ -86,7 +86,7 @@ fn removed_owner_warning(path: &RepoPath, owner: &Owner) -> Finding {
 
     let message = format!(
         "`{}` no longer applies `{path}`: {consequence}; the objects below do not show that",
-        owner.object
+        owner.display_name
     );
     Finding::warn("owner-leaves", message)
 }
@@ -115,7 +115,7 @@ fn changed_spec_warning(path: &RepoPath, before: &Owner, after: &Owner) -> Optio
     let message = format!(
         "the change also edits {} of `{}`, which applies `{path}`: the preview uses the current settings",
         names.join(", "),
-        after.object
+        after.display_name
     );
 
     (!names.is_empty()).then(|| Finding::warn("owner-changes", message))
@@ -133,7 +133,7 @@ mod tests {
         let path = RepoPath::parse("a").unwrap();
         let owner = |(name, manifest): &(&str, Value)| Owner {
             controller: Controller::Flux,
-            object: (*name).to_owned(),
+            display_name: (*name).to_owned(),
             file: path.clone(),
             manifest: manifest.clone(),
             namespace: None,

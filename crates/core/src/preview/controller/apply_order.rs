@@ -58,7 +58,7 @@ pub(crate) fn stop_after_refusal(
         }
 
         object.action = ObjectAction::Unchanged;
-        object.effective.clear();
+        object.effective_changes.clear();
         // These warnings are about effects that no longer happen.
         object.findings.retain(|finding| {
             finding.id != "effective-beyond-intended" && finding.id != "deletes-data"

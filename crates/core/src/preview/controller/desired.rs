@@ -19,8 +19,7 @@ use crate::preview::{ApplyMethod, UnsureField};
 pub(crate) struct DesiredObject {
     pub(crate) value: Value,
     /// Fields whose value is unknown because a variable could not be substituted.
-    // RENAME: unsure_fields
-    pub(crate) unsure: Vec<UnsureField>,
+    pub(crate) unsure_fields: Vec<UnsureField>,
 }
 
 /// Returns the object that the controller sends. Metadata that the settings do not determine is
@@ -50,7 +49,10 @@ pub(crate) fn desired_object(
         }
     };
 
-    DesiredObject { value, unsure }
+    DesiredObject {
+        value,
+        unsure_fields: unsure,
+    }
 }
 
 /// Edits `value` as Flux does, and returns the fields with unresolved variables.
@@ -71,7 +73,7 @@ fn prepare_for_flux(
         UnsureField {
             pointer: field.pointer,
             path,
-            why: field.reason,
+            reason: field.reason,
         }
     });
 
@@ -177,7 +179,7 @@ fn prepare_for_argo(
         set_metadata(value, "annotations", TRACKING_ID, live_id.unwrap_or(&text));
     }
 
-    if let Some(key) = &tracking.by_label {
+    if let Some(key) = &tracking.label_key {
         set_metadata(value, "labels", key, name);
     }
 }

@@ -149,9 +149,9 @@ pub(crate) fn apply_ignore_rules(input: &ApplyInput<'_>) -> FilteredManifest {
     let argo = &input.controller.argo;
     let live_managers = field_managers(input.live).unwrap_or_default();
     let ignored = if is_flux {
-        &input.controller.flux.ignored
+        &input.controller.flux.ignore_rules
     } else {
-        &argo.ignored
+        &argo.ignore_rules
     };
 
     for rule in ignored.iter().filter(|rule| rule.may_apply_to(input.id)) {
@@ -164,7 +164,7 @@ pub(crate) fn apply_ignore_rules(input: &ApplyInput<'_>) -> FilteredManifest {
         }
 
         // Argo CD overwrites ignored fields unless `RespectIgnoreDifferences=true` is set.
-        if !is_flux && !argo.respects_ignored() {
+        if !is_flux && !argo.keeps_ignored_fields_on_sync() {
             continue;
         }
 
@@ -215,7 +215,7 @@ mod tests {
             );
 
             settings
-                .not_modelled
+                .unmodelled_settings
                 .into_iter()
                 .map(|rule| rule.field)
                 .collect::<Vec<_>>()
@@ -250,7 +250,10 @@ mod tests {
         };
 
         let matching_rules = |id: &ObjectId| {
-            let matching_rules = settings.ignored.iter().filter(|rule| rule.may_apply_to(id));
+            let matching_rules = settings
+                .ignore_rules
+                .iter()
+                .filter(|rule| rule.may_apply_to(id));
             matching_rules
                 .map(|rule| (rule.paths.len(), rule.managers.len(), rule.has_expressions))
                 .collect::<Vec<_>>()
@@ -271,7 +274,7 @@ mod tests {
         assert_eq!(matching_rules(&id("v1", "Secret")), [for_all_kinds]);
 
         let fields: Vec<&str> = settings
-            .not_modelled
+            .unmodelled_settings
             .iter()
             .map(|rule| rule.field.as_str())
             .collect();

@@ -82,7 +82,7 @@ impl RootController {
                 let key = self
                     .argo
                     .tracking
-                    .by_label
+                    .label_key
                     .as_deref()
                     .map(|key| pointer("labels", key));
                 [pointer("annotations", TRACKING_ID)]

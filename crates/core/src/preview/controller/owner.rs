@@ -152,6 +152,9 @@ pub(crate) fn find_live_object<'a>(
         (None, Some(error)) => Err(error),
         // Every read found the object absent.
         (None, None) if !candidates.is_empty() => Ok(None),
-        (None, None) => Err(RequestError::new(ErrorReason::NotAsked, "not requested")),
+        (None, None) => Err(RequestError::new(
+            ErrorReason::NotRequested,
+            "not requested",
+        )),
     }
 }

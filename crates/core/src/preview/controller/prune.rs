@@ -64,7 +64,7 @@ fn unknown_pruning_error(controller: &RootController) -> RequestError {
     let reason = controller
         .read_error
         .as_ref()
-        .map_or(ErrorReason::NotAsked, |error| error.reason);
+        .map_or(ErrorReason::NotRequested, |error| error.reason);
 
     RequestError::new(
         reason,
@@ -140,7 +140,7 @@ fn kept_by_argo(live: &Value, controller: &RootController) -> Option<String> {
         .is_some_and(|tracking_id| names_application(tracking_id, name));
     let key = settings
         .tracking
-        .by_label
+        .label_key
         .as_deref()
         .unwrap_or(INSTANCE_LABEL);
     let by_label = label(live, key) == Some(name);

@@ -26,7 +26,7 @@ pub(crate) fn find_read_failure(
     let is_argo = !controller.method.is_flux() && controller.owner.is_some();
     let mut required: Vec<ObjectId> = related_object_to_read(controller).into_iter().collect();
     // The ignore rules in `argocd-cm` affect a sync only with `RespectIgnoreDifferences=true`.
-    if is_argo && controller.argo.respects_ignored() {
+    if is_argo && controller.argo.keeps_ignored_fields_on_sync() {
         let namespace = controller
             .argo
             .identity
@@ -124,7 +124,7 @@ mod tests {
             }
 
             // A read that was never requested is not a failure.
-            let preview = preview_with_unread(owner, unread, ErrorReason::NotAsked);
+            let preview = preview_with_unread(owner, unread, ErrorReason::NotRequested);
             assert_eq!(
                 (preview.has_failure(), level_and_hint(&preview, finding)),
                 (false, Some((Level::Note, hint())))

@@ -66,7 +66,7 @@ pub(crate) fn check_source(
     if let Some(address) = followed
         .address
         .as_ref()
-        .filter(|address| is_other_repository(address, &merge_target.addresses))
+        .filter(|address| is_other_repository(address, &merge_target.remote_urls))
     {
         let message = format!(
             "`{owner}` applies `{}`, which is not a remote of this repository: unless both are the same, merging changes nothing there",
@@ -203,14 +203,14 @@ pub(crate) fn discard_unreached_effects(source: &SourceCheck, objects: &mut [Obj
         } else {
             ObjectAction::Unchanged
         };
-        object.basis = Basis::Nothing;
-        object.effective.clear();
+        object.basis = Basis::NoPrediction;
+        object.effective_changes.clear();
         object.findings.clear();
         if !may_be_mirror {
             // The cluster runs another revision, so differences from the base commit are not manual
             // changes.
             object.drift.clear();
-            object.unsure.clear();
+            object.unsure_fields.clear();
         }
 
         // Keep the error of a failed read. Any other error concerned the discarded prediction.

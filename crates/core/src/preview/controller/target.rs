@@ -25,11 +25,9 @@ type ClusterSettings = BTreeMap<&'static str, Value>;
 pub(crate) struct DeployTarget {
     cluster: ClusterSettings,
     /// The folders at the base commit. Empty if unknown.
-    // RENAME: base_folders
-    before: Vec<String>,
+    base_folders: Vec<String>,
     /// The folders at the head commit.
-    // RENAME: head_folders
-    after: Vec<String>,
+    head_folders: Vec<String>,
 }
 
 impl DeployTarget {
@@ -43,15 +41,15 @@ impl DeployTarget {
 
     /// Reads the folders from the owner's manifests at the base and head commits.
     pub(crate) fn set_folders(&mut self, before: Option<&Value>, after: Option<&Value>) {
-        self.before = before.map(source_folders).unwrap_or_default();
-        self.after = after.map(source_folders).unwrap_or_default();
+        self.base_folders = before.map(source_folders).unwrap_or_default();
+        self.head_folders = after.map(source_folders).unwrap_or_default();
     }
 
     /// Returns whether two owners certainly deploy to different clusters. Names are unique within a
     /// cluster, so the same name with different folders also implies two clusters.
     pub(crate) fn is_other_cluster(&self, other: &Self, same_owner_name: bool) -> bool {
-        let folders_differ =
-            are_disjoint(&self.before, &other.before) || are_disjoint(&self.after, &other.after);
+        let folders_differ = are_disjoint(&self.base_folders, &other.base_folders)
+            || are_disjoint(&self.head_folders, &other.head_folders);
         clusters_differ(&self.cluster, &other.cluster) || (same_owner_name && folders_differ)
     }
 }

@@ -17,9 +17,9 @@ use crate::preview::schema::SchemaNode;
 
 fn settings(controller: &RootController) -> &[UnmodelledSetting] {
     if controller.method.is_flux() {
-        &controller.flux.not_modelled
+        &controller.flux.unmodelled_settings
     } else {
-        &controller.argo.not_modelled
+        &controller.argo.unmodelled_settings
     }
 }
 
@@ -60,7 +60,8 @@ pub(crate) fn possible_sync_failure(
     controller: &RootController,
     node: &SchemaNode,
 ) -> Option<String> {
-    let is_respected = !controller.method.is_flux() && controller.argo.respects_ignored();
+    let is_respected =
+        !controller.method.is_flux() && controller.argo.keeps_ignored_fields_on_sync();
     let is_affected = is_respected && !is_built_in(id) && holds_map_of_objects(value, node);
     let why = "`RespectIgnoreDifferences=true` and a custom resource with a map of objects: Argo CD may fail the whole sync \
                (`expected kind, but got map`)";
@@ -76,7 +77,7 @@ fn holds_map_of_objects(value: &Value, node: &SchemaNode) -> bool {
     let has_arbitrary_keys = node.values().is_some();
     fields.iter().any(|(key, child)| {
         (has_arbitrary_keys && !node.declares(key) && child.is_object())
-            || holds_map_of_objects(child, node.field(key))
+            || holds_map_of_objects(child, node.child_or_any(key))
     })
 }
 

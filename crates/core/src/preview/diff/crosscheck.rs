@@ -39,7 +39,7 @@ impl Crosscheck<'_> {
     pub(crate) fn findings(&self) -> Vec<Finding> {
         let ineffective = self
             .preview
-            .intended
+            .intended_changes
             .iter()
             .filter(|change| !self.takes_effect(change));
         let why = self.skip_reason.unwrap_or(OWNED_BY_ANOTHER);
@@ -106,9 +106,9 @@ impl Crosscheck<'_> {
     /// Warns about effective changes that revert drift or have no counterpart in Git.
     fn unintended_changes(&self) -> Vec<Finding> {
         let ObjectPreview {
-            intended,
+            intended_changes: intended,
             drift,
-            effective,
+            effective_changes: effective,
             ..
         } = self.preview;
         let reverted: Vec<&FieldChange> =
@@ -135,7 +135,10 @@ impl Crosscheck<'_> {
             );
 
             let message = match drifted {
-                Some(FieldChange { by: Some(by), .. }) => format!("{REVERTS}{description} ({by})"),
+                Some(FieldChange {
+                    changed_by: Some(by),
+                    ..
+                }) => format!("{REVERTS}{description} ({by})"),
                 Some(_) => format!("{REVERTS}{description}"),
                 None if is_intended => continue,
                 None => format!("{CHANGES_MORE}{description}"),
@@ -154,7 +157,7 @@ impl Crosscheck<'_> {
         };
         let missing = self
             .preview
-            .effective
+            .effective_changes
             .iter()
             .filter(is_missing)
             .map(|change| format!("`{}`", change.path));
@@ -190,12 +193,12 @@ pub(crate) fn is_subset(wanted: &Value, found: &Value, node: &SchemaNode) -> boo
             value.is_null()
                 || fields
                     .get(key)
-                    .is_some_and(|found| is_subset(value, found, node.field(key)))
+                    .is_some_and(|found| is_subset(value, found, node.child_or_any(key)))
         }),
         (Value::Array(wanted), Value::Array(_)) if node.server_merge != ListMerge::Atomic => {
             wanted.iter().all(|item| {
                 find_item(found, item, node)
-                    .is_some_and(|found| is_subset(item, found, node.element()))
+                    .is_some_and(|found| is_subset(item, found, node.item_or_any()))
             })
         }
         _ => node.are_equivalent(wanted, found),

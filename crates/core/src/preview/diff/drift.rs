@@ -24,8 +24,7 @@ const REPLICAS: &str = "/spec/replicas";
 pub(crate) struct Drift {
     pub(crate) changes: Vec<FieldChange>,
     /// Fields that could be either a default or a manual change.
-    // RENAME: unsure_fields
-    pub(crate) unsure: Vec<UnsureField>,
+    pub(crate) unsure_fields: Vec<UnsureField>,
 }
 
 /// Attributes the fields of a live object to their managers.
@@ -73,7 +72,7 @@ pub(crate) fn detect_drift(
             {
                 if attribution.has_manual_edit(&path) {
                     drift.changes.push(FieldChange {
-                        by: attribution.last_writer(&path),
+                        changed_by: attribution.last_writer(&path),
                         ..difference
                     });
                 }
@@ -81,7 +80,10 @@ pub(crate) fn detect_drift(
             // Git sets the field, and the live object has another value or none.
             Some(_) => {
                 let by = attribution.last_writer(&path);
-                drift.changes.push(FieldChange { by, ..difference });
+                drift.changes.push(FieldChange {
+                    changed_by: by,
+                    ..difference
+                });
             }
         }
     }
@@ -125,7 +127,7 @@ impl Attribution<'_> {
             !manager.name.starts_with("kubectl") && self.managers.iter().any(shows_automation);
         manager.name != self.controller_name
             && !is_automated
-            && !TABLES.components.contains(&manager.name)
+            && !TABLES.component_managers.contains(&manager.name)
     }
 
     /// Describes the last write to a field that was not the controller's, such as
@@ -173,7 +175,7 @@ impl Attribution<'_> {
                 }
             }
             _ => changes.push(FieldChange {
-                by: self.last_writer(path),
+                changed_by: self.last_writer(path),
                 ..change_at(path, None, Some(value.clone()))
             }),
         }
@@ -196,10 +198,10 @@ fn classify_without_managers(
     match last {
         Some(_) if is_sent => {}
         Some(_) if schema.source != SchemaSource::Unknown => drift.changes.push(difference),
-        _ => drift.unsure.push(UnsureField {
+        _ => drift.unsure_fields.push(UnsureField {
             pointer: difference.pointer,
             path: difference.path,
-            why: "only the cluster has it: a default or a manual change (`metadata.managedFields` would show which)"
+            reason: "only the cluster has it: a default or a manual change (`metadata.managedFields` would show which)"
                 .to_owned(),
         }),
     }
@@ -239,12 +241,12 @@ mod tests {
         let summary: Vec<(&str, Option<&str>)> = found
             .changes
             .iter()
-            .map(|difference| (difference.path.as_str(), difference.by.as_deref()))
+            .map(|difference| (difference.path.as_str(), difference.changed_by.as_deref()))
             .collect();
         let by = Some("kubectl-edit, 2026-11-20");
 
         assert_eq!(summary, [("spec.size", by), ("spec.storages.b", by)]);
-        assert_eq!(found.unsure, []);
+        assert_eq!(found.unsure_fields, []);
     }
 
     #[test]
@@ -331,7 +333,7 @@ mod tests {
         );
         assert_eq!(
             found
-                .unsure
+                .unsure_fields
                 .iter()
                 .map(|difference| difference.path.as_str())
                 .collect::<Vec<_>>(),

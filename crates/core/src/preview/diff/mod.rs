@@ -80,7 +80,7 @@ fn compare(
                 compare(
                     before,
                     after,
-                    node.field(key),
+                    node.child_or_any(key),
                     &path.child(key),
                     is_same,
                     changes,
@@ -105,7 +105,7 @@ pub(crate) fn change_at(
         path: path.dotted(),
         before,
         after,
-        by: None,
+        changed_by: None,
     }
 }
 

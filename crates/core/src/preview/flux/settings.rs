@@ -36,14 +36,12 @@ pub(crate) struct FluxSettings {
     /// `spec.commonMetadata.annotations`.
     pub(crate) annotations: BTreeMap<String, String>,
     /// `spec.ignore`.
-    // RENAME: ignore_rules
-    pub(crate) ignored: Vec<IgnoreRule>,
+    pub(crate) ignore_rules: Vec<IgnoreRule>,
     /// `spec.postBuild`, where set.
     pub(crate) substitution: Option<Substitution>,
     /// The annotations that Flux adds during its build because of `spec.buildMetadata`.
     pub(crate) build_metadata: Vec<&'static str>,
-    // RENAME: unmodelled_settings
-    pub(crate) not_modelled: Vec<UnmodelledSetting>,
+    pub(crate) unmodelled_settings: Vec<UnmodelledSetting>,
     /// `spec.decryption.provider`.
     pub(crate) decryption: Option<String>,
     /// `spec.path`, without the dots and slashes around it.
@@ -97,7 +95,7 @@ impl FluxSettings {
             force: spec.get("force") == Some(&Value::Bool(true)),
             labels: string_map(spec.pointer("/commonMetadata/labels")),
             annotations: string_map(spec.pointer("/commonMetadata/annotations")),
-            ignored: flux_ignore_rules(spec),
+            ignore_rules: flux_ignore_rules(spec),
             substitution: spec
                 .get("postBuild")
                 .and_then(Substitution::from_post_build),
@@ -105,7 +103,7 @@ impl FluxSettings {
                 .iter()
                 .filter_map(|option| build_annotation(option))
                 .collect(),
-            not_modelled: unmodelled_settings(spec),
+            unmodelled_settings: unmodelled_settings(spec),
             decryption: text("/spec/decryption/provider").map(str::to_owned),
             path: spec
                 .get("path")
@@ -256,7 +254,7 @@ mod tests {
             }}),
         );
         let fields: Vec<&str> = settings
-            .not_modelled
+            .unmodelled_settings
             .iter()
             .map(|setting| setting.field.as_str())
             .collect();

@@ -27,8 +27,7 @@ impl RootPreview {
 ///
 /// Predicted changes and deletions stay visible: Flux before 2.9 applies them despite an unset
 /// variable.
-// RENAME: warn_and_mark_variable_errors
-pub(crate) fn check_variables(
+pub(crate) fn warn_and_mark_variable_errors(
     substitution: &Substitution,
     pairs: &[ManifestPair<'_>],
     objects: &mut [ObjectPreview],
@@ -47,7 +46,7 @@ pub(crate) fn check_variables(
 
         if object.action == ObjectAction::Unchanged {
             object.action = ObjectAction::CannotTell;
-            object.basis = Basis::Nothing;
+            object.basis = Basis::NoPrediction;
             object.error.get_or_insert_with(|| {
                 RequestError::new(ErrorReason::NotModelled, "a variable has no known value")
             });

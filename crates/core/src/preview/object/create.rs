@@ -45,9 +45,10 @@ pub(crate) fn preview_creation(
     schema.apply_defaults(&mut value);
 
     preview.action = ObjectAction::Create;
-    preview.unsure = desired.unsure;
-    dry_run::verify_creation(pair.id, &mut value, schema, context.live, preview);
-    preview.effective = differences(&identity_only(&value), &normalized(&value), &schema.root);
+    preview.unsure_fields = desired.unsure_fields;
+    dry_run::correct_creation(pair.id, &mut value, schema, context.live, preview);
+    preview.effective_changes =
+        differences(&identity_only(&value), &normalized(&value), &schema.root);
     if pair.before.is_some() {
         preview
             .findings

@@ -27,7 +27,7 @@ use crate::preview::diff::drift::detect_drift;
 use crate::preview::diff::field_path::is_within;
 use crate::preview::diff::normalize::normalized;
 use crate::preview::diff::{differences, identity_only, stored_differences};
-use crate::preview::identity::{ManifestPair, find_reading};
+use crate::preview::identity::{ManifestPair, find_read_result};
 use crate::preview::phrases::{
     COMES_FROM, MAY_CHANGE_AFTER_BUILD, MOVES_TO, NO_VALUES, ONLY_METADATA, SECRET_NOT_READ, STAYS,
 };
@@ -61,7 +61,7 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
     };
 
     let mut preview = previewer.empty_preview();
-    preview.intended = previewer.intended();
+    preview.intended_changes = previewer.intended();
     match previewer.reading() {
         Err(error) => preview.error = Some(error),
         Ok(ReadResult::Unread(error)) => preview.error = Some(error.clone()),
@@ -78,8 +78,8 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
             .error
             .get_or_insert_with(|| RequestError::new(ErrorReason::NotModelled, message));
         preview.action = ObjectAction::CannotTell;
-        preview.basis = Basis::Nothing;
-        preview.effective.clear();
+        preview.basis = Basis::NoPrediction;
+        preview.effective_changes.clear();
     }
 
     if let Some(after) = pair.after {
@@ -103,11 +103,11 @@ impl ObjectPreviewer<'_> {
             id: self.pair.id.clone(),
             action: ObjectAction::CannotTell,
             error: None,
-            basis: Basis::Nothing,
-            intended: Vec::new(),
+            basis: Basis::NoPrediction,
+            intended_changes: Vec::new(),
             drift: Vec::new(),
-            effective: Vec::new(),
-            unsure: Vec::new(),
+            effective_changes: Vec::new(),
+            unsure_fields: Vec::new(),
             findings: Vec::new(),
         }
     }
@@ -117,12 +117,15 @@ impl ObjectPreviewer<'_> {
     fn reading(&self) -> Result<&ReadResult, RequestError> {
         let id = self.pair.id;
         if id.is_secret() && self.context.options.secrets == SecretReading::NotRead {
-            let error =
-                RequestError::new(ErrorReason::NotAsked, format!("`{id}`{SECRET_NOT_READ}"));
+            let error = RequestError::new(
+                ErrorReason::NotRequested,
+                format!("`{id}`{SECRET_NOT_READ}"),
+            );
             return Err(error.hint(Hint::flag("--secrets", "metadata")));
         }
-        let not_read = || RequestError::new(ErrorReason::NotAsked, format!("`{id}` was not read"));
-        find_reading(self.context.live, id).ok_or_else(not_read)
+        let not_read =
+            || RequestError::new(ErrorReason::NotRequested, format!("`{id}` was not read"));
+        find_read_result(self.context.live, id).ok_or_else(not_read)
     }
 
     /// Returns the differences between the base and head commits.
@@ -179,7 +182,7 @@ impl ObjectPreviewer<'_> {
             let detected =
                 detect_drift(id, &before.value, live, &self.schema, old_controller.method);
             preview.drift = detected.changes;
-            preview.unsure = detected.unsure;
+            preview.unsure_fields = detected.unsure_fields;
         }
 
         // For an object that moves here: whether the old root prunes it before this root adopts it.
@@ -200,7 +203,7 @@ impl ObjectPreviewer<'_> {
             (Some(after), _) => {
                 let schema = &self.schema;
                 let before = before.as_ref().map(|sent| &sent.value);
-                preview.unsure.extend(after.unsure);
+                preview.unsure_fields.extend(after.unsure_fields);
                 preview_update(
                     &ApplyInput {
                         id,
@@ -249,7 +252,8 @@ impl ObjectPreviewer<'_> {
             PruneOutcome::Deleted => {
                 let live = normalized(live);
                 preview.action = ObjectAction::Delete;
-                preview.effective = differences(&live, &identity_only(&live), &self.schema.root);
+                preview.effective_changes =
+                    differences(&live, &identity_only(&live), &self.schema.root);
                 preview.findings.extend(data_loss_warning(self.pair.id));
             }
             PruneOutcome::Kept(_) if new_root.is_some() => preview.action = ObjectAction::Unchanged,
@@ -261,7 +265,7 @@ impl ObjectPreviewer<'_> {
             }
             PruneOutcome::Unsure(error) => {
                 preview.error = Some(error);
-                preview.basis = Basis::Nothing;
+                preview.basis = Basis::NoPrediction;
             }
         }
     }
@@ -288,15 +292,17 @@ fn terminating_finding(id: &ObjectId, live: &Value) -> Option<Finding> {
 fn discard_secret_values(preview: &mut ObjectPreview) {
     let is_value = |pointer: &str| !is_within(pointer, "/metadata");
     let values_differ = preview
-        .effective
+        .effective_changes
         .iter()
-        .chain(&preview.intended)
+        .chain(&preview.intended_changes)
         .any(|change| is_value(&change.pointer));
     preview.drift.retain(|change| !is_value(&change.pointer));
     preview
-        .effective
+        .effective_changes
         .retain(|change| !is_value(&change.pointer));
-    preview.unsure.retain(|unsure| !is_value(&unsure.pointer));
+    preview
+        .unsure_fields
+        .retain(|unsure| !is_value(&unsure.pointer));
     // These warnings came from a comparison with a live object that lacks its values.
     preview.findings.retain(|finding| {
         !["intended-vanishes", "effective-beyond-intended"].contains(&finding.id)
@@ -305,16 +311,16 @@ fn discard_secret_values(preview: &mut ObjectPreview) {
         return;
     }
 
-    preview.unsure.push(UnsureField {
+    preview.unsure_fields.push(UnsureField {
         pointer: "/data".into(),
         path: "data".into(),
-        why: ONLY_METADATA.into(),
+        reason: ONLY_METADATA.into(),
     });
-    if preview.effective.is_empty() {
+    if preview.effective_changes.is_empty() {
         preview.action = ObjectAction::CannotTell;
-        preview.basis = Basis::Nothing;
+        preview.basis = Basis::NoPrediction;
         preview
             .error
-            .get_or_insert_with(|| RequestError::new(ErrorReason::NotAsked, NO_VALUES));
+            .get_or_insert_with(|| RequestError::new(ErrorReason::NotRequested, NO_VALUES));
     }
 }

@@ -181,8 +181,9 @@ pub(crate) fn preview_recreation(
 
     preview.action = ObjectAction::Create;
     preview.basis = Basis::Predicted;
-    preview.unsure = after.unsure;
-    preview.effective = differences(&identity_only(&value), &normalized(&value), &schema.root);
+    preview.unsure_fields = after.unsure_fields;
+    preview.effective_changes =
+        differences(&identity_only(&value), &normalized(&value), &schema.root);
 }
 
 /// Reports the move, as a warning if the object may be deleted. `direction` is the start of the

@@ -39,11 +39,9 @@ pub(crate) struct Prediction {
     /// request.
     pub(crate) dry_run: Option<Value>,
     /// Fields whose outcome is unknown.
-    // RENAME: unsure_fields
-    pub(crate) unsure: Vec<UnsureField>,
+    pub(crate) unsure_fields: Vec<UnsureField>,
     /// Fields that become null, which the API server refuses.
-    // RENAME: null_fields
-    pub(crate) nulls: Vec<String>,
+    pub(crate) null_fields: Vec<String>,
     /// Why the controller skips the object or some of its fields.
     pub(crate) skip_reason: Option<String>,
     pub(crate) findings: Vec<Finding>,
@@ -74,7 +72,7 @@ impl Prediction {
         Self {
             value: add_defaults(value),
             dry_run: Some(add_defaults(dry_run)),
-            nulls,
+            null_fields: nulls,
             ..Self::default()
         }
     }
@@ -106,7 +104,7 @@ pub(crate) fn predict_without_managers(input: &ApplyInput<'_>, sent: &Value) -> 
     );
 
     Prediction {
-        unsure: fields_with_unknown_owner(input),
+        unsure_fields: fields_with_unknown_owner(input),
         ..Prediction::with_defaults(input, value.clone(), value)
     }
 }

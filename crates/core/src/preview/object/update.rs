@@ -31,9 +31,9 @@ pub(crate) fn preview_update(
 ) {
     let mut prediction = predict(input);
     preview.basis = Basis::Predicted;
-    dry_run::verify_update(input, context.live, &mut prediction, preview);
+    dry_run::correct_update(input, context.live, &mut prediction, preview);
 
-    preview.unsure.append(&mut prediction.unsure);
+    preview.unsure_fields.append(&mut prediction.unsure_fields);
     preview.findings.append(&mut prediction.findings);
     if input.before.is_none() {
         preview.findings.push(Finding::warn(
@@ -42,7 +42,7 @@ pub(crate) fn preview_update(
         ));
     }
     record_changes(input, prediction, context, preview);
-    preview.unsure.dedup();
+    preview.unsure_fields.dedup();
 }
 
 /// Sets the effective changes and the action, and warns where they differ from the intended
@@ -57,7 +57,7 @@ fn record_changes(
     let prediction = refusal::adjust_update(input, prediction, refusal, preview);
 
     let value = normalized(&prediction.value);
-    preview.effective = stored_differences(
+    preview.effective_changes = stored_differences(
         input.id,
         &normalized(input.live),
         &value,
@@ -71,15 +71,15 @@ fn record_changes(
     }
 
     // A field with an unknown outcome must not also be listed as a certain change.
-    preview.effective.retain(|change| {
+    preview.effective_changes.retain(|change| {
         !preview
-            .unsure
+            .unsure_fields
             .iter()
             .any(|unsure| unsure.pointer == change.pointer)
     });
-    preview.action = if !preview.effective.is_empty() {
+    preview.action = if !preview.effective_changes.is_empty() {
         ObjectAction::Change
-    } else if preview.error.is_some() && preview.basis == Basis::Nothing {
+    } else if preview.error.is_some() && preview.basis == Basis::NoPrediction {
         // There were changes, but `mark_unsure` found none of them certain.
         ObjectAction::CannotTell
     } else {
@@ -99,8 +99,8 @@ fn record_changes(
     .findings();
 
     preview.findings.extend(findings);
-    let has_no_effect = preview.effective.is_empty()
-        && !preview.intended.is_empty()
+    let has_no_effect = preview.effective_changes.is_empty()
+        && !preview.intended_changes.is_empty()
         && !refusal::is_refused(preview);
     if has_no_effect && let Some(skip_reason) = skip_reason {
         preview
@@ -121,7 +121,7 @@ fn find_refusal(
     if prediction.skip_reason.is_some() {
         // The schema check and the dry run cover the whole manifest, but the controller does not
         // send all of it.
-        return ApplyRefusal::first_reason(&[], &immutable, &prediction.nulls, None);
+        return ApplyRefusal::first_reason(&[], &immutable, &prediction.null_fields, None);
     }
 
     let undeclared = undeclared::refused_fields(
@@ -138,7 +138,12 @@ fn find_refusal(
     } else {
         None
     };
-    ApplyRefusal::first_reason(&undeclared, &immutable, &prediction.nulls, dry_run_error)
+    ApplyRefusal::first_reason(
+        &undeclared,
+        &immutable,
+        &prediction.null_fields,
+        dry_run_error,
+    )
 }
 
 /// Marks the removal of a scalar field as unsure, unless a dry run confirms it.
@@ -212,17 +217,17 @@ fn mark_unsure(
     error: RequestError,
 ) {
     let (unsure, known): (Vec<FieldChange>, Vec<FieldChange>) =
-        preview.effective.drain(..).partition(is_unsure);
-    preview.effective = known;
-    preview.unsure.extend(
+        preview.effective_changes.drain(..).partition(is_unsure);
+    preview.effective_changes = known;
+    preview.unsure_fields.extend(
         unsure
             .iter()
             .cloned()
             .map(|change| change.into_unsure(&error.message)),
     );
 
-    if preview.effective.is_empty() && !unsure.is_empty() {
+    if preview.effective_changes.is_empty() && !unsure.is_empty() {
         preview.error.get_or_insert(error);
-        preview.basis = Basis::Nothing;
+        preview.basis = Basis::NoPrediction;
     }
 }

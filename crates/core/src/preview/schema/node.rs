@@ -138,20 +138,20 @@ impl SchemaNode {
     }
 
     /// Like [`Self::child`], but falls back to a schema that allows any value.
-    // RENAME: child_or_any
-    pub(in crate::preview) fn field(&self, name: &str) -> &Self {
+    pub(in crate::preview) fn child_or_any(&self, name: &str) -> &Self {
         self.child(name).unwrap_or(&ANYTHING)
     }
 
     /// Like [`Self::item`], but falls back to a schema that allows any value.
-    // RENAME: item_or_any
-    pub(in crate::preview) fn element(&self) -> &Self {
+    pub(in crate::preview) fn item_or_any(&self) -> &Self {
         self.item().unwrap_or(&ANYTHING)
     }
 
     /// Returns the schema at a path of field names.
     pub(in crate::preview) fn descendant(&self, steps: &[String]) -> &Self {
-        steps.iter().fold(self, |node, step| node.field(step))
+        steps
+            .iter()
+            .fold(self, |node, step| node.child_or_any(step))
     }
 
     /// Returns whether `key` is a declared field rather than an arbitrary map key.

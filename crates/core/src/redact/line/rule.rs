@@ -55,8 +55,7 @@ const UNAMBIGUOUS_NAMES: &str = "(?:secret(?:_|-)?(?:access[_-]?)?key|access[_-]
 /// The optional closing quote of a name, escaped any number of times.
 const END_QUOTE: &str = "(?:\\\\*[\"'`]|%(?:25)*2[27]|&quot;|&#34;)?\\]?";
 /// The separator between the arguments of a command, in a shell or in a JSON list.
-// RENAME: ARGUMENT_SEPARATOR
-const GAP: &str = "[\\s\"',\\\\]+";
+const ARGUMENT_SEPARATOR: &str = "[\\s\"',\\\\]+";
 
 pub(super) static RULES: LazyLock<Vec<(String, SecretExtent)>> = LazyLock::new(|| {
     let mut rules = name_rules();
@@ -89,7 +88,9 @@ fn name_rules() -> Vec<(String, SecretExtent)> {
             SecretExtent::ValueUnlessProse,
         ),
         (
-            format!(r"(?i)\bconfigure{GAP}set{GAP}[\w.-]*{SENSITIVE_NAMES}{GAP}"),
+            format!(
+                r"(?i)\bconfigure{ARGUMENT_SEPARATOR}set{ARGUMENT_SEPARATOR}[\w.-]*{SENSITIVE_NAMES}{ARGUMENT_SEPARATOR}"
+            ),
             SecretExtent::ValueUnlessProse,
         ),
         // NAME value, the secret key is value.
@@ -137,10 +138,10 @@ fn program_rules() -> Vec<(String, SecretExtent)> {
         // mc alias set NAME URL KEY SECRET, mc config host add NAME URL KEY SECRET, mc admin user
         // add NAME KEY SECRET.
         (
-            format!(r#"(?i)\b(?:alias{GAP}set|hosts?{GAP}add){GAP}[^\s"',]+{GAP}[^\s"',]+://[^\s"',]+{GAP}"#),
+            format!(r#"(?i)\b(?:alias{ARGUMENT_SEPARATOR}set|hosts?{ARGUMENT_SEPARATOR}add){ARGUMENT_SEPARATOR}[^\s"',]+{ARGUMENT_SEPARATOR}[^\s"',]+://[^\s"',]+{ARGUMENT_SEPARATOR}"#),
             SecretExtent::TwoArguments,
         ),
-        (format!(r#"(?i)\badmin{GAP}user{GAP}add{GAP}[^\s"',]+{GAP}"#), SecretExtent::TwoArguments),
+        (format!(r#"(?i)\badmin{ARGUMENT_SEPARATOR}user{ARGUMENT_SEPARATOR}add{ARGUMENT_SEPARATOR}[^\s"',]+{ARGUMENT_SEPARATOR}"#), SecretExtent::TwoArguments),
         // echo SECRET | mysql.
         (
             r"(?i)\b(?:echo|printf)\s+(?:-\w+\s+)*([^|;&]*[^|;&\s])\s*\|\s*(?:\S*/)?(?:mc|mysql|aws)\b".to_owned(),

@@ -36,7 +36,7 @@ fn a_cluster_without_a_backup_comes_before_the_nearest_deadline() {
         cluster: "eu:shop/db".to_owned(),
         ..clock()
     };
-    unprotected.clock.restorable = None;
+    unprotected.clock.restore_point = None;
     unprotected.clock.act_before = None;
 
     let mut writer = TextWriter::default();
@@ -95,7 +95,7 @@ fn a_duration_has_its_two_largest_units() {
 fn all_data_is_at_risk_without_a_backup_unless_only_git_was_read() {
     let report = |clock: RiskClock| ClockReport::new(&clock, "pxc/cluster1");
     let without_backup = RiskClock {
-        restorable: None,
+        restore_point: None,
         at_risk_seconds: None,
         newest_backup: None,
         act_before: None,
@@ -108,7 +108,7 @@ fn all_data_is_at_risk_without_a_backup_unless_only_git_was_read() {
     );
 
     let git = RiskClock {
-        from: ClockFrom::Git,
+        data_source: ClockFrom::Git,
         binlogs: None,
         lifecycle: None,
         ..without_backup
@@ -141,8 +141,8 @@ fn describes_passed_deadlines_gaps_and_disabled_expiry() {
     let backup = Some("cron-a".to_owned());
     clock.clock.point_in_time = PitrCoverage {
         state,
-        until: None,
-        backup,
+        restorable_until: None,
+        backup_before_gap: backup,
         failed_storage: None,
     };
 
@@ -166,11 +166,11 @@ fn a_backup_on_a_failed_storage_is_restorable_only_once_it_is_back() {
     let point = |at: &str, needs: Option<&str>| RestorePoint {
         at: at.parse().unwrap(),
         backup: "cron-a".to_owned(),
-        by_binlogs: false,
-        needs: needs.map(str::to_owned),
+        replays_binlogs: false,
+        required_failed_storage: needs.map(str::to_owned),
     };
-    clock.clock.restorable = Some(point("2026-11-22T03:01:00Z", Some("minio-a")));
-    clock.clock.restorable_without_failed = Some(point("2026-11-19T03:07:00Z", None));
+    clock.clock.restore_point = Some(point("2026-11-22T03:01:00Z", Some("minio-a")));
+    clock.clock.restore_point_on_working_storage = Some(point("2026-11-19T03:07:00Z", None));
     clock.clock.point_in_time.failed_storage = Some("minio-a-binlogs".to_owned());
     let risk = "at risk now: the changes of the last 7 h 12 min. You can restore to 2026-11-22 03:01 UTC (end of `cron-a`) once `minio-a` is back. Until then ";
 
@@ -184,8 +184,8 @@ fn a_backup_on_a_failed_storage_is_restorable_only_once_it_is_back() {
     );
 
     // No other storage has a backup.
-    clock.clock.restorable_without_failed = None;
-    clock.clock.newest_elsewhere = None;
+    clock.clock.restore_point_on_working_storage = None;
+    clock.clock.newest_on_working_storage = None;
     assert_eq!(
         detail_lines(&clock)[1],
         format!("{risk}nothing can be restored")

@@ -15,7 +15,7 @@ pub(super) fn commands(namespace: &str, deleting: &[PendingDeletion]) -> Vec<Str
     let mut groups: BTreeMap<(usize, &str), Vec<&str>> = BTreeMap::new();
     for backup in deleting {
         groups
-            .entry((backup.index, &backup.finalizer))
+            .entry((backup.finalizer_index, &backup.finalizer))
             .or_default()
             .push(&backup.name);
     }
@@ -67,7 +67,7 @@ mod tests {
             storage,
             destination: "s3://b/x".to_owned(),
             finalizer,
-            index,
+            finalizer_index: index,
         }
     }
 

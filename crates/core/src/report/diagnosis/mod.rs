@@ -38,8 +38,7 @@ const ADVICE_WRITE_UNTESTED: &str = "no write was tried, and a full storage can 
 pub struct DiagnosisReport {
     /// The most likely cause.
     #[serde(flatten)]
-    // RENAME: leading_suspect
-    pub leading: SuspectLine,
+    pub leading_suspect: SuspectLine,
     /// The component that is at fault.
     pub side: Side,
     /// The clusters and storages in question, as far as they are known.
@@ -52,12 +51,10 @@ pub struct DiagnosisReport {
     pub advice: String,
     /// Other possible causes, the likeliest first.
     #[serde(rename = "others")]
-    // RENAME: other_suspects
-    pub others: Vec<SuspectLine>,
+    pub other_suspects: Vec<SuspectLine>,
     /// Problems that have ended, as far as the evidence shows.
     #[serde(rename = "over")]
-    // RENAME: resolved_suspects
-    pub resolved: Vec<SuspectLine>,
+    pub resolved_suspects: Vec<SuspectLine>,
     /// A contradiction between the pods' logs and leeward's probe.
     #[serde(default)]
     pub contradiction: Option<ContradictionLine>,
@@ -76,8 +73,7 @@ pub struct DiagnosisReport {
     /// Failures of other storages of the cluster, the most certain first.
     #[serde(default)]
     #[serde(rename = "elsewhere")]
-    // RENAME: other_failures
-    pub elsewhere: Vec<ElsewhereLine>,
+    pub other_failures: Vec<ElsewhereLine>,
     /// How much time is left, for each cluster that was read.
     #[serde(default)]
     pub clock: Vec<ClockReport>,
@@ -122,8 +118,7 @@ pub struct SuspectLine {
     pub confidence: Confidence,
     /// The cause in a sentence.
     #[serde(rename = "claim")]
-    // RENAME: cause_description
-    pub claim: String,
+    pub cause_description: String,
     /// The endpoint that the evidence names: host and port.
     pub endpoint: Option<String>,
     /// The operations of S3 that the evidence names.
@@ -132,16 +127,14 @@ pub struct SuspectLine {
     pub evidence: Vec<Citation>,
     /// The number of log lines that show it.
     #[serde(rename = "lines")]
-    // RENAME: line_count
-    pub lines: u64,
+    pub line_count: u64,
 }
 
 /// A contradiction between the logs and the probe.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ContradictionLine {
     #[serde(flatten)]
-    // RENAME: contradiction
-    pub found: Contradiction,
+    pub contradiction: Contradiction,
     /// The contradiction in a sentence.
     #[serde(rename = "says")]
     pub explanation: String,
@@ -154,30 +147,25 @@ pub struct SiteReport {
     pub cluster: String,
     /// When its objects were read.
     #[serde(rename = "at")]
-    // RENAME: read_at
-    pub at: Timestamp,
+    pub read_at: Timestamp,
     /// The objects that were read: `3 Backups, 2 Jobs`.
     #[serde(rename = "objects")]
-    // RENAME: objects_summary
-    pub objects: String,
+    pub objects_summary: String,
     /// The storages on the same endpoint, the failing one first.
     pub storages: Vec<String>,
     /// The endpoint that they share, if it is known: host and port.
     pub endpoint: Option<String>,
     /// When backups to the endpoint began to fail.
     #[serde(rename = "since")]
-    // RENAME: failure_period
-    pub since: Option<FailurePeriod>,
+    pub failure_period: Option<FailurePeriod>,
     /// The last successful backup to the endpoint.
     #[serde(rename = "last_good")]
-    // RENAME: last_good_backup
-    pub last_good: Option<LastGoodBackup>,
+    pub last_good_backup: Option<LastGoodBackup>,
     /// The Backups on the endpoint that are being deleted with their data.
     pub being_deleted: Vec<PendingDeletion>,
     /// The commands that keep that data.
     #[serde(rename = "keep_commands")]
-    // RENAME: keep_data_commands
-    pub keep_commands: Vec<String>,
+    pub keep_data_commands: Vec<String>,
     /// Other obstacles to a backup, and remarks.
     pub findings: Vec<FindingLine>,
     /// The causes that the objects rule out.
@@ -193,8 +181,7 @@ pub struct SiteReport {
 pub struct UnseenLine {
     /// Its description.
     #[serde(rename = "what")]
-    // RENAME: description
-    pub what: String,
+    pub description: String,
     /// Why it could not be read.
     pub reason: ErrorReason,
     /// The error message.
@@ -220,13 +207,12 @@ pub struct SourceLine {
     pub name: String,
     /// How many lines it has.
     #[serde(rename = "lines")]
-    // RENAME: line_count
-    pub lines: u64,
+    pub line_count: u64,
 }
 
 impl DiagnosisReport {
     pub fn new(diagnosis: &Diagnosis, evidence: &Evidence, next: Option<Hint>) -> Self {
-        let leading = &diagnosis.leading;
+        let leading = &diagnosis.leading_suspect;
         let cause = leading.cause;
         let only_logs_fail = diagnosis
             .contradiction
@@ -260,20 +246,23 @@ impl DiagnosisReport {
         // If the storage is at fault, name it in the generic sentence about the cause.
         if let (Some(context), Some(storage), Side::Storage) = (context, storage, cause.side()) {
             let subject = format!("storage `{storage}` of {} ", context.cluster);
-            leading_line.claim = leading_line.claim.replacen("the storage ", &subject, 1);
+            leading_line.cause_description =
+                leading_line
+                    .cause_description
+                    .replacen("the storage ", &subject, 1);
         }
 
         Self {
-            leading: leading_line,
+            leading_suspect: leading_line,
             side: cause.side(),
             subject: SubjectLine::default(),
             remedy,
             advice: advice.to_owned(),
-            others: lines(&diagnosis.others),
-            resolved: lines(&diagnosis.resolved),
+            other_suspects: lines(&diagnosis.other_suspects),
+            resolved_suspects: lines(&diagnosis.resolved_suspects),
             contradiction: diagnosis.contradiction.map(|found| ContradictionLine {
                 explanation: found.explanation(),
-                found,
+                contradiction: found,
             }),
             probes: diagnosis.probes.clone(),
             target: None,
@@ -281,8 +270,8 @@ impl DiagnosisReport {
             site: context
                 .zip(evidence.observed.as_ref())
                 .map(|(context, observed)| SiteReport::new(context, observed)),
-            elsewhere: diagnosis
-                .elsewhere
+            other_failures: diagnosis
+                .other_failures
                 .iter()
                 .map(|entry| ElsewhereLine {
                     storages: entry.storages.clone(),
@@ -295,7 +284,7 @@ impl DiagnosisReport {
                 .iter()
                 .map(|log| SourceLine {
                     name: log.name.clone(),
-                    lines: log.lines,
+                    line_count: log.line_count,
                 })
                 .collect(),
             next,
@@ -327,7 +316,7 @@ impl DiagnosisReport {
             "repair this storage, or choose another one".clone_into(&mut self.advice);
         }
         self.target = Some(TargetLine {
-            works: self.leading.cause == Cause::Healthy,
+            works: self.leading_suspect.cause == Cause::Healthy,
             region,
         });
     }
@@ -369,10 +358,10 @@ impl SuspectLine {
         Self {
             cause: suspect.cause,
             confidence: suspect.confidence,
-            claim: suspect.cause.description().to_owned(),
+            cause_description: suspect.cause.description().to_owned(),
             endpoint: suspect.endpoint.clone(),
             operations: suspect.operations.clone(),
-            lines: suspect.count.saturating_sub(duplicates as u64),
+            line_count: suspect.line_count.saturating_sub(duplicates as u64),
             evidence,
         }
     }
@@ -393,7 +382,7 @@ impl SiteReport {
         let objects = counts
             .map(|(count, noun)| format!("{count} {noun}{}", if count == 1 { "" } else { "s" }));
         let failed_read_line = |entry: &crate::diagnose::FailedRead| UnseenLine {
-            what: entry.label.clone(),
+            description: entry.label.clone(),
             reason: entry.error.reason,
             message: entry.error.message.clone(),
             hint: entry.error.hint.clone(),
@@ -401,14 +390,14 @@ impl SiteReport {
 
         Self {
             cluster: context.cluster.clone(),
-            at: observed.read_at,
-            objects: objects.join(", "),
+            read_at: observed.read_at,
+            objects_summary: objects.join(", "),
             storages: context.storages.clone(),
             endpoint: context.endpoint.clone(),
-            since: context.since.clone(),
-            last_good: context.last_good.clone(),
+            failure_period: context.failure_period.clone(),
+            last_good_backup: context.last_good_backup.clone(),
             being_deleted: context.pending_deletions.clone(),
-            keep_commands: keep_data::commands(&context.namespace, &context.pending_deletions),
+            keep_data_commands: keep_data::commands(&context.namespace, &context.pending_deletions),
             findings: context.findings.iter().map(FindingLine::new).collect(),
             ruled_out: context.ruled_out.clone(),
             failed_reads: context.failed_reads.iter().map(failed_read_line).collect(),
@@ -420,7 +409,7 @@ impl Report for DiagnosisReport {
     const KIND: &'static str = "Diagnosis";
 
     fn heading(&self) -> String {
-        self.leading.cause.name().to_owned()
+        self.leading_suspect.cause.name().to_owned()
     }
 
     fn styled_text(&self, with_details: bool) -> StyledText {

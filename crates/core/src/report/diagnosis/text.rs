@@ -10,7 +10,7 @@ use crate::report::writer::{INDENT, TextWriter, WARNING};
 
 pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText {
     let mut writer = TextWriter::default();
-    let leading = &report.leading;
+    let leading = &report.leading_suspect;
     // The state of the live cluster's objects, if they were read.
     let site = report.site.as_ref();
 
@@ -32,7 +32,7 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
         report.contradiction.iter().map(|found| &found.explanation),
     );
 
-    for line in &report.elsewhere {
+    for line in &report.other_failures {
         writer.rows(
             "elsewhere",
             [format!("storage {}:", quote_names(&line.storages))],
@@ -77,7 +77,7 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
 /// Warns about the test objects that the probes could not remove.
 fn write_leftovers(writer: &mut TextWriter, probes: &[ProbeSummary]) {
     for probe in probes {
-        for message in &probe.leftovers {
+        for message in &probe.leftover_warnings {
             let warning = match &probe.storage {
                 Some(name) => format!("`{name}`: {message}"),
                 None => message.clone(),
@@ -91,9 +91,9 @@ fn write_leftovers(writer: &mut TextWriter, probes: &[ProbeSummary]) {
 /// Writes how many other causes and notes only `--details` shows.
 fn write_omitted_counts(writer: &mut TextWriter, report: &DiagnosisReport) {
     let mut counts = Vec::new();
-    if !report.others.is_empty() {
+    if !report.other_suspects.is_empty() {
         counts.push(pluralize(
-            report.others.len(),
+            report.other_suspects.len(),
             "other cause",
             "other causes",
         ));
@@ -115,10 +115,16 @@ fn write_details(writer: &mut TextWriter, report: &DiagnosisReport) {
         deleting.map(|deleting| format!("{}: {}", deleting.name, deleting.destination)),
     );
     writer.rows("from here", report.probes.iter().map(describe_probe));
-    writer.rows("also", report.others.iter().flat_map(describe_other_cause));
+    writer.rows(
+        "also",
+        report.other_suspects.iter().flat_map(describe_other_cause),
+    );
     writer.rows(
         "over",
-        report.resolved.iter().flat_map(describe_other_cause),
+        report
+            .resolved_suspects
+            .iter()
+            .flat_map(describe_other_cause),
     );
     writer.rows("not", site.iter().flat_map(|site| &site.ruled_out));
     writer.rows("note", &report.notes);
@@ -130,12 +136,15 @@ fn write_details(writer: &mut TextWriter, report: &DiagnosisReport) {
 
     writer.rows(
         "read",
-        site.map(|site| format!("objects of {}: {}", site.cluster, site.objects)),
+        site.map(|site| format!("objects of {}: {}", site.cluster, site.objects_summary)),
     );
-    let logs = report
-        .logs_read
-        .iter()
-        .map(|log| format!("{}, {}", log.name, pluralize(log.lines, "line", "lines")));
+    let logs = report.logs_read.iter().map(|log| {
+        format!(
+            "{}, {}",
+            log.name,
+            pluralize(log.line_count, "line", "lines")
+        )
+    });
 
     writer.rows(
         "read",
@@ -158,14 +167,14 @@ fn write_pending_deletions(writer: &mut TextWriter, site: &SiteReport) {
         quote_names(&storages)
     ));
 
-    site.keep_commands
+    site.keep_data_commands
         .iter()
         .for_each(|command| writer.line(&format!("  {command}")));
 }
 
 /// Returns a cause in one sentence.
 fn headline(suspect: &SuspectLine) -> String {
-    let sentence = format!("{}: {}", suspect.cause.name(), suspect.claim);
+    let sentence = format!("{}: {}", suspect.cause.name(), suspect.cause_description);
     // An unknown cause has no confidence.
     if suspect.cause == Cause::CannotTell {
         sentence
@@ -187,7 +196,7 @@ fn describe_target(target: &TargetLine) -> String {
 
 /// Describes when backups began to fail, and the last successful one.
 fn describe_failure_start(site: &SiteReport) -> Option<String> {
-    let last_success = site.last_good.as_ref().map(|last_success| {
+    let last_success = site.last_good_backup.as_ref().map(|last_success| {
         let origin = last_success
             .schedule
             .as_deref()
@@ -195,19 +204,19 @@ fn describe_failure_start(site: &SiteReport) -> Option<String> {
             .unwrap_or(&last_success.name);
         format!(
             "last good backup {} ({origin})",
-            format_time(last_success.at)
+            format_time(last_success.completed_at)
         )
     });
 
-    let Some(since) = &site.since else {
+    let Some(since) = &site.failure_period else {
         return last_success.map(|last_success| format!("nothing fails; {last_success}"));
     };
 
     let counts = [
-        (since.failed, "backup failed", "backups failed"),
-        (since.unfinished, "does not finish", "do not finish"),
+        (since.failed_count, "backup failed", "backups failed"),
+        (since.stuck_count, "does not finish", "do not finish"),
         (
-            since.missed as usize,
+            since.missed_count as usize,
             "run did not start",
             "runs did not start",
         ),
@@ -220,7 +229,7 @@ fn describe_failure_start(site: &SiteReport) -> Option<String> {
     let counts = counts.collect::<Vec<_>>().join(", ");
     Some(format!(
         "{}: {counts}; {}",
-        format_time(since.at),
+        format_time(since.started_at),
         last_success.unwrap_or_else(|| "no good backup there".to_owned())
     ))
 }
@@ -234,12 +243,12 @@ fn describe_location(report: &DiagnosisReport) -> Option<String> {
     let configured = site.and_then(|site| site.endpoint.as_ref());
     // Mention the endpoint from the logs only if it differs from the configured one.
     let other_endpoint = report
-        .leading
+        .leading_suspect
         .endpoint
         .iter()
         .filter(|endpoint| Some(*endpoint) != configured);
     let from_logs = other_endpoint
-        .chain(&report.leading.operations)
+        .chain(&report.leading_suspect.operations)
         .cloned()
         .collect::<Vec<_>>()
         .join(", ");
@@ -275,7 +284,7 @@ fn evidence_lines(suspect: &SuspectLine, limit: usize) -> Vec<String> {
         .collect();
 
     let more = suspect
-        .lines
+        .line_count
         .saturating_sub(suspect.evidence.len().min(limit) as u64);
     lines.extend((more > 0).then(|| format!("and {} more", pluralize(more, "line", "lines"))));
     lines
@@ -299,10 +308,10 @@ fn describe_probe(probe: &ProbeSummary) -> String {
         Cause::Healthy => "nothing wrong",
         Cause::CannotTell if probe.has_errors => "not clear",
         // The summary of a skipped probe already says that it was skipped, and why.
-        Cause::CannotTell if !probe.answers && !probe.summary.is_empty() => {
+        Cause::CannotTell if !probe.server_responded && !probe.summary.is_empty() => {
             return format!("{name}{}", probe.summary);
         }
-        Cause::CannotTell if !probe.answers => "not asked",
+        Cause::CannotTell if !probe.server_responded => "not asked",
         Cause::CannotTell => "nothing wrong as far as it was asked",
         cause => cause.name(),
     };
@@ -316,7 +325,7 @@ fn describe_probe(probe: &ProbeSummary) -> String {
 /// Writes the reads that failed. Consecutive reads with the same error share a line.
 fn write_read_errors(writer: &mut TextWriter, errors: &[UnseenLine]) {
     for group in errors.chunk_by(|left, right| left.message == right.message) {
-        let sources: Vec<&str> = group.iter().map(|line| line.what.as_str()).collect();
+        let sources: Vec<&str> = group.iter().map(|line| line.description.as_str()).collect();
         writer.rows(
             "unchecked",
             [format!("{}: {}", sources.join(", "), group[0].message)],

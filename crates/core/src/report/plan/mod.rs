@@ -142,8 +142,7 @@ pub struct FileLine {
     pub path: String,
     /// The kind of change: `new`, `removed`, `+ 2 lines`.
     #[serde(rename = "what")]
-    // RENAME: change_summary
-    pub what: String,
+    pub change_summary: String,
 }
 
 impl Report for PlanReport {

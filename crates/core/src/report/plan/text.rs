@@ -224,7 +224,7 @@ fn write_details(writer: &mut TextWriter, report: &PlanReport) {
         report
             .files
             .iter()
-            .map(|file| format!("{:<width$}  {}", file.path, file.what)),
+            .map(|file| format!("{:<width$}  {}", file.path, file.change_summary)),
     );
 }
 

@@ -13,7 +13,7 @@ const CONTEXT_LINES: usize = 2;
 pub(super) fn lines(change: &FieldChange, note: &str) -> Vec<(Style, String)> {
     let path = &change.path;
     let manager = change
-        .by
+        .changed_by
         .as_ref()
         .map(|manager| format!(" ({manager})"))
         .unwrap_or_default();

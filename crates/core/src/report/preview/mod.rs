@@ -31,12 +31,10 @@ pub struct PreviewReport {
     pub head: RevisionLine,
     /// Where the live objects come from: `context prod-a (https://…)`, `files: live.yaml`.
     #[serde(rename = "live")]
-    // RENAME: live_source
-    pub live: String,
+    pub live_source: String,
     /// How many requests the API server answered; `None` if none was sent.
     #[serde(rename = "requests")]
-    // RENAME: request_count
-    pub requests: Option<usize>,
+    pub request_count: Option<usize>,
     /// The Kustomize implementation that built both revisions.
     pub builder: String,
     /// The deployed folders that change.
@@ -77,7 +75,7 @@ impl Report for PreviewReport {
     }
 
     fn styled_text(&self, with_details: bool) -> StyledText {
-        text::render(self, with_details).redacted(redact::url_credentials)
+        text::render(self, with_details).redacted(redact::redact_url_credentials)
     }
 
     /// Includes the comment markers, because pipelines post this output as a comment.
@@ -98,8 +96,8 @@ impl Report for PreviewReport {
 impl PreviewReport {
     pub fn summary(&self) -> PreviewSummary {
         let mut summary = PreviewSummary::from_roots(&self.roots);
-        summary.differs |= summary::has_warning(&self.findings);
-        summary.failed |= self.is_partial;
+        summary.has_differences |= summary::has_warning(&self.findings);
+        summary.has_failed_read |= self.is_partial;
         summary
     }
 }
@@ -108,10 +106,14 @@ impl PreviewReport {
 fn is_quiet(object: &ObjectPreview) -> bool {
     object.action == ObjectAction::Unchanged
         && object.error.is_none()
-        && [&object.intended, &object.drift, &object.effective]
-            .iter()
-            .all(|changes| changes.is_empty())
-        && object.unsure.is_empty()
+        && [
+            &object.intended_changes,
+            &object.drift,
+            &object.effective_changes,
+        ]
+        .iter()
+        .all(|changes| changes.is_empty())
+        && object.unsure_fields.is_empty()
         && object.findings.is_empty()
 }
 

@@ -81,7 +81,7 @@ prop_compose! {
         after in option::of(json_value()),
         field_manager in option::of(hostile_text()),
     ) -> FieldChange {
-        FieldChange { pointer: format!("/{path}"), path, before, after, by: field_manager }
+        FieldChange { pointer: format!("/{path}"), path, before, after, changed_by: field_manager }
     }
 }
 
@@ -115,7 +115,7 @@ fn unsure_field() -> impl Strategy<Value = UnsureField> {
     (hostile_text(), hostile_text()).prop_map(|(path, why)| UnsureField {
         pointer: path.clone(),
         path,
-        why,
+        reason: why,
     })
 }
 
@@ -143,10 +143,10 @@ prop_compose! {
             action,
             error,
             basis: Basis::Predicted,
-            intended,
+            intended_changes: intended,
             drift,
-            effective,
-            unsure,
+            effective_changes: effective,
+            unsure_fields: unsure,
             findings,
         }
     }
@@ -183,8 +183,8 @@ prop_compose! {
             base: RevisionLine { name: branch.clone(), commit: "0".repeat(40) },
             head: RevisionLine { name: branch.clone(), commit: "1".repeat(40) },
             findings: vec![Finding::warn("whole-run", text.clone()).hint(branch)],
-            live: text,
-            requests: None,
+            live_source: text,
+            request_count: None,
             builder: "leeward".to_owned(),
             roots,
             next: next_command.map(Into::into),

@@ -13,32 +13,25 @@ use crate::report::phrases::pluralize;
 pub struct PreviewSummary {
     /// Objects that are created.
     #[serde(rename = "create")]
-    // RENAME: create_count
-    pub create: usize,
+    pub create_count: usize,
     /// Objects that change.
     #[serde(rename = "change")]
-    // RENAME: change_count
-    pub change: usize,
+    pub change_count: usize,
     /// Objects that are deleted.
     #[serde(rename = "delete")]
-    // RENAME: delete_count
-    pub delete: usize,
+    pub delete_count: usize,
     /// Objects that do not change.
     #[serde(rename = "unchanged")]
-    // RENAME: unchanged_count
-    pub unchanged: usize,
+    pub unchanged_count: usize,
     /// Objects whose outcome is unknown.
     #[serde(rename = "cannot_tell")]
-    // RENAME: unknown_count
-    pub cannot_tell: usize,
+    pub unknown_count: usize,
     /// Whether merging changes the cluster, or may change an object that could not be read.
     #[serde(rename = "differs")]
-    // RENAME: has_differences
-    pub differs: bool,
+    pub has_differences: bool,
     /// Whether a read that was needed failed.
     #[serde(rename = "failed")]
-    // RENAME: has_failed_read
-    pub failed: bool,
+    pub has_failed_read: bool,
 }
 
 impl PreviewSummary {
@@ -46,36 +39,36 @@ impl PreviewSummary {
         let mut summary = Self::default();
         for object in roots.iter().flat_map(|root| &root.objects) {
             let count = match object.action {
-                ObjectAction::Create => &mut summary.create,
-                ObjectAction::Change => &mut summary.change,
-                ObjectAction::Delete => &mut summary.delete,
-                ObjectAction::Unchanged => &mut summary.unchanged,
-                ObjectAction::CannotTell => &mut summary.cannot_tell,
+                ObjectAction::Create => &mut summary.create_count,
+                ObjectAction::Change => &mut summary.change_count,
+                ObjectAction::Delete => &mut summary.delete_count,
+                ObjectAction::Unchanged => &mut summary.unchanged_count,
+                ObjectAction::CannotTell => &mut summary.unknown_count,
             };
             *count += 1;
 
             // A warning counts as a difference. For example, an apply that the server would refuse
             // changes nothing, but must not be reported as "no difference".
-            summary.differs |= has_warning(&object.findings);
-            summary.differs |= match object.action {
-                ObjectAction::Unchanged => !object.effective.is_empty(),
+            summary.has_differences |= has_warning(&object.findings);
+            summary.has_differences |= match object.action {
+                ObjectAction::Unchanged => !object.effective_changes.is_empty(),
                 // Secrets are read only on request. One that Git does not change is not a
                 // difference.
                 ObjectAction::CannotTell if is_skipped_secret(object) => {
-                    !object.intended.is_empty()
+                    !object.intended_changes.is_empty()
                 }
                 _ => true,
             };
         }
 
-        summary.differs |= roots.iter().any(|root| has_warning(&root.findings));
-        summary.failed |= roots.iter().any(RootPreview::has_failure);
+        summary.has_differences |= roots.iter().any(|root| has_warning(&root.findings));
+        summary.has_failed_read |= roots.iter().any(RootPreview::has_failure);
         summary
     }
 
     /// Returns the exit code: 4 if a needed read failed, else 1 if something differs, else 0.
     pub fn exit_code(&self) -> u8 {
-        match (self.failed, self.differs) {
+        match (self.has_failed_read, self.has_differences) {
             (true, _) => 4,
             (false, true) => 1,
             (false, false) => 0,
@@ -85,11 +78,11 @@ impl PreviewSummary {
     /// Returns, for example, `Merging changes 1 object, 2 unchanged`.
     pub(super) fn headline(&self) -> String {
         let Self {
-            create,
-            change,
-            delete,
-            unchanged,
-            cannot_tell,
+            create_count: create,
+            change_count: change,
+            delete_count: delete,
+            unchanged_count: unchanged,
+            unknown_count: cannot_tell,
             ..
         } = *self;
 
@@ -102,7 +95,7 @@ impl PreviewSummary {
             (_, 0) => format!(", {unchanged} unchanged"),
             _ => format!(", {unchanged} unchanged, {cannot_tell} not known"),
         };
-        if !self.differs && !self.failed {
+        if !self.has_differences && !self.has_failed_read {
             return format!("Merging changes nothing{others}");
         }
 
@@ -136,7 +129,7 @@ fn is_skipped_secret(object: &ObjectPreview) -> bool {
     let is_skipped = object
         .error
         .as_ref()
-        .is_some_and(|error| error.reason == ErrorReason::NotAsked);
+        .is_some_and(|error| error.reason == ErrorReason::NotRequested);
     object.id.is_secret() && is_skipped
 }
 

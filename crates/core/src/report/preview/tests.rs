@@ -34,14 +34,14 @@ fn object(id: ObjectId, action: ObjectAction) -> ObjectPreview {
         action,
         error: None,
         basis: if action == ObjectAction::CannotTell {
-            Basis::Nothing
+            Basis::NoPrediction
         } else {
             Basis::Predicted
         },
-        intended: Vec::new(),
+        intended_changes: Vec::new(),
         drift: Vec::new(),
-        effective: Vec::new(),
-        unsure: Vec::new(),
+        effective_changes: Vec::new(),
+        unsure_fields: Vec::new(),
         findings: Vec::new(),
     }
 }
@@ -60,7 +60,7 @@ fn change(path: &str, before: Value, after: Value) -> FieldChange {
         path: path.to_owned(),
         before: side(before),
         after: side(after),
-        by: None,
+        changed_by: None,
     }
 }
 
@@ -85,8 +85,8 @@ fn report(roots: Vec<RootPreview>) -> PreviewReport {
     PreviewReport {
         base: line("main", "9d02f11a"),
         head: line("leeward/minio-a-1122/protect", "4be1c70b"),
-        live: "context prod-a (https://10.0.0.1:6443)".to_owned(),
-        requests: Some(9),
+        live_source: "context prod-a (https://10.0.0.1:6443)".to_owned(),
+        request_count: Some(9),
         builder: "leeward".to_owned(),
         roots,
         findings: Vec::new(),
@@ -113,7 +113,7 @@ fn failover() -> PreviewReport {
         ObjectAction::Change,
     );
     let schedule = |name: &str, storage: &str, cron: &str| json!({"name": name, "schedule": cron, "storageName": storage});
-    cluster.intended = vec![
+    cluster.intended_changes = vec![
         change("spec.backup.pitr.enabled", json!(true), json!(false)),
         change(
             "spec.backup.schedule",
@@ -136,11 +136,11 @@ fn failover() -> PreviewReport {
     ];
 
     let mut size = change("spec.pxc.size", json!(3), json!(5));
-    size.by = Some("kubectl-edit, 2026-11-20".to_owned());
+    size.changed_by = Some("kubectl-edit, 2026-11-20".to_owned());
     cluster.drift = vec![size];
-    cluster.effective = cluster.intended.clone();
+    cluster.effective_changes = cluster.intended_changes.clone();
     cluster
-        .effective
+        .effective_changes
         .push(change("spec.pxc.size", json!(5), json!(3)));
     cluster.findings = vec![
         Finding::warn(
@@ -156,7 +156,7 @@ fn failover() -> PreviewReport {
     );
     secret.error = Some(
         RequestError::new(
-            ErrorReason::NotAsked,
+            ErrorReason::NotRequested,
             "Secrets are read only where asked for",
         )
         .hint("--secrets metadata"),
@@ -178,22 +178,22 @@ fn failover() -> PreviewReport {
 /// values.
 fn mixed() -> PreviewReport {
     let mut created = object(id("v1", "ConfigMap", "tuning"), ObjectAction::Create);
-    created.intended = vec![change(
+    created.intended_changes = vec![change(
         "",
         Value::Null,
         json!({"apiVersion": "v1", "data": {"my.cnf": "[mysqld]\nmax_connections=250\n", "on": "true"}}),
     )];
-    created.effective = created.intended.clone();
+    created.effective_changes = created.intended_changes.clone();
     let mut deleted = object(
         id("v1", "Secret", "minio-a-credentials"),
         ObjectAction::Delete,
     );
-    deleted.intended = vec![change(
+    deleted.intended_changes = vec![change(
         "",
         json!({"data": {"AWS_SECRET_ACCESS_KEY": "***"}}),
         Value::Null,
     )];
-    deleted.effective = deleted.intended.clone();
+    deleted.effective_changes = deleted.intended_changes.clone();
     deleted.findings = vec![Finding::warn(
         "prunes-secret",
         "3 backups name Secret `minio-a-credentials`, which is pruned",
@@ -202,7 +202,7 @@ fn mixed() -> PreviewReport {
         id("pxc.percona.com/v1", "PerconaXtraDBCluster", "cluster2"),
         ObjectAction::CannotTell,
     );
-    forbidden.intended = vec![change("spec.pause", Value::Null, json!(true))];
+    forbidden.intended_changes = vec![change("spec.pause", Value::Null, json!(true))];
     forbidden.error = Some(
         RequestError::new(
             ErrorReason::Forbidden,
@@ -216,7 +216,7 @@ fn mixed() -> PreviewReport {
         ObjectAction::Change,
     );
     hostile.basis = Basis::ServerVerified;
-    hostile.intended = vec![
+    hostile.intended_changes = vec![
         change(
             "spec.note",
             json!("```\n</details>\n@everyone"),
@@ -235,16 +235,17 @@ fn mixed() -> PreviewReport {
         ),
     ];
 
-    hostile.effective = hostile.intended[..1].to_vec();
+    hostile.effective_changes = hostile.intended_changes[..1].to_vec();
     hostile.drift = vec![change(
         "spec.url",
         json!("https://u:pw@minio:9000"),
         json!("https://minio:9000"),
     )];
-    hostile.unsure = vec![UnsureField {
+    hostile.unsure_fields = vec![UnsureField {
         pointer: "/spec/x".to_owned(),
         path: "spec.x".to_owned(),
-        why: "the kind has no schema, so a default cannot be told <script> from drift".to_owned(),
+        reason: "the kind has no schema, so a default cannot be told <script> from drift"
+            .to_owned(),
     }];
     let mut preview = report(vec![root(
         "apps",
@@ -280,8 +281,8 @@ fn failover_as_json() {
     let failover = failover();
     let summary = failover.summary();
     assert_eq!(summary.exit_code(), EXIT_DIFFERS);
-    assert_eq!(summary.change, 1);
-    assert_eq!(summary.unchanged, 2);
+    assert_eq!(summary.change_count, 1);
+    assert_eq!(summary.unchanged_count, 2);
     insta::assert_snapshot!("story_json", failover.json());
 }
 
@@ -298,7 +299,7 @@ fn shows_every_action_and_escapes_values() {
 fn styles_mark_diff_lines_and_labels_but_not_similar_values() {
     let mut report = failover();
     // This value reads like the label of the fixture's one warning, but must not get its style.
-    report.live = "warning".to_owned();
+    report.live_source = "warning".to_owned();
 
     let text = report.styled_text(true);
     let styled_as = |wanted| -> Vec<&str> {
@@ -365,7 +366,7 @@ fn a_long_preview_takes_several_comments_and_a_long_line_is_cut() {
     let mut preview = mixed();
     let long = json!("x".repeat(5_000));
     preview.roots[0].objects[1]
-        .intended
+        .intended_changes
         .push(change("data.long", Value::Null, long));
     let parts = preview.comments("preview", 2_000);
 
@@ -454,8 +455,8 @@ fn summarizes_unchanged_roots() {
         .collect();
 
     let mut changed = object(id("v1", "ConfigMap", "b"), ObjectAction::Change);
-    changed.intended = vec![change("data.a", json!("1"), json!("2"))];
-    changed.effective = changed.intended.clone();
+    changed.intended_changes = vec![change("data.a", json!("1"), json!("2"))];
+    changed.effective_changes = changed.intended_changes.clone();
     roots.insert(7, root("clusters/other/pxc", vec![unchanged(), changed]));
     roots[0].method = ApplyMethod::ArgoCdSsa;
     let fleet = report(roots);

@@ -71,7 +71,10 @@ fn write_summary(writer: &mut TextWriter, report: &PreviewReport) {
     );
     writer.rows(
         "live",
-        [format!("{}; all differences: --details", report.live)],
+        [format!(
+            "{}; all differences: --details",
+            report.live_source
+        )],
     );
 }
 
@@ -84,9 +87,13 @@ fn summarize_effect(object: &ObjectPreview) -> String {
     match object.action {
         ObjectAction::Create => "is created".to_owned(),
         ObjectAction::Delete => "is deleted".to_owned(),
-        ObjectAction::Change => {
-            abbreviate_list(&object.effective.iter().map(field).collect::<Vec<_>>())
-        }
+        ObjectAction::Change => abbreviate_list(
+            &object
+                .effective_changes
+                .iter()
+                .map(field)
+                .collect::<Vec<_>>(),
+        ),
         ObjectAction::Unchanged | ObjectAction::CannotTell => String::new(),
     }
 }
@@ -109,7 +116,7 @@ fn write_details(writer: &mut TextWriter, report: &PreviewReport) {
     writer.line("");
     writer.findings(report.findings.iter().map(FindingLine::new));
     let requests = report
-        .requests
+        .request_count
         .map(|count| format!(", {}", pluralize(count, "request", "requests")));
     if let [root] = report.roots.as_slice() {
         let owner = root
@@ -122,7 +129,11 @@ fn write_details(writer: &mut TextWriter, report: &PreviewReport) {
 
     writer.rows(
         "live",
-        [format!("{}{}", report.live, requests.unwrap_or_default())],
+        [format!(
+            "{}{}",
+            report.live_source,
+            requests.unwrap_or_default()
+        )],
     );
     let base = &report.base;
     let head = &report.head;
@@ -188,7 +199,7 @@ fn write_object(writer: &mut TextWriter, object: &ObjectPreview) {
         object.id.api_version(),
         object.id
     ));
-    for change in &object.intended {
+    for change in &object.intended_changes {
         write_change(writer, "intended", change, "");
     }
     for change in &object.drift {
@@ -200,9 +211,9 @@ fn write_object(writer: &mut TextWriter, object: &ObjectPreview) {
     writer.rows(
         "unsure",
         object
-            .unsure
+            .unsure_fields
             .iter()
-            .map(|unsure| format!("{}: {}", unsure.path, unsure.why)),
+            .map(|unsure| format!("{}: {}", unsure.path, unsure.reason)),
     );
     if let Some(error) = &object.error {
         writer.rows("trouble", [&error.message]);
@@ -220,7 +231,7 @@ fn write_change(writer: &mut TextWriter, label: &'static str, change: &FieldChan
 
 /// Writes how many of the intended changes take effect, then each other change in full.
 fn write_effective_changes(writer: &mut TextWriter, object: &ObjectPreview) {
-    if object.effective.is_empty() {
+    if object.effective_changes.is_empty() {
         let phrase = if object.action == ObjectAction::CannotTell {
             "not known"
         } else {
@@ -232,21 +243,25 @@ fn write_effective_changes(writer: &mut TextWriter, object: &ObjectPreview) {
 
     let is_intended = |change: &&FieldChange| {
         object
-            .intended
+            .intended_changes
             .iter()
             .any(|intended| intended.pointer == change.pointer && intended.after == change.after)
     };
     let (as_intended, others): (Vec<&FieldChange>, Vec<&FieldChange>) =
-        object.effective.iter().partition(is_intended);
-    if !object.intended.is_empty() {
-        let total = pluralize(object.intended.len(), "intended change", "intended changes");
+        object.effective_changes.iter().partition(is_intended);
+    if !object.intended_changes.is_empty() {
+        let total = pluralize(
+            object.intended_changes.len(),
+            "intended change",
+            "intended changes",
+        );
         writer.unwrapped_rows("effective", [format!("{} of {total}", as_intended.len())]);
     }
 
     for change in others {
         let overlaps =
             |intended: &FieldChange| pointers_overlap(&intended.pointer, &change.pointer);
-        let note = if object.intended.iter().any(overlaps) {
+        let note = if object.intended_changes.iter().any(overlaps) {
             ""
         } else {
             "  ← not part of this proposal"

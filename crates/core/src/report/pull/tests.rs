@@ -48,7 +48,7 @@ fn report(clusters: usize, diff: &str, reason: &str) -> PlanReport {
         files: (0..clusters)
             .map(|n| FileLine {
                 path: format!("c/{n}"),
-                what: "new".to_owned(),
+                change_summary: "new".to_owned(),
             })
             .collect(),
         proof: BuildProof::Holds {

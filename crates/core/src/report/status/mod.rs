@@ -23,18 +23,15 @@ pub struct StatusReport {
     pub commit: String,
     /// The context and the API server that were read, if any.
     #[serde(rename = "live")]
-    // RENAME: live_source
-    pub live: Option<String>,
+    pub live_source: Option<String>,
     /// When this was read, RFC 3339, UTC.
     #[serde(rename = "at")]
-    // RENAME: read_at
-    pub at: String,
+    pub read_at: String,
     /// One entry for each incident and cluster, the oldest first.
     pub incidents: Vec<IncidentLine>,
     /// How many more incidents the flags left out.
     #[serde(rename = "left_out")]
-    // RENAME: hidden_incident_count
-    pub left_out: usize,
+    pub hidden_incident_count: usize,
     /// Findings about the search for incidents.
     pub findings: Vec<FindingLine>,
 }
@@ -62,8 +59,7 @@ pub enum IncidentGitState {
     Superseded,
     /// It was in the base and was reverted or removed.
     #[serde(rename = "taken-out")]
-    // RENAME: Removed
-    TakenOut,
+    Removed,
     /// In the base, but the cluster is no longer there.
     ClusterGone,
     /// Its file in the base cannot be read.
@@ -90,8 +86,7 @@ pub struct IncidentLine {
     pub stage: Option<Stage>,
     /// 2 if the incident has a resume stage, otherwise 1.
     #[serde(rename = "stages")]
-    // RENAME: stage_count
-    pub stages: u8,
+    pub stage_count: u8,
     /// The diagnosed cause, or the reason that the user gave.
     pub cause: String,
     /// When it was opened, RFC 3339, UTC.
@@ -100,14 +95,12 @@ pub struct IncidentLine {
     pub age_seconds: Option<i64>,
     /// The storages that failed.
     #[serde(rename = "from")]
-    // RENAME: failed_storages
-    pub from: Vec<String>,
+    pub failed_storages: Vec<String>,
     /// Their endpoint.
     pub endpoint: String,
     /// The target that backups move to.
     #[serde(rename = "to")]
-    // RENAME: target
-    pub to: String,
+    pub target: String,
     /// The newer proposal, if there is one.
     pub proposed: Option<ProposedLine>,
     /// The pull request of the stage in the base, if the forge was asked and has one.
@@ -141,8 +134,7 @@ pub struct ProposedLine {
     pub commit: String,
     /// The time of that commit, RFC 3339, UTC.
     #[serde(rename = "at")]
-    // RENAME: committed_at
-    pub at: String,
+    pub committed_at: String,
     /// Its pull request, if the forge was asked and has one.
     pub pull_request: Option<PullRequestLine>,
     /// The URL for opening a pull request.
@@ -183,8 +175,7 @@ pub struct LiveLine {
     /// The command that shows how long they are kept; null if there are none.
     #[serde(default)]
     #[serde(rename = "old_backups_shown_by")]
-    // RENAME: list_old_backups_command
-    pub old_backups_shown_by: Option<String>,
+    pub list_old_backups_command: Option<String>,
     /// The errors of reads that failed.
     #[serde(rename = "trouble")]
     pub read_errors: Vec<String>,
@@ -206,7 +197,7 @@ pub struct LiveBackup {
 // The text after the stage in the column `STAGE`.
 impl_as_str! { IncidentGitState:
     Proposed "proposed", Abandoned "abandoned", InBase "", Edited "edited by hand", WithoutEffect "without effect",
-    EffectUnknown "effect unknown", Superseded "superseded", TakenOut "taken out", ClusterGone "cluster gone",
+    EffectUnknown "effect unknown", Superseded "superseded", Removed "taken out", ClusterGone "cluster gone",
     Unreadable "unreadable"
 }
 
@@ -245,15 +236,18 @@ impl IncidentLine {
     /// Returns, for example, `minio-a +1 → minio-b`, where `+1` counts the other storages on the
     /// same endpoint.
     fn describe_route(&self) -> String {
-        let more = self.from.len().saturating_sub(1);
+        let more = self.failed_storages.len().saturating_sub(1);
         let more = if more == 0 {
             String::new()
         } else {
             format!(" +{more}")
         };
-        let from = format!("{}{more}", self.from.first().map_or("-", String::as_str));
+        let from = format!(
+            "{}{more}",
+            self.failed_storages.first().map_or("-", String::as_str)
+        );
 
-        match (self.action, self.to.as_str()) {
+        match (self.action, self.target.as_str()) {
             (None, _) => "-".to_owned(),
             (Some(Action::Rotate), "") => format!("{from}: new keys"),
             (Some(Action::Rotate), to) => format!("{from}: keys of {to}"),

@@ -64,7 +64,7 @@ fn describes_the_stage_and_the_route_of_failovers_and_rotations() {
 
     line.git_state = IncidentGitState::Proposed;
     line.action = Some(Action::Rotate);
-    line.to = String::new();
+    line.target = String::new();
     assert_eq!(
         cells(&line),
         (
@@ -73,7 +73,7 @@ fn describes_the_stage_and_the_route_of_failovers_and_rotations() {
         )
     );
 
-    line.to = "keys-2".to_owned();
+    line.target = "keys-2".to_owned();
     line.git_state = IncidentGitState::WithoutEffect;
     assert_eq!(
         cells(&line),

@@ -29,7 +29,7 @@ pub(super) fn render(report: &StatusReport, with_details: bool) -> StyledText {
     if report.incidents.is_empty() {
         let base = &report.base;
         let commit = abbreviate_commit(&report.commit);
-        writer.line(&match report.left_out {
+        writer.line(&match report.hidden_incident_count {
             0 => format!("No open incident in {base} {commit} or on a branch of leeward."),
             more => format!(
                 "No such open incident in {base} {commit} or on a branch of leeward. Others: {more}"
@@ -194,7 +194,7 @@ fn write_details(writer: &mut TextWriter, line: &IncidentLine) {
 /// Lists the backups on the storages that an incident left, with the command that shows their
 /// details.
 fn describe_old_backups(live: &LiveLine) -> Option<String> {
-    let command = live.old_backups_shown_by.as_ref()?;
+    let command = live.list_old_backups_command.as_ref()?;
     Some(format!(
         "backups left behind: {}: {command}",
         abbreviate_list(&live.old_backups)

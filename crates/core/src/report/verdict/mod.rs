@@ -38,17 +38,14 @@ pub struct VerdictReport {
     pub commit: String,
     /// The context and the API server.
     #[serde(rename = "live")]
-    // RENAME: live_source
-    pub live: String,
+    pub live_source: String,
     /// The digest of the backup locations in that base; null from an older leeward.
     #[serde(default)]
     #[serde(rename = "change")]
-    // RENAME: change_digest
-    pub change: Option<String>,
+    pub change_digest: Option<String>,
     /// When this was read, RFC 3339, UTC.
     #[serde(rename = "at")]
-    // RENAME: read_at
-    pub at: String,
+    pub read_at: String,
     /// When the incident was opened, RFC 3339, UTC.
     pub opened_at: String,
     /// The next command, if anything has to be done.
@@ -99,7 +96,7 @@ impl VerdictReport {
             check.hint = check
                 .hint
                 .take()
-                .map(|hint| hint.redacted(redact::url_credentials));
+                .map(|hint| hint.redacted(redact::redact_url_credentials));
         }
         self
     }
@@ -124,8 +121,7 @@ impl Report for VerdictReport {
 
 /// A verdict as it is saved.
 #[derive(Deserialize)]
-// RENAME: VerdictDocument
-struct SavedVerdict {
+struct VerdictDocument {
     version: u32,
     kind: String,
     #[serde(flatten)]
@@ -141,7 +137,7 @@ pub fn parse_verdict(text: &str) -> Result<VerdictReport, Failure> {
     let hint = &Hint::from(
         SuggestedCommand::leeward(Subcommand::Verify).flag("--verdict-out", placeholder("FILE")),
     );
-    let saved: SavedVerdict = serde_json::from_str(text)
+    let saved: VerdictDocument = serde_json::from_str(text)
         .map_err(|error| refused(format!("it is no verdict: {error}")).hint(hint))?;
     if saved.kind != "Verdict" || saved.version != json::VERSION {
         let found = format!(
@@ -156,7 +152,11 @@ pub fn parse_verdict(text: &str) -> Result<VerdictReport, Failure> {
         .hint(hint));
     }
 
-    let VerdictReport { backup, at, .. } = &saved.report;
+    let VerdictReport {
+        backup,
+        read_at: at,
+        ..
+    } = &saved.report;
     if at.parse::<Timestamp>().is_err() {
         return Err(refused(format!(
             "`at` `{}` is not an RFC 3339 time",

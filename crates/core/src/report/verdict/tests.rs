@@ -58,9 +58,9 @@ pub(super) fn report() -> VerdictReport {
         }),
         base: "main".to_owned(),
         commit: "77aa0e3c0c0c0c0c0c0c0c0c0c0c0c0c0c0c0c0c".to_owned(),
-        live: "context `prod-a` at `https://10.0.0.1:6443`".to_owned(),
-        change: Some("0a1b2c3d4e5f6071".to_owned()),
-        at: "2026-11-22T10:38:00Z".to_owned(),
+        live_source: "context `prod-a` at `https://10.0.0.1:6443`".to_owned(),
+        change_digest: Some("0a1b2c3d4e5f6071".to_owned()),
+        read_at: "2026-11-22T10:38:00Z".to_owned(),
         opened_at: "2026-11-22T10:00:00Z".to_owned(),
         next: Some(Hint::Advice(
             "leeward verify --incident minio-a-1122".to_owned(),
@@ -154,5 +154,8 @@ fn parses_a_saved_verdict_and_refuses_invalid_ones() {
     );
 
     let older = json.replace("  \"change\": \"0a1b2c3d4e5f6071\",\n", "");
-    assert_eq!(parse_verdict(&older).map(|read| read.change), Ok(None));
+    assert_eq!(
+        parse_verdict(&older).map(|read| read.change_digest),
+        Ok(None)
+    );
 }

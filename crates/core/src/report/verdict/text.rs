@@ -65,7 +65,7 @@ fn headline(report: &VerdictReport) -> String {
 /// Describes how long the recovery took, if all checks passed.
 fn describe_elapsed_time(report: &VerdictReport) -> Option<String> {
     let opened: Timestamp = report.opened_at.parse().ok()?;
-    let verified: Timestamp = report.at.parse().ok()?;
+    let verified: Timestamp = report.read_at.parse().ok()?;
     if report.verdict != Outcome::Passed || verified < opened {
         return None;
     }

@@ -47,7 +47,7 @@ fn with_settings<T>(run: impl FnOnce(&TestBackup<'_>) -> T) -> T {
         incident: "a-1122",
         cluster: "c1",
         storages: &storages,
-        since,
+        merged_at: since,
         change_digest: "0a",
         spec: &spec,
     };

@@ -19,7 +19,7 @@ fn merge_into_main() -> PreviewOptions {
         merge_target: MergeTarget {
             branch: Some("main".into()),
             is_default: Some(true),
-            addresses,
+            remote_urls: addresses,
         },
         ..default_options()
     }
@@ -69,10 +69,10 @@ fn flux_outcome(spec: &Value, options: &PreviewOptions) -> (ObjectAction, Option
 /// Returns the action for the root's object, and the message about its source, if any.
 fn outcome(preview: &RootPreview) -> (ObjectAction, Option<String>) {
     let object = &preview.objects[0];
-    assert_eq!(object.intended.len(), 1);
+    assert_eq!(object.intended_changes.len(), 1);
     // Git always changes the size. That has an effect only if the action is `Change`.
     assert_eq!(
-        object.effective.is_empty(),
+        object.effective_changes.is_empty(),
         object.action != ObjectAction::Change
     );
 
@@ -249,7 +249,7 @@ fn detects_another_repository_by_path_and_hides_its_credentials() {
     // A local path cannot be compared with a URL.
     let local_only = PreviewOptions {
         merge_target: MergeTarget {
-            addresses: vec!["/srv/fleet.git".into()],
+            remote_urls: vec!["/srv/fleet.git".into()],
             ..merge_into_main().merge_target
         },
         ..merge_into_main()
@@ -370,7 +370,7 @@ fn matches_azure_devops_urls_and_keeps_drift_for_another_repository() {
     let addresses = vec!["git@ssh.dev.azure.com:v3/org/proj/repo".to_owned()];
     let azure = PreviewOptions {
         merge_target: MergeTarget {
-            addresses,
+            remote_urls: addresses,
             ..merge_into_main().merge_target
         },
         ..merge_into_main()

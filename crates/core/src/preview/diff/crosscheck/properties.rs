@@ -15,7 +15,7 @@ use crate::preview::diff::normalize;
 use crate::preview::fixtures::{
     METHODS, applied, changed_root, default_options, fields_v1, live_state, owner,
 };
-use crate::preview::properties::{any_manager, any_spec, thing, with_spec_edit};
+use crate::preview::properties::{any_manager, any_spec, schemaless_object, with_spec_edit};
 use crate::preview::{
     ApplyMethod, FieldChange, ObjectAction, ObjectPreview, diff, preview, schema,
 };
@@ -130,7 +130,7 @@ fn set_up(
 /// Applies the effective changes to the live object.
 fn replay_changes(live: &Value, object: &ObjectPreview) -> Value {
     let mut after = live.clone();
-    for change in &object.effective {
+    for change in &object.effective_changes {
         let path = FieldPath::parse(&change.pointer);
         match &change.after {
             Some(value) => path.set(&mut after, value.clone()),
@@ -174,7 +174,7 @@ fn took_effect(change: &FieldChange, object: &Value) -> bool {
 
 /// Returns whether the preview admits that it cannot predict the changed field.
 fn is_reported_as_unknown(change: &FieldChange, object: &ObjectPreview) -> bool {
-    let overlaps_unsure_field = object.unsure.iter().any(|unsure| {
+    let overlaps_unsure_field = object.unsure_fields.iter().any(|unsure| {
         change.pointer.starts_with(&unsure.pointer) || unsure.pointer.starts_with(&change.pointer)
     });
     object.action == ObjectAction::CannotTell || overlaps_unsure_field
@@ -197,8 +197,8 @@ proptest! {
         before in any_spec(), after in any_spec(), obstacle in any_obstacle(),
         (manager, operation) in any_manager(), manual_spec in any_spec(),
     ) {
-        let before = thing(&before);
-        let after = thing(&after);
+        let before = schemaless_object(&before);
+        let after = schemaless_object(&after);
         for method in METHODS {
             let (object, owner) = set_up(obstacle, method, &before, &after, manager, operation, &manual_spec);
             let live = live_state(std::slice::from_ref(&object), owner.clone());
@@ -208,7 +208,7 @@ proptest! {
             let id = Object::new(before.clone()).id;
             prop_assert_eq!(&result.id, &id);
             let final_object = replay_changes(&object, &result);
-            for change in &result.intended {
+            for change in &result.intended_changes {
                 prop_assert!(
                     took_effect(change, &final_object)
                         || has_warning(change, &result)
@@ -223,8 +223,8 @@ proptest! {
 #[test]
 fn warns_that_an_ignored_secret_reference_will_not_change() {
     let storage = |secret: &str| json!({"backup": {"storages": {"a": {"s3": {"credentialsSecret": secret}}}}});
-    let before = thing(&storage("old"));
-    let after = thing(&storage("new"));
+    let before = schemaless_object(&storage("old"));
+    let after = schemaless_object(&storage("new"));
     for method in METHODS {
         let pointer = "/spec/backup/storages/a/s3/credentialsSecret".to_owned();
         let owner = owner_ignoring(method, &[pointer]);
@@ -237,7 +237,7 @@ fn warns_that_an_ignored_secret_reference_will_not_change() {
         let ids: Vec<&str> = result.findings.iter().map(|finding| finding.id).collect();
 
         assert!(
-            result.effective.is_empty() && ids.contains(&"intended-vanishes"),
+            result.effective_changes.is_empty() && ids.contains(&"intended-vanishes"),
             "{method:?} {result:?}"
         );
     }

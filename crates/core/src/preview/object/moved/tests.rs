@@ -120,12 +120,16 @@ fn outcome_is_unknown_if_the_controllers_can_run_in_either_order() {
             "{method:?}"
         );
         assert_eq!(reasons, [Some(ErrorReason::Undecided); 2], "{method:?}");
-        assert!(!reports_deletion(&old) && old.effective.is_empty() && new.effective.is_empty());
+        assert!(
+            !reports_deletion(&old)
+                && old.effective_changes.is_empty()
+                && new.effective_changes.is_empty()
+        );
 
         // The intended change is relative to the old root, so it is the size and not the whole
         // object.
         assert_eq!(
-            new.intended
+            new.intended_changes
                 .iter()
                 .map(|change| change.path.as_str())
                 .collect::<Vec<_>>(),
@@ -165,7 +169,7 @@ fn renaming_the_folder_of_an_owner_keeps_the_object() {
             "{method:?}"
         );
         assert_eq!(
-            new.effective
+            new.effective_changes
                 .iter()
                 .map(|change| change.path.as_str())
                 .collect::<Vec<_>>(),
