@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::{SignedDuration, Timestamp};
 
 use super::branches::{IncidentBranches, branch_name, incident_id_of};
-use super::files::INCIDENT_FILE;
+use super::files::{INCIDENT_FILE, read_stage};
 use super::history::{OverlayHistory, StageRevert, describe_commit};
 use super::record::{IncidentRecord, ProposedBranch, RecordKey};
 use crate::discovery;
@@ -108,7 +108,9 @@ impl<'a> IncidentSearch<'a> {
 
         let proposed = match self.latest_proposals.get(&RecordKey::new(incident)) {
             Some((branch, proposal)) => Some(self.proposed_branch(branch, proposal.stage)?),
-            None => self.find_repair_branch(&history)?,
+            None => self
+                .find_repair_branch(&history)?
+                .or(self.find_cleanup_branch(folder, incident)?),
         };
         if let Some(branch) = &proposed
             && branch.is_abandoned()
@@ -146,6 +148,33 @@ impl<'a> IncidentSearch<'a> {
         }
 
         Ok(record)
+    }
+
+    /// Finds a branch that proposes the cleanup. It has no incident file that could name its stage,
+    /// because it deletes the one in `folder`.
+    fn find_cleanup_branch(
+        &self,
+        folder: &RepoPath,
+        incident: &Incident,
+    ) -> anyhow::Result<Option<ProposedBranch>> {
+        let branch = branch_name(&incident.id, Stage::Cleanup);
+        let Some(tip) = self.branches.open_tips.get(&branch) else {
+            return Ok(None);
+        };
+        let Some(start) = self.repository.merge_base(tip, &self.base.commit)? else {
+            return Ok(None);
+        };
+
+        let file = folder.join(INCIDENT_FILE)?;
+        let stage_at_start = read_stage(&self.repository.tree(&start)?, file.as_str())?;
+        let stage_at_tip = read_stage(&self.repository.tree(tip)?, file.as_str())?;
+        let removes_current_stage =
+            stage_at_start == Some(incident.stage) && stage_at_tip.is_none();
+        if !removes_current_stage {
+            return Ok(None);
+        }
+
+        self.proposed_branch(&branch, Stage::Cleanup).map(Some)
     }
 
     /// Finds a branch that proposes the merged stage again: it starts after the merge and changes

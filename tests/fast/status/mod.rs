@@ -1,5 +1,6 @@
 //! Tests of `leeward status`.
 
+mod cleanup;
 mod fixture;
 mod from_git;
 mod live;
