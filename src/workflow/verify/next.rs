@@ -47,7 +47,14 @@ fn choose_rerun<'a>(request: &VerifyRequest, result: &'a PollResult) -> Option<R
 
     let outcome = outcome_of(result, CheckName::Backup)?;
     if let Some(backup) = &result.backup {
-        return (outcome == Outcome::Waiting).then_some(Rerun::WaitForBackup(&backup.name));
+        // `--backup` accepts only a backup on the current storage. For another `--storage`,
+        // repeating `--test-backup` follows the running backup.
+        let rerun = if request.storage.is_some() {
+            Rerun::TakeTestBackup
+        } else {
+            Rerun::WaitForBackup(&backup.name)
+        };
+        return (outcome == Outcome::Waiting).then_some(rerun);
     }
 
     let test_backup_can_help = match outcome {

@@ -473,3 +473,24 @@ fn a_name_that_another_cluster_took_is_skipped() {
         .collect();
     assert_eq!(names, ["leeward-minio-a-1122-1", "leeward-minio-a-1122-2"]);
 }
+
+#[test]
+fn the_next_command_keeps_following_a_test_backup_on_the_original_storage() {
+    let fixture = IncidentFixture::applied();
+    let flags = [
+        "--test-backup",
+        "--storage",
+        "minio-a",
+        "--timeout",
+        "0",
+        "--format",
+        "json",
+    ];
+
+    let verdict = fixture.verify(&flags).json();
+    let next = verdict["next"].as_str().unwrap();
+    assert!(next.ends_with("--storage minio-a --test-backup"), "{next}");
+
+    assert_eq!(fixture.verify(&flags).json()["backup"], verdict["backup"]);
+    assert_eq!(fixture.api.writes().len(), 1, "only one Backup is created");
+}
