@@ -94,6 +94,14 @@ static GITEA: ForgeProfile = ForgeProfile {
 };
 
 impl ForgeKind {
+    /// Returns the value of `--forge` that selects this forge.
+    pub fn flag_value(self) -> String {
+        clap::ValueEnum::to_possible_value(&self)
+            .expect("no variant is skipped")
+            .get_name()
+            .to_owned()
+    }
+
     pub(super) const ALL: [Self; 3] = [Self::GitHub, Self::GitLab, Self::Gitea];
 
     pub(super) fn profile(self) -> &'static ForgeProfile {

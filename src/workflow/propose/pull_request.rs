@@ -114,7 +114,7 @@ impl PullRequestUpdate<'_> {
     }
 
     fn build_content(&self, forge: &Forge, base: &str, notes: &mut Vec<String>) -> PullRequestSpec {
-        let follow_up = pull_request_follow_up(self.recovery, self.request);
+        let follow_up = pull_request_follow_up(self.recovery, self.request, self.options.forge);
         let preview = self.build_preview().unwrap_or_else(|error| {
             notes.push(format!(
                 "the pull request has no preview: {}",

@@ -5,14 +5,19 @@ use std::path::Path;
 
 use super::Recovery;
 use super::request::RecoveryRequest;
+use crate::forge::ForgeKind;
 use crate::kubernetes::KubeOptions;
 use crate::lifecycle::{self, BackupEvidence, NextStep, Rollout};
 use crate::model::cluster::ClusterId;
+use crate::model::incident::Stage;
 use crate::plan::ClusterPlan;
 use crate::redact;
 use crate::report::{ClusterFollowUp, FollowUp};
-use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand};
+use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::RepositoryOptions;
+
+/// The most clusters that a command in a pull request names one by one.
+const MAX_NAMED_CLUSTERS: usize = 5;
 
 /// The flags that repeat a request, except for `--repo`, `--base` and `--config`, which workflows
 /// may change.
@@ -97,7 +102,11 @@ pub fn command_after_merge(recovery: &Recovery, request: &RecoveryRequest) -> Op
 }
 
 /// Returns the input for the closing sections of the pull request.
-pub fn pull_request_follow_up(recovery: &Recovery, request: &RecoveryRequest) -> FollowUp {
+pub fn pull_request_follow_up(
+    recovery: &Recovery,
+    request: &RecoveryRequest,
+    forge: Option<ForgeKind>,
+) -> FollowUp {
     // A local path is of no use to reviewers, and would make the text differ between machines.
     let repository = RepositoryOptions {
         path: ".".into(),
@@ -123,7 +132,35 @@ pub fn pull_request_follow_up(recovery: &Recovery, request: &RecoveryRequest) ->
     FollowUp {
         plan_command: request.plan_command(&repository),
         base: repository.base,
+        forge: forge.map(ForgeKind::flag_value),
+        cluster_flags: select_planned_clusters(recovery, request),
+        access_flags: failback_access_flags(recovery, request),
         clusters,
+    }
+}
+
+/// Names each cluster of the plan. If there are too many, repeats the selection of this run.
+fn select_planned_clusters(recovery: &Recovery, request: &RecoveryRequest) -> Arguments {
+    let plans = &recovery.plan.clusters;
+    if plans.len() > MAX_NAMED_CLUSTERS {
+        return request.flags.clusters.clone();
+    }
+
+    let mut flags = Arguments::new();
+    for plan in plans {
+        flags = flags.flag("--cluster", &plan.cluster.id);
+    }
+    flags
+}
+
+fn failback_access_flags(recovery: &Recovery, request: &RecoveryRequest) -> Arguments {
+    let has_configured_context =
+        |plan: &ClusterPlan| recovery.config.context(&plan.cluster.id).is_some();
+
+    match &request.access {
+        Some(access) => access.to_flags(),
+        None if recovery.plan.clusters.iter().all(has_configured_context) => Arguments::new(),
+        None => Arguments::new().flag("--context", placeholder("NAME")),
     }
 }
 
@@ -149,6 +186,10 @@ fn verify_command(
         .apply_to(SuggestedCommand::leeward(Subcommand::Verify))
         .flag("--incident", &recovery.plan.incident)
         .flag("--cluster", &plan.cluster.id);
+    // Before the merge, `verify` would otherwise check the previous stage instead of waiting.
+    if recovery.plan.stage != Stage::Protect {
+        command = command.flag("--stage", recovery.plan.stage.as_str());
+    }
     if let Some(access) = access {
         command = command.append(&access.to_flags_for(recovery.config.context(&plan.cluster.id)));
     }

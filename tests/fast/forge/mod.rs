@@ -7,6 +7,7 @@ mod comments;
 mod errors;
 mod fake;
 mod fixture;
+mod follow_up;
 mod gitea;
 mod github;
 mod gitlab;

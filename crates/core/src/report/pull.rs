@@ -7,6 +7,7 @@ pub use follow_up::{ClusterFollowUp, FollowUp};
 use super::escape::escaped;
 use super::markdown;
 use super::{PlanReport, PreviewReport, Report as _};
+use crate::model::incident::Stage;
 
 /// Returns the title of the pull request.
 pub fn pull_title(report: &PlanReport) -> String {
@@ -21,9 +22,14 @@ pub fn pull_title(report: &PlanReport) -> String {
     };
     let action = report.action.as_str();
     let from = &report.storage;
+    let undo = if report.stage == Stage::Failback {
+        "undo the "
+    } else {
+        ""
+    };
 
     escaped(&format!(
-        "backup: {action} of {clusters} from {from}{to}, stage {}",
+        "backup: {undo}{action} of {clusters} from {from}{to}, stage {}",
         report.stage.as_str()
     ))
 }

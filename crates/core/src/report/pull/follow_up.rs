@@ -5,10 +5,10 @@
 use crate::lifecycle::{
     self, BackupEvidence, FailbackCondition, IncidentState, NextStep, Rollout, Undo,
 };
-use crate::model::incident::Stage;
+use crate::model::incident::{Action, Stage};
 use crate::report::escape::escaped;
 use crate::report::{PlanReport, markdown};
-use crate::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
 
 /// The most `verify` commands that are listed for clusters in the same state.
 const MAX_VERIFY_COMMANDS: usize = 5;
@@ -22,6 +22,12 @@ pub struct FollowUp {
     pub plan_command: SuggestedCommand,
     /// The `--base` of this run, which later commands need too.
     pub base: Option<String>,
+    /// The `--forge` of this run, for commands that open or close a pull request.
+    pub forge: Option<String>,
+    /// The flags that limit a command to the clusters of this pull request.
+    pub cluster_flags: Arguments,
+    /// The flags with which a failback reads the clusters' Backups.
+    pub access_flags: Arguments,
     pub clusters: Vec<ClusterFollowUp>,
 }
 
@@ -68,21 +74,30 @@ impl FollowUp {
 
     fn undo_command(&self, undo: Undo, report: &PlanReport) -> Option<SuggestedCommand> {
         let incident = &report.incident;
-        let failback = Arguments::new()
-            .flag("--incident", incident)
-            .flag("--stage", Stage::Failback.as_str());
-
         let command = match undo {
             Undo::Withdraw => SuggestedCommand::leeward(Subcommand::Withdraw)
                 .operand(incident)
-                .flag("--stage", report.stage.as_str()),
+                .flag("--stage", report.stage.as_str())
+                .optional_flag("--forge", self.forge.as_ref()),
             Undo::Failback(_) => SuggestedCommand::leeward(Subcommand::Propose)
-                .append(&failback)
-                .flag("--context", placeholder("NAME"))
-                .switch("--pr"),
-            Undo::NewIncident => SuggestedCommand::leeward(Subcommand::Plan)
-                .flag("--action", report.action.as_str())
-                .flag("--storage", &report.storage),
+                .flag("--incident", incident)
+                .flag("--stage", Stage::Failback.as_str())
+                .append(&self.cluster_flags)
+                .append(&self.access_flags)
+                .switch("--pr")
+                .optional_flag("--forge", self.forge.as_ref()),
+            Undo::NewIncident => {
+                // The target of a rotation is its new Secret, or empty if the name stays.
+                let has_new_secret = report.action == Action::Rotate && !report.target.is_empty();
+                SuggestedCommand::leeward(Subcommand::Plan)
+                    .flag("--action", report.action.as_str())
+                    .flag("--storage", &report.storage)
+                    .optional_flag(
+                        "--credentials-secret",
+                        has_new_secret.then_some(&report.target),
+                    )
+                    .append(&self.cluster_flags)
+            }
             Undo::Revert | Undo::LaterIncidentFirst | Undo::Nothing => return None,
         };
 

@@ -7,9 +7,9 @@ use super::*;
 use crate::lifecycle::IncidentState;
 use crate::lifecycle::tests::{describe_state, reachable_states};
 use crate::model::finding::Finding;
-use crate::model::incident::{Action, Stage};
+use crate::model::incident::Action;
 use crate::report::{BuildProof, ClusterReport, FileLine, RevisionLine};
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
 
 /// The smallest limit on the body of a pull request among the Git hosting services (forges).
 const SMALLEST_BODY_LIMIT: usize = 65_024;
@@ -69,6 +69,9 @@ fn follow_up_at(state: IncidentState) -> FollowUp {
     FollowUp {
         plan_command: SuggestedCommand::leeward(Subcommand::Plan).switch("--all"),
         base: None,
+        forge: Some("gitea".to_owned()),
+        cluster_flags: Arguments::new().flag("--cluster", "eu:shop/db"),
+        access_flags: Arguments::new().flag("--context", "eu"),
         clusters: vec![ClusterFollowUp {
             state,
             verify_command,

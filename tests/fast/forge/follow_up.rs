@@ -1,0 +1,45 @@
+//! The commands in the closing sections of a pull request.
+
+use leeward::forge::ForgeKind;
+
+use crate::forge::fixture::BRANCH;
+use crate::forge::hosted_repo::HostedRepo;
+
+#[test]
+fn the_commands_for_a_later_stage_name_its_stage_cluster_and_forge() {
+    let repo = HostedRepo::new(ForgeKind::Gitea);
+    repo.leeward(
+        &[
+            "propose",
+            "--all",
+            "--storage",
+            "minio-a",
+            "--to",
+            "minio-b",
+            "--pr",
+        ],
+        &[],
+    )
+    .success();
+    repo.origin.git(&["update-ref", "refs/heads/main", BRANCH]);
+
+    // Only one of the incident's two clusters resumes.
+    let resume = "propose --stage resume --cluster pxc-a/cluster1 --confirmed-backup full-1 --pr";
+    repo.leeward(&resume.split(' ').collect::<Vec<_>>(), &[])
+        .success();
+
+    let body = repo.forge.state().pulls.last().unwrap().body.clone();
+    let cluster = "--cluster clusters/prod-a/pxc:pxc-a/cluster1";
+    for command in [
+        format!("leeward verify --incident minio-a-1122 {cluster} --stage resume"),
+        "leeward withdraw minio-a-1122 --stage resume --forge gitea".to_owned(),
+        format!(
+            "leeward propose --incident minio-a-1122 --stage failback {cluster} --context NAME --pr --forge gitea"
+        ),
+    ] {
+        assert!(
+            body.lines().any(|line| line == command),
+            "{command}\n{body}"
+        );
+    }
+}
