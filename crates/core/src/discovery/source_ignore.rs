@@ -154,6 +154,7 @@ impl Pattern {
                 '*' => regex.push_str("[^/]*"),
                 '?' => regex.push_str("[^/]"),
                 '[' => {
+                    // Flux matches with Go's `filepath.Match`, where only `^` negates, not `!`.
                     length = rest.find(']')? + 1;
                     regex.push_str(&rest[..length]);
                 }

@@ -122,7 +122,7 @@ fn refuses_fields_that_the_operator_drops() {
         .with_operator("1.19.0")
         .assert_findings("ca-dropped", "");
     let older_cr_version = |subject: &mut crate::plan::PlanSubject| {
-        subject.rules.cr_version = rules("1.18.0").cr_version
+        subject.rules.cr_version = rules("1.18.0").cr_version;
     };
     PlanCase::failover()
         .with_target("minio-b", ca)
