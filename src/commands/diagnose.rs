@@ -1,4 +1,7 @@
 //! `leeward diagnose`: finds out why backups fail.
+//!
+//! Two arguments are called `cluster`. `subject.cluster` is `--cluster`, the database clusters to
+//! diagnose. `live.cluster` is `--context` and `--kubeconfig`, which select the Kubernetes cluster.
 
 use std::os::unix::fs::FileTypeExt as _;
 use std::path::Path;
@@ -45,9 +48,12 @@ pub(super) fn run(
 }
 
 fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {
+    let database_clusters = &args.subject.cluster;
+    let kube_args = &args.live.cluster;
+
     DiagnoseRequest {
         subject: DiagnosisSubject {
-            clusters: args.subject.cluster.clone(),
+            clusters: database_clusters.clone(),
             storage: args.subject.storage.clone(),
             target: args.subject.to.clone(),
         },
@@ -63,7 +69,7 @@ fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {
             base: args.probe.base.clone(),
         },
         // The report suggests follow-up commands, which repeat these flags of the current run.
-        access_flags: args.live.cluster.to_flags(),
+        access_flags: kube_args.to_flags(),
         probe_flags: repeat_flags(Subcommand::Diagnose, &args.probe)
             .without(&["--probe", "--repo", "--base"])
             .switch_if("--read-secrets", args.live.read_secrets),
@@ -73,19 +79,22 @@ fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {
 /// Selects an API server if a flag names one, or if `--cluster` is the only evidence and a default
 /// server exists.
 fn live_access(args: &DiagnoseArgs) -> Option<KubeOptions> {
+    let database_clusters = &args.subject.cluster;
+    let kube_args = &args.live.cluster;
+
     // A request gets 40% of the total time, so that one that hangs leaves time for the others.
-    let deadline = args.probe.time_limit();
-    let request_timeout = (deadline * 2 / 5).max(Duration::from_secs(1));
+    let total_timeout = args.probe.time_limit();
+    let request_timeout = (total_timeout * 2 / 5).max(Duration::from_secs(1));
     let access = KubeOptions {
         request_timeout,
-        ..args.live.cluster.to_access(deadline)
+        ..kube_args.to_access(total_timeout)
     };
 
     let has_other_evidence = !args.evidence.log.is_empty()
         || !args.evidence.evidence.is_empty()
         || args.probe.probe.is_some();
-    let has_only_cluster = !has_other_evidence && !args.subject.cluster.is_empty();
-    let is_live = args.live.cluster.is_explicit() || (has_only_cluster && access.is_available());
+    let names_only_databases = !has_other_evidence && !database_clusters.is_empty();
+    let is_live = kube_args.is_explicit() || (names_only_databases && access.is_available());
     is_live.then_some(access)
 }
 

@@ -58,20 +58,23 @@ fn commit_locally(
     // builds.
     let mut report = build_report(&recovery, request);
     report.proposal = committed.map(|committed| committed.proposal);
-    report.next = match report
+
+    // The next command depends on whether the commit is local, pushed or merged. The name of the
+    // branch that has the commit tells these apart.
+    let branch_with_commit = report
         .proposal
         .as_ref()
-        .map(|proposal| proposal.branch.as_str())
-    {
-        // A local branch. A pushed one would start with the name of the remote.
+        .map(|proposal| proposal.branch.as_str());
+    report.next = match branch_with_commit {
+        // On a local branch, such as `leeward/ID/protect`: suggest pushing it.
         Some(branch) if branch.starts_with("leeward/") => {
             let command = push_command(&repository.remotes()?, &recovery.base.name, branch);
             Some(request.repository.apply_to(command).into())
         }
-
-        // The base branch already has the change.
+        // Merged: the base branch already has the change.
         Some(branch) if branch == recovery.base.name => command_after_merge(&recovery, request),
-        // The plan is refused, or the commit is already on the remote and waits for review.
+        // Only on a remote branch, such as `origin/leeward/ID/protect`: it waits for review. Or
+        // there is no commit, because the plan was refused.
         _ => None,
     };
 
@@ -91,8 +94,8 @@ fn publish(
 ) -> anyhow::Result<RecoveryOutcome> {
     let remote = repository.open_remote(push.remote.as_deref(), push.timeout)?;
 
-    // The plan starts from the remote's state, but the commands in the report repeat the user's own
-    // `--base`.
+    // The plan has to start from the remote's state. Replace the user's `--base` with the fetched
+    // revision while `push_recovery` runs.
     let requested_base = request.repository.base.take();
     request.repository.base = Some(resolve_remote_base(
         &remote,
@@ -105,6 +108,7 @@ fn publish(
         has_moved_branch,
         mut failure,
     } = push_recovery(repository, &remote, &request, push, signing, now)?;
+    // Restore the user's `--base`, because the suggested commands in the report repeat it.
     request.repository.base = requested_base;
 
     let mut report = build_report(&recovery, &request);
@@ -113,7 +117,8 @@ fn publish(
     report.proposal.clone_from(&proposal);
 
     let mut notes = Vec::new();
-    let mut awaits_review = true;
+    // Stays true if there is no pull request. Only a merged or closed one makes it false.
+    let mut may_still_be_merged = true;
     if failure.is_none()
         && let Some(options) = &push.pull_request
         && let Some(proposal) = &mut proposal
@@ -131,7 +136,7 @@ fn publish(
 
         match update.apply(proposal, &mut notes) {
             Ok(state) => {
-                awaits_review = matches!(
+                may_still_be_merged = matches!(
                     state,
                     None | Some(PullRequestState::Open | PullRequestState::Draft)
                 );
@@ -146,7 +151,7 @@ fn publish(
         let base_has_change = report.files.is_empty() || push.direct_branch.is_some();
         if base_has_change {
             report.next = command_after_merge(&recovery, &request);
-        } else if awaits_review {
+        } else if may_still_be_merged {
             let commit = repository
                 .commit_by_id(&proposal.commit)
                 .context("the commit is not here")?;

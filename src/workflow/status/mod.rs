@@ -76,7 +76,7 @@ pub(crate) fn read_status(
         mut records,
         mut findings,
         multi_cluster_ids,
-        merged_incidents: merged,
+        merged_incidents,
     } = list_incidents(&repository, &base, request.incident.as_deref(), now)?;
     let filtered = filter::retain_requested(&mut records, &repository, &base, request)?;
     let git_failure = unreadable_file_error(&records, request).or(filtered.failure);
@@ -102,7 +102,8 @@ pub(crate) fn read_status(
             .iter()
             .map(|failure| Finding::warn("root-unbuildable", failure.message.clone())),
     );
-    let build_warnings = update_records_from_builds(&mut records, &merged, &roots, request);
+    let build_warnings =
+        update_records_from_builds(&mut records, &merged_incidents, &roots, request);
     findings.extend(build_warnings);
 
     // The forge and the API servers are contacted only if the request enables them.
@@ -125,7 +126,7 @@ pub(crate) fn read_status(
         repository,
         base,
         multi_cluster_ids,
-        merged_incidents: merged,
+        merged_incidents,
         roots,
         pull_requests,
         live,
@@ -156,20 +157,26 @@ pub(crate) fn read_status(
 /// of incidents that are over. Returns the warnings from this comparison.
 fn update_records_from_builds(
     records: &mut Vec<IncidentRecord>,
-    merged: &IncidentsByCluster,
+    merged_incidents: &IncidentsByCluster,
     roots: &BuiltRoots,
     request: &StatusRequest,
 ) -> Vec<Finding> {
-    // This comes first, because the steps below ask whether an incident's patch is in effect.
+    // A merged incident's patch can be overridden or left out of the build. Mark those records
+    // first, because the steps below treat only the others as active.
     effect::mark_ineffective(records, roots);
-    let mut warnings = drift::check_additions(records, merged, roots, &request.repository);
 
-    // A failback (the return to the original storage) removes incidents on purpose. Drop these
-    // before the remaining removals are judged as reverts.
+    // Warn about schedules and clusters that were added to the base branch during an incident.
+    let mut warnings =
+        drift::check_additions(records, merged_incidents, roots, &request.repository);
+
+    // An incident's files can be gone from the base branch because of a failback (the return to the
+    // original storage) or a revert. A failback removes them on purpose, so drop those records.
+    // Then warn about each revert that broke the backups.
     effect::drop_ended_by_failback(records);
     warnings.extend(effect::warn_and_mark_harmful_reverts(records, roots));
 
-    // An incident that was removed without harm is shown only if the user names it.
+    // A removed incident that was not marked as harmful above is over, provided that its cluster
+    // still builds. Show it only if the user asked for it by id.
     if request.incident.is_none() {
         records.retain(|record| !effect::was_removed_safely(record, roots));
     }

@@ -155,22 +155,25 @@ fn a_plan_uses_a_config_that_is_not_committed() {
 #[test]
 fn a_buffer_needs_a_size_and_keeps_its_name() {
     let repo = TestRepo::gitops();
-    let buffer = ["plan", "--storage", "minio-a", "--action", "buffer"];
-    assert_eq!(run_json(&repo, &buffer)["target"], "nas");
+    // The configured buffer `nas` has a size, so no further flag is needed.
+    let plan_buffer = ["plan", "--storage", "minio-a", "--action", "buffer"];
+    assert_eq!(run_json(&repo, &plan_buffer)["target"], "nas");
 
+    // Cut off `nas`, the last entry of the config. The size now has to come from `--size`.
     let config = repo.read("leeward.yaml");
     let (without_nas, _) = config.split_once("  nas:").unwrap();
     repo.write("leeward.yaml", without_nas);
     repo.commit("no volumes");
     let expected = "error: `--size` is missing: the size of one volume, which has to hold one backup\n\
                 hint: leeward plan --storage minio-a --action buffer --size 200Gi\n";
-    repo.assert_refuses(&buffer, USAGE, expected);
+    repo.assert_refuses(&plan_buffer, USAGE, expected);
 
-    let sized = |size: &'static str| [&buffer[..], &["--size", size]].concat();
-    assert_eq!(run_json(&repo, &sized("1Gi"))["target"], "buffer");
+    // A buffer that is defined only by flags is named `buffer` by default.
+    let plan_with_size = |size: &'static str| [&plan_buffer[..], &["--size", size]].concat();
+    assert_eq!(run_json(&repo, &plan_with_size("1Gi"))["target"], "buffer");
 
-    // Release 0.1.0 named inline buffers `secondary`.
-    let open = [
+    // Open an incident whose buffer is named `secondary`, the default of release 0.1.0.
+    let propose_as_secondary = [
         "propose",
         "--storage",
         "minio-a",
@@ -179,13 +182,21 @@ fn a_buffer_needs_a_size_and_keeps_its_name() {
         "--to",
         "secondary",
     ];
+    assert_eq!(
+        run_json(&repo, &propose_as_secondary)["target"],
+        "secondary"
+    );
 
-    assert_eq!(run_json(&repo, &open)["target"], "secondary");
-    assert_eq!(run_json(&repo, &sized("2Gi"))["target"], "secondary");
+    // A later plan without `--to` continues that incident, and keeps the name.
+    assert_eq!(
+        run_json(&repo, &plan_with_size("2Gi"))["target"],
+        "secondary"
+    );
 }
 
 #[test]
 fn a_merged_incident_hides_no_other_outage() {
+    // Move the backups from `minio-a` to the buffer `nas`, and merge the proposed branch.
     let repo = TestRepo::gitops();
     run_json(
         &repo,
@@ -193,21 +204,24 @@ fn a_merged_incident_hides_no_other_outage() {
     );
     repo.fast_forward("leeward/minio-a-1122/protect");
 
+    // Without flags, `plan` assumes that the merged incident of `minio-a` is meant. Another storage
+    // may have failed since, so it warns once and suggests one that is now in use.
     let plan = run_json(&repo, &["plan"]);
-    let is_assumed =
+    let is_assumption_warning =
         |finding: &&Value| finding["id"] == "storage-assumed" && finding["hint"] == "--storage nas";
     assert_eq!(
         plan["findings"]
             .as_array()
             .unwrap()
             .iter()
-            .filter(is_assumed)
+            .filter(is_assumption_warning)
             .count(),
         1,
         "{plan}"
     );
 
-    // Backups on the buffer can move to S3, so `nas` is a candidate too.
+    // An S3 target starts a new incident, so `minio-a` is no longer assumed. Both storages in use
+    // are candidates, because backups on the buffer can move to S3 too.
     let expected = "error: `--storage` is missing: backups go to `nas`, `archive`\n\
                 hint: leeward plan --to minio-b --storage nas\n";
     repo.assert_refuses(&["plan", "--to", "minio-b"], USAGE, expected);

@@ -1,5 +1,10 @@
 //! Indexes a Git tree once, and answers queries about its roots: the folders that are deployed as a
 //! unit.
+//!
+//! An *owner* is a Flux Kustomization or an Argo CD Application. Its *claim* is what it declares:
+//! "apply the path `apps/db` of this source". A *deployment* is a claim together with the folder
+//! of this tree that the path leads to. The controller either builds that folder's kustomization,
+//! or applies the manifests in it as they are, which makes it a *plain* folder.
 
 use std::collections::BTreeSet;
 
@@ -64,12 +69,15 @@ impl<'a> IndexedTree<'a> {
     /// # Errors
     /// Fails when a file cannot be read.
     pub fn list_plain_root(&self, folder: &RepoPath) -> anyhow::Result<Root> {
-        let mut deployments = self.owners.deployments_reaching(folder, &BTreeSet::new());
+        // Start with the deployments of this folder and of its parents. Keep those that apply the
+        // folder as a root, and not as a part of another root.
+        let no_includers = BTreeSet::new();
+        let mut deployments = self.owners.deployments_reaching(folder, &no_includers);
         deployments.retain(|deployment| {
             deployment.folder == *folder || self.builds_kustomization(deployment, folder)
         });
-        // Put an owner with `forced_plain_by` first, because the error about that field names the
-        // first owner.
+        // `forced_plain_by` is the Argo CD field that turns kustomize off. The error about that
+        // field names the root's first owner, so sort the deployments that have it first.
         deployments.sort_by_key(|deployment| deployment.claim.forced_plain_by.is_none());
 
         let lister = FolderLister {
@@ -146,10 +154,11 @@ impl<'a> IndexedTree<'a> {
 
         let kustomization = kustomization::find_in_folder(files, &real)?;
         let mut root = Root::new(real, kustomization);
-        for deployment in self
-            .owners
-            .deployments_reaching(&root.path, &BTreeSet::new())
-        {
+
+        // Look for owners among the deployments of this folder and of its parents. One that only
+        // includes the folder through another kustomization does not own it.
+        let no_includers = BTreeSet::new();
+        for deployment in self.owners.deployments_reaching(&root.path, &no_includers) {
             if deployment.folder == root.path && self.is_plain(deployment) {
                 return self.list_plain_root(&root.path);
             }
@@ -205,25 +214,31 @@ impl<'a> IndexedTree<'a> {
         deployment: &Deployment,
         kustomizations: &BTreeSet<RepoPath>,
     ) -> Vec<RepoPath> {
-        let top = &deployment.folder;
-        if deployment.is_built(&self.graph) {
-            return kustomizations.get(top).cloned().into_iter().collect();
+        let deployed_folder = &deployment.folder;
+        let builds_own_kustomization = deployment.is_built(&self.graph);
+        if builds_own_kustomization {
+            return kustomizations
+                .get(deployed_folder)
+                .cloned()
+                .into_iter()
+                .collect();
         }
         if deployment.claim.owner.controller != Controller::Flux {
             return Vec::new();
         }
 
         // In a plain folder, Flux builds the outermost kustomization of each subfolder.
-        let is_topmost = |folder: &&RepoPath| {
-            folder.is_in(top)
-                && plain::outermost_kustomization(folder, top, &self.graph).as_ref()
+        let is_outermost = |folder: &&RepoPath| {
+            folder.is_in(deployed_folder)
+                && plain::outermost_kustomization(folder, deployed_folder, &self.graph).as_ref()
                     == Some(*folder)
         };
+        // The set is sorted, so all subfolders are in the range that starts with this path.
         let with_prefix = kustomizations
-            .range::<RepoPath, _>(top..)
-            .take_while(|folder| folder.as_str().starts_with(top.as_str()));
+            .range::<RepoPath, _>(deployed_folder..)
+            .take_while(|folder| folder.as_str().starts_with(deployed_folder.as_str()));
 
-        with_prefix.filter(is_topmost).cloned().collect()
+        with_prefix.filter(is_outermost).cloned().collect()
     }
 
     /// Returns whether the controller reads the folder as plain manifests.
@@ -233,7 +248,8 @@ impl<'a> IndexedTree<'a> {
                 .folder
                 .join("Chart.yaml")
                 .is_ok_and(|file| self.scan.entries.contains_key(file.as_str()));
-        !deployment.is_built(&self.graph) && !is_chart
+        let builds_own_kustomization = deployment.is_built(&self.graph);
+        !builds_own_kustomization && !is_chart
     }
 
     /// Returns those of `includers` that are not components and that no other kustomization

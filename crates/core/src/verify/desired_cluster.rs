@@ -24,7 +24,8 @@ const BACKUP_POINTER: &str = "/spec/backup";
 pub struct DesiredCluster {
     /// The deployed kustomization that contains the cluster.
     pub root: Root,
-    /// The input of the preview: only the cluster's object, the same before and after.
+    /// The input of the preview. Its `before` and `after` both hold a single object: the cluster's
+    /// manifest as built from Git, not the live object.
     pub deployed: RootChange,
     pub cluster: Cluster,
     pub namespace: String,
@@ -49,10 +50,10 @@ impl DesiredCluster {
         live: &LiveData,
         schemas: &BTreeMap<String, Value>,
     ) -> anyhow::Result<SpecComparison> {
-        let cluster_object = &self.deployed.after[0];
+        let manifest_in_git = &self.deployed.after[0];
         let id = ObjectId {
             namespace: Some(self.namespace.clone()),
-            ..cluster_object.id.clone()
+            ..manifest_in_git.id.clone()
         };
         match live.objects.get(&id) {
             Some(ReadResult::Found(_)) => {}
@@ -66,12 +67,17 @@ impl DesiredCluster {
             openapi_documents: schemas.clone(),
             ..live.clone()
         };
-        let controller =
-            preview::find_controller(&self.owner_manifests(&live), &live, &self.deployed, None);
-        let operator = self.cluster.cr_version.clone();
+        let forced_apply_method = None;
+        let controller = preview::find_controller(
+            &self.owner_manifests(&live),
+            &live,
+            &self.deployed,
+            forced_apply_method,
+        );
+        let operator_version = self.cluster.cr_version.clone();
         let options = PreviewOptions {
             secrets: SecretReading::NotRead,
-            operator,
+            operator: operator_version,
             merge_target: MergeTarget::default(),
         };
         let objects = preview::preview(&self.deployed, &controller, &live, &options).objects;

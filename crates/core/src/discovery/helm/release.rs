@@ -1,4 +1,7 @@
 //! A Helm release with its layers of values, and the clusters that the merged values describe.
+//!
+//! [`CHART`] is `pxc-db`, Percona's chart for a cluster. It takes the backup settings from its
+//! `backup` value. A chart that wraps it has them further down, such as at `/orders/backup`.
 
 use std::collections::BTreeMap;
 
@@ -132,19 +135,23 @@ impl Release {
             .extend(relevant.map(|field| ValuesLayer::unread(format!("`{field}`"))));
     }
 
-    /// Returns the clusters that the release creates. `chart` is its chart, if that is in the
-    /// repository.
-    pub(super) fn clusters(&self, chart: Option<&LocalChart>) -> Vec<UnmanagedCluster> {
+    /// Returns the clusters that the release creates. `local_chart` is its chart, if that is in
+    /// the repository.
+    pub(super) fn clusters(&self, local_chart: Option<&LocalChart>) -> Vec<UnmanagedCluster> {
         let values = merge_all(self.layers.iter().map(|layer| &layer.values));
-        let origin = match self.chart_name() {
+        // A cluster's origin is what creates it: a chart, a template, or, if the chart is unknown,
+        // just these values.
+        let release_origin = match self.chart_name() {
             SIMILAR_CHART => return Vec::new(),
             "" => ClusterOrigin::Values,
             name => ClusterOrigin::Chart(name.to_owned()),
         };
 
-        // The origin of each cluster, by the JSON pointer to its backup values.
+        // First find the clusters. Each entry maps the JSON pointer of a cluster's backup values to
+        // its origin.
         let mut origins = BTreeMap::new();
-        if let Some(chart) = chart {
+        if let Some(chart) = local_chart {
+            // `dependencies` lists only those on Percona's chart. Each enabled one is a cluster.
             let enabled = chart
                 .dependencies
                 .iter()
@@ -167,21 +174,24 @@ impl Release {
                 );
             }
         } else if self.chart_name() == CHART {
-            origins.insert("/backup".to_owned(), origin);
+            // Percona's chart itself creates exactly one cluster.
+            origins.insert("/backup".to_owned(), release_origin);
         } else {
+            // The chart's content is unknown, so count all values that look like backup settings.
             origins.extend(
                 find_backup_values(&values, "")
                     .into_iter()
-                    .map(|pointer| (pointer, origin.clone())),
+                    .map(|pointer| (pointer, release_origin.clone())),
             );
         }
 
+        // Then describe each cluster that was found.
         let has_several = origins.len() > 1;
         let mut clusters = Vec::new();
         for (pointer, origin) in origins {
             let mut cluster = self.cluster_at(&values, &pointer, origin);
             if matches!(cluster.origin, ClusterOrigin::Template(_))
-                && chart.is_some_and(|chart| !chart.copies_values)
+                && local_chart.is_some_and(|chart| !chart.copies_values)
             {
                 // The template may turn the values into anything, so the settings are unknown.
                 cluster.backup = None;
@@ -219,8 +229,8 @@ impl Release {
         let settings = values
             .pointer(pointer)
             .filter(|settings| settings["enabled"] != false);
-        // A chart with the same name may take other values. Enabled backups without storages go to
-        // an unknown location.
+        // Charts are recognized by name, so a `pxc-db` may not be Percona's and may take other
+        // values. If backups are enabled without `storages`, the settings are unknown (`None`).
         let has_known_shape = settings.is_none_or(|settings| settings["storages"].is_object());
         let backup = if has_known_shape {
             BackupSpec::from_value(settings.unwrap_or(&Value::Null)).ok()

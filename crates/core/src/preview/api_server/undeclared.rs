@@ -1,8 +1,13 @@
 //! Handles manifest fields that the schema of their kind does not declare.
 //!
-//! They make a server-side apply fail. The outcome is unknown with a client-side apply, or with an
-//! embedded schema, which may differ from the cluster's. A kind without any schema has no
-//! undeclared fields.
+//! Such fields make a server-side apply fail. The outcome is unknown in two cases:
+//!
+//! - The apply is client-side. That is Argo CD's default, [`ApplyMethod::ArgoCd`]. The other
+//!   methods are server-side.
+//! - The schema is *embedded*: it is a copy that ships with leeward, so the API server's own schema
+//!   may still declare the field.
+//!
+//! A kind without any schema has no undeclared fields.
 
 use serde_json::Value;
 
@@ -16,7 +21,8 @@ use crate::preview::schema::KindSchema;
 use crate::preview::{ApplyMethod, Basis, ObjectAction, ObjectPreview};
 use crate::suggestion::{SuggestedCommand, placeholder};
 
-/// Returns the undeclared fields. A field that the live object has counts as declared.
+/// Returns the undeclared fields of `sent`, the manifest that the controller sends to the API
+/// server. A field that the live object has counts as declared.
 fn undeclared_fields(sent: &Value, live: Option<&Value>, schema: &KindSchema) -> Vec<String> {
     let in_live = live
         .map(|live| schema.undeclared_fields(live))
@@ -30,7 +36,8 @@ fn undeclared_fields(sent: &Value, live: Option<&Value>, schema: &KindSchema) ->
 
 /// Returns whether an undeclared field is certain to make the apply fail.
 fn is_refusal_certain(sent: &Value, schema: &KindSchema, controller: &RootController) -> bool {
-    let is_server_side = apply_method_for(sent, controller.method) != ApplyMethod::ArgoCd;
+    let client_side_apply = ApplyMethod::ArgoCd;
+    let is_server_side = apply_method_for(sent, controller.method) != client_side_apply;
     is_server_side && !schema.is_embedded()
 }
 
@@ -61,7 +68,9 @@ pub(crate) fn mark_unknown_outcome(
     controller: &RootController,
     preview: &mut ObjectPreview,
 ) {
-    let is_server_side = apply_method_for(sent, controller.method) != ApplyMethod::ArgoCd;
+    let client_side_apply = ApplyMethod::ArgoCd;
+    let is_server_side = apply_method_for(sent, controller.method) != client_side_apply;
+    // The dry run is server-side, so its success proves nothing about a client-side apply.
     let is_verified = preview.basis == Basis::ServerVerified && is_server_side;
     let is_applied = matches!(preview.action, ObjectAction::Create | ObjectAction::Change);
     if !is_applied || is_verified || is_refusal_certain(sent, schema, controller) {

@@ -23,9 +23,11 @@ use crate::suggestion::SuggestedCommand;
 /// How the controller's Git source relates to the target of the merge.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum SourceCheck {
-    /// They match, as far as is known. The finding reports an obstacle, such as a suspended or
-    /// unread source.
+    /// No mismatch was found, so the predictions are kept. This includes a source that could not be
+    /// compared because it is absent, unread or not Git. The finding reports that, or another
+    /// obstacle such as a suspended source.
     Matches(Option<Finding>),
+    /// The controller follows another branch, a tag or a commit.
     OtherRevision(Finding),
     /// The source URL matches no remote. It could still be a mirror of this repository.
     OtherRepository(Finding),
@@ -46,6 +48,7 @@ pub(crate) fn check_source(
             .map(|source| read_flux_source(source, live))
         {
             Some(Ok((followed, obstacle))) => (Some(followed), obstacle),
+            // There is nothing to compare, and the finding says why.
             Some(Err(finding)) => return SourceCheck::Matches(Some(finding)),
             None => (None, None),
         },
@@ -96,6 +99,8 @@ pub(crate) fn check_source(
         .branch
         .as_ref()
         .map_or_else(|| "a branch".to_owned(), |branch| format!("`{branch}`"));
+    // Reads: "OWNER follows REVISION: merging into BRANCH changes nothing there until it follows
+    // that".
     let message = format!("`{owner}` follows {revision}{MERGING_INTO}{branch}{UNTIL_FOLLOWED}");
 
     SourceCheck::OtherRevision(Finding::warn("owner-follows-other", message))
@@ -118,6 +123,7 @@ fn suspended_finding(source: &ObjectId) -> Finding {
         quoted_operand(&source.name).zip(source.namespace.as_deref().and_then(quoted_operand));
     let hint = names
         .map(|(name, namespace)| format!("flux resume source git {name} --namespace {namespace}"));
+    // Reads: "SOURCE is suspended: merging changes nothing until it is resumed".
     Finding::warn("suspended", format!("`{source}`{SUSPENDED}")).optional_hint(hint)
 }
 
@@ -194,11 +200,12 @@ pub(crate) fn discard_unreached_effects(source: &SourceCheck, objects: &mut [Obj
         SourceCheck::OtherRepository(_) => true,
     };
     for object in objects {
-        let has_failed = object
+        // An error is either a failed request to the API server or a limit of the prediction.
+        let has_failed_request = object
             .error
             .as_ref()
             .is_some_and(|error| error.reason.is_failure());
-        object.action = if may_be_mirror || has_failed {
+        object.action = if may_be_mirror || has_failed_request {
             ObjectAction::CannotTell
         } else {
             ObjectAction::Unchanged
@@ -213,8 +220,8 @@ pub(crate) fn discard_unreached_effects(source: &SourceCheck, objects: &mut [Obj
             object.unsure_fields.clear();
         }
 
-        // Keep the error of a failed read. Any other error concerned the discarded prediction.
-        if !has_failed {
+        // Keep the error of a failed request. Any other one concerned the discarded prediction.
+        if !has_failed_request {
             let why = "whether it applies this repository is not known";
             object.error = may_be_mirror.then(|| RequestError::new(ErrorReason::Undecided, why));
         }
