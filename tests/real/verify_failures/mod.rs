@@ -164,8 +164,7 @@ fn secret_is_missing(testbed: &Testbed, minio: &S3Server) {
     );
 }
 
-/// Every pod of the Job fails. `verify` reports the cause after the first pod, and a rerun creates
-/// a new Backup.
+/// Every pod of the Job fails. `verify` reports the cause, and a rerun creates a new Backup.
 fn job_fails(testbed: &Testbed, minio: &S3Server) {
     let env = FailoverEnv::deploy(testbed, minio, GitOpsController::Flux, TARGET_SECRET);
     env.reconcile(&env.merge_protect());
@@ -188,7 +187,6 @@ fn job_fails(testbed: &Testbed, minio: &S3Server) {
             .operator
             .terminate_pod(&first, PodExit::Failed)
             .unwrap();
-        run.wait().assert_check(FOUND, "backup", "failed", cause);
 
         // The Job retries once before the Backup fails.
         let last = env.wait_for_test_pod(number);
@@ -201,6 +199,12 @@ fn job_fails(testbed: &Testbed, minio: &S3Server) {
             .operator
             .wait_for_backup(&env.pxc.namespace, &test_backup_name(number), "Failed")
             .unwrap();
+
+        // `verify` usually ends after the first pod. But it diagnoses only the newest pod, so it
+        // keeps waiting if the retry started between two of its polls.
+        run.wait().assert_check(FOUND, "backup", "failed", cause);
+        env.verify(&["--backup", &test_backup_name(number)])
+            .assert_check(FOUND, "backup", "failed", cause);
     }
 
     let run = env.spawn_verify(&TEST_BACKUP);
