@@ -8,9 +8,8 @@ use anyhow::Context as _;
 use super::CommandOutput;
 use super::outputs::StepOutputs;
 use crate::cli::CommentArgs;
-use crate::forge::Marker;
 use crate::git::Repository;
-use crate::workflow::comments::{CommentRequest, post_comments};
+use crate::workflow::comments::{CommentRequest, PullSearch, post_comments};
 
 pub(super) struct CommentStep<'a> {
     pub(super) args: &'a CommentArgs,
@@ -19,9 +18,7 @@ pub(super) struct CommentStep<'a> {
     pub(super) kind: &'static str,
     /// The head branch of the pull request.
     pub(super) branch: &'a str,
-    /// The base branch and the marker in the description, which identify a merged or closed pull
-    /// request. With `None`, the pull request must be open.
-    pub(super) closed_pull: Option<(&'a str, Marker)>,
+    pub(super) search: PullSearch<'a>,
 }
 
 impl CommentStep<'_> {
@@ -66,10 +63,7 @@ impl CommentStep<'_> {
             kind: self.kind,
             pull_request: self.args.pull_request,
             branch: self.branch,
-            closed_pull: self
-                .closed_pull
-                .as_ref()
-                .map(|(base, marker)| (*base, marker)),
+            search: self.search,
         }
     }
 }

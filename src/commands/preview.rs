@@ -8,6 +8,7 @@ use crate::cli::{DryRunArg, Format, PreviewArgs, SecretsArg};
 use crate::git::Repository;
 use crate::report::Report as _;
 use crate::workflow::RepositoryOptions;
+use crate::workflow::comments::PullSearch;
 use crate::workflow::preview::{self, LiveOptions, PreviewRequest, SecretAccess};
 
 const PIPELINE_OUTPUTS: [&str; 2] = ["pull-request-number", "operation"];
@@ -51,7 +52,7 @@ fn preview_and_comment(args: &PreviewArgs, format: Format) -> StepResult {
         timeout_seconds: args.builder.timeout,
         kind: "preview",
         branch: &report.head.name,
-        closed_pull: None,
+        search: PullSearch::OpenOnly,
     };
     comments.post_if_requested(
         &repository,

@@ -16,6 +16,7 @@ use crate::model::name::IncidentId;
 use crate::report::Report as _;
 use crate::suggestion::Arguments;
 use crate::suggestion::Subcommand::Verify;
+use crate::workflow::comments::PullSearch;
 use crate::workflow::incidents::{ProposalQuery, branch_name};
 use crate::workflow::verify::{
     BackupSelection, STEP_TIMEOUT, VerifyOutcome, VerifyRequest, verify_proposal,
@@ -156,7 +157,10 @@ fn publish(outcome: VerifyOutcome, args: &VerifyArgs, format: Format) -> StepRes
         timeout_seconds: FORGE_TIMEOUT.as_secs(),
         kind: "verify",
         branch: &branch_name(&report.incident, report.stage),
-        closed_pull: Some((&report.base, marker)),
+        search: PullSearch::IncludeClosed {
+            base: &report.base,
+            marker: &marker,
+        },
     };
 
     let repository = Repository::open(&args.proposal.repo)?;

@@ -20,7 +20,7 @@ const MAX_PASSES: usize = 5;
 #[derive(Debug, PartialEq, Eq)]
 enum CommentOperation {
     Create(String),
-    Update(u64, String),
+    Update { id: u64, text: String },
     Delete(u64),
 }
 
@@ -95,7 +95,7 @@ impl Forge {
             CommentOperation::Create(text) => client
                 .create(&api.comments_path(number), &json!({"body": text}))
                 .map(drop),
-            CommentOperation::Update(id, text) => {
+            CommentOperation::Update { id, text } => {
                 let (method, path) = api.comment_endpoint(number, *id);
                 client.send(method, &path, &json!({"body": text}))
             }
@@ -114,7 +114,7 @@ impl Forge {
             (Err(error), CommentOperation::Delete(_)) if error.kind == ApiErrorKind::NotFound => {}
             (Err(error), _) => return Err(error),
             (Ok(()), CommentOperation::Create(_)) => counts.created += 1,
-            (Ok(()), CommentOperation::Update(..)) => counts.updated += 1,
+            (Ok(()), CommentOperation::Update { .. }) => counts.updated += 1,
             (Ok(()), CommentOperation::Delete(_)) => counts.removed += 1,
         }
 
@@ -168,7 +168,10 @@ fn plan_steps(
             Some(position) => {
                 let (_, comment) = own_comments.remove(position);
                 if !is_same_text(&comment.body, part) {
-                    steps.push(CommentOperation::Update(comment.id, part.clone()));
+                    steps.push(CommentOperation::Update {
+                        id: comment.id,
+                        text: part.clone(),
+                    });
                 }
             }
             None => steps.push(CommentOperation::Create(part.clone())),

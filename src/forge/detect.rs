@@ -53,7 +53,7 @@ impl Project {
             .hint(Hint::flag("--forge", placeholder("FORGE"))));
         };
 
-        let (web, api) = base_urls(kind, &remote_origin, environment);
+        let BaseUrls { web, api } = base_urls(kind, &remote_origin, environment);
 
         // A forge can be served under a path prefix, which is not part of the project path.
         let prefix = format!("{}/", web.path().trim_matches('/'));
@@ -185,10 +185,9 @@ fn detect_kind(host: &str, environment: &ForgeEnvironment) -> Option<ForgeKind> 
     }
 
     let by_variable = find(&|kind| {
-        kind.profile()
-            .url_variables
-            .iter()
-            .any(|name| names_this_host(name))
+        let profile = kind.profile();
+        names_this_host(profile.web_url_variable)
+            || profile.api_url_variable.is_some_and(names_this_host)
     });
     let by_name = || {
         find(&|kind| {
@@ -209,14 +208,19 @@ pub(super) fn is_github_cloud(host: &str) -> bool {
     host == "github.com" || host.ends_with(".ghe.com")
 }
 
+struct BaseUrls {
+    web: Url,
+    api: Url,
+}
+
 /// Returns the web URL and the API URL. CI variables for the same host take precedence over the
 /// defaults.
-fn base_urls(kind: ForgeKind, remote_origin: &Url, environment: &ForgeEnvironment) -> (Url, Url) {
+fn base_urls(kind: ForgeKind, remote_origin: &Url, environment: &ForgeEnvironment) -> BaseUrls {
     let host = remote_origin.host_str().unwrap_or_default();
-    let [mut web_variable, mut api_variable] = kind.profile().url_variables;
-    if kind == ForgeKind::Gitea && environment.url(web_variable).is_none() {
+    let mut ci_profile = kind.profile();
+    if kind == ForgeKind::Gitea && environment.url(ci_profile.web_url_variable).is_none() {
         // Gitea's runners set GitHub's variables.
-        [web_variable, api_variable] = ForgeKind::GitHub.profile().url_variables;
+        ci_profile = ForgeKind::GitHub.profile();
     }
 
     let api_host = if is_github_cloud(host) {
@@ -225,10 +229,11 @@ fn base_urls(kind: ForgeKind, remote_origin: &Url, environment: &ForgeEnvironmen
         host.to_owned()
     };
     let configured_web = environment
-        .url(web_variable)
+        .url(ci_profile.web_url_variable)
         .filter(|url| url.host_str() == Some(host));
-    let configured_api = environment
-        .url(api_variable)
+    let configured_api = ci_profile
+        .api_url_variable
+        .and_then(|variable| environment.url(variable))
         .filter(|url| [Some(host), Some(&*api_host)].contains(&url.host_str()));
 
     // A remote without a web port, such as an SSH remote, takes both URLs from the CI variables.
@@ -257,7 +262,7 @@ fn base_urls(kind: ForgeKind, remote_origin: &Url, environment: &ForgeEnvironmen
         Some(api) if use_configured_api => api,
         _ => Url::parse(&default_api()).unwrap_or_else(|_| web.clone()),
     };
-    (web, api)
+    BaseUrls { web, api }
 }
 
 pub(super) fn is_loopback(host: &str) -> bool {

@@ -16,6 +16,7 @@ use tokio::time::{sleep, timeout_at};
 
 use super::detect::{Project, is_loopback};
 use super::error::{self, ApiError, ApiErrorKind, Retry};
+use super::kind::QueryParameter;
 use super::retry;
 use super::token::Token;
 use super::transport;
@@ -42,8 +43,7 @@ pub(super) struct HttpClient {
     request_timeout: Duration,
     /// Whether any request has succeeded.
     has_succeeded: Cell<bool>,
-    /// The name and the value of the query parameter that sets the page size.
-    page_size: (&'static str, &'static str),
+    page_size: QueryParameter,
 }
 
 /// Whether a request may be sent again if it is unknown whether it arrived.
@@ -145,7 +145,8 @@ impl HttpClient {
             // host.
             url.query_pairs_mut()
                 .extend_pairs(query)
-                .extend_pairs([self.page_size, ("page", &page.to_string())]);
+                .append_pair(self.page_size.name, self.page_size.value)
+                .append_pair("page", &page.to_string());
             let request = Request {
                 method: Method::GET,
                 url,
@@ -285,7 +286,7 @@ impl HttpClient {
             body.extend_from_slice(&chunk);
         }
 
-        let (is_rate_limited, wait) = retry::detect_rate_limit(code, wait, &body);
+        let rate_limit = retry::detect_rate_limit(code, wait, &body);
         let token_worked_before = self.has_succeeded.get();
         if (200..300).contains(&code) {
             self.has_succeeded.set(true);
@@ -294,8 +295,8 @@ impl HttpClient {
         Ok(ForgeResponse {
             code,
             media_type,
-            retry_after: wait,
-            is_rate_limited,
+            retry_after: rate_limit.wait,
+            is_rate_limited: rate_limit.is_exceeded,
             token_worked_before,
             has_next_page,
             total_items: total,
@@ -382,7 +383,7 @@ fn build_client(
 
 fn default_headers(project: &Project, token: &Token) -> Result<HeaderMap, Failure> {
     let profile = project.kind.profile();
-    let (name, prefix) = profile.token_header;
+    let prefix = profile.token_prefix;
     let mut value = HeaderValue::from_str(&format!("{prefix}{}", token.secret.expose_secret()))
         .map_err(|_| {
             refused(format!(
@@ -397,7 +398,7 @@ fn default_headers(project: &Project, token: &Token) -> Result<HeaderMap, Failur
         .iter()
         .map(|(name, value)| (*name, HeaderValue::from_static(value)));
     Ok(fixed
-        .chain([(name, value)])
+        .chain([(profile.token_header, value)])
         .map(|(name, value)| (HeaderName::from_static(name), value))
         .collect())
 }

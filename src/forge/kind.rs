@@ -26,16 +26,19 @@ pub(super) struct ForgeProfile {
     pub(super) hosts: &'static [&'static str],
     /// Keywords that identify a self-hosted instance by its host name.
     pub(super) host_keywords: &'static [&'static str],
-    /// The CI variables that hold the web URL and the API URL. A name is empty if there is none.
-    pub(super) url_variables: [&'static str; 2],
+    /// The CI variable that holds the web URL.
+    pub(super) web_url_variable: &'static str,
+    /// The CI variable that holds the API URL.
+    pub(super) api_url_variable: Option<&'static str>,
     /// The path of the API, relative to the web URL.
     pub(super) api_path: &'static str,
     /// The maximum size of a description or a comment, in bytes.
     pub(super) text_limit: usize,
-    /// The name and the value of the query parameter that sets the page size.
-    pub(super) page_size: (&'static str, &'static str),
-    /// The name of the authentication header, and the prefix of the token in its value.
-    pub(super) token_header: (&'static str, &'static str),
+    pub(super) page_size: QueryParameter,
+    /// The name of the authentication header.
+    pub(super) token_header: &'static str,
+    /// The text before the token in that header.
+    pub(super) token_prefix: &'static str,
     pub(super) headers: &'static [(&'static str, &'static str)],
     /// The permissions that the token needs, as shown in hints.
     pub(super) permissions: &'static str,
@@ -45,15 +48,26 @@ pub(super) struct ForgeProfile {
     pub(super) api: &'static dyn Api,
 }
 
+#[derive(Debug, Clone, Copy)]
+pub(super) struct QueryParameter {
+    pub(super) name: &'static str,
+    pub(super) value: &'static str,
+}
+
 static GITHUB: ForgeProfile = ForgeProfile {
     name: "GitHub",
     hosts: &["github.com"],
     host_keywords: &["github"],
-    url_variables: ["GITHUB_SERVER_URL", "GITHUB_API_URL"],
+    web_url_variable: "GITHUB_SERVER_URL",
+    api_url_variable: Some("GITHUB_API_URL"),
     api_path: "api/v3",
     text_limit: 65_536,
-    page_size: ("per_page", "100"),
-    token_header: ("authorization", "Bearer "),
+    page_size: QueryParameter {
+        name: "per_page",
+        value: "100",
+    },
+    token_header: "authorization",
+    token_prefix: "Bearer ",
     headers: &[
         ("accept", "application/vnd.github+json"),
         ("x-github-api-version", "2022-11-28"),
@@ -67,11 +81,16 @@ static GITLAB: ForgeProfile = ForgeProfile {
     name: "GitLab",
     hosts: &["gitlab.com"],
     host_keywords: &["gitlab"],
-    url_variables: ["CI_SERVER_URL", "CI_API_V4_URL"],
+    web_url_variable: "CI_SERVER_URL",
+    api_url_variable: Some("CI_API_V4_URL"),
     api_path: "api/v4",
     text_limit: 1_000_000,
-    page_size: ("per_page", "100"),
-    token_header: ("private-token", ""),
+    page_size: QueryParameter {
+        name: "per_page",
+        value: "100",
+    },
+    token_header: "private-token",
+    token_prefix: "",
     headers: &[("accept", "application/json")],
     permissions: "scope `api`, role Developer",
     draft_prefixes: &["Draft: ", "[Draft] ", "(Draft) "],
@@ -82,11 +101,16 @@ static GITEA: ForgeProfile = ForgeProfile {
     name: "Gitea",
     hosts: &["codeberg.org", "gitea.com"],
     host_keywords: &["gitea", "forgejo"],
-    url_variables: ["GITEA_SERVER_URL", ""],
+    web_url_variable: "GITEA_SERVER_URL",
+    api_url_variable: None,
     api_path: "api/v1",
     text_limit: 1_000_000,
-    page_size: ("limit", "50"),
-    token_header: ("authorization", "token "),
+    page_size: QueryParameter {
+        name: "limit",
+        value: "50",
+    },
+    token_header: "authorization",
+    token_prefix: "token ",
     headers: &[("accept", "application/json")],
     permissions: "scopes `write:repository`, `write:issue`, `read:user`, and its user write access",
     draft_prefixes: &["WIP: ", "WIP:", "[WIP] ", "[WIP]"],

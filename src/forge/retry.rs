@@ -88,26 +88,30 @@ pub(super) fn requested_wait<'a>(header: impl Fn(&str) -> Option<&'a str>) -> Op
     Some(until(reset_at)?.saturating_add(Duration::from_secs(1)))
 }
 
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct RateLimit {
+    pub(super) is_exceeded: bool,
+    /// How long to wait before a retry. A response can ask for this even within the limit.
+    pub(super) wait: Option<Duration>,
+}
+
 /// Returns whether a response reports a rate limit, and how long to wait. GitHub also uses 403 for
 /// rate limits.
-pub(super) fn detect_rate_limit(
-    code: u16,
-    wait: Option<Duration>,
-    body: &[u8],
-) -> (bool, Option<Duration>) {
+pub(super) fn detect_rate_limit(code: u16, wait: Option<Duration>, body: &[u8]) -> RateLimit {
     if code != 403 {
-        return (code == 429, wait);
+        return RateLimit {
+            is_exceeded: code == 429,
+            wait,
+        };
     }
 
     let body_text = String::from_utf8_lossy(&body[..body.len().min(4096)]).to_ascii_lowercase();
     let is_secondary =
         body_text.contains("secondary rate limit") || body_text.contains("abuse detection");
-    let is_rate_limited =
-        wait.is_some() || is_secondary || body_text.contains("rate limit exceeded");
-    (
-        is_rate_limited,
-        wait.or(is_secondary.then_some(SECONDARY_LIMIT_WAIT)),
-    )
+    RateLimit {
+        is_exceeded: wait.is_some() || is_secondary || body_text.contains("rate limit exceeded"),
+        wait: wait.or(is_secondary.then_some(SECONDARY_LIMIT_WAIT)),
+    }
 }
 
 fn parse_http_date(text: &str) -> Option<Timestamp> {

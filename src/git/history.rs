@@ -24,14 +24,19 @@ pub(super) const INCIDENT_TRAILER: &str = "Leeward-Incident";
 /// The trailer that records the base commit for which a change was planned.
 const BASE_TRAILER: &str = "Leeward-Base";
 
+pub(super) struct UserCommit {
+    pub(super) commit: Commit,
+    pub(super) changed_paths: BTreeSet<TreePath>,
+}
+
 /// A summary of the commits that are on a branch but not in its base.
 pub(super) struct BranchHistory {
     /// The newest commit with the incident trailer, even if a user amended it.
     pub(super) last_with_trailer: Option<Oid>,
     /// The newest commit of leeward that was not amended.
     pub(super) last_generated: Option<Oid>,
-    /// The commits of users, newest first, with the paths that each one changed.
-    pub(super) user_commits: Vec<(Commit, BTreeSet<TreePath>)>,
+    /// The commits of users, newest first.
+    pub(super) user_commits: Vec<UserCommit>,
     /// The paths that leeward touched.
     pub(super) generated_paths: BTreeSet<TreePath>,
     /// Whether a commit has no parent, because it is a root commit or the boundary of a shallow
@@ -42,9 +47,10 @@ pub(super) struct BranchHistory {
 impl BranchHistory {
     /// Returns each path that a user changed, with the commit that changed it.
     pub(super) fn user_edits(&self) -> impl Iterator<Item = (&Commit, &TreePath)> {
-        self.user_commits
-            .iter()
-            .flat_map(|(commit, paths)| paths.iter().map(move |path| (commit, path)))
+        self.user_commits.iter().flat_map(|user_commit| {
+            let paths = user_commit.changed_paths.iter();
+            paths.map(move |path| (&user_commit.commit, path))
+        })
     }
 }
 
@@ -154,9 +160,10 @@ impl Repository {
                     .generated_paths
                     .extend(self.paths_changed_by(&commit)?);
             } else {
-                history
-                    .user_commits
-                    .push((Commit::from_raw(&commit), self.paths_changed_by(&commit)?));
+                history.user_commits.push(UserCommit {
+                    commit: Commit::from_raw(&commit),
+                    changed_paths: self.paths_changed_by(&commit)?,
+                });
             }
         }
 

@@ -168,8 +168,8 @@ fn conflict_error(history: &BranchHistory, path: &TreePath, ending: &str) -> Fai
     let commit = history
         .user_commits
         .iter()
-        .find(|(_, paths)| paths.contains(path))
-        .map(|(commit, _)| commit);
+        .find(|user_commit| user_commit.changed_paths.contains(path))
+        .map(|user_commit| &user_commit.commit);
     let subject = commit.map_or_else(
         || "the branch".to_owned(),
         |commit| format!("commit `{}`", commit.short_id()),

@@ -32,14 +32,19 @@ const MAX_QUEUE_TIME: Duration = Duration::from_millis(40);
 pub(super) type ChunkHandler<'a> = dyn FnMut(&[u8]) + 'a;
 
 #[derive(Debug, Clone)]
+pub(super) struct RequestBody {
+    media_type: &'static str,
+    bytes: Vec<u8>,
+}
+
+#[derive(Debug, Clone)]
 pub(super) struct ApiRequest {
     pub(super) method: &'static str,
     /// Path and query.
     pub(super) path: String,
     /// The `Accept` header.
     pub(super) accept: &'static str,
-    /// The content type and the bytes of the body.
-    pub(super) body: Option<(&'static str, Vec<u8>)>,
+    pub(super) body: Option<RequestBody>,
     pub(super) allows_retry: bool,
 }
 
@@ -62,7 +67,10 @@ impl ApiRequest {
     ) -> Self {
         Self {
             method,
-            body: Some((media_type, object.to_string().into_bytes())),
+            body: Some(RequestBody {
+                media_type,
+                bytes: object.to_string().into_bytes(),
+            }),
             ..Self::get(path)
         }
     }
@@ -259,9 +267,9 @@ impl Transport {
             .header("accept", request.accept);
         let http_request = match &request.body {
             None => http_request.body(Body::empty()),
-            Some((media_type, body)) => http_request
-                .header("content-type", *media_type)
-                .body(Body::from(body.clone())),
+            Some(body) => http_request
+                .header("content-type", body.media_type)
+                .body(Body::from(body.bytes.clone())),
         };
 
         let http_request = http_request.map_err(|error| {

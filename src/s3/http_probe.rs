@@ -11,7 +11,7 @@ use reqwest::Client;
 
 use super::certificate::{self, CertificateInfo};
 use super::request::RequestSigner;
-use super::response::{Exchange, RequestKind, copy_list_error_to_head};
+use super::response::{Exchange, RequestKind, ServerKind, copy_list_error_to_head};
 use super::send::{build_client, send};
 use super::{
     ProbeRecorder, S3Credentials, S3Location, StorageProbe, TlsTrust, multipart, write_test,
@@ -82,13 +82,14 @@ async fn send_reads(client: &Client, signer: &RequestSigner, deadline: Instant) 
         .map(|request| send(client, request, deadline));
     let mut exchanges = join_all(reads).await;
 
-    // One entry for each conclusive response. Every exchange gets the verdict of all together.
-    let looks_like_s3: Vec<bool> = exchanges
+    // Every exchange gets the verdict of all responses together.
+    let server_kinds: Vec<ServerKind> = exchanges
         .iter()
-        .filter_map(|exchange| exchange.response.as_ref().ok()?.is_s3)
+        .filter_map(|exchange| exchange.response.as_ref().ok())
+        .map(|response| response.server_kind)
         .collect();
     for exchange in &mut exchanges {
-        exchange.is_not_s3 = is_not_s3(&looks_like_s3);
+        exchange.is_not_s3 = is_not_s3(&server_kinds);
     }
 
     copy_list_error_to_head(&mut exchanges);
@@ -96,8 +97,8 @@ async fn send_reads(client: &Client, signer: &RequestSigner, deadline: Instant) 
 }
 
 /// Returns whether at least one response was conclusive and none of them looked like S3.
-fn is_not_s3(looks_like_s3: &[bool]) -> bool {
-    !looks_like_s3.is_empty() && !looks_like_s3.contains(&true)
+fn is_not_s3(server_kinds: &[ServerKind]) -> bool {
+    server_kinds.contains(&ServerKind::NotS3) && !server_kinds.contains(&ServerKind::S3)
 }
 
 /// Returns whether the server responded, may be S3, and did not report the bucket as missing.
@@ -312,7 +313,9 @@ mod tests {
 
     #[test]
     fn one_s3_response_outweighs_web_pages() {
-        assert!(is_not_s3(&[false, false]));
-        assert!(!is_not_s3(&[false, true]) && !is_not_s3(&[]));
+        assert!(is_not_s3(&[ServerKind::NotS3, ServerKind::NotS3]));
+        assert!(!is_not_s3(&[ServerKind::NotS3, ServerKind::S3]));
+        assert!(!is_not_s3(&[ServerKind::Unknown]));
+        assert!(!is_not_s3(&[]));
     }
 }

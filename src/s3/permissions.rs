@@ -15,6 +15,7 @@ use super::response::{Exchange, RequestKind};
 use super::send::{build_client, send};
 use super::{S3Credentials, S3Location, block_on};
 use crate::failure::Failure;
+use crate::model::permission::Permission;
 
 const MAX_CONCURRENT_LOCATIONS: usize = 8;
 const BODY: &[u8] =
@@ -24,20 +25,16 @@ const BODY: &[u8] =
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OperationTest {
     pub operation: &'static str,
-    /// `Ok(Ok(()))` if it was allowed, `Ok(Err(code))` if it was denied, and `Err(reason)` if the
-    /// test was inconclusive.
-    pub result: Result<Result<(), String>, String>,
+    pub result: Permission,
 }
 
 impl OperationTest {
     /// Returns the S3 error code if the operation was denied.
     pub fn denial_code(&self) -> Option<&str> {
-        self.result
-            .as_ref()
-            .ok()?
-            .as_ref()
-            .err()
-            .map(String::as_str)
+        match &self.result {
+            Permission::Refused { code } => Some(code),
+            Permission::Allowed | Permission::Unknown { .. } => None,
+        }
     }
 }
 
@@ -188,7 +185,7 @@ impl PermissionReport {
         // After a denied write, a 404 still shows that reading is allowed.
         let is_permitted_read = exchange.kind == RequestKind::Get && exchange.status() == Some(404);
         let result = match &exchange.response {
-            _ if exchange.is_ok() || is_permitted_read => Ok(Ok(())),
+            _ if exchange.is_ok() || is_permitted_read => Permission::Allowed,
             Ok(response) => {
                 let code = response
                     .code
@@ -196,12 +193,14 @@ impl PermissionReport {
                     .unwrap_or_else(|| response.status.to_string());
                 // A server error says nothing about the key's permissions.
                 if exchange.is_refusal() {
-                    Ok(Err(code))
+                    Permission::Refused { code }
                 } else {
-                    Err(code)
+                    Permission::Unknown { reason: code }
                 }
             }
-            Err(reason) => Err(reason.clone()),
+            Err(reason) => Permission::Unknown {
+                reason: reason.clone(),
+            },
         };
 
         self.operations.push(OperationTest {

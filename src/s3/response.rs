@@ -128,8 +128,16 @@ pub(super) struct S3Response {
     pub(super) upload_id: Option<String>,
     /// The region that the server expects.
     pub(super) region: Option<String>,
-    /// Whether the response came from an S3 server. `None` if it is inconclusive.
-    pub(super) is_s3: Option<bool>,
+    pub(super) server_kind: ServerKind,
+}
+
+/// The kind of server that a response came from, judging by its status, headers and body.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ServerKind {
+    S3,
+    /// For example a web console or a login page.
+    NotS3,
+    Unknown,
 }
 
 impl Exchange {
@@ -194,7 +202,7 @@ impl Exchange {
             etag: None,
             upload_id: None,
             region: region.filter(|region| target::parse_region(region).is_ok()),
-            is_s3: is_s3(status, headers, &text),
+            server_kind: identify_server(status, headers, &text),
         };
         match kind {
             RequestKind::Put => response.version = header("x-amz-version-id"),
@@ -377,21 +385,24 @@ pub(super) fn copy_list_error_to_head(exchanges: &mut [Exchange]) {
     }
 }
 
-/// Distinguishes S3 from a load balancer, web console or login page. Returns `None` if the response
-/// is inconclusive.
-fn is_s3(status: u16, headers: &HeaderMap, body: &str) -> Option<bool> {
+/// Distinguishes S3 from a load balancer, web console or login page.
+fn identify_server(status: u16, headers: &HeaderMap, body: &str) -> ServerKind {
     let has_header = headers.keys().any(|name| {
         S3_HEADER_PREFIXES
             .iter()
             .any(|prefix| name.as_str().starts_with(prefix))
     });
     if has_header || S3_ELEMENTS.iter().any(|name| has_element(body, name)) {
-        return Some(true);
+        return ServerKind::S3;
     }
 
     // Other statuses, such as 403 or 5xx, may come from a proxy in front of S3.
     let is_web_page = matches!(status, 200..=299 | 404 | 405 | 410) && !body.trim().is_empty();
-    if is_web_page { Some(false) } else { None }
+    if is_web_page {
+        ServerKind::NotS3
+    } else {
+        ServerKind::Unknown
+    }
 }
 
 fn is_valid_code(text: &str) -> bool {
@@ -420,25 +431,37 @@ mod tests {
 
     #[test]
     fn quotes_truncated_and_non_xml_error_bodies() {
-        for (body, code, looks_like_s3) in [
+        for (body, code, server_kind) in [
             (
                 "<Error><Code>SlowDown</Code><Message>Please red",
                 "SlowDown",
-                Some(true),
+                ServerKind::S3,
             ),
-            ("<Error><Code>SlowDown</Code><Mess", "SlowDown", Some(true)),
-            ("<Error><Code>SlowDo", "503", Some(true)),
-            ("<html><hr><code>Bad</code> & gone</p></html>", "503", None),
-            ("no healthy upstream: 0 < 1", "503", None),
-            (r#"{"Code":"SlowDown"}"#, "503", None),
-            ("", "503", None),
+            (
+                "<Error><Code>SlowDown</Code><Mess",
+                "SlowDown",
+                ServerKind::S3,
+            ),
+            ("<Error><Code>SlowDo", "503", ServerKind::S3),
+            (
+                "<html><hr><code>Bad</code> & gone</p></html>",
+                "503",
+                ServerKind::Unknown,
+            ),
+            ("no healthy upstream: 0 < 1", "503", ServerKind::Unknown),
+            (r#"{"Code":"SlowDown"}"#, "503", ServerKind::Unknown),
+            ("", "503", ServerKind::Unknown),
         ] {
             let expected = format!("({code}) when calling the ListObjectsV2 operation: {body}");
             assert_eq!(
                 line(503, body),
                 format!("list with the key: An error occurred {expected}")
             );
-            assert_eq!(is_s3(503, &HeaderMap::new(), body), looks_like_s3, "{body}");
+            assert_eq!(
+                identify_server(503, &HeaderMap::new(), body),
+                server_kind,
+                "{body}"
+            );
         }
     }
 
@@ -450,27 +473,27 @@ mod tests {
                 reqwest::header::HeaderName::from_static(header),
                 "x".parse().unwrap(),
             )];
-            is_s3(status, &headers.into_iter().collect(), body)
+            identify_server(status, &headers.into_iter().collect(), body)
         };
 
-        assert_eq!(classify(404, "x-amz-request-id", page), Some(true));
+        assert_eq!(classify(404, "x-amz-request-id", page), ServerKind::S3);
         assert_eq!(
             classify(404, "server", "<Error><Code>NoSuchBucket</Code></Error>"),
-            Some(true)
+            ServerKind::S3
         );
         assert_eq!(
             classify(200, "server", "<?xml version=\"1.0\"?><ListBucketResult/>"),
-            Some(true)
+            ServerKind::S3
         );
         assert_eq!(
             [200, 404].map(|status| classify(status, "server", page)),
-            [Some(false); 2]
+            [ServerKind::NotS3; 2]
         );
         assert_eq!(
             [302, 400, 403, 502].map(|status| classify(status, "server", page)),
-            [None; 4]
+            [ServerKind::Unknown; 4]
         );
-        assert_eq!(classify(404, "server", " \n"), None);
+        assert_eq!(classify(404, "server", " \n"), ServerKind::Unknown);
     }
 
     #[test]

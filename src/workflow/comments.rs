@@ -21,9 +21,18 @@ pub(crate) struct CommentRequest<'a> {
     /// The default is the pull request that the CI job runs for, or else that of `branch`.
     pub(crate) pull_request: Option<u64>,
     pub(crate) branch: &'a str,
-    /// The base branch and the marker that identify a merged or closed pull request. `None`
-    /// requires an open one.
-    pub(crate) closed_pull: Option<(&'a str, &'a Marker)>,
+    pub(crate) search: PullSearch<'a>,
+}
+
+/// Which pull requests of the branch may get the comments.
+#[derive(Clone, Copy)]
+pub(crate) enum PullSearch<'a> {
+    OpenOnly,
+    /// Also a merged or closed one, found by its base branch and the marker in its description.
+    IncludeClosed {
+        base: &'a str,
+        marker: &'a Marker,
+    },
 }
 
 pub(crate) struct PostedComments {
@@ -64,16 +73,15 @@ fn find_pull_request(
     if let Some(pull) = forge.find_open_pull(branch)? {
         return Ok(pull.number);
     }
-    if let Some((base, marker)) = request.closed_pull
+    if let PullSearch::IncludeClosed { base, marker } = request.search
         && let Some(pull) = forge.find(branch, remote.short_branch_name(base), marker)?
     {
         return Ok(pull.number);
     }
 
-    let state = if request.closed_pull.is_some() {
-        "known"
-    } else {
-        "open"
+    let state = match request.search {
+        PullSearch::OpenOnly => "open",
+        PullSearch::IncludeClosed { .. } => "known",
     };
     let message = format!("there is no {state} pull request of `{branch}`");
     Err(external(message)

@@ -34,8 +34,13 @@ pub(crate) struct DeclaredClusters {
     config: Config,
     /// The incidents that are open.
     pub(crate) incidents: Vec<Incident>,
-    /// The roots (deployed folders) whose clusters cannot be read, each with its error.
-    pub(crate) unreadable_roots: Vec<(RepoPath, anyhow::Error)>,
+    pub(crate) unreadable_roots: Vec<UnreadableRoot>,
+}
+
+/// A root (a deployed folder) whose clusters cannot be read.
+pub(crate) struct UnreadableRoot {
+    pub(crate) path: RepoPath,
+    pub(crate) error: anyhow::Error,
 }
 
 impl<'a> LazyRepository<'a> {
@@ -57,15 +62,14 @@ impl<'a> LazyRepository<'a> {
         }
         let mut declared = DeclaredClusters::read(self.repo, self.base)?;
         if !declared.unreadable_roots.is_empty() {
-            let (_root, first_error) = declared.unreadable_roots.swap_remove(0);
-            return Err(first_error);
+            return Err(declared.unreadable_roots.swap_remove(0).error);
         }
         Ok(self.cache.get_or_init(|| declared))
     }
 }
 
 impl DeclaredClusters {
-    /// Reads a repository. Roots that cannot be built are listed in `unread`, and are not an error.
+    /// Reads a repository. A root that cannot be built goes to `unreadable_roots` and is no error.
     pub(crate) fn read(repo: &Path, base: Option<&str>) -> anyhow::Result<Self> {
         let repository = Repository::open(repo)?;
         let base = repository.base(base)?;
@@ -74,12 +78,15 @@ impl DeclaredClusters {
         let discovered = discovery::discover(&tree, &tree.walk()?, &tree.remote_addresses()?)?;
 
         let mut clusters = Vec::new();
-        let mut unread = Vec::new();
+        let mut unreadable_roots = Vec::new();
         for root in &discovered.roots {
             let read = load_root_clusters(&tree, root, &builder);
             match read.with_context(|| format!("failed to read the clusters of {}", base.name)) {
                 Ok(found) => clusters.extend(found),
-                Err(error) => unread.push((root.path.clone(), error)),
+                Err(error) => unreadable_roots.push(UnreadableRoot {
+                    path: root.path.clone(),
+                    error,
+                }),
             }
         }
 
@@ -92,7 +99,7 @@ impl DeclaredClusters {
             clusters,
             config: read_committed_config(&tree)?.unwrap_or_default(),
             incidents,
-            unreadable_roots: unread,
+            unreadable_roots,
         })
     }
 

@@ -50,8 +50,14 @@ fn creates_missing_updates_changed_and_deletes_surplus_comments() {
     assert_eq!(
         plan(&existing, &[part(1, 2, "one"), part(2, 2, "more")]),
         [
-            CommentOperation::Update(2, part(1, 2, "one")),
-            CommentOperation::Update(3, part(2, 2, "more")),
+            CommentOperation::Update {
+                id: 2,
+                text: part(1, 2, "one")
+            },
+            CommentOperation::Update {
+                id: 3,
+                text: part(2, 2, "more")
+            },
             CommentOperation::Delete(4)
         ]
     );

@@ -75,29 +75,37 @@ fn computes_the_wait_from_the_response_headers() {
 fn distinguishes_rate_limits_from_missing_permissions() {
     let no_wait = None;
     let seven_seconds = Some(Duration::from_secs(7));
+    let limited = |wait| RateLimit {
+        is_exceeded: true,
+        wait,
+    };
+    let not_limited = |wait| RateLimit {
+        is_exceeded: false,
+        wait,
+    };
     assert_eq!(
         detect_rate_limit(
             403,
             no_wait,
             b"{\"message\":\"Resource not accessible by integration\"}"
         ),
-        (false, None)
+        not_limited(no_wait)
     );
     assert_eq!(
         detect_rate_limit(403, seven_seconds, b"{}"),
-        (true, seven_seconds)
+        limited(seven_seconds)
     );
     assert_eq!(
         detect_rate_limit(403, no_wait, b"You have exceeded a secondary rate limit."),
-        (true, Some(SECONDARY_LIMIT_WAIT))
+        limited(Some(SECONDARY_LIMIT_WAIT))
     );
     assert_eq!(
         detect_rate_limit(403, no_wait, b"API rate limit exceeded for 1.2.3.4"),
-        (true, None)
+        limited(no_wait)
     );
-    assert_eq!(detect_rate_limit(429, no_wait, b""), (true, None));
+    assert_eq!(detect_rate_limit(429, no_wait, b""), limited(no_wait));
     assert_eq!(
         detect_rate_limit(503, seven_seconds, b""),
-        (false, seven_seconds)
+        not_limited(seven_seconds)
     );
 }

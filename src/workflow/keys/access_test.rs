@@ -4,12 +4,20 @@
 use super::extra_folders::{FolderPurpose, RequiredFolder};
 use super::{KeyAction, KeyContext};
 use crate::failure::external;
+use crate::model::permission::Permission;
 use crate::s3::{
     PermissionReport, S3Credentials, S3Location, backup_policy, list_objects, test_permissions,
 };
 
 /// The error code for a bucket that does not exist.
 pub(super) const MISSING_BUCKET: &str = "NoSuchBucket";
+
+/// What a listing with the admin credentials shows about a folder.
+enum FolderContents {
+    HasObjects,
+    Empty,
+    Unknown,
+}
 
 /// The result of testing a key in one folder.
 pub(super) struct FolderTest {
@@ -18,12 +26,12 @@ pub(super) struct FolderTest {
 }
 
 impl FolderTest {
-    /// Returns whether every call got a response (the outer `Ok`) and was allowed (the inner one).
+    /// Returns whether every call was allowed.
     pub(super) fn has_passed(&self) -> bool {
         self.result
             .operations
             .iter()
-            .all(|call| call.result == Ok(Ok(())))
+            .all(|call| call.result == Permission::Allowed)
     }
 
     /// Returns whether any call failed with this S3 error code.
@@ -170,9 +178,11 @@ impl KeyContext<'_> {
 
             // The folder is needed if it holds copies. If that is unknown, `--revoke` assumes that
             // it does, because only the old key could read them.
-            let is_needed = self
-                .has_objects(&test.folder)
-                .unwrap_or(self.request.action == KeyAction::Revoke);
+            let is_needed = match self.folder_contents(&test.folder) {
+                FolderContents::HasObjects => true,
+                FolderContents::Empty => false,
+                FolderContents::Unknown => self.request.action == KeyAction::Revoke,
+            };
             if !is_needed {
                 warnings.push(format!(
                     "the key does not work in {}, where copies of backups go",
@@ -186,8 +196,10 @@ impl KeyContext<'_> {
     }
 
     /// Returns whether a folder holds objects, if the admin credentials can tell.
-    fn has_objects(&self, folder: &RequiredFolder) -> Option<bool> {
-        let admin = self.admin_keys.as_ref()?;
+    fn folder_contents(&self, folder: &RequiredFolder) -> FolderContents {
+        let Some(admin) = self.admin_keys.as_ref() else {
+            return FolderContents::Unknown;
+        };
         if let Ok(objects) = list_objects(
             &folder.location,
             admin,
@@ -195,12 +207,18 @@ impl KeyContext<'_> {
             self.request.timeout,
             self.now,
         ) {
-            return Some(!objects.is_empty());
+            return if objects.is_empty() {
+                FolderContents::Empty
+            } else {
+                FolderContents::HasObjects
+            };
         }
 
         // The listing failed. A missing bucket has no objects, and any other error leaves it open.
-        let test = self.test_folders(vec![folder.clone()], admin).ok()?.pop()?;
-        test.has_code(MISSING_BUCKET).then_some(false)
+        match self.test_folders(vec![folder.clone()], admin).as_deref() {
+            Ok([test]) if test.has_code(MISSING_BUCKET) => FolderContents::Empty,
+            _ => FolderContents::Unknown,
+        }
     }
 
     fn test_folders(

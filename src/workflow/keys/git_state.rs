@@ -40,10 +40,13 @@ impl GitState {
         let deployed = indexed.deployed_roots()?;
         let inventory = indexed.inventory(&[])?;
 
-        let broken = declared
-            .unreadable_roots
-            .iter()
-            .map(|(root, error)| format!("`{root}` cannot be read: {}", error.root_cause()));
+        let broken = declared.unreadable_roots.iter().map(|root| {
+            format!(
+                "`{}` cannot be read: {}",
+                root.path,
+                root.error.root_cause()
+            )
+        });
         let skipped = inventory
             .discovery
             .findings

@@ -3,7 +3,7 @@
 use super::access_test::FolderTest;
 use super::scope::ScopedCluster;
 use super::{KeyContext, KeyStorage, key_file};
-use crate::report::{KeyCall, KeyFolder, KeyReport};
+use crate::report::{KeyCall, KeyFolder, KeyOperation, KeyReport};
 use crate::suggestion::{Subcommand, SuggestedCommand, placeholder};
 
 impl KeyContext<'_> {
@@ -12,7 +12,11 @@ impl KeyContext<'_> {
         let works = KeyReport::verdict(&folders);
 
         KeyReport {
-            operation: if is_created { "made" } else { "tested" },
+            operation: if is_created {
+                KeyOperation::Created
+            } else {
+                KeyOperation::Tested
+            },
             storage: self.scope.name.clone(),
             endpoint: self.scope.locations[0].endpoint.url().to_owned(),
             file: self.request.key_file.display().to_string(),

@@ -6,7 +6,7 @@ use secrecy::SecretString;
 use super::git_state::GitState;
 use super::{KeyContext, key_file, secrets};
 use crate::failure::{Failure, external, refused};
-use crate::report::KeyReport;
+use crate::report::{KeyOperation, KeyReport};
 use crate::s3::{Account, S3Credentials, is_access_key_rejected};
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
@@ -47,7 +47,7 @@ impl KeyContext<'_> {
         }
 
         // This result stands unless the loop finds an old key that still works.
-        report.operation = "already-revoked";
+        report.operation = KeyOperation::AlreadyRevoked;
         report.next = None;
 
         for (key, account) in self.find_accounts(&old_keys, &new_key)? {
@@ -61,7 +61,7 @@ impl KeyContext<'_> {
                 .into());
             }
 
-            report.operation = "revoked";
+            report.operation = KeyOperation::Revoked;
             if matches!(account, Account::User { .. }) {
                 report.warnings.push(USER_DISABLED_WARNING.to_owned());
             }

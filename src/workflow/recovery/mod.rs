@@ -46,7 +46,7 @@ use base::without_incident::BaseWithoutIncident;
 use base::{BaseState, BuiltRoot};
 use changes::{FileChanges, with_changes};
 use checks::assumptions::{note_unread_roots, warn_assumed_storage, warn_unset_variables};
-use checks::branch::list_branch_heads;
+use checks::branch::{BranchHead, list_branch_heads};
 use checks::installations::add_installation_findings;
 use checks::left_behind::find_left_behind;
 use checks::neighbours::Neighbours;
@@ -87,8 +87,8 @@ pub use suggestions::{RecoveryFlags, command_after_merge, pull_request_follow_up
 /// A planned recovery, with its files unless the plan is refused.
 pub struct Recovery {
     pub base: Base,
-    /// The name and commit id of each of leeward's branches at the time of planning.
-    branch_heads: Vec<(String, String)>,
+    /// The head of each of leeward's branches at the time of planning.
+    branch_heads: Vec<BranchHead>,
     /// The URLs of the repository's remotes.
     remote_urls: Vec<String>,
     /// The builder that was used, with its cache.

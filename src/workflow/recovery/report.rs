@@ -146,7 +146,7 @@ fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -
         is_pitr_paused: false,
     };
     ClusterReport {
-        stage_number: plan.state.unwrap_or(fallback_state).step_and_total(),
+        stage_number: plan.state.unwrap_or(fallback_state).stage_number(),
         failed_storages: plan
             .incident
             .as_ref()

@@ -79,10 +79,10 @@ impl<'a> BackupTracker<'a> {
     ) -> Option<FollowedBackup> {
         match &self.choice {
             // No suitable Backup exists, and the user did not ask for a test backup.
-            BackupChoice::None => Some(FollowedBackup::NotRequested(
-                self.change.storages.to_vec(),
-                self.change.merged_at,
-            )),
+            BackupChoice::None => Some(FollowedBackup::NotRequested {
+                storages: self.change.storages.to_vec(),
+                since: self.change.merged_at,
+            }),
             BackupChoice::Follow(name) => Some(self.follow_by_name(reader, name)),
             BackupChoice::Create(name) if may_create => Some(self.create(reader, name)),
             BackupChoice::Create(_) => None,
@@ -102,7 +102,10 @@ impl<'a> BackupTracker<'a> {
     fn follow_by_name(&self, reader: &mut PollReader<'_>, name: &str) -> FollowedBackup {
         match self.find_listed(name) {
             Some(object) => self.follow(reader, object),
-            None => FollowedBackup::Absent(reader.namespace.to_owned(), name.to_owned()),
+            None => FollowedBackup::Absent {
+                namespace: reader.namespace.to_owned(),
+                name: name.to_owned(),
+            },
         }
     }
 
@@ -116,10 +119,10 @@ impl<'a> BackupTracker<'a> {
     fn follow(&self, reader: &mut PollReader<'_>, object: &Value) -> FollowedBackup {
         let backup = BackupObject::from_value(object);
         if let Some(reason) = self.change.proof_criteria().unrelated_reason(&backup) {
-            return FollowedBackup::Unrelated(
-                reader.namespace.to_owned(),
-                format!("`{}` {reason}", backup.meta.name),
-            );
+            return FollowedBackup::Unrelated {
+                namespace: reader.namespace.to_owned(),
+                message: format!("`{}` {reason}", backup.meta.name),
+            };
         }
 
         reader.watch(
@@ -178,7 +181,10 @@ impl<'a> BackupTracker<'a> {
             // causes another poll, which then finds the Backup in the list.
             Err(error) if is_transient(&error) => {
                 reader.record_error(&error);
-                FollowedBackup::CreationUnconfirmed(name.to_owned(), error)
+                FollowedBackup::CreationUnconfirmed {
+                    name: name.to_owned(),
+                    error,
+                }
             }
             Err(error) => FollowedBackup::CreationFailed(error),
         }
@@ -193,12 +199,16 @@ impl<'a> BackupTracker<'a> {
                 self.follow(reader, &object)
             }
             ReadResult::Found(_) => FollowedBackup::NameTaken(name.to_owned()),
-            ReadResult::Absent(_) => {
-                FollowedBackup::Absent(reader.namespace.to_owned(), name.to_owned())
-            }
+            ReadResult::Absent(_) => FollowedBackup::Absent {
+                namespace: reader.namespace.to_owned(),
+                name: name.to_owned(),
+            },
             ReadResult::Unread(error) => {
                 reader.record_error(&error);
-                FollowedBackup::Unread(format!("Backup `{name}`"), error)
+                FollowedBackup::Unread {
+                    subject: format!("Backup `{name}`"),
+                    error,
+                }
             }
         }
     }

@@ -9,7 +9,7 @@ use super::reader::PollReader;
 use crate::kubernetes::{KubeClient, ReadDetail};
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::PXC_GROUP;
-use crate::verify::{ExpectedChange, ObservedSecret, SecretState};
+use crate::verify::{ExpectedChange, ObservedSecret, SecretState, UnfinishedRestore};
 
 /// Reads the schemas of the operator's kinds. Errors are ignored, because the preview has built-in
 /// tables too.
@@ -25,7 +25,7 @@ pub(super) fn read_schemas(client: &KubeClient) -> BTreeMap<String, Value> {
 pub(super) fn read_unfinished_restores(
     reader: &mut PollReader<'_>,
     cluster_name: &str,
-) -> Result<Vec<(String, String)>, RequestError> {
+) -> Result<Vec<UnfinishedRestore>, RequestError> {
     let mut unfinished = Vec::new();
 
     for restore in reader.list_custom_resources("PerconaXtraDBClusterRestore")? {
@@ -33,7 +33,10 @@ pub(super) fn read_unfinished_restores(
         let state = restore["status"]["state"].as_str().unwrap_or_default();
         if restore["spec"]["pxcCluster"] == cluster_name && !matches!(state, "Succeeded" | "Failed")
         {
-            unfinished.push((name.to_owned(), state.to_owned()));
+            unfinished.push(UnfinishedRestore {
+                name: name.to_owned(),
+                state: state.to_owned(),
+            });
         }
     }
 
@@ -77,16 +80,18 @@ fn read_secret(
         ReadResult::Unread(error) => SecretState::Unread(error.clone()),
         ReadResult::Found(_) if mode == ReadDetail::MetadataOnly => SecretState::Exists,
         ReadResult::Found(secret) => {
-            // For a complete Secret, the list of missing keys is empty.
             let is_missing = |key: &&str| secret["data"][*key].as_str().is_none_or(str::is_empty);
-            SecretState::MissingKeys(
-                required_keys
-                    .iter()
-                    .copied()
-                    .filter(is_missing)
-                    .map(str::to_owned)
-                    .collect(),
-            )
+            let missing: Vec<String> = required_keys
+                .iter()
+                .copied()
+                .filter(is_missing)
+                .map(str::to_owned)
+                .collect();
+            if missing.is_empty() {
+                SecretState::Complete
+            } else {
+                SecretState::MissingKeys(missing)
+            }
         }
     }
 }

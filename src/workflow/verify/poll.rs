@@ -247,10 +247,10 @@ impl Poll<'_> {
         let may_create_backup = result.verdict.can_continue();
         let followed = match tracker {
             Ok(tracker) => tracker.follow_or_create(reader, may_create_backup),
-            Err(error) => Some(FollowedBackup::Unread(
-                format!("the list of Backups in `{}`", reader.namespace),
-                error.clone(),
-            )),
+            Err(error) => Some(FollowedBackup::Unread {
+                subject: format!("the list of Backups in `{}`", reader.namespace),
+                error: error.clone(),
+            }),
         };
 
         if let Some(followed) = followed {
@@ -294,10 +294,13 @@ impl Poll<'_> {
                     grace_end,
                     self.now,
                 );
-                CollectorDeployment::Found(deployment, pod)
+                CollectorDeployment::Found { deployment, pod }
             }
             (ReadResult::Found(deployment), ExpectedCollector::Disabled) => {
-                CollectorDeployment::Found(deployment, CollectorPod::None)
+                CollectorDeployment::Found {
+                    deployment,
+                    pod: CollectorPod::None,
+                }
             }
             (ReadResult::Absent(_), _) => CollectorDeployment::Absent,
             (ReadResult::Unread(error), _) => CollectorDeployment::Unread(error),

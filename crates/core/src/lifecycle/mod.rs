@@ -15,7 +15,7 @@ mod state;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use state::IncidentState;
+pub use state::{IncidentState, StageNumber};
 
 use crate::model::incident::Action::{Buffer, Failover, Move, Rotate};
 use crate::model::incident::Incident;

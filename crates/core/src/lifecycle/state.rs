@@ -1,5 +1,7 @@
 //! The position of an incident in its life cycle.
 
+use serde::{Serialize, Serializer};
+
 use super::{NextStep, step_after_backup};
 use crate::model::incident::Action::{self, Buffer, Failover, Move, Rotate};
 use crate::model::incident::Incident;
@@ -42,19 +44,31 @@ impl IncidentState {
         }
     }
 
-    /// Returns the two numbers of "step 1 of 2". A recovery and its failback are counted
-    /// separately.
-    pub fn step_and_total(self) -> (u8, u8) {
+    /// Returns which step this stage is. A recovery and its failback are counted separately.
+    pub fn stage_number(self) -> StageNumber {
         let has_second_step = matches!(
             step_after_backup(self),
             NextStep::Propose(Resume | Failback)
         );
         if self.stage == Resume {
-            (2, 2)
+            StageNumber { step: 2, total: 2 }
         } else if has_second_step {
-            (1, 2)
+            StageNumber { step: 1, total: 2 }
         } else {
-            (1, 1)
+            StageNumber { step: 1, total: 1 }
         }
+    }
+}
+
+/// The two numbers of "step 1 of 2". It is serialized as `[step, total]`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct StageNumber {
+    pub step: u8,
+    pub total: u8,
+}
+
+impl Serialize for StageNumber {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        [self.step, self.total].serialize(serializer)
     }
 }

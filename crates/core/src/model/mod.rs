@@ -18,6 +18,7 @@ pub mod object;
 pub mod observed;
 pub mod path;
 pub mod percent;
+pub mod permission;
 pub mod probe;
 pub mod probe_result;
 pub mod quantity;

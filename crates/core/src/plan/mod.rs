@@ -36,7 +36,8 @@ pub use guard::shared_root::{ClusterInstance, check_instances, describe_instance
 pub use hints::{protect_command, repair_command};
 pub use incident_id::{find_open_incident, generate_incident_id};
 pub use request::{
-    BackupProof, PlanSubject, PriorStorageFailure, StageRequest, StorageRecovery, StorageScope,
+    BackupProof, ForeignSecret, PlanSubject, PriorStorageFailure, RenamedSecret, StageRequest,
+    StorageRecovery, StorageScope,
 };
 pub use stage::cleanup::keep_storages;
 

@@ -68,10 +68,8 @@ pub struct PlanSubject {
     pub owners: Vec<Owner>,
     /// The names of the Secrets that the root's build produces in the cluster's namespace.
     pub secrets: BTreeSet<String>,
-    /// The Secrets that the build renames, as (original name, built name).
-    pub renamed_secrets: Vec<(String, String)>,
-    /// The Secrets that the build produces in another namespace, as (name, namespace).
-    pub foreign_secrets: Vec<(String, String)>,
+    pub renamed_secrets: Vec<RenamedSecret>,
+    pub foreign_secrets: Vec<ForeignSecret>,
     /// Whether another namespace of the root has a cluster of this name.
     pub has_name_clash: bool,
     /// Whether the user declared that the new binlog location is empty.
@@ -92,6 +90,20 @@ pub struct PlanSubject {
     pub backup_count_error: Option<Failure>,
     /// For stage `failback`: the Backups on the failed storages that are being deleted.
     pub terminating_backups: Vec<String>,
+}
+
+/// A Secret whose name gets a prefix or suffix in the build.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RenamedSecret {
+    pub original_name: String,
+    pub built_name: String,
+}
+
+/// A Secret that the build produces outside the cluster's namespace.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ForeignSecret {
+    pub name: String,
+    pub namespace: String,
 }
 
 /// A storage that failed in an incident that is still open.

@@ -8,6 +8,7 @@ use serde::Serialize;
 use super::phrases::{abbreviate_list, group_by_key, pluralize};
 use super::writer::{TextWriter, WARNING};
 use super::{Report, StyledText, next_step};
+use crate::model::permission::Permission;
 use crate::publish::Delivery;
 use crate::suggestion::Hint;
 
@@ -15,15 +16,10 @@ use crate::suggestion::Hint;
 const MAX_LISTED_SECRETS: usize = 3;
 const HEADERS: [&str; 2] = ["CALL", "ANSWER"];
 
-/// The result of an S3 call. The inner error is the code of a refusal. The outer one says why there
-/// is no clear response.
-type CallResult = Result<Result<(), String>, String>;
-
 /// The result of creating, testing or revoking a key.
 #[derive(Debug, Clone, Serialize)]
 pub struct KeyReport {
-    /// `made`, `tested`, `revoked` or `already-revoked`.
-    pub operation: &'static str,
+    pub operation: KeyOperation,
     /// The storage, or the target.
     pub storage: String,
     pub endpoint: String,
@@ -45,6 +41,17 @@ pub struct KeyReport {
     pub next: Option<Hint>,
 }
 
+/// What `leeward key` did.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum KeyOperation {
+    #[serde(rename = "made")]
+    Created,
+    Tested,
+    Revoked,
+    AlreadyRevoked,
+}
+
 /// A folder that backups use.
 #[derive(Debug, Clone, Serialize)]
 pub struct KeyFolder {
@@ -63,33 +70,42 @@ pub struct KeyFolder {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct KeyCall {
     pub operation: &'static str,
-    /// `allowed`, `refused` or `unknown`.
     #[serde(rename = "answer")]
-    pub result: &'static str,
+    result: CallResult,
     /// The code of the refusal, or the reason why the result is unknown.
     #[serde(rename = "why")]
     pub reason: Option<String>,
 }
 
+/// A [`Permission`] without its code or reason, which the report has in a separate field.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+enum CallResult {
+    Allowed,
+    Refused,
+    Unknown,
+}
+
 impl KeyCall {
-    pub fn new(operation: &'static str, answer: CallResult) -> Self {
-        let (answer, why) = match answer {
-            Ok(Ok(())) => ("allowed", None),
-            Ok(Err(code)) => ("refused", Some(code)),
-            Err(why) => ("unknown", Some(why)),
+    pub fn new(operation: &'static str, permission: Permission) -> Self {
+        let (result, reason) = match permission {
+            Permission::Allowed => (CallResult::Allowed, None),
+            Permission::Refused { code } => (CallResult::Refused, Some(code)),
+            Permission::Unknown { reason } => (CallResult::Unknown, Some(reason)),
         };
         Self {
             operation,
-            result: answer,
-            reason: why,
+            result,
+            reason,
         }
     }
 
     fn describe(&self) -> String {
-        match &self.reason {
-            Some(why) if self.result == "refused" => format!("refused: {why}"),
-            Some(why) => format!("no clear answer: {why}"),
-            None => self.result.to_owned(),
+        let reason = self.reason.as_deref().unwrap_or_default();
+        match self.result {
+            CallResult::Allowed => "allowed".to_owned(),
+            CallResult::Refused => format!("refused: {reason}"),
+            CallResult::Unknown => format!("no clear answer: {reason}"),
         }
     }
 }
@@ -98,16 +114,16 @@ impl KeyReport {
     /// Returns whether the key works, or `None` if no call was refused but some had no clear
     /// response.
     pub fn verdict(folders: &[KeyFolder]) -> Option<bool> {
-        let any_call_is = |answer: &str| {
+        let any_call_is = |result: CallResult| {
             folders
                 .iter()
                 .flat_map(|folder| &folder.calls)
-                .any(|call| call.result == answer)
+                .any(|call| call.result == result)
         };
 
-        if any_call_is("refused") {
+        if any_call_is(CallResult::Refused) {
             Some(false)
-        } else if any_call_is("unknown") {
+        } else if any_call_is(CallResult::Unknown) {
             None
         } else {
             Some(true)
@@ -127,9 +143,9 @@ impl KeyReport {
             .flat_map(|folder| folder.calls.iter().map(|call| (call, folder.path.as_str())));
         // Report the first call that explains the verdict. If there is none, the key works.
         let deciding_answer = if self.works.is_none() {
-            "unknown"
+            CallResult::Unknown
         } else {
-            "refused"
+            CallResult::Refused
         };
         let grouped = group_by_key(calls);
 
@@ -139,7 +155,7 @@ impl KeyReport {
         else {
             let folders = pluralize(places.len(), "folder", "folders");
             return match self.operation {
-                "made" => format!(
+                KeyOperation::Created => format!(
                     "Made a key and wrote it to {file}. It works on {storage}, in {folders}"
                 ),
                 _ => format!("The key in {file} works on {storage}, in {folders}"),
@@ -168,7 +184,7 @@ impl KeyReport {
 
     fn describe_revocation(&self, with_details: bool) -> StyledText {
         let mut writer = TextWriter::default();
-        let outcome = if self.operation == "revoked" {
+        let outcome = if self.operation == KeyOperation::Revoked {
             "Disabled the old key"
         } else {
             "The old key was disabled already"
@@ -258,13 +274,16 @@ impl Report for KeyReport {
     }
 
     fn styled_text(&self, with_details: bool) -> StyledText {
-        if matches!(self.operation, "revoked" | "already-revoked") {
+        if matches!(
+            self.operation,
+            KeyOperation::Revoked | KeyOperation::AlreadyRevoked
+        ) {
             return self.describe_revocation(with_details);
         }
 
         let mut writer = TextWriter::default();
         writer.sentence(&self.describe_verdict());
-        if self.operation == "made" && self.works == Some(false) {
+        if self.operation == KeyOperation::Created && self.works == Some(false) {
             let note = "a key can do no more than the admin credentials that made it: use others, and another file";
             writer.rows("note", [note]);
         }
@@ -318,8 +337,8 @@ mod tests {
     use super::*;
 
     /// Returns the output for folders with these results of `ListObjects` and `PutObject`.
-    fn output(answers: &[[CallResult; 2]]) -> String {
-        let folder = |(number, [list, put]): (usize, &[CallResult; 2])| KeyFolder {
+    fn output(answers: &[[Permission; 2]]) -> String {
+        let folder = |(number, [list, put]): (usize, &[Permission; 2])| KeyFolder {
             path: format!("b/c{number}"),
             calls: vec![
                 KeyCall::new("ListObjects", list.clone()),
@@ -331,7 +350,7 @@ mod tests {
 
         let folders: Vec<KeyFolder> = answers.iter().enumerate().map(folder).collect();
         let report = KeyReport {
-            operation: "tested",
+            operation: KeyOperation::Tested,
             storage: "minio-a".to_owned(),
             endpoint: String::new(),
             file: "new.env".to_owned(),
@@ -353,9 +372,13 @@ mod tests {
 
     #[test]
     fn a_refusal_fails_the_key_and_a_missing_response_leaves_it_unknown() {
-        let allowed = Ok(Ok(()));
-        let refused = Ok(Err("AccessDenied".to_owned()));
-        let timed_out = Err("late".to_owned());
+        let allowed = Permission::Allowed;
+        let refused = Permission::Refused {
+            code: "AccessDenied".to_owned(),
+        };
+        let timed_out = Permission::Unknown {
+            reason: "late".to_owned(),
+        };
         let good = [allowed.clone(), allowed.clone()];
         assert_eq!(
             output(&[good.clone(), good.clone()]),

@@ -30,7 +30,7 @@ pub use diagnosis::DiagnosisReport;
 pub use escape::escaped;
 pub use finding::FindingLine;
 pub use json::failure_json;
-pub use key::{KeyCall, KeyFolder, KeyReport};
+pub use key::{KeyCall, KeyFolder, KeyOperation, KeyReport};
 pub use overview::{Overview, OverviewError, render_overview};
 pub use phrases::abbreviate_list;
 pub use plan::{

@@ -55,21 +55,21 @@ impl<T: fmt::Display> From<T> for ArgumentValue {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Argument {
     Switch(String),
-    Flag(String, ArgumentValue),
+    Flag { name: String, value: ArgumentValue },
     Operand(ArgumentValue),
 }
 
 impl Argument {
     fn flag_name(&self) -> Option<&str> {
         match self {
-            Self::Switch(name) | Self::Flag(name, _) => Some(name),
+            Self::Switch(name) | Self::Flag { name, .. } => Some(name),
             Self::Operand(_) => None,
         }
     }
 
     fn value(&self) -> Option<&ArgumentValue> {
         match self {
-            Self::Flag(_, value) | Self::Operand(value) => Some(value),
+            Self::Flag { value, .. } | Self::Operand(value) => Some(value),
             Self::Switch(_) => None,
         }
     }
@@ -86,7 +86,10 @@ impl Arguments {
     }
 
     pub fn flag(mut self, name: &str, value: impl Into<ArgumentValue>) -> Self {
-        self.0.push(Argument::Flag(name.to_owned(), value.into()));
+        self.0.push(Argument::Flag {
+            name: name.to_owned(),
+            value: value.into(),
+        });
         self
     }
 
@@ -143,10 +146,10 @@ impl Arguments {
             match argument {
                 Argument::Switch(name) => words.push(name.clone()),
                 Argument::Operand(value) => words.push(value.text.clone()),
-                Argument::Flag(name, value) if value.looks_like_flag() => {
+                Argument::Flag { name, value } if value.looks_like_flag() => {
                     words.push(format!("{name}={}", value.text));
                 }
-                Argument::Flag(name, value) => words.extend([name.clone(), value.text.clone()]),
+                Argument::Flag { name, value } => words.extend([name.clone(), value.text.clone()]),
             }
         }
 
@@ -167,7 +170,7 @@ impl Arguments {
 
     pub(super) fn values_mut(&mut self) -> impl Iterator<Item = &mut ArgumentValue> {
         self.0.iter_mut().filter_map(|argument| match argument {
-            Argument::Flag(_, value) | Argument::Operand(value) => Some(value),
+            Argument::Flag { value, .. } | Argument::Operand(value) => Some(value),
             Argument::Switch(_) => None,
         })
     }

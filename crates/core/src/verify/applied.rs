@@ -27,7 +27,10 @@ pub enum ControllerState<'a> {
         manifest: &'a serde_json::Value,
     },
     /// The request for the object failed.
-    Unread(&'a str, &'a RequestError),
+    Unread {
+        name: &'a str,
+        error: &'a RequestError,
+    },
     /// Neither Git nor the live cluster names a controller.
     Unknown,
 }
@@ -39,7 +42,7 @@ impl ControllerState<'_> {
         match self {
             Self::Flux(flux) => flux.commits(),
             Self::Argo(argo) => argo.commits(),
-            Self::Absent(_) | Self::Mismatched { .. } | Self::Unread(..) | Self::Unknown => {
+            Self::Absent(_) | Self::Mismatched { .. } | Self::Unread { .. } | Self::Unknown => {
                 Vec::new()
             }
         }
@@ -50,7 +53,7 @@ impl ControllerState<'_> {
         match self {
             Self::Flux(flux) => flux.applied_at(),
             Self::Argo(argo) => argo.applied_at(),
-            Self::Absent(_) | Self::Mismatched { .. } | Self::Unread(..) | Self::Unknown => None,
+            Self::Absent(_) | Self::Mismatched { .. } | Self::Unread { .. } | Self::Unknown => None,
         }
     }
 }
@@ -82,7 +85,7 @@ pub fn check_applied(
             });
             Check::failed(CheckName::Applied, message).optional_hint(describe)
         }
-        ControllerState::Unread(name, error) => {
+        ControllerState::Unread { name, error } => {
             Check::unread(CheckName::Applied, &format!("`{name}`"), error)
         }
         ControllerState::Unknown => {

@@ -16,21 +16,36 @@ use crate::suggestion::{Hint, SuggestedCommand};
 #[derive(Debug, Clone, PartialEq)]
 pub enum FollowedBackup {
     Found(Box<BackupObject>, BackupPods),
-    /// The backup exists but cannot prove this change. Holds its namespace and the explanation.
-    Unrelated(String, String),
+    /// The backup exists but cannot prove this change.
+    Unrelated {
+        namespace: String,
+        message: String,
+    },
     /// A test of an earlier version of the change is still running and has to finish first.
     EarlierTestRunning(Box<BackupObject>, BackupPods),
     /// No Backup has this namespace and name.
-    Absent(String, String),
-    /// A read failed. The string names what was being read.
-    Unread(String, RequestError),
+    Absent {
+        namespace: String,
+        name: String,
+    },
+    /// A read failed. `subject` names what was being read.
+    Unread {
+        subject: String,
+        error: RequestError,
+    },
     /// These storages have no backup since this time, and no test backup was requested.
-    NotRequested(Vec<String>, Option<Timestamp>),
+    NotRequested {
+        storages: Vec<String>,
+        since: Option<Timestamp>,
+    },
     /// Another cluster's backup took this name first. The next poll tries the next number.
     NameTaken(String),
     CreationFailed(RequestError),
     /// The request to create this backup got no response, so it may or may not exist.
-    CreationUnconfirmed(String, RequestError),
+    CreationUnconfirmed {
+        name: String,
+        error: RequestError,
+    },
 }
 
 /// The state of the pods of a backup's Job.
@@ -58,15 +73,17 @@ pub struct FailingPod {
 pub fn check_backup(followed: &FollowedBackup, now: Timestamp) -> Check {
     match followed {
         FollowedBackup::Found(backup, pods) => check_existing(backup, pods, now),
-        FollowedBackup::Unrelated(namespace, message) => with_list_hint(
+        FollowedBackup::Unrelated { namespace, message } => with_list_hint(
             namespace,
             Check::failed(CheckName::Backup, message.as_str()),
         ),
-        FollowedBackup::Absent(namespace, name) => with_list_hint(
+        FollowedBackup::Absent { namespace, name } => with_list_hint(
             namespace,
             Check::failed(CheckName::Backup, format!("there is no Backup `{name}`")),
         ),
-        FollowedBackup::Unread(subject, error) => Check::unread(CheckName::Backup, subject, error),
+        FollowedBackup::Unread { subject, error } => {
+            Check::unread(CheckName::Backup, subject, error)
+        }
         FollowedBackup::EarlierTestRunning(backup, pods) => {
             let message = format!(
                 "`{}` {}; it belongs to an earlier state of the change, so a new backup has to follow it",
@@ -75,7 +92,7 @@ pub fn check_backup(followed: &FollowedBackup, now: Timestamp) -> Check {
             );
             Check::waiting(CheckName::Backup, message)
         }
-        FollowedBackup::NotRequested(storages, since) => no_backup_yet(storages, *since, now),
+        FollowedBackup::NotRequested { storages, since } => no_backup_yet(storages, *since, now),
         FollowedBackup::NameTaken(name) => Check::waiting(
             CheckName::Backup,
             format!("`{name}` was created for another cluster in the meantime"),
@@ -87,7 +104,7 @@ pub fn check_backup(followed: &FollowedBackup, now: Timestamp) -> Check {
             );
             check.optional_hint(error.hint.as_ref())
         }
-        FollowedBackup::CreationUnconfirmed(name, error) => {
+        FollowedBackup::CreationUnconfirmed { name, error } => {
             let message = format!(
                 "`{name}` may have been created: {}; another run finds it and does not create a second one",
                 error.message
@@ -434,10 +451,10 @@ mod tests {
     #[test]
     fn is_inconclusive_without_a_backup() {
         let check_since = |since: &str| {
-            run_check(&FollowedBackup::NotRequested(
-                vec!["minio-b-daily".to_owned()],
-                since.parse().ok(),
-            ))
+            run_check(&FollowedBackup::NotRequested {
+                storages: vec!["minio-b-daily".to_owned()],
+                since: since.parse().ok(),
+            })
         };
         let (outcome, message, hint) = check_since("2026-11-22T09:00:00Z");
         let expected =

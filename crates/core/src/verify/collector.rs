@@ -40,7 +40,10 @@ pub enum ExpectedCollector<'a> {
 pub enum CollectorDeployment<'a> {
     Absent,
     Unread(&'a RequestError),
-    Found(&'a Value, CollectorPod),
+    Found {
+        deployment: &'a Value,
+        pod: CollectorPod,
+    },
 }
 
 /// The state of the collector's newest pod.
@@ -90,10 +93,10 @@ pub fn check_collector(
         (CollectorDeployment::Absent, ExpectedCollector::UploadsTo(_)) => waiting(format!(
             "`{name}` does not exist yet: the operator creates it once the cluster is ready"
         )),
-        (CollectorDeployment::Found(..), ExpectedCollector::Disabled) => {
+        (CollectorDeployment::Found { .. }, ExpectedCollector::Disabled) => {
             waiting(format!("`{name}` still runs, although Git turns it off"))
         }
-        (CollectorDeployment::Found(deployment, pod), ExpectedCollector::UploadsTo(storage)) => {
+        (CollectorDeployment::Found { deployment, pod }, ExpectedCollector::UploadsTo(storage)) => {
             match outdated_setting(deployment, storage) {
                 Some(message) => waiting(format!("`{name}` {message}")),
                 None => match rollout_problem(deployment) {
@@ -298,10 +301,10 @@ mod tests {
 
     /// Checks a correctly configured Deployment with `ready` available replicas.
     fn check_with_pod(ready: u32, pod: CollectorPod) -> (Outcome, String) {
-        run_check(&CollectorDeployment::Found(
-            &deployment("keys-b", ENDPOINT, BUCKET, ready),
+        run_check(&CollectorDeployment::Found {
+            deployment: &deployment("keys-b", ENDPOINT, BUCKET, ready),
             pod,
-        ))
+        })
     }
 
     fn running_for(seconds: i64, previous_failure: Option<CollectorFailure>) -> CollectorPod {
@@ -340,7 +343,10 @@ mod tests {
 
         let still = "`c1-pitr` still runs, although Git turns it off".to_owned();
         assert_eq!(
-            run_check(&CollectorDeployment::Found(&json!({}), CollectorPod::None)),
+            run_check(&CollectorDeployment::Found {
+                deployment: &json!({}),
+                pod: CollectorPod::None
+            }),
             (Outcome::Waiting, still)
         );
     }
@@ -367,7 +373,10 @@ mod tests {
         );
 
         assert_eq!(
-            run_check(&CollectorDeployment::Found(&good, running_for(10, None))),
+            run_check(&CollectorDeployment::Found {
+                deployment: &good,
+                pod: running_for(10, None)
+            }),
             runs
         );
 
@@ -389,10 +398,10 @@ mod tests {
                 running_for(600, None),
                 CollectorPod::Down(Some(permanent_failure())),
             ] {
-                let state = run_check(&CollectorDeployment::Found(
-                    &deployment(secret, endpoint, bucket, AVAILABLE),
+                let state = run_check(&CollectorDeployment::Found {
+                    deployment: &deployment(secret, endpoint, bucket, AVAILABLE),
                     pod,
-                ));
+                });
                 assert_eq!(state, (Outcome::Waiting, message.to_owned()));
             }
         }
@@ -400,10 +409,10 @@ mod tests {
         let without_variables =
             json!({"spec": {"template": {"spec": {"containers": [{"name": "pitr"}]}}}});
         assert_eq!(
-            run_check(&CollectorDeployment::Found(
-                &without_variables,
-                running_for(600, None)
-            ))
+            run_check(&CollectorDeployment::Found {
+                deployment: &without_variables,
+                pod: running_for(600, None)
+            })
             .0,
             Outcome::Waiting,
             "missing variables must not pass"

@@ -68,7 +68,10 @@ pub fn find_controller<'a>(
     *name_buffer = id.to_string();
     match read_result {
         ReadResult::Found(object) => classify_controller(object, live, desired),
-        ReadResult::Unread(error) => ControllerState::Unread(name_buffer, error),
+        ReadResult::Unread(error) => ControllerState::Unread {
+            name: name_buffer,
+            error,
+        },
         ReadResult::Absent(_) => ControllerState::Absent(name_buffer),
     }
 }
@@ -96,7 +99,10 @@ fn find_declared_controller<'a>(
                 return Some(classify_controller(object, live, desired));
             }
             Some(ReadResult::Unread(error)) => {
-                return Some(ControllerState::Unread(&owner.display_name, error));
+                return Some(ControllerState::Unread {
+                    name: &owner.display_name,
+                    error,
+                });
             }
             Some(ReadResult::Absent(_)) | None => {
                 fallback = fallback.or(Some(ControllerState::Absent(&owner.display_name)));

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use anyhow::Context as _;
 use serde_json::Value;
 
-use super::{DriftedField, SpecComparison};
+use super::{DriftedField, SpecComparison, UnpredictableField};
 use crate::discovery::{Owner, Root};
 use crate::model::cluster::Cluster;
 use crate::model::live::{LiveData, ReadResult};
@@ -128,7 +128,10 @@ impl DesiredCluster {
                 })
                 .collect(),
             unsure: uncertain
-                .map(|field| (field.path.clone(), field.reason.clone()))
+                .map(|field| UnpredictableField {
+                    path: field.path.clone(),
+                    reason: field.reason.clone(),
+                })
                 .collect(),
             summary: self.summarize_backup_spec(),
         }

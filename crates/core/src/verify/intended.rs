@@ -15,8 +15,7 @@ const MAX_LISTED_FIELDS: usize = 4;
 pub enum SpecComparison {
     Compared {
         drifted: Vec<DriftedField>,
-        /// The path of each field whose applied value cannot be predicted, with the reason.
-        unsure: Vec<(String, String)>,
+        unsure: Vec<UnpredictableField>,
         /// A summary of `spec.backup`, such as `3 storages, 2 schedules, …`.
         summary: String,
     },
@@ -32,6 +31,13 @@ pub struct DriftedField {
     pub path: String,
     /// Who wrote the live value and when: `kubectl-edit, 2026-11-20`.
     pub changed_by: Option<String>,
+}
+
+/// A field whose applied value cannot be predicted.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UnpredictableField {
+    pub path: String,
+    pub reason: String,
 }
 
 /// Whether it is known that the controller applied the change.
@@ -87,13 +93,13 @@ pub fn check_intended(comparison: &SpecComparison, apply_status: ApplyStatus) ->
     }
 }
 
-fn check_without_drift(unsure: &[(String, String)], summary: &str) -> Check {
+fn check_without_drift(unsure: &[UnpredictableField], summary: &str) -> Check {
     match unsure.first() {
         None => Check::passed(
             CheckName::Intended,
             format!("the cluster has `spec.backup` as in Git: {summary}"),
         ),
-        Some((path, reason)) => Check::cannot_tell(
+        Some(UnpredictableField { path, reason }) => Check::cannot_tell(
             CheckName::Intended,
             format!("what the controller does with `{path}` is not known: {reason}"),
         ),
@@ -131,7 +137,10 @@ mod tests {
 
         let unsure = unsure
             .iter()
-            .map(|(path, reason)| (owned(path), owned(reason)))
+            .map(|(path, reason)| UnpredictableField {
+                path: owned(path),
+                reason: owned(reason),
+            })
             .collect();
         let check = check_intended(
             &SpecComparison::Compared {
@@ -189,8 +198,9 @@ mod tests {
             ("f", None),
         ];
 
+        let (_, message) = run_check(&drifted, &[], ApplyStatus::Applied);
         assert_eq!(
-            run_check(&drifted, &[], ApplyStatus::Applied).1,
+            message,
             "the cluster differs from Git: `a`, `b`, `c`, `d` and 2 more"
         );
     }

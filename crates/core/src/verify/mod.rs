@@ -46,13 +46,13 @@ pub use controller_lookup::{find_controller, flux_source_ids, is_controller_obje
 pub use desired_cluster::DesiredCluster;
 pub use expected_change::ExpectedChange;
 pub use flux::FluxKustomization;
-pub use intended::{ApplyStatus, DriftedField, SpecComparison, check_intended};
+pub use intended::{ApplyStatus, DriftedField, SpecComparison, UnpredictableField, check_intended};
 pub use location::{BackupDestination, check_location, location_mismatch};
 pub use lock::{BackupLock, LockHolder, check_lock};
 pub use merged::{MergedState, ProposalMerge, check_merged};
 pub use missing_change::find_missing_change;
 pub use objects::{BackupFileTotals, BackupFiles, check_objects, format_size};
-pub use observed::{ObservedCheckInput, check_observed};
+pub use observed::{ObservedCheckInput, UnfinishedRestore, check_observed};
 pub use pod_health::{PodHealth, explain_crash};
 pub use proof::ProofCriteria;
 pub use restore_selection::select_restores;

@@ -17,11 +17,18 @@ use crate::model::shell::kubectl_command;
 /// log (seen on 1.20.0).
 const VALIDATION_ERRORS: [&str; 2] = ["validate cr:", "has unsupported type"];
 
+/// A restore of the cluster that has neither succeeded nor failed.
+#[derive(Debug, Clone)]
+pub struct UnfinishedRestore {
+    pub name: String,
+    /// `status.state`, which is empty for a new restore.
+    pub state: String,
+}
+
 #[derive(Debug, Clone, Copy)]
 pub struct ObservedCheckInput<'a> {
     pub cluster: &'a ClusterState,
-    /// The name and state of each unfinished restore of the cluster.
-    pub restores: Result<&'a [(String, String)], &'a RequestError>,
+    pub restores: Result<&'a [UnfinishedRestore], &'a RequestError>,
     pub merged_at: Option<Timestamp>,
     /// Until this time, an error state is attributed to a binlog collector that is still starting.
     /// `None` if the change does not start the collector.
@@ -38,7 +45,7 @@ pub fn check_observed(input: &ObservedCheckInput<'_>) -> Check {
         );
     }
 
-    if let Ok([(name, state), ..]) = input.restores {
+    if let Ok([UnfinishedRestore { name, state }, ..]) = input.restores {
         let state = if state.is_empty() { "new" } else { state };
         return Check::waiting(
             CheckName::Observed,

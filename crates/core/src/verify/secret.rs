@@ -28,8 +28,9 @@ pub enum SecretState {
     Unread(RequestError),
     /// The Secret exists. Only its metadata was read.
     Exists,
-    /// The Secret was read in full. Lists the required keys that are missing or empty, which may be
-    /// none.
+    /// The Secret was read in full and has every required key.
+    Complete,
+    /// The Secret was read in full, and these required keys are missing or empty.
     MissingKeys(Vec<String>),
 }
 
@@ -58,10 +59,9 @@ pub fn check_secrets(secrets: &[ObservedSecret], successful_backup: Option<&str>
         return Some(check_unread(secrets, &names, successful_backup));
     }
 
-    // `find_failure` found nothing, so each `MissingKeys` is empty: that Secret has all its keys.
     let were_keys_checked = secrets
         .iter()
-        .all(|secret| matches!(secret.state, SecretState::MissingKeys(_)));
+        .all(|secret| secret.state == SecretState::Complete);
     let detail = if were_keys_checked {
         " with every key"
     } else {
@@ -93,9 +93,7 @@ fn find_failure(secrets: &[ObservedSecret]) -> Option<Check> {
     }
 
     for secret in secrets {
-        if let SecretState::MissingKeys(keys) = &secret.state
-            && !keys.is_empty()
-        {
+        if let SecretState::MissingKeys(keys) = &secret.state {
             return Some(failed(
                 &secret.name,
                 &format!("lacks `{}`", keys.join("`, `")),
@@ -162,7 +160,7 @@ mod tests {
 
     #[test]
     fn unread_secrets_pass_only_after_a_successful_backup() {
-        use SecretState::{Absent, Exists, MissingKeys, NotChecked};
+        use SecretState::{Absent, Complete, Exists, MissingKeys, NotChecked};
         let unchecked = "not checked: `pxc/keys`, `pxc/ca`".to_owned();
         assert_eq!(
             run_check([NotChecked, NotChecked], None),
@@ -199,7 +197,7 @@ mod tests {
 
         let complete = "`pxc/keys`, `pxc/ca` are there with every key".to_owned();
         assert_eq!(
-            run_check([MissingKeys(Vec::new()), MissingKeys(Vec::new())], None),
+            run_check([Complete, Complete], None),
             (Outcome::Passed, complete)
         );
         assert_eq!(check_secrets(&[], None), None);

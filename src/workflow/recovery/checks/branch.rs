@@ -13,12 +13,21 @@ use crate::workflow::recovery::plain_folder::build_branch_roots;
 use crate::workflow::recovery::request::RecoveryRequest;
 use crate::workflow::recovery::{Recovery, group_by_root};
 
-/// Returns the name and commit id of each of leeward's branches.
-pub(crate) fn list_branch_heads(repository: &Repository) -> anyhow::Result<Vec<(String, String)>> {
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct BranchHead {
+    branch: String,
+    commit_id: String,
+}
+
+/// Returns the head of each of leeward's branches.
+pub(crate) fn list_branch_heads(repository: &Repository) -> anyhow::Result<Vec<BranchHead>> {
     Ok(repository
         .leeward_branches()?
         .into_iter()
-        .map(|(name, commit)| (name, commit.id))
+        .map(|(branch, commit)| BranchHead {
+            branch,
+            commit_id: commit.id,
+        })
         .collect())
 }
 

@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 
 use crate::model::object::Object;
 use crate::model::target::Target;
+use crate::plan::{ForeignSecret, RenamedSecret};
 use crate::render::proof::produced_secrets;
 
-/// Returns the name and namespace of each Secret that the build produces outside the cluster's
-/// namespace.
+/// Returns the Secrets that the build produces outside the cluster's namespace.
 pub(super) fn secrets_in_other_namespaces(
     objects: &[&Object],
     cluster_namespace: Option<&str>,
-) -> Vec<(String, String)> {
+) -> Vec<ForeignSecret> {
     let Some(cluster_namespace) = cluster_namespace else {
         return Vec::new();
     };
@@ -23,7 +23,10 @@ pub(super) fn secrets_in_other_namespaces(
             && namespace != cluster_namespace
         {
             let names = produced_secrets(&[object], Some(namespace));
-            secrets.extend(names.into_iter().map(|name| (name, namespace.to_owned())));
+            secrets.extend(names.into_iter().map(|name| ForeignSecret {
+                name,
+                namespace: namespace.to_owned(),
+            }));
         }
     }
     secrets
@@ -34,7 +37,7 @@ pub(super) fn secrets_in_other_namespaces(
 pub(super) fn find_renamed_secrets(
     produced: &BTreeSet<String>,
     target: Option<&Target>,
-) -> Vec<(String, String)> {
+) -> Vec<RenamedSecret> {
     let Some(Target::S3(target)) = target else {
         return Vec::new();
     };
@@ -53,7 +56,10 @@ pub(super) fn find_renamed_secrets(
             built.starts_with(&format!("{name}-")) || built.ends_with(&format!("-{name}"))
         };
         if let Some(built) = produced.iter().find(is_renamed) {
-            renamed.push((name.clone(), built.clone()));
+            renamed.push(RenamedSecret {
+                original_name: name.clone(),
+                built_name: built.clone(),
+            });
         }
     }
 

@@ -42,7 +42,10 @@ const BINLOG_FOLDER: &str = "binlogs";
 /// A target, resolved for one cluster.
 pub(super) enum ClusterTarget<'a> {
     /// An S3 target and the cluster's own `bucket/prefix` in it.
-    S3(&'a S3Target, String),
+    S3 {
+        target: &'a S3Target,
+        path: String,
+    },
     Filesystem(&'a FilesystemTarget),
     /// A storage that the cluster lists already.
     Listed(&'a Storage),
@@ -51,10 +54,10 @@ pub(super) enum ClusterTarget<'a> {
 impl<'a> ClusterTarget<'a> {
     pub(super) fn new(subject: &'a PlanSubject, target: &'a Target) -> Result<Self, Finding> {
         match target {
-            Target::S3(target) => Ok(Self::S3(
+            Target::S3(target) => Ok(Self::S3 {
                 target,
-                cluster_path(target, &subject.without_overlay.id, subject.has_name_clash),
-            )),
+                path: cluster_path(target, &subject.without_overlay.id, subject.has_name_clash),
+            }),
             Target::Filesystem(target) => Ok(Self::Filesystem(target)),
             Target::Listed(name) => match subject.without_overlay.backup.storages.get(name) {
                 Some(storage) => Ok(Self::Listed(storage)),
@@ -66,7 +69,7 @@ impl<'a> ClusterTarget<'a> {
     /// Returns the canonical endpoint, or `None` for a new buffer.
     pub(super) fn endpoint(&self) -> Option<String> {
         match self {
-            Self::S3(target, _) => Some(canonical_endpoint_in_region(
+            Self::S3 { target, .. } => Some(canonical_endpoint_in_region(
                 target.endpoint.url(),
                 target.region.as_deref(),
             )),
@@ -78,7 +81,7 @@ impl<'a> ClusterTarget<'a> {
     /// Returns whether each schedule can get its own storage in a subfolder.
     pub(super) fn supports_subfolders(&self) -> bool {
         match self {
-            Self::S3(..) => true,
+            Self::S3 { .. } => true,
             Self::Filesystem(_) => false,
             Self::Listed(storage) => storage.kind() == "s3",
         }
@@ -100,7 +103,7 @@ impl<'a> ClusterTarget<'a> {
         }
 
         match self {
-            Self::S3(target, path) => check_storage_name(Storage {
+            Self::S3 { target, path } => check_storage_name(Storage {
                 name: target.name.clone(),
                 value: s3_value(target, path, failed),
             }),
@@ -118,7 +121,7 @@ impl<'a> ClusterTarget<'a> {
 
     fn subfolder_storage(&self, subfolder: &str, failed: &Storage) -> Result<Storage, Finding> {
         match self {
-            Self::S3(target, path) => {
+            Self::S3 { target, path } => {
                 let value = s3_value(target, &format!("{path}/{subfolder}"), failed);
                 check_storage_name(Storage {
                     name: entry_name(&target.name, subfolder),

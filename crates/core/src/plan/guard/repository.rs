@@ -51,12 +51,13 @@ fn check_secrets(context: &GuardContext) -> Vec<Finding> {
 }
 
 fn missing_secret_finding(context: &GuardContext, name: &str) -> Finding {
-    if let Some((_, built_name)) = context
+    if let Some(renamed) = context
         .subject
         .renamed_secrets
         .iter()
-        .find(|(original_name, _)| original_name == name)
+        .find(|secret| secret.original_name == name)
     {
+        let built_name = &renamed.built_name;
         let message = format!(
             "the build renames Secret `{name}` to `{built_name}`, so the cluster would not find it"
         );
@@ -64,12 +65,13 @@ fn missing_secret_finding(context: &GuardContext, name: &str) -> Finding {
             .hint(format!("credentialsSecret: {built_name}"));
     }
 
-    if let Some((_, other_namespace)) = context
+    if let Some(foreign) = context
         .subject
         .foreign_secrets
         .iter()
-        .find(|(secret_name, _)| secret_name == name)
+        .find(|secret| secret.name == name)
     {
+        let other_namespace = &foreign.namespace;
         let message = format!(
             "the build puts Secret `{name}` into namespace `{other_namespace}`, not into the cluster's"
         );

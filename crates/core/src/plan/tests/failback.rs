@@ -47,8 +47,7 @@ fn restored(case: &PlanCase) -> Restored {
 
 /// Returns how many proposals the failback takes in total.
 fn total_steps(case: &PlanCase) -> u8 {
-    let (_step, total) = case.plan().state.unwrap().step_and_total();
-    total
+    case.plan().state.unwrap().stage_number().total
 }
 
 #[test]

@@ -8,7 +8,7 @@ use super::fixture::PlanCase;
 use crate::discovery::{Controller, Owner, Transform, TransformEffect};
 use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
-use crate::plan::PlanSubject;
+use crate::plan::{ForeignSecret, PlanSubject, RenamedSecret};
 
 /// Returns a failover of a cluster that a Flux Kustomization deploys. `change` adjusts that
 /// Kustomization.
@@ -49,7 +49,10 @@ fn reports_a_secret_that_is_not_in_git() {
 
 #[test]
 fn refuses_a_secret_that_is_built_under_another_name() {
-    let renamed = ("b-keys".to_owned(), "prod-b-keys".to_owned());
+    let renamed = RenamedSecret {
+        original_name: "b-keys".to_owned(),
+        built_name: "prod-b-keys".to_owned(),
+    };
     PlanCase::failover()
         .with_subject(|subject| subject.renamed_secrets.push(renamed))
         .assert_findings(
@@ -62,7 +65,10 @@ fn refuses_a_secret_that_is_built_under_another_name() {
 
 #[test]
 fn warns_about_a_secret_in_another_namespace() {
-    let foreign = ("b-keys".to_owned(), "vault".to_owned());
+    let foreign = ForeignSecret {
+        name: "b-keys".to_owned(),
+        namespace: "vault".to_owned(),
+    };
     PlanCase::failover()
         .with_subject(|subject| subject.foreign_secrets.push(foreign))
         .assert_findings(

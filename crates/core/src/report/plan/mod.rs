@@ -14,6 +14,7 @@ use serde::Serialize;
 use super::clock::ClockReport;
 use super::revision::RevisionLine;
 use super::{Report, StyledText, next_step};
+use crate::lifecycle::StageNumber;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
 use crate::plan::BackupChange;
@@ -121,7 +122,7 @@ fn is_zero(number: &usize) -> bool {
 pub struct ClusterReport {
     pub cluster: String,
     /// The two numbers of "step 1 of 2".
-    pub stage_number: (u8, u8),
+    pub stage_number: StageNumber,
     /// The storages that the failure covers.
     #[serde(rename = "from")]
     pub failed_storages: Vec<String>,

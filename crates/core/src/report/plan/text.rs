@@ -11,6 +11,7 @@ use std::slice;
 use serde_json::Value;
 
 use super::{BuildProof, ClusterReport, PlanReport, ProposalLine, change};
+use crate::lifecycle::StageNumber;
 use crate::model::finding::Level;
 use crate::model::incident::{Action, Stage};
 use crate::model::shell::comment;
@@ -20,9 +21,6 @@ use crate::report::phrases::pluralize;
 use crate::report::revision::abbreviate_commit;
 use crate::report::writer::TextWriter;
 use crate::report::{Style, StyledText, clock};
-
-/// The `stage_number` of "step 1 of 2".
-const FIRST_OF_TWO_STEPS: (u8, u8) = (1, 2);
 
 /// The ids of notes about skipped checks, each with its phrase in the row `unchecked`.
 const UNCHECKED: [(&str, &str); 7] = [
@@ -263,12 +261,15 @@ fn headline(report: &PlanReport) -> String {
         ),
     };
 
-    let (number, total) = report
+    let StageNumber {
+        step: number,
+        total,
+    } = report
         .clusters
         .iter()
         .map(|cluster| cluster.stage_number)
         .max()
-        .unwrap_or((1, 1));
+        .unwrap_or(StageNumber { step: 1, total: 1 });
     let step = if total > 1 {
         format!(" (step {number} of {total})")
     } else {
@@ -303,7 +304,9 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
             } if field == "enabled" => {
                 let state = match (is_on, cluster.stage_number) {
                     (true, _) => "point-in-time recovery on",
-                    (false, FIRST_OF_TWO_STEPS) => "no point-in-time recovery until step 2",
+                    (false, StageNumber { step: 1, total: 2 }) => {
+                        "no point-in-time recovery until step 2"
+                    }
                     (false, _) => "no point-in-time recovery",
                 };
                 others.push(state.to_owned());

@@ -4,8 +4,8 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::lifecycle::IncidentState;
 use crate::lifecycle::tests::{describe_state, reachable_states};
+use crate::lifecycle::{IncidentState, StageNumber};
 use crate::model::finding::Finding;
 use crate::model::incident::Action;
 use crate::report::{BuildProof, ClusterReport, FileLine, RevisionLine};
@@ -18,7 +18,7 @@ const SMALLEST_BODY_LIMIT: usize = 65_024;
 fn cluster(number: usize, diff: &str) -> ClusterReport {
     ClusterReport {
         cluster: format!("pxc-{number}/cluster"),
-        stage_number: (1, 2),
+        stage_number: StageNumber { step: 1, total: 2 },
         failed_storages: vec!["a".to_owned()],
         changes: Vec::new(),
         unchanged_schedules: Vec::new(),
