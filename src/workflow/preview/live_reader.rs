@@ -74,13 +74,11 @@ impl LiveReader {
         self.read_root_objects(&mut changed);
         // The labels and annotations of the live objects can point to controllers that Git does not
         // declare.
-        self.read_missing(
-            changed
-                .iter()
-                .flat_map(|change| self.controller_ids(change))
-                .collect(),
-            &[],
-        );
+        let controller_ids = changed
+            .iter()
+            .flat_map(|change| self.controller_ids(change))
+            .collect();
+        self.read_missing_objects(controller_ids);
 
         let mut findings =
             remove_roots_of_other_clusters(&mut changed, &self.live, &self.source.describe())?;
@@ -105,7 +103,7 @@ impl LiveReader {
             wanted.extend(preview::objects_to_read(&change.built, controller));
             wanted.extend(preview::related_object_to_read(controller));
         }
-        self.read_missing(wanted, &[]);
+        self.read_missing_objects(wanted);
         findings.extend(self.store_schemas(&changed));
 
         let mut live = std::mem::take(&mut self.live);
@@ -161,6 +159,11 @@ impl LiveReader {
     /// Returns the Flux and Argo CD objects of a root, based on Git and on the objects read so far.
     fn controller_ids(&self, change: &ChangedRoot) -> Vec<ObjectId> {
         preview::controller_objects_to_read(&change.built, owner_manifest(change), &self.live)
+    }
+
+    /// Like [`Self::read_missing`], but reads no schemas.
+    fn read_missing_objects(&mut self, wanted: BTreeSet<ObjectId>) {
+        self.read_missing(wanted, &[]);
     }
 
     /// Reads objects and schemas that were not read before.

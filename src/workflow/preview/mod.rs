@@ -101,14 +101,14 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     let BaseBranch {
         branch,
         is_default,
-        remote_urls: addresses,
+        remote_urls,
     } = base_branch;
     let previewer = SitePreviewer::new(
         &fleet,
         MergeTarget {
             branch,
             is_default,
-            remote_urls: addresses,
+            remote_urls,
         },
     );
 

@@ -16,6 +16,7 @@ use crate::workflow::reverted::{HarmfulRevert, revert_warnings};
 struct RevertedIncident {
     /// The incident in the base revision.
     incident: Incident,
+    /// Whether `incident.yaml` goes back to an earlier stage, rather than being deleted.
     keeps_earlier_stage: bool,
 }
 

@@ -151,10 +151,11 @@ impl RevisionRoots {
 
     /// Returns whether the folder exists in this revision, even if nothing deploys it.
     pub(super) fn has_folder(&self, path: &RepoPath) -> bool {
+        let is_repository_top = path.as_str().is_empty();
         let prefix = format!("{path}/");
         // The files are sorted, so only the first one at or after the prefix has to be checked.
         let next = self.files.partition_point(|file| *file < prefix);
-        path.as_str().is_empty()
+        is_repository_top
             || self
                 .files
                 .get(next)

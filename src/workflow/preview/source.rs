@@ -45,7 +45,7 @@ impl LiveSource {
         }
     }
 
-    /// Returns how many requests were sent.
+    /// Returns how many requests were sent, or `None` if the source is not an API server.
     pub(super) fn request_count(&self) -> Option<usize> {
         match self {
             Self::Files(_) => None,
@@ -53,7 +53,8 @@ impl LiveSource {
         }
     }
 
-    /// Returns whether each object is namespaced or cluster-scoped.
+    /// Returns whether each object is namespaced or cluster-scoped, or `None` where that is
+    /// unknown.
     pub(super) fn scopes(&self, ids: &[ObjectId]) -> BTreeMap<ObjectId, Option<ResourceScope>> {
         match self {
             Self::Cluster(client) => client.scopes(ids),

@@ -14,7 +14,6 @@ use super::controller::{related, source_check, unmodelled};
 use super::flux::{inventory, variables};
 use super::identity::{ManifestPair, find_read_result, pair_manifests};
 use super::object::preview_object;
-use super::phrases::{DELETES, EMPTY_NOT_ALLOWED, NOT_AUTOMATED, SUSPENDED};
 use super::shared::SharedPreviewData;
 use super::{
     ApplyMethod, ObjectAction, ObjectPreview, PreviewOptions, RootChange, RootPreview, argocd, flux,
@@ -58,7 +57,7 @@ pub fn preview_among(
         }),
     );
 
-    let after: Vec<ObjectId> = pairs
+    let head_object_ids: Vec<ObjectId> = pairs
         .iter()
         .filter(|pair| pair.after.is_some())
         .map(|pair| pair.id.clone())
@@ -70,7 +69,7 @@ pub fn preview_among(
         live,
         options,
         shared,
-        head_object_ids: &after,
+        head_object_ids: &head_object_ids,
     };
 
     let mut objects: Vec<ObjectPreview> = pairs
@@ -90,9 +89,9 @@ pub fn preview_among(
     // if the merge reaches the controller.
     let mut related_error = None;
     match source {
-        SourceCheck::Matches(finding) => {
+        SourceCheck::NoMismatch { caveat } => {
             related_error = related::find_read_failure(controller, live);
-            findings.extend(finding);
+            findings.extend(caveat);
             findings.extend(project::findings(controller, live));
             findings.extend(api_refusal_warning);
             if let Some(substitution) = &controller.flux.substitution {
@@ -199,10 +198,9 @@ fn root_findings(
 
     if count > 0 {
         let noun = if count == 1 { "object" } else { "objects" };
-        // For example: "merging this deletes 2 objects".
         findings.push(Finding::warn(
             "deletes-objects",
-            format!("{DELETES}{count} {noun}"),
+            format!("merging this deletes {count} {noun}"),
         ));
     }
 
@@ -225,8 +223,9 @@ fn paused_finding(controller: &RootController, is_emptied: bool) -> Option<Findi
 
     match controller.method {
         ApplyMethod::Flux if controller.flux.is_suspended => {
-            // For example: "`OWNER` is suspended: merging changes nothing until it is resumed".
-            let message = format!("{caveat}`{owner}`{SUSPENDED}");
+            let message = format!(
+                "{caveat}`{owner}` is suspended: merging changes nothing until it is resumed"
+            );
             let hint =
                 controller
                     .flux
@@ -243,13 +242,16 @@ fn paused_finding(controller: &RootController, is_emptied: bool) -> Option<Findi
             Some(Finding::warn("suspended", message).optional_hint(hint))
         }
         ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => {
-            let empty_reason =
-                (is_emptied && controller.argo.forbids_empty).then_some(EMPTY_NOT_ALLOWED);
-            let why = controller.argo.pause_reason.as_deref().or(empty_reason)?;
-            // The message reads "WHY: merging changes nothing until somebody syncs `OWNER`".
+            let why = match &controller.argo.pause_reason {
+                Some(reason) => reason.as_str(),
+                None if is_emptied && controller.argo.forbids_empty => {
+                    "nothing is left in Git, and `spec.syncPolicy.automated.allowEmpty` is off"
+                }
+                None => return None,
+            };
             Some(Finding::warn(
                 "not-automated",
-                format!("{caveat}{why}{NOT_AUTOMATED}`{owner}`"),
+                format!("{caveat}{why}: merging changes nothing until somebody syncs `{owner}`"),
             ))
         }
         ApplyMethod::Flux => None,

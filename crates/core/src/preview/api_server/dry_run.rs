@@ -16,7 +16,6 @@ use crate::preview::diff::field_path::FieldPath;
 use crate::preview::diff::normalize::normalized;
 use crate::preview::identity::is_same;
 use crate::preview::object::prediction::{ApplyInput, Prediction};
-use crate::preview::phrases::{RESPONSE_DIFFERS, RESPONSE_WINS};
 use crate::preview::schema::KindSchema;
 use crate::preview::{ApplyMethod, Basis, FieldChange, ObjectPreview};
 
@@ -144,7 +143,10 @@ fn correct_prediction(differing: Vec<FieldChange>, value: &mut Value, preview: &
         paths.push(format!("{} more", differing.len() - MAX_LISTED_PATHS));
     }
 
-    let message = format!("{RESPONSE_DIFFERS}{}{RESPONSE_WINS}", paths.join(", "));
+    let message = format!(
+        "the API server's answer differs from the prediction in {}: its answer counts",
+        paths.join(", ")
+    );
     preview
         .findings
         .push(Finding::warn("prediction-differs", message));

@@ -41,8 +41,7 @@ fn is_refused(id: &ObjectId, live: &Value, change: &FieldChange) -> bool {
     let is_marked_immutable =
         is_listed_in(&TABLES.frozen) && live.get("immutable") == Some(&Value::Bool(true));
     let is_already_set = is_listed_in(&TABLES.set_once) && change.before.is_some();
-    // `kind` is `group/Kind`, and the core group is empty.
-    let is_claim = kind == "/PersistentVolumeClaim";
+    let is_claim = id.group.is_empty() && id.kind == "PersistentVolumeClaim";
 
     is_always_immutable
         || is_marked_immutable

@@ -32,14 +32,22 @@ pub(crate) struct FieldSet {
     pub(crate) children: BTreeMap<PathElement, Self>,
 }
 
+/// Where a field manager wrote: to the object itself, or to one of its subresources.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Endpoint {
+    MainResource,
+    Status,
+    Scale,
+    OtherSubresource,
+}
+
 /// One entry of `managedFields`.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct FieldManager {
     pub(crate) name: String,
     /// Whether the operation was `Apply` rather than `Update`.
     pub(crate) is_apply: bool,
-    /// `status`, `scale`, or empty for the main resource.
-    pub(crate) subresource: String,
+    pub(crate) endpoint: Endpoint,
     /// The time of the last write, in RFC 3339 format.
     pub(crate) time: Option<String>,
     pub(crate) fields: FieldSet,
@@ -215,7 +223,12 @@ fn parse_manager(entry: &Value) -> FieldManager {
     FieldManager {
         name: text("manager").unwrap_or_default().to_owned(),
         is_apply: text("operation") == Some("Apply"),
-        subresource: text("subresource").unwrap_or_default().to_owned(),
+        endpoint: match text("subresource") {
+            None | Some("") => Endpoint::MainResource,
+            Some("status") => Endpoint::Status,
+            Some("scale") => Endpoint::Scale,
+            Some(_) => Endpoint::OtherSubresource,
+        },
         time: text("time").map(str::to_owned),
         fields: entry
             .get("fieldsV1")

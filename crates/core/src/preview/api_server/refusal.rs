@@ -27,41 +27,49 @@ pub(crate) struct ApplyRefusal {
     is_invalid: bool,
 }
 
-impl ApplyRefusal {
-    /// Returns the first reason that applies, in the order of the parameters. The slices hold field
-    /// paths.
-    pub(crate) fn first_reason(
-        undeclared: &[String],
-        immutable: &[String],
-        nulls: &[String],
-        dry_run: Option<String>,
-    ) -> Option<Self> {
-        let reasons = [
-            (
-                UNDECLARED_ID,
-                undeclared,
-                "is not declared in the schema of its kind",
-            ),
-            (IMMUTABLE_ID, immutable, "cannot be changed"),
-            (NULL_ID, nulls, "becomes null, which the API server rejects"),
-        ];
+/// Everything that may make the API server refuse an apply. The slices hold field paths.
+#[derive(Default)]
+pub(crate) struct RefusalCauses<'a> {
+    pub(crate) undeclared_fields: &'a [String],
+    pub(crate) immutable_fields: &'a [String],
+    pub(crate) null_fields: &'a [String],
+    pub(crate) dry_run_error: Option<String>,
+}
 
-        for (id, paths, problem) in reasons {
-            if !paths.is_empty() {
-                return Some(Self {
-                    id,
-                    reason: format!("{} {problem}", quote_paths(paths)),
-                    is_invalid: id != UNDECLARED_ID,
-                });
-            }
+impl RefusalCauses<'_> {
+    /// Returns the refusal for the first cause that is present, in the order of the fields above.
+    pub(crate) fn into_refusal(self) -> Option<ApplyRefusal> {
+        if !self.undeclared_fields.is_empty() {
+            let fields = quote_paths(self.undeclared_fields);
+            return Some(ApplyRefusal {
+                id: UNDECLARED_ID,
+                reason: format!("{fields} is not declared in the schema of its kind"),
+                is_invalid: false,
+            });
+        }
+        if !self.immutable_fields.is_empty() {
+            let fields = quote_paths(self.immutable_fields);
+            return Some(ApplyRefusal {
+                id: IMMUTABLE_ID,
+                reason: format!("{fields} cannot be changed"),
+                is_invalid: true,
+            });
+        }
+        if !self.null_fields.is_empty() {
+            let fields = quote_paths(self.null_fields);
+            return Some(ApplyRefusal {
+                id: NULL_ID,
+                reason: format!("{fields} becomes null, which the API server rejects"),
+                is_invalid: true,
+            });
         }
 
-        let why = dry_run?;
+        let reason = self.dry_run_error?;
         // Both phrases come from the API server's validation errors.
-        let is_invalid = why.contains("immutable") || why.contains("is invalid");
-        Some(Self {
+        let is_invalid = reason.contains("immutable") || reason.contains("is invalid");
+        Some(ApplyRefusal {
             id: DRY_RUN_ID,
-            reason: why,
+            reason,
             is_invalid,
         })
     }
@@ -84,7 +92,7 @@ pub(crate) fn adjust_update(
 ) -> Prediction {
     let Some(ApplyRefusal {
         id,
-        reason: why,
+        reason,
         is_invalid,
     }) = refusal
     else {
@@ -92,7 +100,7 @@ pub(crate) fn adjust_update(
     };
 
     if is_forced(input) && is_invalid {
-        let message = format!("{why}: the object is deleted and recreated (force)");
+        let message = format!("{reason}: the object is deleted and recreated (force)");
         preview.findings.push(Finding::warn(RECREATES_ID, message));
         // The warning for a Secret is about broken references, which recreating it repairs.
         if !input.id.is_secret() {
@@ -111,7 +119,7 @@ pub(crate) fn adjust_update(
         preview.basis = Basis::ServerVerified;
     }
 
-    let message = format!("{why}: the apply fails, and nothing in this object changes");
+    let message = format!("{reason}: the apply fails, and nothing in this object changes");
     let finding = Finding::warn(id, message);
     preview.findings.push(if id == NULL_ID {
         finding.hint("leave the empty field out of Git")
@@ -121,20 +129,17 @@ pub(crate) fn adjust_update(
 
     Prediction {
         value: input.live.clone(),
-        skip_reason: Some(format!("the API server rejects the apply: {why}")),
+        skip_reason: Some(format!("the API server rejects the apply: {reason}")),
         ..prediction
     }
 }
 
 /// Reports a refused creation in `preview`, and discards its effective changes.
 pub(crate) fn adjust_creation(refusal: Option<ApplyRefusal>, preview: &mut ObjectPreview) {
-    let Some(ApplyRefusal {
-        id, reason: why, ..
-    }) = refusal
-    else {
+    let Some(ApplyRefusal { id, reason, .. }) = refusal else {
         return;
     };
-    let message = format!("{why}: the apply fails, and the object is not created");
+    let message = format!("{reason}: the apply fails, and the object is not created");
     preview.findings.push(Finding::warn(id, message));
     preview.effective_changes.clear();
     preview.action = ObjectAction::Unchanged;
@@ -159,6 +164,7 @@ fn is_forced(input: &ApplyInput<'_>) -> bool {
         ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => argocd::is_forced(input),
     }
 }
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -167,10 +173,16 @@ mod tests {
     fn undeclared_field_named_immutable_is_no_reason_to_recreate() {
         let fields = ["spec.immutable".to_owned()];
 
-        let undeclared = ApplyRefusal::first_reason(&fields, &[], &[], None).unwrap();
-        let immutable = ApplyRefusal::first_reason(&[], &fields, &[], None).unwrap();
+        let undeclared = RefusalCauses {
+            undeclared_fields: &fields,
+            ..RefusalCauses::default()
+        };
+        let immutable = RefusalCauses {
+            immutable_fields: &fields,
+            ..RefusalCauses::default()
+        };
 
-        assert!(!undeclared.is_invalid);
-        assert!(immutable.is_invalid);
+        assert!(!undeclared.into_refusal().unwrap().is_invalid);
+        assert!(immutable.into_refusal().unwrap().is_invalid);
     }
 }

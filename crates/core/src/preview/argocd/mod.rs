@@ -15,7 +15,7 @@ use self::settings::SYNC_OPTIONS;
 use crate::model::finding::Finding;
 use crate::preview::ApplyMethod;
 use crate::preview::api_server::client_side_apply::three_way_merge;
-use crate::preview::api_server::managed_fields::{FieldManager, field_managers};
+use crate::preview::api_server::managed_fields::{Endpoint, FieldManager, field_managers};
 use crate::preview::api_server::server_side_apply::FieldOwnership;
 use crate::preview::controller::ignore_rules::{FilteredManifest, apply_ignore_rules};
 use crate::preview::diff::field_path::FieldPath;
@@ -167,7 +167,7 @@ fn is_migrated(manager: &FieldManager, is_kubectl_migrated: bool) -> bool {
     let path = ["metadata", "annotations", LAST_APPLIED].map(str::to_owned);
     let is_client_side_manager =
         manager.fields.contains(&path) || (is_kubectl_migrated && manager.name == KUBECTL);
-    !manager.is_apply && manager.subresource.is_empty() && is_client_side_manager
+    !manager.is_apply && manager.endpoint == Endpoint::MainResource && is_client_side_manager
 }
 
 fn client_apply(input: &ApplyInput<'_>, sent: &Value) -> Value {

@@ -1,7 +1,7 @@
 //! Reads the settings that affect a sync from an Argo CD `Application` and from `argocd-cm`.
 //!
 //! Settings that can change objects but that leeward does not evaluate are listed in
-//! `not_modelled`.
+//! `unmodelled_settings`.
 
 use serde_json::Value;
 
@@ -14,7 +14,7 @@ use crate::preview::controller::ignore_rules::{
     IgnoreRule, application_ignore_rules, global_ignore_rules,
 };
 use crate::preview::controller::selector::TargetSelector;
-use crate::preview::controller::settings::{OwnerName, UnmodelledSetting, string_list};
+use crate::preview::controller::settings::{OwnerName, Pruning, UnmodelledSetting, string_list};
 use crate::preview::diff::field_path::is_empty;
 use crate::preview::diff::normalize::annotation;
 
@@ -39,22 +39,28 @@ pub(crate) struct HydratorBranches {
     pub(crate) synced: String,
 }
 
+/// `spec.source`, or an entry of `spec.sources`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ApplicationSource {
+    pub(crate) folder: String,
+    git: FollowedSource,
+}
+
 /// The settings of an `Application`.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct ArgoSettings {
     pub(crate) identity: Option<OwnerName>,
     /// Whether automated sync is on, if known.
     pub(crate) automated: Option<bool>,
-    /// Whether automated pruning is on, if known.
-    pub(crate) prune: Option<bool>,
+    /// Pruning is on only if automated sync is on too.
+    pub(crate) prune: Pruning,
     /// Whether automated sync refuses to prune all objects, because `allowEmpty` is off.
     pub(crate) forbids_empty: bool,
     /// Whether automated sync reverts changes and deletions in the cluster.
     pub(crate) self_heal: bool,
     /// Why the Application does not sync automatically, for display.
     pub(crate) pause_reason: Option<String>,
-    /// The folder and Git source of each entry in `spec.source` or `spec.sources`.
-    pub(crate) sources: Vec<(String, FollowedSource)>,
+    pub(crate) sources: Vec<ApplicationSource>,
     pub(crate) staging: Option<HydratorBranches>,
     /// `spec.project`.
     pub(crate) project: String,
@@ -96,11 +102,11 @@ impl ArgoSettings {
         let is_respected = options
             .iter()
             .any(|option| option == "RespectIgnoreDifferences=true");
-        let ignored = [global_rules, application_rules].concat();
+        let ignore_rules = [global_rules, application_rules].concat();
         let mut not_modelled = unmodelled_settings(spec);
         // Unless the sync respects them, ignore rules only affect the diff that Argo CD shows.
         if is_respected {
-            not_modelled.extend(ignored.iter().filter_map(IgnoreRule::not_modelled));
+            not_modelled.extend(ignore_rules.iter().filter_map(IgnoreRule::not_modelled));
         }
 
         Self {
@@ -109,7 +115,11 @@ impl ArgoSettings {
                 namespace,
             }),
             automated: Some(is_automated),
-            prune: Some(is_automated && is_policy_on("prune")),
+            prune: if is_automated && is_policy_on("prune") {
+                Pruning::On
+            } else {
+                Pruning::Off
+            },
             forbids_empty: is_automated && !is_policy_on("allowEmpty"),
             self_heal: is_automated && is_policy_on("selfHeal"),
             pause_reason: pause_reason(owner, is_automated),
@@ -117,9 +127,9 @@ impl ArgoSettings {
                 .into_iter()
                 .filter_map(|(_, source)| parse_source(source))
                 .collect(),
-            staging: hydrator_branches(spec).map(|(from, to)| HydratorBranches {
-                staging: from.to_owned(),
-                synced: to.to_owned(),
+            staging: hydrator_branches(spec).map(|(staging, synced)| HydratorBranches {
+                staging: staging.to_owned(),
+                synced: synced.to_owned(),
             }),
             project: text("/spec/project").unwrap_or("default").to_owned(),
             destination_clusters: ["name", "server"]
@@ -129,7 +139,7 @@ impl ArgoSettings {
             application_set: application_set_name(owner),
             namespace: text("/spec/destination/namespace").map(str::to_owned),
             sync_options: options,
-            ignore_rules: ignored,
+            ignore_rules,
             tracking: Tracking::from_config_map(config_map),
             unmodelled_settings: not_modelled,
         }
@@ -144,11 +154,13 @@ impl ArgoSettings {
 
     /// Returns the source whose folder is `root`, or else the only source.
     pub(crate) fn source_for(&self, root: &RepoPath) -> Option<FollowedSource> {
-        let (_, source) = match self.sources.as_slice() {
+        let source = match self.sources.as_slice() {
             [only] => only,
-            several => several.iter().find(|(path, _)| path == root.as_str())?,
+            several => several
+                .iter()
+                .find(|source| source.folder == root.as_str())?,
         };
-        Some(source.clone())
+        Some(source.git.clone())
     }
 
     /// Returns the project of the Application.
@@ -211,17 +223,17 @@ fn application_set_name(owner: &Value) -> Option<String> {
 }
 
 /// Returns the folder and Git source of a source entry, or `None` if it has no valid `path`.
-fn parse_source(source: &Value) -> Option<(String, FollowedSource)> {
+fn parse_source(source: &Value) -> Option<ApplicationSource> {
     let text = |name: &str| source.get(name).and_then(Value::as_str);
     let path = RepoPath::parse(text("path")?.trim_start_matches('/')).ok()?;
     let address = text("repoURL").map(str::to_owned);
-    Some((
-        path.as_str().to_owned(),
-        FollowedSource {
+    Some(ApplicationSource {
+        folder: path.as_str().to_owned(),
+        git: FollowedSource {
             address,
             revision: Revision::from_argo_target(text("targetRevision")),
         },
-    ))
+    })
 }
 
 fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
@@ -305,7 +317,7 @@ mod tests {
         );
         assert_eq!(
             (settings.automated, settings.prune),
-            (Some(false), Some(false))
+            (Some(false), Pruning::Off)
         );
     }
 

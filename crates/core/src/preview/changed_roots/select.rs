@@ -94,7 +94,12 @@ fn add_related_roots(changed: &[ChangedRoot], mut is_kept: Vec<bool>) -> Vec<boo
 
 /// The group, kind and name of an object. The controller may change the namespace, so that is not
 /// known yet.
-type MoveKey<'a> = (&'a str, &'a str, &'a str);
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct MoveKey<'a> {
+    group: &'a str,
+    kind: &'a str,
+    name: &'a str,
+}
 
 /// The objects that leave or enter one root.
 struct ObjectMoves<'a> {
@@ -121,7 +126,11 @@ fn object_keys(objects: &[Object]) -> BTreeSet<MoveKey<'_>> {
     objects
         .iter()
         .map(|object| &object.id)
-        .map(|id| (&*id.group, &*id.kind, &*id.name))
+        .map(|id| MoveKey {
+            group: &id.group,
+            kind: &id.kind,
+            name: &id.name,
+        })
         .collect()
 }
 

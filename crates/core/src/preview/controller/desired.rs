@@ -41,7 +41,7 @@ pub(crate) fn desired_object(
         metadata.remove("creationTimestamp");
     }
 
-    let unsure = match controller.method {
+    let unsure_fields = match controller.method {
         ApplyMethod::Flux => prepare_for_flux(&mut value, id, controller, live),
         ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => {
             prepare_for_argo(&mut value, id, controller, live);
@@ -51,7 +51,7 @@ pub(crate) fn desired_object(
 
     DesiredObject {
         value,
-        unsure_fields: unsure,
+        unsure_fields,
     }
 }
 
@@ -63,12 +63,12 @@ fn prepare_for_flux(
     live: Option<&Value>,
 ) -> Vec<UnsureField> {
     let settings = &controller.flux;
-    let unfilled = settings
+    let unresolved = settings
         .substitution
         .as_ref()
         .map(|substitution| substitution.apply(value))
         .unwrap_or_default();
-    let unsure = unfilled.into_iter().map(|field| {
+    let unsure = unresolved.into_iter().map(|field| {
         let path = FieldPath::parse(&field.pointer).dotted();
         UnsureField {
             pointer: field.pointer,

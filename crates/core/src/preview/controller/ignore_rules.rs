@@ -51,21 +51,18 @@ impl IgnoreRule {
 
     /// Returns the rule as an unmodelled setting if leeward cannot fully evaluate it.
     pub(crate) fn not_modelled(&self) -> Option<UnmodelledSetting> {
-        let expressions = if self.has_expressions {
-            ".jqPathExpressions"
-        } else {
-            ""
-        };
         let is_modelled =
             !self.has_expressions && !self.is_malformed && self.target != TargetSelector::Unsure;
         if is_modelled {
             return None;
         }
 
-        Some(UnmodelledSetting::new(
-            format!("{}{expressions}", self.field),
-            self.target.clone(),
-        ))
+        let field = if self.has_expressions {
+            format!("{}.jqPathExpressions", self.field)
+        } else {
+            self.field.clone()
+        };
+        Some(UnmodelledSetting::new(field, self.target.clone()))
     }
 }
 
@@ -106,15 +103,17 @@ pub(crate) fn global_ignore_rules(config_map: Option<&Value>) -> Vec<IgnoreRule>
         .into_iter()
         .flatten();
     let parse_rule = |(key, text): (&String, &Value)| {
-        let kind = key.strip_prefix("resource.customizations.ignoreDifferences.")?;
-        let (group, name) = kind.rsplit_once('_').unwrap_or(("", kind));
-        let target = match kind {
+        let suffix = key.strip_prefix("resource.customizations.ignoreDifferences.")?;
+        // A kind of the core group has no `<group>_` prefix.
+        let (group, kind) = suffix.rsplit_once('_').unwrap_or(("", suffix));
+        let target = match suffix {
             "all" => TargetSelector::All,
             _ => TargetSelector::from_ignore_differences(
-                &serde_json::json!({"group": group, "kind": name}),
+                &serde_json::json!({"group": group, "kind": kind}),
             ),
         };
 
+        // Invalid or empty YAML becomes null, which marks the rule as malformed.
         let entry = parse_documents(text.as_str()?)
             .ok()
             .and_then(|mut all| all.pop())

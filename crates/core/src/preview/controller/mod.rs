@@ -23,6 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use self::owner::{ResolvedOwner, find_live_object, is_same_owner};
+use self::settings::Pruning;
 use self::target::DeployTarget;
 use crate::model::finding::Finding;
 use crate::model::live::{LiveData, NamespaceSearch, ReadResult, RequestError};
@@ -175,11 +176,12 @@ pub fn find_controller(
         _ => "the live objects".to_owned(),
     };
 
-    let mut controller = controller_from_owner(owner_object, &id, root_change, live);
-    controller.detection_reason = format!(
+    let detection_reason = format!(
         "`{id}`, found by {evidence}; settings {}",
-        controller.detection_reason
+        owner_object.source
     );
+    let mut controller =
+        controller_from_owner(owner_object, &id, detection_reason, root_change, live);
     if let Some(method) = forced.filter(|method| *method != controller.method) {
         controller.method = method;
         controller.detection_reason = format!("asked for; {}", controller.detection_reason);
@@ -200,6 +202,7 @@ fn is_candidate_owner(id: &ObjectId, forced: Option<ApplyMethod>) -> bool {
 fn controller_from_owner(
     owner_object: ResolvedOwner,
     id: &ObjectId,
+    detection_reason: String,
     root_change: &RootChange,
     live: &LiveData,
 ) -> RootController {
@@ -214,7 +217,7 @@ fn controller_from_owner(
     let method = if id.group == FLUX_GROUP {
         flux = FluxSettings::from_kustomization(&owner_object.manifest);
         if !is_prune_known {
-            flux.prune = None;
+            flux.prune = Pruning::Unknown;
         }
         ApplyMethod::Flux
     } else {
@@ -224,7 +227,7 @@ fn controller_from_owner(
             global_config.as_ref().ok().copied().flatten(),
         );
         if !is_prune_known {
-            argo.prune = None;
+            argo.prune = Pruning::Unknown;
         }
 
         if !has_spec {
@@ -255,12 +258,11 @@ fn controller_from_owner(
         }
     };
 
-    let why = owner_object.source.to_owned();
     let owner = Some(id.to_string());
     let target = DeployTarget::from_owner(&owner_object.manifest);
     RootController {
         method,
-        detection_reason: why,
+        detection_reason,
         owner,
         findings,
         read_error: owner_object.read_error,
@@ -277,7 +279,7 @@ fn controller_without_owner(
     forced: Option<ApplyMethod>,
 ) -> RootController {
     let detected = live_objects(git_objects(root_change), live).find_map(method_from_managers);
-    let (method, why) = match (forced, detected) {
+    let (method, detection_reason) = match (forced, detected) {
         (Some(method), _) => (method, "asked for".to_owned()),
         (None, Some(method)) => (
             method,
@@ -303,7 +305,7 @@ fn controller_without_owner(
 
     RootController {
         method,
-        detection_reason: why,
+        detection_reason,
         findings,
         ..RootController::default()
     }

@@ -28,49 +28,41 @@ impl ResolvedOwner {
         let name_only =
             || serde_json::json!({"metadata": {"name": id.name, "namespace": id.namespace}});
         let manifest = in_git.cloned().unwrap_or_else(name_only);
-        let (source, finding, error) = match (find_live_object(live, id), in_git.is_some()) {
-            (Ok(Some(found)), _) => {
-                let source = "from the live object";
-                return Self {
-                    manifest: found.clone(),
-                    read_error: None,
-                    source,
-                    finding: None,
-                };
-            }
-            (Ok(None), true) => {
-                let source = "from Git: the cluster has no such object";
-                (
-                    source,
-                    absent_finding(id, "assuming its settings from Git"),
-                    None,
-                )
-            }
-            (Ok(None), false) => {
-                let source = "unknown: neither Git nor the cluster has the object";
-                (
-                    source,
-                    absent_finding(id, "whether something still applies this root is not known"),
-                    None,
-                )
-            }
-            (Err(error), true) => (
-                "from Git: the live object was not read",
-                unread_finding(id, &error, true),
-                Some(error),
-            ),
-            (Err(error), false) => (
-                "unknown: the object was not read",
-                unread_finding(id, &error, false),
-                Some(error),
-            ),
-        };
 
-        Self {
-            manifest,
-            read_error: error,
-            source,
-            finding: Some(finding),
+        match find_live_object(live, id) {
+            Ok(Some(found)) => Self {
+                manifest: found.clone(),
+                read_error: None,
+                source: "from the live object",
+                finding: None,
+            },
+            Ok(None) if in_git.is_some() => Self {
+                manifest,
+                read_error: None,
+                source: "from Git: the cluster has no such object",
+                finding: Some(absent_finding(id, "assuming its settings from Git")),
+            },
+            Ok(None) => Self {
+                manifest,
+                read_error: None,
+                source: "unknown: neither Git nor the cluster has the object",
+                finding: Some(absent_finding(
+                    id,
+                    "whether something still applies this root is not known",
+                )),
+            },
+            Err(error) if in_git.is_some() => Self {
+                manifest,
+                source: "from Git: the live object was not read",
+                finding: Some(assumed_settings_finding(id, &error)),
+                read_error: Some(error),
+            },
+            Err(error) => Self {
+                manifest,
+                source: "unknown: the object was not read",
+                finding: Some(unknown_settings_finding(id, &error)),
+                read_error: Some(error),
+            },
         }
     }
 }
@@ -82,15 +74,17 @@ fn absent_finding(id: &ObjectId, consequence: &str) -> Finding {
     )
 }
 
-fn unread_finding(id: &ObjectId, error: &RequestError, is_in_git: bool) -> Finding {
+/// Reports an unread owner that Git does not have either.
+fn unknown_settings_finding(id: &ObjectId, error: &RequestError) -> Finding {
     let why = &error.message;
-    if !is_in_git {
-        let message =
-            format!("`{id}` was not read ({why}): pruning, suspension and options are not known");
-        return Finding::warn("owner-not-read", message)
-            .hint("grant `get` on the controller's objects");
-    }
+    let message =
+        format!("`{id}` was not read ({why}): pruning, suspension and options are not known");
+    Finding::warn("owner-not-read", message).hint("grant `get` on the controller's objects")
+}
 
+/// Reports an unread owner whose manifest in Git is used instead.
+fn assumed_settings_finding(id: &ObjectId, error: &RequestError) -> Finding {
+    let why = &error.message;
     let message = format!(
         "`{id}` was not read ({why}): assuming its settings from Git, the live ones may differ"
     );

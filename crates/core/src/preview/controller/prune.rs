@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::RootController;
-use super::settings::OwnerName;
+use super::settings::{OwnerName, Pruning};
 use crate::model::finding::Finding;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
@@ -13,10 +13,6 @@ use crate::preview::diff::normalize::{annotation, label};
 use crate::preview::flux::has_policy;
 use crate::preview::flux::settings::FLUX_GROUP;
 use crate::preview::identity::is_same;
-use crate::preview::phrases::{
-    CLUSTER_DELETED, CONTENTS_DELETED, DATA_DELETED, DELETED, NOT_PRUNED, PRUNE_OFF,
-    REFERENCES_BREAK,
-};
 
 /// The outcome for an object that was removed from Git.
 #[derive(Debug, Clone, PartialEq)]
@@ -39,32 +35,33 @@ pub(crate) fn predict_pruning(
     } else {
         kept_by_argo(live, controller)
     };
-    let is_pruning_on = if controller.method.is_flux() {
+    if let Some(why) = protection {
+        return PruneOutcome::Kept(why);
+    }
+
+    let pruning = if controller.method.is_flux() {
         controller.flux.prune
     } else {
         controller.argo.prune
     };
 
-    match (protection, is_pruning_on) {
-        (Some(why), _) => PruneOutcome::Kept(why),
-        (None, Some(true)) => PruneOutcome::Deleted,
-        (None, Some(false)) if controller.method.is_flux() => {
-            PruneOutcome::Kept(format!("`spec.prune`{PRUNE_OFF}"))
+    match pruning {
+        Pruning::On => PruneOutcome::Deleted,
+        Pruning::Off if controller.method.is_flux() => {
+            PruneOutcome::Kept("`spec.prune` of the Kustomization is off".to_owned())
         }
-        (None, Some(false)) => PruneOutcome::Kept(NOT_PRUNED.to_owned()),
-        (None, None) => PruneOutcome::Unsure(unknown_pruning_error(controller)),
+        Pruning::Off => PruneOutcome::Kept(
+            "automated pruning is off: it stays until somebody syncs with prune".to_owned(),
+        ),
+        Pruning::Unknown => PruneOutcome::Unsure(unknown_pruning_error(controller)),
     }
 }
 
 fn unknown_pruning_error(controller: &RootController) -> RequestError {
-    let why = controller
-        .read_error
-        .as_ref()
-        .map_or("not known", |error| error.message.as_str());
-    let reason = controller
-        .read_error
-        .as_ref()
-        .map_or(ErrorReason::NotRequested, |error| error.reason);
+    let (reason, why) = match &controller.read_error {
+        Some(error) => (error.reason, error.message.as_str()),
+        None => (ErrorReason::NotRequested, "not known"),
+    };
 
     RequestError::new(
         reason,
@@ -100,7 +97,8 @@ fn kept_by_flux(id: &ObjectId, live: &Value, controller: &RootController) -> Opt
         }
     }
 
-    let inventory = controller.flux.inventory.as_ref()?;
+    // Without a usable inventory, assume that Flux applied the object.
+    let inventory = controller.flux.inventory.objects()?;
     if inventory.iter().any(|other| is_same(other, id)) {
         return None;
     }
@@ -119,19 +117,22 @@ fn kept_by_argo(live: &Value, controller: &RootController) -> Option<String> {
         ));
     }
 
-    for (option, effect) in [
-        ("Prune=false", ""),
-        ("Prune=confirm", ": kept until somebody confirms"),
+    for (option, message) in [
+        ("Prune=false", "`Prune=false` is set"),
+        (
+            "Prune=confirm",
+            "`Prune=confirm` is set: kept until somebody confirms",
+        ),
     ] {
         if settings.has_option_for(live, option) {
             let is_on_object =
                 annotation(live, SYNC_OPTIONS).is_some_and(|options| options.contains(option));
-            let version_caveat = if is_on_object {
-                ""
-            } else {
-                " on the Application; Argo CD before 3.4 deletes it all the same"
-            };
-            return Some(format!("`{option}` is set{effect}{version_caveat}"));
+            if is_on_object {
+                return Some(message.to_owned());
+            }
+            return Some(format!(
+                "{message} on the Application; Argo CD before 3.4 deletes it all the same"
+            ));
         }
     }
 
@@ -154,15 +155,20 @@ fn kept_by_argo(live: &Value, controller: &RootController) -> Option<String> {
 /// Returns a warning if deleting this kind of object can lose data.
 pub(crate) fn data_loss_warning(id: &ObjectId) -> Option<Finding> {
     let consequence = match (id.group.as_str(), id.kind.as_str()) {
-        (PXC_GROUP, PXC_KIND) => CLUSTER_DELETED,
-        ("", "PersistentVolumeClaim") => DATA_DELETED,
-        ("", "Secret") => REFERENCES_BREAK,
-        ("", "Namespace") => CONTENTS_DELETED,
+        (PXC_GROUP, PXC_KIND) => {
+            "the database cluster is deleted; its finalizers decide whether its volumes and \
+             Secrets are deleted too"
+        }
+        ("", "PersistentVolumeClaim") => {
+            "its data is deleted unless the volume's reclaim policy keeps it"
+        }
+        ("", "Secret") => "everything that references it breaks, including restores",
+        ("", "Namespace") => "everything in it is deleted",
         _ => return None,
     };
 
     Some(Finding::warn(
         "deletes-data",
-        format!("`{id}`{DELETED}{consequence}"),
+        format!("`{id}` is deleted: {consequence}"),
     ))
 }

@@ -17,11 +17,33 @@ pub(crate) enum TargetSelector {
     Fields(Vec<FieldPattern>),
 }
 
+/// A part of an object's ID.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum IdField {
+    Group,
+    Version,
+    Kind,
+    Namespace,
+    Name,
+}
+
+impl IdField {
+    fn from_key(key: &str) -> Option<Self> {
+        match key {
+            "group" => Some(Self::Group),
+            "version" => Some(Self::Version),
+            "kind" => Some(Self::Kind),
+            "namespace" => Some(Self::Namespace),
+            "name" => Some(Self::Name),
+            _ => None,
+        }
+    }
+}
+
 /// A condition on one part of an object's ID.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct FieldPattern {
-    /// `group`, `version`, `kind`, `namespace` or `name`.
-    field: &'static str,
+    field: IdField,
     /// A regular expression for the whole value, or `*`.
     pattern: String,
 }
@@ -46,10 +68,8 @@ impl TargetSelector {
 
         let mut patterns = Vec::new();
         for (key, value) in fields {
-            let known = ["group", "version", "kind", "namespace", "name"]
-                .into_iter()
-                .find(|known| known == key);
-            match (known, value.as_str()) {
+            match (IdField::from_key(key), value.as_str()) {
+                // An empty pattern does not restrict the selection.
                 (_, Some("")) => {}
                 (Some(field), Some(pattern)) => patterns.push(FieldPattern {
                     field,
@@ -70,18 +90,18 @@ impl TargetSelector {
     pub(crate) fn from_ignore_differences(entry: &Value) -> Self {
         let text = |name: &str| entry.get(name).and_then(Value::as_str).unwrap_or_default();
         let mut patterns = Vec::new();
-        for field in ["group", "kind"] {
-            let Some(pattern) = glob_to_regex(text(field)) else {
+        for (key, field) in [("group", IdField::Group), ("kind", IdField::Kind)] {
+            let Some(pattern) = glob_to_regex(text(key)) else {
                 return Self::Unsure;
             };
             patterns.push(FieldPattern { field, pattern });
         }
 
-        for field in ["name", "namespace"] {
-            if !text(field).is_empty() {
+        for (key, field) in [("name", IdField::Name), ("namespace", IdField::Namespace)] {
+            if !text(key).is_empty() {
                 patterns.push(FieldPattern {
                     field,
-                    pattern: regex::escape(text(field)),
+                    pattern: regex::escape(text(key)),
                 });
             }
         }
@@ -117,13 +137,16 @@ impl TargetSelector {
             return Self::Unsure;
         }
 
-        let mut fields = vec![("kind", id.kind), ("name", id.name)];
+        let mut fields = vec![(IdField::Kind, id.kind), (IdField::Name, id.name)];
         // Where a patch leaves out its version or namespace, it may mean any.
         if !id.version.is_empty() {
-            fields.extend([("group", id.group), ("version", id.version)]);
+            fields.extend([(IdField::Group, id.group), (IdField::Version, id.version)]);
         }
 
-        fields.extend(id.namespace.map(|namespace| ("namespace", namespace)));
+        fields.extend(
+            id.namespace
+                .map(|namespace| (IdField::Namespace, namespace)),
+        );
         Self::Fields(
             fields
                 .into_iter()
@@ -166,11 +189,11 @@ pub(crate) fn glob_to_regex(glob: &str) -> Option<String> {
 
 fn match_field(FieldPattern { field, pattern }: &FieldPattern, id: &ObjectId) -> SelectorMatch {
     let value = match *field {
-        "group" => id.group.as_str(),
-        "version" => id.version.as_str(),
-        "kind" => id.kind.as_str(),
-        "namespace" => id.namespace.as_deref().unwrap_or_default(),
-        _ => id.name.as_str(),
+        IdField::Group => id.group.as_str(),
+        IdField::Version => id.version.as_str(),
+        IdField::Kind => id.kind.as_str(),
+        IdField::Namespace => id.namespace.as_deref().unwrap_or_default(),
+        IdField::Name => id.name.as_str(),
     };
 
     if pattern == "*" {

@@ -13,6 +13,16 @@ pub(crate) struct OwnerName {
     pub(crate) namespace: String,
 }
 
+/// Whether a controller automatically deletes the objects that are removed from Git.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Pruning {
+    On,
+    Off,
+    /// The Kustomization or Application is not known, or its live object was not read.
+    #[default]
+    Unknown,
+}
+
 /// A controller setting that changes objects after the build, and that leeward does not evaluate.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct UnmodelledSetting {

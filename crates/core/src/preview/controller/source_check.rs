@@ -16,7 +16,6 @@ use crate::model::path::RepoPath;
 use crate::model::shell::{is_safe_operand, quoted_operand};
 use crate::model::url::without_user;
 use crate::preview::argocd::settings::HydratorBranches;
-use crate::preview::phrases::{MERGING_INTO, SUSPENDED, UNTIL_FOLLOWED};
 use crate::preview::{ApplyMethod, Basis, MergeTarget, ObjectAction, ObjectPreview};
 use crate::suggestion::SuggestedCommand;
 
@@ -24,9 +23,9 @@ use crate::suggestion::SuggestedCommand;
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum SourceCheck {
     /// No mismatch was found, so the predictions are kept. This includes a source that could not be
-    /// compared because it is absent, unread or not Git. The finding reports that, or another
+    /// compared because it is absent, unread or not Git. `caveat` reports that, or another
     /// obstacle such as a suspended source.
-    Matches(Option<Finding>),
+    NoMismatch { caveat: Option<Finding> },
     /// The controller follows another branch, a tag or a commit.
     OtherRevision(Finding),
     /// The source URL matches no remote. It could still be a mirror of this repository.
@@ -49,7 +48,11 @@ pub(crate) fn check_source(
         {
             Some(Ok((followed, obstacle))) => (Some(followed), obstacle),
             // There is nothing to compare, and the finding says why.
-            Some(Err(finding)) => return SourceCheck::Matches(Some(finding)),
+            Some(Err(finding)) => {
+                return SourceCheck::NoMismatch {
+                    caveat: Some(finding),
+                };
+            }
             None => (None, None),
         },
         ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => (
@@ -59,7 +62,7 @@ pub(crate) fn check_source(
     };
 
     let Some(followed) = followed else {
-        return SourceCheck::Matches(None);
+        return SourceCheck::NoMismatch { caveat: None };
     };
 
     let owner = controller
@@ -91,7 +94,7 @@ pub(crate) fn check_source(
         .revision
         .differs_from(merge_target.branch.as_deref(), merge_target.is_default)
     {
-        return SourceCheck::Matches(obstacle);
+        return SourceCheck::NoMismatch { caveat: obstacle };
     }
 
     let revision = followed.revision.describe();
@@ -99,21 +102,19 @@ pub(crate) fn check_source(
         .branch
         .as_ref()
         .map_or_else(|| "a branch".to_owned(), |branch| format!("`{branch}`"));
-    // Reads: "OWNER follows REVISION: merging into BRANCH changes nothing there until it follows
-    // that".
-    let message = format!("`{owner}` follows {revision}{MERGING_INTO}{branch}{UNTIL_FOLLOWED}");
+    let message = format!(
+        "`{owner}` follows {revision}: merging into {branch} changes nothing there until it \
+         follows that"
+    );
 
     SourceCheck::OtherRevision(Finding::warn("owner-follows-other", message))
 }
 
 /// Warns that the output of Argo CD's source hydrator needs a second merge.
 fn staging_finding(branches: &HydratorBranches) -> Finding {
-    let HydratorBranches {
-        staging: from,
-        synced: to,
-    } = branches;
+    let HydratorBranches { staging, synced } = branches;
     let message = format!(
-        "Argo CD writes the manifests to the branch `{from}`: merging changes nothing until somebody merges that into `{to}`"
+        "Argo CD writes the manifests to the branch `{staging}`: merging changes nothing until somebody merges that into `{synced}`"
     );
     Finding::warn("not-automated", message)
 }
@@ -123,8 +124,8 @@ fn suspended_finding(source: &ObjectId) -> Finding {
         quoted_operand(&source.name).zip(source.namespace.as_deref().and_then(quoted_operand));
     let hint = names
         .map(|(name, namespace)| format!("flux resume source git {name} --namespace {namespace}"));
-    // Reads: "SOURCE is suspended: merging changes nothing until it is resumed".
-    Finding::warn("suspended", format!("`{source}`{SUSPENDED}")).optional_hint(hint)
+    let message = format!("`{source}` is suspended: merging changes nothing until it is resumed");
+    Finding::warn("suspended", message).optional_hint(hint)
 }
 
 /// Returns the URL and revision of a Flux source, with a warning if it is suspended.
@@ -195,7 +196,7 @@ fn is_other_repository(address: &str, known: &[String]) -> bool {
 /// Discards the predicted effects if the merge does not, or may not, reach the controller.
 pub(crate) fn discard_unreached_effects(source: &SourceCheck, objects: &mut [ObjectPreview]) {
     let may_be_mirror = match source {
-        SourceCheck::Matches(_) => return,
+        SourceCheck::NoMismatch { .. } => return,
         SourceCheck::OtherRevision(_) => false,
         SourceCheck::OtherRepository(_) => true,
     };

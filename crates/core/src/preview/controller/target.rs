@@ -81,7 +81,7 @@ fn source_folders(owner: &Value) -> Vec<String> {
         ARGO_GROUP => ArgoSettings::from_application(owner, None)
             .sources
             .into_iter()
-            .map(|(path, _)| path)
+            .map(|source| source.folder)
             .collect(),
         _ => Vec::new(),
     }

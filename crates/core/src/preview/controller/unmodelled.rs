@@ -12,7 +12,6 @@ use super::settings::UnmodelledSetting;
 use crate::model::finding::Finding;
 use crate::model::object::ObjectId;
 use crate::preview::identity::is_built_in;
-use crate::preview::phrases::CHANGES_AFTER_BUILD;
 use crate::preview::schema::SchemaNode;
 
 fn settings(controller: &RootController) -> &[UnmodelledSetting] {
@@ -96,7 +95,10 @@ fn has_containers(value: &Value) -> bool {
 /// Returns a warning for each unmodelled setting.
 pub(crate) fn findings(controller: &RootController) -> Vec<Finding> {
     let finding = |setting: &UnmodelledSetting| {
-        let message = format!("`{}`{CHANGES_AFTER_BUILD}", setting.field);
+        let message = format!(
+            "`{}` changes objects after the build, which leeward does not evaluate",
+            setting.field
+        );
         Finding::warn("not-modelled", message)
     };
     settings(controller).iter().map(finding).collect()

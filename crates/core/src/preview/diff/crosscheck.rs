@@ -11,9 +11,6 @@ use crate::model::finding::Finding;
 use crate::preview::api_server::builtin;
 use crate::preview::api_server::managed_fields::item_key;
 use crate::preview::object::prediction::ApplyInput;
-use crate::preview::phrases::{
-    CHANGES_MORE, LACKS_TRACKING, OWNED_BY_ANOTHER, REVERTS, WILL_NOT_CHANGE,
-};
 use crate::preview::redaction::PreviewRedactor;
 use crate::preview::schema::{ListMerge, SchemaNode};
 use crate::preview::{FieldChange, ObjectPreview};
@@ -42,11 +39,11 @@ impl Crosscheck<'_> {
             .intended_changes
             .iter()
             .filter(|change| !self.takes_effect(change));
-        let why = self.skip_reason.unwrap_or(OWNED_BY_ANOTHER);
+        let why = self.skip_reason.unwrap_or("another field manager owns it");
         let finding = |change: &FieldChange| {
             Finding::warn(
                 "intended-vanishes",
-                format!("`{}`{WILL_NOT_CHANGE}{why}", change.path),
+                format!("`{}` will not change: {why}", change.path),
             )
         };
 
@@ -135,13 +132,18 @@ impl Crosscheck<'_> {
             );
 
             let message = match drifted {
-                Some(FieldChange {
-                    changed_by: Some(by),
-                    ..
-                }) => format!("{REVERTS}{description} ({by})"),
-                Some(_) => format!("{REVERTS}{description}"),
+                Some(manual_change) => {
+                    let message =
+                        format!("merging this also reverts a manual change: {description}");
+                    match &manual_change.changed_by {
+                        Some(author) => format!("{message} ({author})"),
+                        None => message,
+                    }
+                }
                 None if is_intended => continue,
-                None => format!("{CHANGES_MORE}{description}"),
+                None => format!(
+                    "merging this also changes live fields that are not part of it: {description}"
+                ),
             };
 
             findings.push(Finding::warn("effective-beyond-intended", message));
@@ -163,12 +165,15 @@ impl Crosscheck<'_> {
             .map(|change| format!("`{}`", change.path));
 
         let missing: Vec<String> = missing.collect();
-        (!missing.is_empty()).then(|| {
-            Finding::note(
-                "marks-missing",
-                format!("{LACKS_TRACKING}{}", missing.join(", ")),
-            )
-        })
+        if missing.is_empty() {
+            return None;
+        }
+        let paths = missing.join(", ");
+        let message = format!(
+            "the live object lacks labels or annotations of its controller, which the apply \
+             adds: {paths}"
+        );
+        Some(Finding::note("marks-missing", message))
     }
 }
 

@@ -12,7 +12,7 @@ use super::{change_at, differences};
 use crate::model::object::ObjectId;
 use crate::preview::api_server::builtin;
 use crate::preview::api_server::builtin::TABLES;
-use crate::preview::api_server::managed_fields::{FieldManager, field_managers};
+use crate::preview::api_server::managed_fields::{Endpoint, FieldManager, field_managers};
 use crate::preview::schema::{KindSchema, SchemaSource};
 use crate::preview::{ApplyMethod, FieldChange, UnsureField};
 
@@ -79,9 +79,8 @@ pub(crate) fn detect_drift(
             }
             // Git sets the field, and the live object has another value or none.
             Some(_) => {
-                let by = attribution.last_writer(&path);
                 drift.changes.push(FieldChange {
-                    changed_by: by,
+                    changed_by: attribution.last_writer(&path),
                     ..difference
                 });
             }
@@ -115,10 +114,10 @@ impl Attribution<'_> {
     /// autoscaler, for `spec.replicas` only. kubectl always counts as manual.
     fn is_manual_editor(self, manager: &FieldManager, path: &FieldPath) -> bool {
         let shows_automation = |other: &FieldManager| {
-            let is_automated = match other.subresource.as_str() {
-                "status" => true,
-                "scale" => path.pointer() == REPLICAS,
-                _ => false,
+            let is_automated = match other.endpoint {
+                Endpoint::Status => true,
+                Endpoint::Scale => path.pointer() == REPLICAS,
+                Endpoint::MainResource | Endpoint::OtherSubresource => false,
             };
             is_automated && other.name == manager.name
         };

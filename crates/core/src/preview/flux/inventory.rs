@@ -5,8 +5,10 @@
 
 use std::collections::HashSet;
 
+use super::settings::Inventory;
 use crate::model::finding::Finding;
 use crate::model::object::{ObjectId, UnversionedKey};
+use crate::preview::controller::settings::Pruning;
 use crate::preview::controller::unmodelled;
 use crate::preview::{RootChange, RootController};
 
@@ -30,8 +32,9 @@ fn entries_missing_from_git<'a>(
     controller
         .flux
         .inventory
+        .objects()
+        .unwrap_or_default()
         .iter()
-        .flatten()
         .filter(move |id| !in_git.contains(&id.key()))
 }
 
@@ -40,7 +43,7 @@ fn incomparable_reason(
     root_change: &RootChange,
     controller: &RootController,
 ) -> Option<&'static str> {
-    if controller.flux.is_inventory_unclear {
+    if controller.flux.inventory == Inventory::Unparsable {
         Some("it has entries in an unknown format")
     } else if controller.flux.path.as_deref() != Some(root_change.path.as_str()) {
         // A Kustomization for a parent folder also lists the objects of other roots.
@@ -61,18 +64,16 @@ pub(crate) fn omitted_objects_finding(
     root_change: &RootChange,
     controller: &RootController,
 ) -> Option<Finding> {
-    let may_prune = controller.method.is_flux() && controller.flux.prune != Some(false);
+    let may_prune = controller.method.is_flux() && controller.flux.prune != Pruning::Off;
     if !may_prune {
         return None;
     }
     let why = incomparable_reason(root_change, controller)?;
     let count = entries_missing_from_git(in_git, controller).count();
-    if count == 0 && !controller.flux.is_inventory_unclear {
-        return None;
-    }
-
     let objects = match count {
-        0 => "objects".to_owned(),
+        // The entries of an unparsable inventory cannot be counted.
+        0 if controller.flux.inventory == Inventory::Unparsable => "objects".to_owned(),
+        0 => return None,
         1 => "1 object".to_owned(),
         count => format!("{count} objects"),
     };

@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use self::settings::FLUX_GROUP;
 use crate::preview::ApplyMethod;
-use crate::preview::api_server::managed_fields::{FieldManager, field_managers};
+use crate::preview::api_server::managed_fields::{Endpoint, FieldManager, field_managers};
 use crate::preview::api_server::server_side_apply::FieldOwnership;
 use crate::preview::controller::ignore_rules::{FilteredManifest, apply_ignore_rules};
 use crate::preview::diff::field_path::is_within;
@@ -124,7 +124,8 @@ fn is_taken_over(manager: &FieldManager) -> bool {
     // The API server assigns fields without a recorded owner to `before-first-apply`.
     let is_updater = !manager.is_apply
         && (manager.name.starts_with("before-first-apply") || manager.name.starts_with(MANAGER));
-    manager.subresource.is_empty() && (manager.name.starts_with("kubectl") || is_updater)
+    manager.endpoint == Endpoint::MainResource
+        && (manager.name.starts_with("kubectl") || is_updater)
 }
 
 /// Removes [`REMOVED_ANNOTATIONS`], and returns whether the object had any.

@@ -1,7 +1,7 @@
 //! Reads the settings that affect an apply from a Flux `Kustomization`.
 //!
 //! Settings that can change objects but that leeward does not evaluate are listed in
-//! `not_modelled`.
+//! `unmodelled_settings`.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::model::substitution::Substitution;
 use crate::preview::controller::ignore_rules::{IgnoreRule, flux_ignore_rules};
 use crate::preview::controller::selector::TargetSelector;
 use crate::preview::controller::settings::{
-    OwnerName, UnmodelledSetting, enumerate_list, string_list, string_map,
+    OwnerName, Pruning, UnmodelledSetting, enumerate_list, string_list, string_map,
 };
 
 /// The API group of the kind, and the prefix of the labels and annotations.
@@ -21,14 +21,42 @@ pub(crate) const FLUX_GROUP: &str = "kustomize.toolkit.fluxcd.io";
 /// The API group of Flux sources.
 pub(crate) const SOURCE_GROUP: &str = "source.toolkit.fluxcd.io";
 
+/// `status.inventory`: the objects that Flux has applied.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) enum Inventory {
+    #[default]
+    Missing,
+    /// An entry cannot be parsed. It could be any object, so the whole list is unusable.
+    Unparsable,
+    Listed(Vec<ObjectId>),
+}
+
+impl Inventory {
+    fn from_kustomization(owner: &Value) -> Self {
+        let Some(Value::Array(entries)) = owner.pointer("/status/inventory/entries") else {
+            return Self::Missing;
+        };
+        let objects: Option<Vec<ObjectId>> = entries.iter().map(parse_inventory_entry).collect();
+        objects.map_or(Self::Unparsable, Self::Listed)
+    }
+
+    /// Returns the applied objects, if they are known.
+    pub(crate) fn objects(&self) -> Option<&[ObjectId]> {
+        match self {
+            Self::Listed(objects) => Some(objects.as_slice()),
+            Self::Missing | Self::Unparsable => None,
+        }
+    }
+}
+
 /// The settings of a `Kustomization`.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct FluxSettings {
     /// Flux adds this name and namespace to every object as labels.
     pub(crate) identity: Option<OwnerName>,
     pub(crate) is_suspended: bool,
-    /// `spec.prune`, if known.
-    pub(crate) prune: Option<bool>,
+    /// `spec.prune`.
+    pub(crate) prune: Pruning,
     /// `spec.force`: whether objects are recreated when an immutable field changes.
     pub(crate) force: bool,
     /// `spec.commonMetadata.labels`.
@@ -46,15 +74,11 @@ pub(crate) struct FluxSettings {
     pub(crate) decryption: Option<String>,
     /// `spec.path`, without the dots and slashes around it.
     pub(crate) path: Option<String>,
-    /// The objects that Flux has applied. `None` if `status.inventory` is missing or cannot be
-    /// parsed.
-    pub(crate) inventory: Option<Vec<ObjectId>>,
+    pub(crate) inventory: Inventory,
     /// `spec.sourceRef`.
     pub(crate) source: Option<ObjectId>,
     /// `spec.dependsOn`.
     pub(crate) depends_on: Vec<OwnerName>,
-    /// Whether the inventory has an entry that cannot be parsed.
-    pub(crate) is_inventory_unclear: bool,
 }
 
 impl FluxSettings {
@@ -75,13 +99,7 @@ impl FluxSettings {
         };
         let name = text("/metadata/name").map(str::to_owned);
         let namespace = text("/metadata/namespace").unwrap_or("default").to_owned();
-        let listed = owner
-            .pointer("/status/inventory/entries")
-            .and_then(Value::as_array);
 
-        // An unparsable entry could be any object, so it invalidates the whole inventory.
-        let inventory: Option<Vec<ObjectId>> =
-            listed.and_then(|listed| listed.iter().map(parse_inventory_entry).collect());
         Self {
             source: spec
                 .get("sourceRef")
@@ -91,7 +109,11 @@ impl FluxSettings {
                 .collect(),
             identity: name.map(|name| OwnerName { name, namespace }),
             is_suspended: spec.get("suspend") == Some(&Value::Bool(true)),
-            prune: Some(spec.get("prune") == Some(&Value::Bool(true))),
+            prune: if spec.get("prune") == Some(&Value::Bool(true)) {
+                Pruning::On
+            } else {
+                Pruning::Off
+            },
             force: spec.get("force") == Some(&Value::Bool(true)),
             labels: string_map(spec.pointer("/commonMetadata/labels")),
             annotations: string_map(spec.pointer("/commonMetadata/annotations")),
@@ -109,8 +131,7 @@ impl FluxSettings {
                 .get("path")
                 .and_then(Value::as_str)
                 .and_then(normalize_path),
-            is_inventory_unclear: listed.is_some() && inventory.is_none(),
-            inventory,
+            inventory: Inventory::from_kustomization(owner),
         }
     }
 }
@@ -260,10 +281,9 @@ mod tests {
             .collect();
 
         assert_eq!(fields, ["spec.patches[0]", "spec.images"]);
-        assert_eq!(
-            (settings.prune, settings.is_suspended, settings.inventory),
-            (Some(true), false, None)
-        );
+        assert_eq!(settings.prune, Pruning::On);
+        assert!(!settings.is_suspended);
+        assert_eq!(settings.inventory, Inventory::Missing);
     }
 
     #[test]
@@ -273,25 +293,23 @@ mod tests {
             let owner =
                 json!({"spec": {"path": path}, "status": {"inventory": {"entries": entries}}});
             let settings = FluxSettings::from_kustomization(&owner);
-            (
-                settings.path,
-                settings.inventory.map(|all| all.len()),
-                settings.is_inventory_unclear,
-            )
+            (settings.path, settings.inventory)
         };
+        let namespace =
+            parse_inventory_entry(&json!({"id": "_pxc__Namespace", "v": "v1"})).unwrap();
 
         assert_eq!(
             parse("./a//b/", &["_pxc__Namespace"]),
-            (Some("a/b".into()), Some(1), false)
+            (Some("a/b".into()), Inventory::Listed(vec![namespace]))
         );
         assert_eq!(
             parse("/.hidden/../a", &["_pxc__Namespace", "odd"]),
-            (Some("a".into()), None, true)
+            (Some("a".into()), Inventory::Unparsable)
         );
         assert_eq!(
             parse(".hidden", &[]),
-            (Some(".hidden".into()), Some(0), false)
+            (Some(".hidden".into()), Inventory::Listed(vec![]))
         );
-        assert_eq!(parse("../a", &[]), (None, Some(0), false));
+        assert_eq!(parse("../a", &[]), (None, Inventory::Listed(vec![])));
     }
 }

@@ -4,14 +4,13 @@ use crate::model::finding::Finding;
 use crate::model::live::Absence;
 use crate::model::object::ObjectId;
 use crate::model::shell::kubectl_command;
-use crate::preview::api_server::refusal::ApplyRefusal;
+use crate::preview::api_server::refusal::RefusalCauses;
 use crate::preview::api_server::{dry_run, refusal, undeclared};
 use crate::preview::context::RootContext;
 use crate::preview::controller::desired::desired_object;
 use crate::preview::diff::normalize::normalized;
 use crate::preview::diff::{differences, identity_only};
 use crate::preview::identity::ManifestPair;
-use crate::preview::phrases::RECREATED;
 use crate::preview::schema::KindSchema;
 use crate::preview::{Basis, ObjectAction, ObjectPreview, argocd, flux};
 
@@ -50,9 +49,10 @@ pub(crate) fn preview_creation(
     preview.effective_changes =
         differences(&identity_only(&value), &normalized(&value), &schema.root);
     if pair.before.is_some() {
-        preview
-            .findings
-            .push(Finding::warn("gone-from-cluster", RECREATED));
+        preview.findings.push(Finding::warn(
+            "gone-from-cluster",
+            "missing from the cluster; will be recreated",
+        ));
     }
 
     preview
@@ -60,11 +60,12 @@ pub(crate) fn preview_creation(
         .extend(check_prerequisites(pair.id, absence, context));
 
     let undeclared = undeclared::refused_fields(pair.id, after, None, schema, context, preview);
-    let dry_run = dry_run::rejection_message(pair.id, preview, context);
-    refusal::adjust_creation(
-        ApplyRefusal::first_reason(&undeclared, &[], &[], dry_run),
-        preview,
-    );
+    let causes = RefusalCauses {
+        undeclared_fields: &undeclared,
+        dry_run_error: dry_run::rejection_message(pair.id, preview, context),
+        ..RefusalCauses::default()
+    };
+    refusal::adjust_creation(causes.into_refusal(), preview);
 }
 
 /// Reports a missing namespace or kind: as a note if the root creates it, and otherwise as a

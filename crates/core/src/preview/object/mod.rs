@@ -13,6 +13,7 @@ pub(super) mod update;
 
 use serde_json::Value;
 
+use self::moved::Direction;
 use self::prediction::ApplyInput;
 use self::update::preview_update;
 use crate::model::finding::Finding;
@@ -28,9 +29,6 @@ use crate::preview::diff::field_path::is_within;
 use crate::preview::diff::normalize::normalized;
 use crate::preview::diff::{differences, identity_only, stored_differences};
 use crate::preview::identity::{ManifestPair, find_read_result};
-use crate::preview::phrases::{
-    COMES_FROM, MAY_CHANGE_AFTER_BUILD, MOVES_TO, NO_VALUES, ONLY_METADATA, SECRET_NOT_READ, STAYS,
-};
 use crate::preview::schema::KindSchema;
 use crate::preview::shared::ControlledRoot;
 use crate::preview::{Basis, FieldChange, ObjectAction, ObjectPreview, SecretReading, UnsureField};
@@ -62,7 +60,7 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
 
     let mut preview = previewer.empty_preview();
     preview.intended_changes = previewer.intended();
-    match previewer.reading() {
+    match previewer.read_result() {
         Err(error) => preview.error = Some(error),
         Ok(ReadResult::Unread(error)) => preview.error = Some(error.clone()),
         Ok(ReadResult::Absent(absence)) => {
@@ -83,7 +81,7 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
     }
 
     if let Some(after) = pair.after {
-        let live = previewer.reading().ok().and_then(ReadResult::found);
+        let live = previewer.read_result().ok().and_then(ReadResult::found);
         undeclared::mark_unknown_outcome(
             after,
             live,
@@ -114,12 +112,12 @@ impl ObjectPreviewer<'_> {
 
     /// Returns the result of reading the object. Without `--secrets`, a Secret counts as unread
     /// even if it is available.
-    fn reading(&self) -> Result<&ReadResult, RequestError> {
+    fn read_result(&self) -> Result<&ReadResult, RequestError> {
         let id = self.pair.id;
         if id.is_secret() && self.context.options.secrets == SecretReading::NotRead {
             let error = RequestError::new(
                 ErrorReason::NotRequested,
-                format!("`{id}`{SECRET_NOT_READ}"),
+                format!("`{id}` was not read: Secrets are read only with --secrets"),
             );
             return Err(error.hint(Hint::flag("--secrets", "metadata")));
         }
@@ -148,7 +146,9 @@ impl ObjectPreviewer<'_> {
         let id = self.pair.id;
         let controller = self.context.controller;
         match unmodelled::settings_affecting(id, value, controller) {
-            Some(settings) => Some(format!("{settings}{MAY_CHANGE_AFTER_BUILD}")),
+            Some(settings) => Some(format!(
+                "{settings} may change this object after the build, which leeward does not evaluate"
+            )),
             None => unmodelled::possible_sync_failure(id, value, controller, &self.schema.root),
         }
     }
@@ -221,9 +221,11 @@ impl ObjectPreviewer<'_> {
         }
 
         if let Some((old_root, handover)) = self.old_root.zip(handover) {
-            preview
-                .findings
-                .push(moved::finding(COMES_FROM, &old_root.root.path, &handover));
+            preview.findings.push(moved::finding(
+                Direction::Incoming,
+                &old_root.root.path,
+                &handover,
+            ));
         }
 
         preview.findings.extend(terminating_finding(id, live));
@@ -240,9 +242,11 @@ impl ObjectPreviewer<'_> {
             Some(new_root) => {
                 let handover =
                     moved::predict_handover(self.pair.id, live, self.current_root(), new_root);
-                preview
-                    .findings
-                    .push(moved::finding(MOVES_TO, &new_root.root.path, &handover));
+                preview.findings.push(moved::finding(
+                    Direction::Outgoing,
+                    &new_root.root.path,
+                    &handover,
+                ));
                 handover
             }
             None => predict_pruning(self.pair.id, live, self.context.controller),
@@ -256,12 +260,14 @@ impl ObjectPreviewer<'_> {
                     differences(&live, &identity_only(&live), &self.schema.root);
                 preview.findings.extend(data_loss_warning(self.pair.id));
             }
+            // The finding about the move already explains why the object stays.
             PruneOutcome::Kept(_) if new_root.is_some() => preview.action = ObjectAction::Unchanged,
             PruneOutcome::Kept(why) => {
                 preview.action = ObjectAction::Unchanged;
-                preview
-                    .findings
-                    .push(Finding::warn("not-pruned", format!("{STAYS}{why}")));
+                preview.findings.push(Finding::warn(
+                    "not-pruned",
+                    format!("removed from Git, but stays in the cluster: {why}"),
+                ));
             }
             PruneOutcome::Unsure(error) => {
                 preview.error = Some(error);
@@ -314,13 +320,13 @@ fn discard_secret_values(preview: &mut ObjectPreview) {
     preview.unsure_fields.push(UnsureField {
         pointer: "/data".into(),
         path: "data".into(),
-        reason: ONLY_METADATA.into(),
+        reason: "only the metadata was read".into(),
     });
     if preview.effective_changes.is_empty() {
         preview.action = ObjectAction::CannotTell;
         preview.basis = Basis::NoPrediction;
-        preview
-            .error
-            .get_or_insert_with(|| RequestError::new(ErrorReason::NotRequested, NO_VALUES));
+        preview.error.get_or_insert_with(|| {
+            RequestError::new(ErrorReason::NotRequested, "the values were not read")
+        });
     }
 }

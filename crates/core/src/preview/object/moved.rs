@@ -18,9 +18,6 @@ use crate::preview::diff::normalize::normalized;
 use crate::preview::diff::{differences, identity_only};
 use crate::preview::flux::settings::FLUX_GROUP;
 use crate::preview::identity::ManifestPair;
-use crate::preview::phrases::{
-    APPLIES_BOTH, DELETED_FIRST, MAY_DELETE, NOT_HEALED, ORDER_UNDEFINED, TAKES_OVER,
-};
 use crate::preview::schema::KindSchema;
 use crate::preview::shared::ControlledRoot;
 use crate::preview::{ApplyMethod, Basis, ObjectAction, ObjectPreview, RootController};
@@ -76,16 +73,19 @@ pub(crate) fn predict_handover(
         Some(owner) => format!("`{owner}`"),
         None => format!("what applies `{}`", side.root.path),
     };
+    let old_owner = name(old);
+    let new_owner = name(new);
+
     let is_same_owner =
         old.controller.owner.is_some() && old.controller.owner == new.controller.owner;
     let is_folder_renamed = !old.root.in_head && !new.root.in_base;
     if is_same_owner && is_folder_renamed {
-        return PruneOutcome::Kept(format!("{}{APPLIES_BOTH}", name(old)));
+        return PruneOutcome::Kept(format!("{old_owner} applies both, so it stays"));
     }
 
     match predict_pruning(id, live, old.controller) {
         PruneOutcome::Kept(why) => {
-            PruneOutcome::Kept(format!("{} does not delete it: {why}", name(old)))
+            PruneOutcome::Kept(format!("{old_owner} does not delete it: {why}"))
         }
         PruneOutcome::Unsure(error) => PruneOutcome::Unsure(error),
         PruneOutcome::Deleted
@@ -94,14 +94,17 @@ pub(crate) fn predict_handover(
         {
             match order {
                 HandoverOrder::AdoptedFirst => {
-                    PruneOutcome::Kept(format!("{}{TAKES_OVER}", name(new)))
+                    PruneOutcome::Kept(format!("{new_owner} comes first and takes it over"))
                 }
                 HandoverOrder::Pruned => PruneOutcome::Deleted,
             }
         }
         // Either can come first. Suggest protecting the object from pruning.
         PruneOutcome::Deleted => {
-            let message = format!("{}{MAY_DELETE}{}{ORDER_UNDEFINED}", name(old), name(new));
+            let message = format!(
+                "{old_owner} may delete it before {new_owner} takes it over, or after: which \
+                 comes first is not known"
+            );
             let annotation = match old.controller.method {
                 ApplyMethod::Flux => format!("{FLUX_GROUP}/prune=disabled"),
                 ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => {
@@ -129,7 +132,8 @@ enum HandoverOrder {
 fn handover_order(old: &RootController, new: &RootController) -> Option<HandoverOrder> {
     // Flux and Argo CD keep each other's tracking metadata, so the old controller prunes the object
     // in any case.
-    if old.method.is_flux() != new.method.is_flux() {
+    let is_between_flux_and_argo = old.method.is_flux() != new.method.is_flux();
+    if is_between_flux_and_argo {
         return Some(HandoverOrder::Pruned);
     }
 
@@ -173,7 +177,9 @@ pub(crate) fn preview_recreation(
     // Flux may delete the object after Argo CD has synced. Only self-heal would then restore it.
     let is_flux_to_argo = old.controller.method.is_flux() && !new.controller.method.is_flux();
     if is_flux_to_argo && !new.controller.argo.self_heal {
-        preview.error = Some(RequestError::new(ErrorReason::Undecided, NOT_HEALED));
+        let message = "it is deleted there. Argo CD creates it again only if it syncs later, \
+                       since self-heal is off";
+        preview.error = Some(RequestError::new(ErrorReason::Undecided, message));
         return;
     }
     let mut value = after.value;
@@ -186,14 +192,30 @@ pub(crate) fn preview_recreation(
         differences(&identity_only(&value), &normalized(&value), &schema.root);
 }
 
-/// Reports the move, as a warning if the object may be deleted. `direction` is the start of the
-/// message.
-pub(crate) fn finding(direction: &str, root: &RepoPath, handover: &PruneOutcome) -> Finding {
-    let message = |why: &str| format!("{direction}`{root}`: {why}");
+/// The direction of a move, seen from the root that is being previewed.
+#[derive(Clone, Copy)]
+pub(crate) enum Direction {
+    Incoming,
+    Outgoing,
+}
+
+/// Reports the move, as a warning if the object may be deleted.
+pub(crate) fn finding(
+    direction: Direction,
+    other_root: &RepoPath,
+    handover: &PruneOutcome,
+) -> Finding {
+    let message = |why: &str| match direction {
+        Direction::Incoming => format!("comes from the root `{other_root}`: {why}"),
+        Direction::Outgoing => format!("moves to the root `{other_root}`: {why}"),
+    };
     match handover {
         PruneOutcome::Kept(why) => Finding::note("moves-root", message(why)),
         PruneOutcome::Unsure(error) => Finding::warn("moves-root", message(&error.message)),
-        PruneOutcome::Deleted => Finding::warn("moves-root", message(DELETED_FIRST)),
+        PruneOutcome::Deleted => Finding::warn(
+            "moves-root",
+            message("it is deleted there before it is created here"),
+        ),
     }
 }
 

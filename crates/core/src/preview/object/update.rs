@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::prediction::{ApplyInput, Prediction, predict};
 use crate::model::finding::Finding;
 use crate::model::live::{ErrorReason, RequestError};
-use crate::preview::api_server::refusal::ApplyRefusal;
+use crate::preview::api_server::refusal::{ApplyRefusal, RefusalCauses};
 use crate::preview::api_server::{dry_run, immutable, refusal, undeclared};
 use crate::preview::argocd::apply_method_for;
 use crate::preview::context::RootContext;
@@ -18,7 +18,6 @@ use crate::preview::diff::field_path::{FieldPath, is_within};
 use crate::preview::diff::normalize::normalized;
 use crate::preview::diff::stored_differences;
 use crate::preview::identity::is_built_in;
-use crate::preview::phrases::{DEFAULT_MAY_BE_DELAYED, MAY_GET_DEFAULT, TAKEN_OVER};
 use crate::preview::schema::KindSchema;
 use crate::preview::{ApplyMethod, Basis, FieldChange, ObjectAction, ObjectPreview};
 use crate::suggestion::Hint;
@@ -38,7 +37,7 @@ pub(crate) fn preview_update(
     if input.before.is_none() {
         preview.findings.push(Finding::warn(
             "adopts-object",
-            format!("`{}`{TAKEN_OVER}", input.id),
+            format!("`{}` already exists: Git takes it over", input.id),
         ));
     }
     record_changes(input, prediction, context, preview);
@@ -121,7 +120,12 @@ fn find_refusal(
     if prediction.skip_reason.is_some() {
         // The schema check and the dry run cover the whole manifest, but the controller does not
         // send all of it.
-        return ApplyRefusal::first_reason(&[], &immutable, &prediction.null_fields, None);
+        return RefusalCauses {
+            immutable_fields: &immutable,
+            null_fields: &prediction.null_fields,
+            ..RefusalCauses::default()
+        }
+        .into_refusal();
     }
 
     let undeclared = undeclared::refused_fields(
@@ -138,12 +142,13 @@ fn find_refusal(
     } else {
         None
     };
-    ApplyRefusal::first_reason(
-        &undeclared,
-        &immutable,
-        &prediction.null_fields,
+    RefusalCauses {
+        undeclared_fields: &undeclared,
+        immutable_fields: &immutable,
+        null_fields: &prediction.null_fields,
         dry_run_error,
-    )
+    }
+    .into_refusal()
 }
 
 /// Marks the removal of a scalar field as unsure, unless a dry run confirms it.
@@ -184,10 +189,12 @@ fn mark_possible_defaults(
         is_removed && may_have_default && (is_scalar || is_recreated)
     };
 
+    let message = "the field is removed, and the API server may fill in a default that its \
+                   schema does not name";
     mark_unsure(
         preview,
         is_unsure,
-        RequestError::new(ErrorReason::NotModelled, MAY_GET_DEFAULT)
+        RequestError::new(ErrorReason::NotModelled, message)
             .hint(Hint::flag("--dry-run", "server")),
     );
 }
@@ -202,15 +209,17 @@ fn mark_delayed_defaults(input: &ApplyInput<'_>, preview: &mut ObjectPreview) {
         is_removed_from_git && change.before.is_some() && change.after.is_some()
     };
 
+    let message = "the field is removed and gets its default: Argo CD 3.6 and newer may do that \
+                   only when something else changes";
     mark_unsure(
         preview,
         is_reset_to_default,
-        RequestError::new(ErrorReason::NotModelled, DEFAULT_MAY_BE_DELAYED),
+        RequestError::new(ErrorReason::NotModelled, message),
     );
 }
 
-/// Moves the matching changes from `effective` to `unsure`. Records `error` if that leaves no
-/// certain change.
+/// Moves the matching changes from `effective_changes` to `unsure_fields`. Records `error` if that
+/// leaves no certain change.
 fn mark_unsure(
     preview: &mut ObjectPreview,
     is_unsure: impl Fn(&FieldChange) -> bool,

@@ -70,6 +70,7 @@ pub struct TypeShape {
     pub fields: BTreeMap<String, SchemaNode>,
     /// The schema of a list's items, or of `additionalProperties`.
     pub inner: Option<SchemaNode>,
+    /// How a server-side apply merges the entries of an object.
     pub map: MapMerge,
     /// `x-kubernetes-preserve-unknown-fields`.
     pub preserves_unknown_fields: bool,

@@ -10,7 +10,8 @@ use crate::report::Style;
 const CONTEXT_LINES: usize = 2;
 
 /// Returns the lines of a change. The first one has the field's path and ends with `note`.
-pub(super) fn lines(change: &FieldChange, note: &str) -> Vec<(Style, String)> {
+pub(super) fn lines(change: &FieldChange, note: Option<&str>) -> Vec<(Style, String)> {
+    let note = note.unwrap_or_default();
     let path = &change.path;
     let manager = change
         .changed_by
@@ -20,11 +21,11 @@ pub(super) fn lines(change: &FieldChange, note: &str) -> Vec<(Style, String)> {
     let before = change.before.as_ref().map(to_yaml);
     let after = change.after.as_ref().map(to_yaml);
 
-    if before
+    let fits_one_line = before
         .iter()
         .chain(&after)
-        .all(|yaml| yaml.lines().count() == 1)
-    {
+        .all(|yaml| yaml.lines().count() == 1);
+    if fits_one_line {
         let before = before.as_deref().map_or("none", str::trim_end);
         let after = after.as_deref().map_or("none", str::trim_end);
         return vec![(

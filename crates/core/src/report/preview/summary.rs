@@ -82,18 +82,18 @@ impl PreviewSummary {
             change_count: change,
             delete_count: delete,
             unchanged_count: unchanged,
-            unknown_count: cannot_tell,
+            unknown_count: unknown,
             ..
         } = *self;
 
-        if create + change + delete + unchanged + cannot_tell == 0 {
+        if create + change + delete + unchanged + unknown == 0 {
             return "Nothing was compared".to_owned();
         }
 
-        let others = match (unchanged, cannot_tell) {
+        let others = match (unchanged, unknown) {
             (0, 0) => String::new(),
             (_, 0) => format!(", {unchanged} unchanged"),
-            _ => format!(", {unchanged} unchanged, {cannot_tell} not known"),
+            _ => format!(", {unchanged} unchanged, {unknown} not known"),
         };
         if !self.has_differences && !self.has_failed_read {
             return format!("Merging changes nothing{others}");

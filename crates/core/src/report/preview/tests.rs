@@ -468,7 +468,7 @@ fn summarizes_unchanged_roots() {
 #[test]
 fn formats_scalars_on_one_line_and_collections_as_a_diff() {
     let lines = |before: Value, after: Value| {
-        let styled = difference::lines(&change("l", before, after), " (x)");
+        let styled = difference::lines(&change("l", before, after), Some(" (x)"));
         styled
             .into_iter()
             .map(|(_, line)| line)

@@ -38,7 +38,7 @@ fn write_summary(writer: &mut TextWriter, report: &PreviewReport) {
     writer.grouped_messages(
         objects
             .iter()
-            .map(|object| (object.id.to_string(), summarize_effect(object))),
+            .filter_map(|object| Some((object.id.to_string(), summarize_effect(object)?))),
     );
     let mut problems: Vec<(String, FindingLine)> = Vec::new();
     let mut add_problems = |subject: &str, findings: &[Finding], error: Option<&RequestError>| {
@@ -79,22 +79,21 @@ fn write_summary(writer: &mut TextWriter, report: &PreviewReport) {
 }
 
 /// Summarizes the effect on an object. For a changed object, it lists the first few fields.
-fn summarize_effect(object: &ObjectPreview) -> String {
+/// Returns `None` if no effect is known.
+fn summarize_effect(object: &ObjectPreview) -> Option<String> {
     let field = |change: &FieldChange| {
-        let (_, first_line) = difference::lines(change, "").swap_remove(0);
+        let (_, first_line) = difference::lines(change, None).swap_remove(0);
+        // The detailed view sets the path apart with two spaces. A summary needs only one.
         first_line.replace("  ", " ")
     };
     match object.action {
-        ObjectAction::Create => "is created".to_owned(),
-        ObjectAction::Delete => "is deleted".to_owned(),
-        ObjectAction::Change => abbreviate_list(
-            &object
-                .effective_changes
-                .iter()
-                .map(field)
-                .collect::<Vec<_>>(),
-        ),
-        ObjectAction::Unchanged | ObjectAction::CannotTell => String::new(),
+        ObjectAction::Create => Some("is created".to_owned()),
+        ObjectAction::Delete => Some("is deleted".to_owned()),
+        ObjectAction::Change => {
+            let fields: Vec<String> = object.effective_changes.iter().map(field).collect();
+            Some(abbreviate_list(&fields))
+        }
+        ObjectAction::Unchanged | ObjectAction::CannotTell => None,
     }
 }
 
@@ -200,10 +199,10 @@ fn write_object(writer: &mut TextWriter, object: &ObjectPreview) {
         object.id
     ));
     for change in &object.intended_changes {
-        write_change(writer, "intended", change, "");
+        write_change(writer, "intended", change, None);
     }
     for change in &object.drift {
-        write_change(writer, "drift", change, "");
+        write_change(writer, "drift", change, None);
     }
 
     write_effective_changes(writer, object);
@@ -223,7 +222,12 @@ fn write_object(writer: &mut TextWriter, object: &ObjectPreview) {
     writer.findings(object.findings.iter().map(FindingLine::new));
 }
 
-fn write_change(writer: &mut TextWriter, label: &'static str, change: &FieldChange, note: &str) {
+fn write_change(
+    writer: &mut TextWriter,
+    label: &'static str,
+    change: &FieldChange,
+    note: Option<&str>,
+) {
     for (style, line) in difference::lines(change, note) {
         writer.styled_row(label, style, &line);
     }
@@ -262,9 +266,9 @@ fn write_effective_changes(writer: &mut TextWriter, object: &ObjectPreview) {
         let overlaps =
             |intended: &FieldChange| pointers_overlap(&intended.pointer, &change.pointer);
         let note = if object.intended_changes.iter().any(overlaps) {
-            ""
+            None
         } else {
-            "  ← not part of this proposal"
+            Some("  ← not part of this proposal")
         };
         write_change(writer, "effective", change, note);
     }
