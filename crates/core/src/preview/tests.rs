@@ -19,6 +19,8 @@ use super::{
 use crate::model::live::{Absence, ErrorReason, ReadResult, RequestError};
 use crate::model::object::Object;
 
+const NO_CHANGES: [&str; 0] = [];
+
 /// Sets a field of a live object, and records `manager` as its owner.
 fn with_edit(
     mut live: Value,
@@ -79,7 +81,7 @@ fn reapply_after(method: ApplyMethod, change: impl Fn(Value) -> Value) -> Vec<St
 #[test]
 fn reapplying_an_untouched_object_changes_nothing() {
     for method in METHODS {
-        assert_eq!(reapply_after(method, |live| live), [""; 0], "{method:?}");
+        assert_eq!(reapply_after(method, |live| live), NO_CHANGES, "{method:?}");
     }
 }
 
@@ -99,8 +101,8 @@ fn only_flux_removes_a_storage_added_with_kubectl() {
         reapply_after(ApplyMethod::Flux, add),
         ["spec.backup.storages.b {\"type\":\"s3\"} → none"]
     );
-    assert_eq!(reapply_after(ApplyMethod::ArgoCd, add), [""; 0]);
-    assert_eq!(reapply_after(ApplyMethod::ArgoCdSsa, add), [""; 0]);
+    assert_eq!(reapply_after(ApplyMethod::ArgoCd, add), NO_CHANGES);
+    assert_eq!(reapply_after(ApplyMethod::ArgoCdSsa, add), NO_CHANGES);
 }
 
 #[test]
@@ -117,7 +119,7 @@ fn a_storage_that_another_manager_added_stays() {
         };
 
         for method in METHODS {
-            assert_eq!(reapply_after(method, add), [""; 0], "{method:?}");
+            assert_eq!(reapply_after(method, add), NO_CHANGES, "{method:?}");
         }
     }
 }
@@ -179,8 +181,8 @@ fn only_flux_removes_an_annotation_added_with_kubectl() {
         reapply_after(ApplyMethod::Flux, add),
         ["metadata.annotations {\"note\":\"x\"} → none"]
     );
-    assert_eq!(reapply_after(ApplyMethod::ArgoCd, add), [""; 0]);
-    assert_eq!(reapply_after(ApplyMethod::ArgoCdSsa, add), [""; 0]);
+    assert_eq!(reapply_after(ApplyMethod::ArgoCd, add), NO_CHANGES);
+    assert_eq!(reapply_after(ApplyMethod::ArgoCdSsa, add), NO_CHANGES);
 }
 
 #[test]
@@ -498,10 +500,10 @@ fn defaults_in_the_items_of_a_list_are_no_drift() {
     for method in METHODS {
         let mut object = applied(&manifest, method);
         object["spec"]["template"]["spec"]["containers"][0]["imagePullPolicy"] = "Always".into();
-        let reading = live_state(&[object], owner(method));
+        let live = live_state(&[object], owner(method));
         let preview = run_preview(
             &changed_root(&[&manifest], &[&manifest]),
-            &reading,
+            &live,
             method,
             &default_options(),
         );
@@ -637,10 +639,10 @@ fn a_map_that_git_empties_is_refused_on_the_server() {
         (ApplyMethod::ArgoCd, ObjectAction::Change),
         (ApplyMethod::ArgoCdSsa, ObjectAction::Unchanged),
     ] {
-        let reading = live_state(&[applied(&before, method)], owner(method));
+        let live = live_state(&[applied(&before, method)], owner(method));
         let preview = run_preview(
             &changed_root(&[&before], &[&after]),
-            &reading,
+            &live,
             method,
             &with_schema,
         );

@@ -46,7 +46,7 @@ fn object(id: ObjectId, action: ObjectAction) -> ObjectPreview {
     }
 }
 
-/// Returns a change, in which null stands for an absent field.
+/// Returns a change, in which null stands for an absent field. An empty `path` is the whole object.
 fn change(path: &str, before: Value, after: Value) -> FieldChange {
     let pointer = if path.is_empty() {
         String::new()

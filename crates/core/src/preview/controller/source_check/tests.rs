@@ -14,12 +14,12 @@ use crate::preview::{
 
 /// Options for a merge into the default branch, `main`.
 fn merge_into_main() -> PreviewOptions {
-    let addresses = vec!["ssh://git.example.org:2222/dba/fleet.git".to_owned()];
+    let remote_urls = vec!["ssh://git.example.org:2222/dba/fleet.git".to_owned()];
     PreviewOptions {
         merge_target: MergeTarget {
             branch: Some("main".into()),
             is_default: Some(true),
-            remote_urls: addresses,
+            remote_urls,
         },
         ..default_options()
     }
@@ -367,10 +367,10 @@ fn reports_a_suspended_source() {
 
 #[test]
 fn matches_azure_devops_urls_and_keeps_drift_for_another_repository() {
-    let addresses = vec!["git@ssh.dev.azure.com:v3/org/proj/repo".to_owned()];
+    let remote_urls = vec!["git@ssh.dev.azure.com:v3/org/proj/repo".to_owned()];
     let azure = PreviewOptions {
         merge_target: MergeTarget {
-            remote_urls: addresses,
+            remote_urls,
             ..merge_into_main().merge_target
         },
         ..merge_into_main()

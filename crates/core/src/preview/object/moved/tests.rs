@@ -373,6 +373,15 @@ fn outcome_is_unknown_if_one_owner_switches_between_coexisting_folders() {
     }
 }
 
+/// What the preview knows about two owners, apart from their identical names.
+#[derive(Clone, Copy, PartialEq)]
+enum Evidence {
+    Nothing,
+    DifferentFolders,
+    /// Only the new owner has a `kubeConfig`.
+    DifferentKubeConfigs,
+}
+
 #[test]
 fn roots_of_two_clusters_hand_nothing_over() {
     let method = ApplyMethod::Flux;
@@ -381,32 +390,26 @@ fn roots_of_two_clusters_hand_nothing_over() {
     let before = cluster(3, &json!({}));
     let after = cluster(4, &json!({}));
     let live = live_state(&[applied(&before, method)], same.clone());
-    let [old, new] = [("pxc", &before), ("new", &after)].map(|(path, value)| {
-        let objects = |is_there: bool| {
-            if is_there {
-                vec![Object::new(value.clone())]
-            } else {
-                Vec::new()
-            }
-        };
-        let path = RepoPath::parse(path).unwrap();
-        let is_old = path.as_str() == "pxc";
+    let old = RootChange {
+        path: RepoPath::parse("pxc").unwrap(),
+        before: vec![Object::new(before)],
+        after: Vec::new(),
+        in_base: true,
+        in_head: true,
+    };
+    let new = RootChange {
+        path: RepoPath::parse("new").unwrap(),
+        before: Vec::new(),
+        after: vec![Object::new(after)],
+        in_base: true,
+        in_head: true,
+    };
 
-        RootChange {
-            path,
-            before: objects(is_old),
-            after: objects(!is_old),
-            in_base: true,
-            in_head: true,
-        }
-    });
-
-    // Returns the action in the old root, and whether a move is reported. Both owners have the same
-    // name. `remote_owner` points the new one at another cluster.
-    let actions = |remote_owner: Option<&Value>, are_folders_known: bool| {
+    // Returns the action in the old root, and whether a move is reported.
+    let outcome = |evidence: Evidence| {
         let controller_for = |root_change: &RootChange, git: &Value| {
             let controller = find_controller(std::slice::from_ref(&same), &live, root_change, None);
-            if are_folders_known {
+            if evidence == Evidence::DifferentFolders {
                 controller.with_git_owners(Some(git), Some(git))
             } else {
                 controller
@@ -415,8 +418,10 @@ fn roots_of_two_clusters_hand_nothing_over() {
 
         let old_controller = controller_for(&old, &same);
         let mut new_controller = controller_for(&new, &other);
-        if let Some(remote_owner) = remote_owner {
-            new_controller.target = DeployTarget::from_owner(remote_owner);
+        if evidence == Evidence::DifferentKubeConfigs {
+            let mut remote = same.clone();
+            remote["spec"]["kubeConfig"] = json!({"secretRef": {"name": "b"}});
+            new_controller.target = DeployTarget::from_owner(&remote);
         }
 
         let options = default_options();
@@ -433,14 +438,18 @@ fn roots_of_two_clusters_hand_nothing_over() {
     };
 
     // Nothing shows that the clusters differ, so this may be a move.
-    assert_eq!(actions(None, false), (ObjectAction::CannotTell, true));
+    assert_eq!(outcome(Evidence::Nothing), (ObjectAction::CannotTell, true));
 
     // Two owners with the same name and different folders in one commit must be on different
     // clusters.
-    assert_eq!(actions(None, true), (ObjectAction::Delete, false));
+    assert_eq!(
+        outcome(Evidence::DifferentFolders),
+        (ObjectAction::Delete, false)
+    );
 
     // So must two owners of which only one has a `kubeConfig`.
-    let mut remote = same.clone();
-    remote["spec"]["kubeConfig"] = json!({"secretRef": {"name": "b"}});
-    assert_eq!(actions(Some(&remote), false), (ObjectAction::Delete, false));
+    assert_eq!(
+        outcome(Evidence::DifferentKubeConfigs),
+        (ObjectAction::Delete, false)
+    );
 }
