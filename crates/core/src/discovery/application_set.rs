@@ -19,9 +19,10 @@ use crate::model::path::RepoPath;
 /// Limits the product of a matrix generator.
 const MAX_APPLICATIONS: usize = 10_000;
 
-/// A marker parameter for generators that cannot be evaluated from Git. Its name is empty, so no
-/// template can use it.
-const OPEN_ENDED: &str = "";
+/// What `*` matches in a Git generator's `directories`: a part of one path segment.
+const STAR_IN_DIRECTORIES: &str = "[^/]*";
+/// What `*` matches in a Git generator's `files`: anything, across folders.
+const STAR_IN_FILES: &str = ".*";
 
 /// Matches `{{name}}`, `{{ .name }}` and `{{ index .path.segments 1 }}`.
 static PARAMETER: LazyLock<Regex> = LazyLock::new(|| {
@@ -30,6 +31,40 @@ static PARAMETER: LazyLock<Regex> = LazyLock::new(|| {
 
 /// The parameters of one Application, by their dotted names.
 type Parameters = BTreeMap<String, String>;
+
+/// One result of a generator, from which the template makes an Application.
+struct GeneratorOutput {
+    parameters: Parameters,
+    /// Whether a generator could not be evaluated from Git, so that this output stands for any
+    /// number of Applications.
+    is_open_ended: bool,
+}
+
+impl GeneratorOutput {
+    fn known(parameters: Parameters) -> Self {
+        Self {
+            parameters,
+            is_open_ended: false,
+        }
+    }
+
+    fn open_ended() -> Self {
+        Self {
+            parameters: Parameters::new(),
+            is_open_ended: true,
+        }
+    }
+
+    /// Combines the two sides of a matrix. If both have a parameter, `left` wins.
+    fn combine(left: &Self, right: &Self) -> Self {
+        let mut parameters = right.parameters.clone();
+        parameters.extend(left.parameters.clone());
+        Self {
+            parameters,
+            is_open_ended: left.is_open_ended || right.is_open_ended,
+        }
+    }
+}
 
 /// Returns the Applications that `set` generates. A generator that cannot be evaluated from Git,
 /// such as `clusters`, yields one Application with unresolved parameters.
@@ -59,10 +94,10 @@ pub(super) fn generate_applications(
         template["apiVersion"] = set.value["apiVersion"].clone();
         template["kind"] = json!("Application");
 
-        for parameters in generate_parameters(generator, scan)? {
-            let mut application = substitute(&template, &parameters);
+        for output in evaluate_generator(generator, scan)? {
+            let mut application = substitute(&template, &output.parameters);
             // An open-ended generator keeps its `{{...}}`, which stands for any number of sites.
-            if !parameters.contains_key(OPEN_ENDED) {
+            if !output.is_open_ended {
                 number_destination(&mut application, applications.len() + 1);
             }
             applications.push(Object::new(application));
@@ -86,37 +121,43 @@ fn number_destination(application: &mut Value, number: usize) {
     }
 }
 
-/// Evaluates a list, Git, merge or matrix generator. Returns one set of parameters for each
-/// Application.
-fn generate_parameters(generator: &Value, scan: &TreeScan<'_>) -> anyhow::Result<Vec<Parameters>> {
+/// Evaluates a list, Git, merge or matrix generator. Returns one output for each Application.
+fn evaluate_generator(
+    generator: &Value,
+    scan: &TreeScan<'_>,
+) -> anyhow::Result<Vec<GeneratorOutput>> {
     let mut generated = Vec::new();
     if let Some(list) = generator.get("list") {
-        generated.extend(items(&list["elements"]).iter().map(flatten));
+        let elements = items(&list["elements"]).iter().map(flatten);
+        generated.extend(elements.map(GeneratorOutput::known));
     } else if let Some(git) = generator.get("git") {
-        generated = git_parameters(git, scan)?;
+        let matches = git_parameters(git, scan)?;
+        generated.extend(matches.into_iter().map(GeneratorOutput::known));
     } else if let Some(base) = generator.pointer("/merge/generators/0") {
         // The other generators of a merge only override parameters; they add no Applications.
-        generated = generate_parameters(base, scan)?;
+        generated = evaluate_generator(base, scan)?;
     } else if let [left, right] = items(&generator["matrix"]["generators"]) {
-        let left = generate_parameters(left, scan)?;
-        let right = generate_parameters(right, scan)?;
-        let pairs = left
-            .iter()
-            .flat_map(|left| right.iter().map(move |right| (left.clone(), right.clone())));
-        // If both sides have a parameter, the left one wins.
-        generated.extend(
-            pairs
-                .take(MAX_APPLICATIONS)
-                .map(|(left, right)| right.into_iter().chain(left).collect()),
-        );
+        let left_outputs = evaluate_generator(left, scan)?;
+        let right_outputs = evaluate_generator(right, scan)?;
+        let product = left_outputs.iter().flat_map(|left| {
+            right_outputs
+                .iter()
+                .map(move |right| GeneratorOutput::combine(left, right))
+        });
+        generated.extend(product.take(MAX_APPLICATIONS));
     }
 
     // The generator has another type, or found nothing here, so its Applications are unknown.
     if generated.is_empty() {
-        generated.push(Parameters::from([(OPEN_ENDED.to_owned(), String::new())]));
+        generated.push(GeneratorOutput::open_ended());
     }
     for (label, wanted) in flatten(&generator["selector"]["matchLabels"]) {
-        generated.retain(|parameters| parameters.get(&label).is_none_or(|value| *value == wanted));
+        generated.retain(|output| {
+            output
+                .parameters
+                .get(&label)
+                .is_none_or(|value| *value == wanted)
+        });
     }
     Ok(generated)
 }
@@ -126,8 +167,8 @@ fn git_parameters(git: &Value, scan: &TreeScan<'_>) -> anyhow::Result<Vec<Parame
     let prefix = git["pathParamPrefix"]
         .as_str()
         .map_or_else(|| "path".to_owned(), |prefix| format!("{prefix}.path"));
-    let directories = PathFilter::new(&git["directories"], "[^/]*");
-    let files = PathFilter::new(&git["files"], ".*");
+    let directories = PathFilter::new(&git["directories"], STAR_IN_DIRECTORIES);
+    let files = PathFilter::new(&git["files"], STAR_IN_FILES);
 
     let mut generated = Vec::new();
     let mut folders = BTreeSet::new();
@@ -189,8 +230,7 @@ struct PathFilter {
 }
 
 impl PathFilter {
-    /// Compiles the patterns. `star` is the regular expression for `*`, which crosses folders only
-    /// in `files`.
+    /// Compiles the patterns. `star` is the regular expression for `*`.
     fn new(entries: &Value, star: &str) -> Self {
         let mut filter = Self::default();
         for entry in items(entries) {

@@ -4,8 +4,8 @@
 use serde_json::Value;
 
 use super::deploy_source::DeploySource;
-use super::deployment::{DeployClaim, ManifestScope};
 use super::documents::{component_entries, indexed_entries, is_non_empty, text_field};
+use super::folder_sync::{ManifestScope, SyncSpec};
 use super::{Controller, Owner, Site, Transform, TransformEffect, transform_effect};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
@@ -21,26 +21,26 @@ pub(super) fn is_application_set(value: &Value) -> bool {
     object.id.group == GROUP && object.id.kind == "ApplicationSet"
 }
 
-/// Returns a claim (a declared deployment of a folder) for each source that has a `path`. Returns
+/// Returns what the Application says to apply: one spec for each source that has a `path`. Returns
 /// nothing if `value` is not an Application.
-pub(super) fn read_claims(value: &Value, file: &RepoPath) -> Vec<DeployClaim> {
+pub(super) fn read_sync_specs(value: &Value, file: &RepoPath) -> Vec<SyncSpec> {
     let object = Object::new(value.clone());
     if object.id.group != GROUP || object.id.kind != "Application" {
         return Vec::new();
     }
 
     let spec = &value["spec"];
-    let to_claim = |(field, source): (String, &Value)| {
+    let to_sync_spec = |(field, source): (String, &Value)| {
         let directory = source.get("directory").unwrap_or(&Value::Null);
-        let narrowed_by = ["include", "exclude", "jsonnet"]
+        let file_selection_field = ["include", "exclude", "jsonnet"]
             .iter()
             .find(|name| directory.get(**name).is_some_and(is_non_empty));
         let kustomize = source.get("kustomize").unwrap_or(&Value::Null);
         let is_recursive = directory.get("recurse") == Some(&Value::Bool(true));
         // With any of these `directory` settings, Argo CD ignores a kustomization in the folder.
-        let forces_plain = is_recursive || narrowed_by.is_some();
+        let forces_plain = is_recursive || file_selection_field.is_some();
 
-        Some(DeployClaim {
+        Some(SyncSpec {
             source: DeploySource::from_argo(source),
             path: text_field(source, "path")?,
             scope: if is_recursive {
@@ -49,9 +49,11 @@ pub(super) fn read_claims(value: &Value, file: &RepoPath) -> Vec<DeployClaim> {
                 ManifestScope::FolderOnly
             },
             forced_plain_by: forces_plain.then(|| format!("{field}.directory")),
-            narrowed_by: narrowed_by.map(|name| format!("{field}.directory.{name}")),
+            file_selection_field: file_selection_field
+                .map(|name| format!("{field}.directory.{name}")),
             components: component_entries(kustomize, &format!("{field}.kustomize")),
-            argo_kustomize: kustomize.clone(),
+            argo_kustomize: source.get("kustomize").cloned(),
+            // `hierarchy` sets the site, which depends on what applies this Application.
             site: Site::default(),
             revision: Some(Revision::from_argo_target(
                 source["targetRevision"].as_str(),
@@ -72,7 +74,7 @@ pub(super) fn read_claims(value: &Value, file: &RepoPath) -> Vec<DeployClaim> {
         })
     };
 
-    sources(spec).into_iter().filter_map(to_claim).collect()
+    sources(spec).into_iter().filter_map(to_sync_spec).collect()
 }
 
 /// Returns an Application's sources, each with its field path. With a source hydrator, this is the
@@ -124,7 +126,7 @@ pub(crate) fn signature_requirement(project: &Value) -> Option<&'static str> {
     }
 }
 
-/// Adds a reason to `owner.suspended` if `project` is the owner's `AppProject` and requires signed
+/// Adds to `owner.suspension_reason` if `project` is the owner's `AppProject` and requires signed
 /// commits.
 pub(super) fn record_signature_requirement(owner: &mut Owner, project: &Object) {
     let name = owner

@@ -53,7 +53,7 @@ impl<'a> ConfigObjects<'a> {
         }
     }
 
-    /// Resolves a reference. If several sites define the object, the nearest file wins; a tie gives
+    /// Resolves a reference. If several files define the object, the nearest one wins; a tie gives
     /// `None`.
     pub(super) fn find(
         &mut self,
@@ -118,8 +118,9 @@ impl<'a> ConfigObjects<'a> {
 fn index_names<'a>(scan: &'a TreeScan<'_>) -> anyhow::Result<BTreeMap<String, Vec<&'a RepoPath>>> {
     let mut mentions: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for file in &scan.config_candidates {
-        for name in NAME_FIELD.captures_iter(&read_text(scan.files, file)?) {
-            mentions.entry(name[1].to_owned()).or_default().push(file);
+        for captures in NAME_FIELD.captures_iter(&read_text(scan.files, file)?) {
+            let (_, [name]) = captures.extract();
+            mentions.entry(name.to_owned()).or_default().push(file);
         }
     }
     Ok(mentions)

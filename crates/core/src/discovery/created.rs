@@ -128,6 +128,7 @@ impl CreatedKustomization {
         // only its direct entries.
         let build_inputs = match list_build_inputs(files, &root.path) {
             Ok(inputs) => inputs,
+            // A `Failure` means a broken kustomization. Any other error is a failed read.
             Err(error) if error.is::<Failure>() => BTreeSet::new(),
             Err(error) => return Err(error),
         };

@@ -1,10 +1,11 @@
 //! Decides whether a Flux or Argo CD object deploys from this repository or from another one, by
-//! comparing the URL of its source with the Git remotes.
+//! comparing the URL of its source with the Git remotes. A [`SyncSpec`] holds the source and the
+//! path that one such object declares.
 
 use serde_json::Value;
 
-use super::deployment::DeployClaim;
 use super::documents::text_field;
+use super::folder_sync::SyncSpec;
 use crate::model::git_address::GitAddress;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
@@ -17,16 +18,24 @@ const GROUP: &str = "source.toolkit.fluxcd.io";
 const BOOTSTRAP_SOURCE: &str = "flux-system";
 
 /// A Flux `sourceRef` or an Argo CD `repoURL`.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct DeploySource {
-    /// The kind of the Flux source object. Empty for Argo CD.
-    kind: String,
-    /// The namespace of the Flux source object, if known.
-    namespace: Option<String>,
-    /// The name of the Flux source object, or Argo CD's URL.
-    name: String,
+    reference: SourceReference,
     /// The Git URLs found for the source.
     repositories: Vec<GitAddress>,
+}
+
+/// The source as the manifest names it. A field is `None` if the manifest leaves it out.
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum SourceReference {
+    Flux {
+        kind: Option<String>,
+        namespace: Option<String>,
+        name: Option<String>,
+    },
+    ArgoCd {
+        url: Option<String>,
+    },
 }
 
 /// How sure it is that a source is this repository.
@@ -41,20 +50,23 @@ impl DeploySource {
     /// Reads `spec.sourceRef` of a Flux Kustomization in `namespace`.
     pub(super) fn from_flux(reference: &Value, namespace: Option<&str>) -> Self {
         Self {
-            kind: text_field(reference, "kind").unwrap_or_default(),
-            namespace: text_field(reference, "namespace").or_else(|| namespace.map(str::to_owned)),
-            name: text_field(reference, "name").unwrap_or_default(),
+            reference: SourceReference::Flux {
+                kind: text_field(reference, "kind"),
+                namespace: text_field(reference, "namespace")
+                    .or_else(|| namespace.map(str::to_owned)),
+                name: text_field(reference, "name"),
+            },
             repositories: Vec::new(),
         }
     }
 
     /// Reads one source of an Argo CD Application.
     pub(super) fn from_argo(source: &Value) -> Self {
-        let name = text_field(source, "repoURL").unwrap_or_default();
+        let url = text_field(source, "repoURL");
+        let address = url.as_deref().and_then(GitAddress::parse);
         Self {
-            repositories: GitAddress::parse(&name).into_iter().collect(),
-            name,
-            ..Self::default()
+            reference: SourceReference::ArgoCd { url },
+            repositories: address.into_iter().collect(),
         }
     }
 
@@ -74,10 +86,21 @@ impl DeploySource {
 
     /// Returns whether this source is a reference to `object`.
     pub(super) fn refers_to(&self, object: &Object) -> bool {
-        let namespace_matches = self.namespace.is_none()
-            || object.id.namespace.is_none()
-            || self.namespace == object.id.namespace;
-        namespace_matches && self.kind == object.id.kind && self.name == object.id.name
+        let SourceReference::Flux {
+            kind,
+            namespace,
+            name,
+        } = &self.reference
+        else {
+            return false;
+        };
+
+        let id = &object.id;
+        let namespace_matches =
+            namespace.is_none() || id.namespace.is_none() || *namespace == id.namespace;
+        namespace_matches
+            && kind.as_deref().unwrap_or_default() == id.kind
+            && name.as_deref().unwrap_or_default() == id.name
     }
 
     /// Returns whether both sources are the same repository, even under different names.
@@ -95,19 +118,38 @@ impl DeploySource {
 
     /// Returns whether `flux bootstrap` created this source.
     fn is_bootstrap(&self) -> bool {
-        self.kind == "GitRepository" && self.name == BOOTSTRAP_SOURCE
+        match &self.reference {
+            SourceReference::Flux { kind, name, .. } => {
+                kind.as_deref() == Some("GitRepository")
+                    && name.as_deref() == Some(BOOTSTRAP_SOURCE)
+            }
+            SourceReference::ArgoCd { .. } => false,
+        }
+    }
+
+    /// Returns the name of the Flux source object, or Argo CD's URL.
+    fn name_or_url(&self) -> Option<&str> {
+        match &self.reference {
+            SourceReference::Flux { name, .. } => name.as_deref(),
+            SourceReference::ArgoCd { url } => url.as_deref(),
+        }
     }
 
     /// Returns the name for messages, without any credentials in the URL.
     pub(super) fn display_name(&self) -> String {
-        let is_argo_url = self.kind.is_empty();
-        if is_argo_url {
-            return without_user(&self.name).into_owned();
-        }
+        let name = self.name_or_url().unwrap_or_default();
+        let SourceReference::Flux {
+            kind: Some(kind),
+            namespace,
+            ..
+        } = &self.reference
+        else {
+            return without_user(name).into_owned();
+        };
 
-        match &self.namespace {
-            Some(namespace) => format!("{} {namespace}/{}", self.kind, self.name),
-            None => format!("{} {}", self.kind, self.name),
+        match namespace {
+            Some(namespace) => format!("{kind} {namespace}/{name}"),
+            None => format!("{kind} {name}"),
         }
     }
 }
@@ -122,7 +164,7 @@ pub(super) struct ThisRepository {
 impl ThisRepository {
     /// Collects the URLs of the remotes. If nothing is deployed from them, this is a fork or a
     /// mirror, and the URL of the `flux bootstrap` source counts too.
-    pub(super) fn new(remotes: &[String], claims: &[DeployClaim]) -> Self {
+    pub(super) fn new(remotes: &[String], sync_specs: &[SyncSpec]) -> Self {
         let addresses = remotes
             .iter()
             .filter_map(|address| GitAddress::parse(address))
@@ -132,42 +174,45 @@ impl ThisRepository {
             is_deployed: false,
         };
 
-        if !claims
+        if !sync_specs
             .iter()
-            .any(|claim| repository.is_certain_match(&claim.source))
+            .any(|sync_spec| repository.is_certain_match(&sync_spec.source))
         {
-            let bootstrap_claims = claims.iter().filter(|claim| claim.source.is_bootstrap());
-            repository
-                .addresses
-                .extend(bootstrap_claims.flat_map(|claim| claim.source.repositories.clone()));
+            let bootstrap_sync_specs = sync_specs
+                .iter()
+                .filter(|sync_spec| sync_spec.source.is_bootstrap());
+            repository.addresses.extend(
+                bootstrap_sync_specs.flat_map(|sync_spec| sync_spec.source.repositories.clone()),
+            );
         }
 
-        repository.is_deployed = claims
+        // Check again, because the bootstrap URL may have been added.
+        repository.is_deployed = sync_specs
             .iter()
-            .any(|claim| repository.is_certain_match(&claim.source));
+            .any(|sync_spec| repository.is_certain_match(&sync_spec.source));
         repository
     }
 
     fn is_certain_match(&self, source: &DeploySource) -> bool {
-        let is_unspecified = source.name.is_empty();
+        let is_unspecified = source.name_or_url().is_none();
         let is_bootstrap_without_url = source.is_bootstrap() && source.repositories.is_empty();
         is_unspecified || is_bootstrap_without_url || source.is_one_of(&self.addresses)
     }
 
-    /// Matches the source of `claim` against this repository. Returns `None` if it is another
+    /// Matches the source of `sync_spec` against this repository. Returns `None` if it is another
     /// repository.
-    pub(super) fn source_match(&self, claim: &DeployClaim) -> Option<SourceMatch> {
-        if self.is_certain_match(&claim.source) {
+    pub(super) fn source_match(&self, sync_spec: &SyncSpec) -> Option<SourceMatch> {
+        if self.is_certain_match(&sync_spec.source) {
             return Some(SourceMatch::Certain);
         }
 
-        let source_addresses = &claim.source.repositories;
+        let source_addresses = &sync_spec.source.repositories;
         let any_pair_matches = |compare: fn(&GitAddress, &GitAddress) -> bool| {
             source_addresses
                 .iter()
                 .any(|address| self.addresses.iter().any(|other| compare(address, other)))
         };
-        let deploys_top_folder = RepoPath::parse(claim.path.trim_start_matches('/'))
+        let deploys_top_folder = RepoPath::parse(sync_spec.path.trim_start_matches('/'))
             .is_ok_and(|path| path.as_str().is_empty());
         let has_same_name = any_pair_matches(|address, other| address.name() == other.name());
 

@@ -105,11 +105,23 @@ pub(super) fn indexed_entries<'a>(
         .collect()
 }
 
-/// Returns the field path and the folder of each entry in `parent.components`.
-pub(super) fn component_entries(parent: &Value, prefix: &str) -> Vec<(String, String)> {
+/// An entry of `components` in a Flux Kustomization or an Argo CD Application.
+#[derive(Clone)]
+pub(super) struct ComponentEntry {
+    /// Where the entry is, such as `spec.components[0]`.
+    pub(super) field: String,
+    /// The component's folder, relative to the deployed folder.
+    pub(super) path: String,
+}
+
+/// Returns the entries of `parent.components`. `prefix` is the field path of `parent`.
+pub(super) fn component_entries(parent: &Value, prefix: &str) -> Vec<ComponentEntry> {
     indexed_entries(parent, prefix, "components")
         .into_iter()
-        .filter_map(|(field, entry)| Some((field, entry.as_str()?.to_owned())))
+        .filter_map(|(field, entry)| {
+            let path = entry.as_str()?.to_owned();
+            Some(ComponentEntry { field, path })
+        })
         .collect()
 }
 

@@ -4,8 +4,8 @@
 use serde_json::Value;
 
 use super::deploy_source::DeploySource;
-use super::deployment::{DeployClaim, ManifestScope};
 use super::documents::{component_entries, indexed_entries, is_non_empty, text_field};
+use super::folder_sync::{ManifestScope, SyncSpec};
 use super::{Controller, Owner, Site, Transform, TransformEffect, transform_effect};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
@@ -15,9 +15,9 @@ const GROUP: &str = "kustomize.toolkit.fluxcd.io";
 /// The fields whose entries patch objects.
 const PATCH_FIELDS: [&str; 3] = ["patches", "patchesJson6902", "patchesStrategicMerge"];
 
-/// Returns the deployment that a Flux Kustomization declares.
+/// Returns what a Flux Kustomization says to apply.
 /// Returns `None` for other kinds, and for an object without `sourceRef`, which is only a patch.
-pub(super) fn read_claim(value: &Value, file: &RepoPath) -> Option<DeployClaim> {
+pub(super) fn read_sync_spec(value: &Value, file: &RepoPath) -> Option<SyncSpec> {
     let spec = value
         .get("spec")
         .filter(|spec| spec.get("sourceRef").is_some())?;
@@ -40,15 +40,16 @@ pub(super) fn read_claim(value: &Value, file: &RepoPath) -> Option<DeployClaim> 
             .then(|| "spec.suspend: true".to_owned()),
     };
 
-    Some(DeployClaim {
+    Some(SyncSpec {
         source: DeploySource::from_flux(&spec["sourceRef"], object.id.namespace.as_deref()),
         path: text_field(spec, "path").unwrap_or_default(),
         scope: ManifestScope::FluxGenerated,
         forced_plain_by: None,
-        narrowed_by: None,
+        file_selection_field: None,
         components: component_entries(spec, "spec"),
-        argo_kustomize: Value::Null,
+        argo_kustomize: None,
         owner,
+        // `hierarchy` sets the site and the revision, which depend on other objects.
         site: Site::default(),
         revision: None,
         is_generated: false,

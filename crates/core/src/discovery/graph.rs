@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::kustomization::{Kustomization, include_cycle_error, multiple_files_error};
-use super::scan::{TextFile, TreeScan};
+use super::scan::{ClusterFile, TextFile, TreeScan};
 use crate::failure::{Failure, refused};
 use crate::model::path::RepoPath;
 
@@ -29,7 +29,8 @@ pub(super) struct FolderKustomization {
 /// The kustomizations of a tree.
 #[derive(Default)]
 pub(super) struct IncludeGraph {
-    pub(super) nodes: BTreeMap<RepoPath, FolderKustomization>,
+    /// The kustomization of each folder that has one.
+    pub(super) kustomizations: BTreeMap<RepoPath, FolderKustomization>,
     /// The folders whose kustomizations include a file or folder.
     parents: BTreeMap<RepoPath, BTreeSet<RepoPath>>,
     /// The files that kustomizations use as patches.
@@ -47,7 +48,7 @@ impl IncludeGraph {
 
         for (path, failure) in &scan.invalid_links {
             graph
-                .nodes
+                .kustomizations
                 .entry(path.parent())
                 .or_default()
                 .files
@@ -55,15 +56,16 @@ impl IncludeGraph {
             graph.read_errors.insert(path.parent(), failure.clone());
         }
 
-        for (folder, node) in &graph.nodes {
-            if node.files.len() > 1 {
-                graph
-                    .read_errors
-                    .insert(folder.clone(), multiple_files_error(folder, &node.files));
+        for (folder, recorded) in &graph.kustomizations {
+            if recorded.files.len() > 1 {
+                graph.read_errors.insert(
+                    folder.clone(),
+                    multiple_files_error(folder, &recorded.files),
+                );
             }
         }
 
-        for (path, error) in &scan.clusters {
+        for ClusterFile { path, error } in &scan.clusters {
             if let Some(error) = error {
                 graph
                     .read_errors
@@ -100,13 +102,13 @@ impl IncludeGraph {
                 .insert(folder.clone());
         }
 
-        let node = self.nodes.entry(folder.clone()).or_default();
-        node.files.push(file.path.clone());
-        node.includes.extend(includes);
+        let recorded = self.kustomizations.entry(folder.clone()).or_default();
+        recorded.files.push(file.path.clone());
+        recorded.includes.extend(includes);
         match parsed {
             Ok(kustomization) => {
-                node.is_component = kustomization.is_component();
-                node.has_transformers = kustomization.has_transformers();
+                recorded.is_component = kustomization.is_component();
+                recorded.has_transformers = kustomization.has_transformers();
                 for patch in kustomization
                     .patch_paths()
                     .flat_map(|path| folder.join(path))
@@ -128,11 +130,11 @@ impl IncludeGraph {
         self.patches.contains(file)
     }
 
-    /// Returns whether another kustomization includes this folder's.
-    pub(super) fn is_included(&self, folder: &RepoPath) -> bool {
+    /// Returns whether a kustomization includes a file or folder. Including itself does not count.
+    pub(super) fn is_included(&self, path: &RepoPath) -> bool {
         self.parents
-            .get(folder)
-            .is_some_and(|parents| parents.iter().any(|parent| parent != folder))
+            .get(path)
+            .is_some_and(|parents| parents.iter().any(|parent| parent != path))
     }
 
     /// Returns the folders whose kustomizations include a file or folder, directly or through
@@ -176,10 +178,10 @@ impl IncludeGraph {
         visited.insert(path.clone());
         ancestors.push(path.clone());
         let mut includes = self
-            .nodes
+            .kustomizations
             .get(path)
             .into_iter()
-            .flat_map(|node| &node.includes);
+            .flat_map(|recorded| &recorded.includes);
         let found =
             includes.find_map(|included| self.find_error_below(included, ancestors, visited));
         ancestors.pop();

@@ -2,21 +2,20 @@
 //! pattern.
 //!
 //! The walk starts at each entry point: a file or kustomization that nothing else in the repository
-//! applies. Each owner yields a [`DeployClaim`]. An owner that two sites (Kubernetes clusters)
-//! include yields two claims, each with the patches and variables of its site.
+//! applies. Each owner yields a [`SyncSpec`], which says what folder to apply. An owner that two
+//! sites (Kubernetes clusters) include yields two, each with the patches and variables of its site.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::application_set::generate_applications;
 use super::config_objects::{ConfigObjects, common_depth};
 use super::deploy_source::{DeploySource, ThisRepository};
-use super::deployment::{DeployClaim, Deployment};
+use super::folder_sync::{FolderSync, SyncSpec};
 use super::graph::IncludeGraph;
-use super::owners::{Owners, read_claims};
+use super::owners::{Owners, read_sync_specs};
 use super::rendering::{BuildInput, ResourceIndex, SourceFiles};
 use super::scan::{TreeScan, mentions_controller};
-use super::site::Site;
+use super::site::{Destination, Site};
 use super::{Controller, argo, variables};
 use crate::kustomize::Cache;
 use crate::model::object::Object;
@@ -30,7 +29,10 @@ const MAX_DEPTH: usize = 32;
 const MAX_VARIANTS: usize = 1000;
 
 /// An object with the file that defines it.
-pub(super) type FileObject = (RepoPath, Object);
+pub(super) struct FileObject {
+    pub(super) file: RepoPath,
+    pub(super) object: Object,
+}
 
 /// The Flux and Argo CD objects as written in the files, before patches and variables are applied.
 pub(super) struct WrittenOwners<'a> {
@@ -45,7 +47,7 @@ pub(super) struct WrittenOwners<'a> {
 #[derive(Default)]
 struct Traversal {
     entry_point: RepoPath,
-    claims: Vec<DeployClaim>,
+    sync_specs: Vec<SyncSpec>,
     git_repositories: Vec<FileObject>,
     /// The resources and files that an owner applies.
     applied: BTreeSet<RepoPath>,
@@ -64,12 +66,12 @@ struct Walker<'a> {
     cache: Cache,
 }
 
-/// Returns the claims as the sites apply them, sorted by file.
-pub(super) fn applied_claims(
+/// Returns the sync specs as the sites apply them, sorted by file.
+pub(super) fn applied_sync_specs(
     scan: &TreeScan<'_>,
     graph: &IncludeGraph,
     written: &WrittenOwners<'_>,
-) -> anyhow::Result<Vec<DeployClaim>> {
+) -> anyhow::Result<Vec<SyncSpec>> {
     let index = ResourceIndex::new(graph, written.objects.keys());
     let candidates: Vec<RepoPath> = index.top_level_resources().cloned().collect();
     let mut walker = Walker {
@@ -94,28 +96,28 @@ pub(super) fn applied_claims(
     }
 
     // Drop the candidates that a later candidate applies: they are not entry points.
-    let mut claims = Vec::new();
+    let mut sync_specs = Vec::new();
     let mut applied = BTreeSet::new();
     for traversal in traversals.into_iter().rev() {
         if !applied.contains(&traversal.entry_point) {
             applied.extend(traversal.applied);
-            claims.extend(traversal.claims);
+            sync_specs.extend(traversal.sync_specs);
         }
     }
 
-    claims.sort_by(|left, right| {
+    sync_specs.sort_by(|left, right| {
         (&left.owner.file, &left.site.entry_point)
             .cmp(&(&right.owner.file, &right.site.entry_point))
     });
-    Ok(claims)
+    Ok(sync_specs)
 }
 
 impl Walker<'_> {
-    /// Collects the claims of all owners that are reachable from `entry_point`.
+    /// Collects the sync specs of all owners that are reachable from `entry_point`.
     fn traverse(&mut self, entry_point: &RepoPath) -> anyhow::Result<Traversal> {
         let site = Site {
             entry_point: entry_point.clone(),
-            remote: None,
+            destination: Destination::Local,
         };
         let mut traversal = Traversal {
             entry_point: entry_point.clone(),
@@ -123,79 +125,76 @@ impl Walker<'_> {
         };
         let input = self.index.resource_input(entry_point);
 
-        let mut claims = Vec::new();
+        let mut bootstrap_specs = Vec::new();
+        let mut other_specs = Vec::new();
         for object in self.render(&input)? {
-            for claim in self.read_object(object, &site, &mut traversal)? {
+            for sync_spec in self.read_object(object, &site, &mut traversal)? {
                 let children = self
-                    .locate(&claim)?
-                    .map(|deployment| self.index.deployment_input(&deployment));
+                    .locate(&sync_spec)?
+                    .map(|sync| self.index.sync_input(&sync));
                 let applies_itself =
-                    children.is_some_and(|children| children.files.contains(&claim.owner.file));
-                claims.push((applies_itself, claim));
+                    children.is_some_and(|children| children.files.contains(&sync_spec.owner.file));
+                if applies_itself {
+                    bootstrap_specs.push(sync_spec);
+                } else {
+                    other_specs.push(sync_spec);
+                }
             }
         }
 
-        // A bootstrap object, such as `flux-system`, applies the folder that it is in. Follow those
-        // first: the objects as they apply them, with patches, replace the ones read above.
-        claims.sort_by_key(|(applies_itself, _)| Reverse(*applies_itself));
-        for (_, claim) in claims {
-            if !traversal.applied.contains(&claim.owner.file) {
-                self.descend(&claim, &mut traversal)?;
+        // A bootstrap object, such as `flux-system`, applies the folder that it is in. Follow it
+        // first, because it may patch its neighbors. `descend` records the patched specs and marks
+        // their files as applied, so the unpatched specs that were read above are skipped.
+        for sync_spec in bootstrap_specs.into_iter().chain(other_specs) {
+            if !traversal.applied.contains(&sync_spec.owner.file) {
+                self.descend(&sync_spec, &mut traversal)?;
             }
-            // Check again: if the owner applies its own file, `descend` has added its claim.
-            if !traversal.applied.contains(&claim.owner.file) {
-                traversal.claims.push(claim);
+            // Check again: if the owner applies its own file, `descend` has added its sync spec.
+            if !traversal.applied.contains(&sync_spec.owner.file) {
+                traversal.sync_specs.push(sync_spec);
             }
         }
         traversal.applied.extend(input.files);
 
-        for claim in traversal
-            .claims
+        for sync_spec in traversal
+            .sync_specs
             .iter_mut()
-            .filter(|claim| claim.owner.controller == Controller::Flux)
+            .filter(|sync_spec| sync_spec.owner.controller == Controller::Flux)
         {
-            claim.revision = flux_revision(claim, &traversal.git_repositories)
-                .or_else(|| flux_revision(claim, self.written.sources_and_projects));
+            sync_spec.revision = flux_revision(sync_spec, &traversal.git_repositories)
+                .or_else(|| flux_revision(sync_spec, self.written.sources_and_projects));
         }
         Ok(traversal)
     }
 
-    /// Adds the claims of the objects that `parent` applies, recursively.
-    fn descend(&mut self, parent: &DeployClaim, traversal: &mut Traversal) -> anyhow::Result<()> {
-        let Some(deployment) = self.locate(parent)? else {
+    /// Adds the sync specs of the objects that `parent` applies, recursively.
+    fn descend(&mut self, parent: &SyncSpec, traversal: &mut Traversal) -> anyhow::Result<()> {
+        let Some(sync) = self.locate(parent)? else {
             return Ok(());
         };
 
-        if traversal.ancestors.len() >= MAX_DEPTH
-            || traversal.ancestors.contains(&deployment.folder)
-        {
+        if traversal.ancestors.len() >= MAX_DEPTH || traversal.ancestors.contains(&sync.folder) {
             return Ok(());
         }
 
-        let input = self.index.deployment_input(&deployment);
-        if input.files.is_empty()
-            || deployment.is_uncertain_duplicate(self.written.owners, self.graph)
-        {
+        let input = self.index.sync_input(&sync);
+        if input.files.is_empty() || sync.is_uncertain_duplicate(self.written.owners, self.graph) {
             return Ok(());
         }
 
         let substitution = parent.owner.substitution.as_ref();
-        // Visit a folder once for each combination of inputs. Their debug text serves as the key.
-        let variant = format!(
-            "{:?}",
-            (
-                &parent.site,
-                parent.scope,
-                &input.settings,
-                &input.components,
-                substitution
-            )
+        // Visit a folder once for each combination of inputs. Not all of them implement `Ord`, so
+        // their debug text serves as the key. It is never parsed.
+        let inputs = (
+            &parent.site,
+            parent.scope,
+            &input.settings,
+            &input.components,
+            substitution,
         );
+        let variant = format!("{inputs:?}");
 
-        let variants = traversal
-            .variants
-            .entry(deployment.folder.clone())
-            .or_default();
+        let variants = traversal.variants.entry(sync.folder.clone()).or_default();
         if variants.len() >= MAX_VARIANTS || variants.contains(&variant) {
             return Ok(());
         }
@@ -210,14 +209,19 @@ impl Walker<'_> {
                 .cloned(),
         );
 
-        traversal.ancestors.push(deployment.folder);
-        for (file, Object { mut value, .. }) in self.render(&input)? {
+        traversal.ancestors.push(sync.folder);
+        for FileObject { file, object } in self.render(&input)? {
+            let mut value = object.value;
             if let Some(substitution) = substitution {
                 substitution.apply(&mut value);
             }
-            for claim in self.read_object((file, Object::new(value)), &parent.site, traversal)? {
-                self.descend(&claim, traversal)?;
-                traversal.claims.push(claim);
+            let child = FileObject {
+                file,
+                object: Object::new(value),
+            };
+            for sync_spec in self.read_object(child, &parent.site, traversal)? {
+                self.descend(&sync_spec, traversal)?;
+                traversal.sync_specs.push(sync_spec);
             }
         }
 
@@ -225,8 +229,8 @@ impl Walker<'_> {
         Ok(())
     }
 
-    fn locate(&self, claim: &DeployClaim) -> anyhow::Result<Option<Deployment>> {
-        Deployment::locate(self.scan.files, claim.clone(), self.written.repository)
+    fn locate(&self, sync_spec: &SyncSpec) -> anyhow::Result<Option<FolderSync>> {
+        FolderSync::locate(self.scan.files, sync_spec.clone(), self.written.repository)
     }
 
     /// Returns the Flux and Argo CD objects in `input`. Runs a build only if it could change them.
@@ -238,7 +242,10 @@ impl Walker<'_> {
                 .iter()
                 .flat_map(|file| written[file].iter().map(move |object| (file, object)));
             return Ok(objects
-                .map(|(file, object)| (file.clone(), object.clone()))
+                .map(|(file, object)| FileObject {
+                    file: file.clone(),
+                    object: object.clone(),
+                })
                 .collect());
         }
 
@@ -250,43 +257,50 @@ impl Walker<'_> {
             .into_iter();
         Ok(objects
             .filter(is_followed)
-            .filter_map(|object| Some((sources.find(&object)?.clone(), object)))
+            .filter_map(|object| {
+                let file = sources.find(&object)?.clone();
+                Some(FileObject { file, object })
+            })
             .collect())
     }
 
-    /// Returns the claims of an object on a site, or records it if it is a `GitRepository`.
+    /// Returns the sync specs of an object on a site, or records it if it is a `GitRepository`.
     fn read_object(
         &mut self,
         source: FileObject,
         site: &Site,
         traversal: &mut Traversal,
-    ) -> anyhow::Result<Vec<DeployClaim>> {
-        let (file, object) = &source;
+    ) -> anyhow::Result<Vec<SyncSpec>> {
+        let FileObject { file, object } = &source;
         if DeploySource::is_git_repository(object) {
             traversal.git_repositories.push(source);
             return Ok(Vec::new());
         }
 
-        let mut claims = read_claims(object, file, self.written.sources_and_projects);
+        let mut sync_specs = read_sync_specs(object, file, self.written.sources_and_projects);
         if argo::is_application_set(&object.value) {
             for application in generate_applications(object, self.scan)? {
-                claims.extend(read_claims(
+                sync_specs.extend(read_sync_specs(
                     &application,
                     file,
                     self.written.sources_and_projects,
                 ));
             }
-            for claim in &mut claims {
-                claim.is_generated = true;
-                claim.owner.display_name = object.id.to_string();
+            for sync_spec in &mut sync_specs {
+                sync_spec.is_generated = true;
+                sync_spec.owner.display_name = object.id.to_string();
             }
         }
 
-        for claim in &mut claims {
-            claim.site = site.destination_of(&claim.owner);
-            variables::resolve_variables(&mut claim.owner, &site.entry_point, &mut self.config)?;
+        for sync_spec in &mut sync_specs {
+            sync_spec.site = site.destination_of(&sync_spec.owner);
+            variables::resolve_variables(
+                &mut sync_spec.owner,
+                &site.entry_point,
+                &mut self.config,
+            )?;
         }
-        Ok(claims)
+        Ok(sync_specs)
     }
 }
 
@@ -302,14 +316,13 @@ pub(super) fn is_followed(object: &Object) -> bool {
         && mentions_controller(object.id.api_version().as_bytes())
 }
 
-/// Returns the revision of the `GitRepository` that a claim names. The one nearest to its site
+/// Returns the revision of the `GitRepository` that a sync spec names. The one nearest to its site
 /// wins.
-fn flux_revision(claim: &DeployClaim, sources: &[FileObject]) -> Option<Revision> {
+fn flux_revision(sync_spec: &SyncSpec, sources: &[FileObject]) -> Option<Revision> {
     sources
         .iter()
-        .filter(|(_, source)| {
-            claim.source.refers_to(source) && source.string_at("/spec/url").is_some()
-        })
-        .max_by_key(|(file, _)| common_depth(file, &claim.site.entry_point))
-        .map(|(_, source)| Revision::from_flux_ref(&source.value["spec"]["ref"]))
+        .filter(|source| sync_spec.source.refers_to(&source.object))
+        .filter(|source| source.object.string_at("/spec/url").is_some())
+        .max_by_key(|source| common_depth(&source.file, &sync_spec.site.entry_point))
+        .map(|source| Revision::from_flux_ref(&source.object.value["spec"]["ref"]))
 }

@@ -3,13 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::site::Site;
+use super::folder_sync::SyncSpec;
+use super::site::{Destination, Site};
 use super::unmanaged::UnmanagedCluster;
 use super::{IndexedTree, Owner, RepoDiscovery, Root};
 use crate::model::path::RepoPath;
 use crate::model::revision::Revision;
 
-/// One deployment of a root on one site.
+/// A root as it is deployed to one site.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Installation {
     pub site: Site,
@@ -47,6 +48,17 @@ impl Inventory {
     }
 }
 
+/// Returns whether the target cluster or namespace still contains a `{{...}}` expression.
+fn has_template_destination(sync_spec: &SyncSpec) -> bool {
+    let is_template = |text: &str| text.contains("{{");
+    matches!(&sync_spec.site.destination, Destination::Remote(name) if is_template(name))
+        || sync_spec
+            .owner
+            .namespace
+            .as_deref()
+            .is_some_and(is_template)
+}
+
 impl IndexedTree<'_> {
     /// Builds the inventory. `selected` adds roots that the user named and discovery may not have
     /// found.
@@ -65,22 +77,20 @@ impl IndexedTree<'_> {
         let paths: BTreeSet<RepoPath> = roots.iter().map(|root| root.path.clone()).collect();
 
         let mut installations: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for deployment in self.owners.all_deployments() {
-            let mut deployed =
-                BTreeSet::from_iter(self.kustomizations_built_by(deployment, &paths));
+        for sync in self.owners.all_syncs() {
+            let mut deployed = BTreeSet::from_iter(self.kustomizations_built_by(sync, &paths));
             // The deployed folder can also be a root without a kustomization.
-            deployed.extend(paths.get(&deployment.folder).cloned());
+            deployed.extend(paths.get(&sync.folder).cloned());
 
-            let claim = &deployment.claim;
-            let mut destination = claim.site.remote.iter().chain(&claim.owner.namespace);
-            let is_template = claim.is_generated && destination.any(|text| text.contains("{{"));
+            let sync_spec = &sync.spec;
+            let is_template = sync_spec.is_generated && has_template_destination(sync_spec);
             for root in deployed {
                 installations.entry(root).or_default().push(Installation {
-                    site: claim.site.clone(),
-                    owner: claim.owner.clone(),
-                    revision: claim.revision.clone(),
+                    site: sync_spec.site.clone(),
+                    owner: sync_spec.owner.clone(),
+                    revision: sync_spec.revision.clone(),
                     is_template,
-                    is_generated: claim.is_generated,
+                    is_generated: sync_spec.is_generated,
                 });
             }
         }
@@ -97,16 +107,13 @@ impl IndexedTree<'_> {
     /// Returns the kustomizations with a cluster that `discovery` omits, if nothing includes them
     /// or an `ApplicationSet` deploys them.
     pub fn unowned_roots(&self, discovery: &RepoDiscovery) -> anyhow::Result<Vec<Root>> {
-        let deployed: BTreeSet<&RepoPath> = self
-            .owners
-            .all_deployments()
-            .map(|deployment| &deployment.folder)
-            .collect();
+        let deployed: BTreeSet<&RepoPath> =
+            self.owners.all_syncs().map(|sync| &sync.folder).collect();
         let mut folders: BTreeSet<RepoPath> = self
             .scan
             .clusters
             .iter()
-            .flat_map(|(file, _)| self.graph.includers(file))
+            .flat_map(|file| self.graph.includers(&file.path))
             .collect();
 
         for root in &discovery.roots {
@@ -117,7 +124,7 @@ impl IndexedTree<'_> {
             .iter()
             .filter(|folder| !self.graph.is_included(folder) || deployed.contains(folder))
             .filter(|folder| {
-                !self.graph.nodes[*folder].is_component
+                !self.graph.kustomizations[*folder].is_component
                     && self.graph.find_build_error(folder).is_none()
             })
             .map(|folder| self.root_at(folder))

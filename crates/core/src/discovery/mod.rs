@@ -3,6 +3,7 @@
 //! - A *root* is a folder that is deployed as a unit: a kustomization, or a folder of plain
 //!   manifests.
 //! - An *owner* is the Flux Kustomization or Argo CD Application that deploys a root.
+//! - A *sync* is one owner applying one folder.
 //! - A *site* is the Kubernetes cluster that a root is deployed to.
 //!
 //! `scan` finds the cluster manifests, `graph` the kustomizations that include them, and `owners`
@@ -22,9 +23,9 @@ mod build_inputs;
 mod config_objects;
 mod created;
 mod deploy_source;
-mod deployment;
 mod documents;
 mod flux;
+mod folder_sync;
 mod graph;
 mod helm;
 mod hierarchy;

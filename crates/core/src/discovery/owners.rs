@@ -4,13 +4,13 @@
 //! Paths that are generated at run time, by an `ApplicationSet` or a template, are reported but
 //! give a folder no owner.
 //!
-//! An owner declares a [`DeployClaim`], which becomes a [`Deployment`] if its folder is in this
-//! tree.
+//! An owner declares a [`SyncSpec`]: "apply this path of that Git source". If the path is a folder
+//! of this tree, the two make a [`FolderSync`], or "sync" for short.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::deploy_source::{DeploySource, ThisRepository};
-use super::deployment::{DeployClaim, Deployment};
+use super::folder_sync::{FolderSync, SyncSpec};
 use super::graph::IncludeGraph;
 use super::hierarchy::{self, FileObject, WrittenOwners};
 use super::scan::{TreeScan, mentions_controller};
@@ -23,15 +23,15 @@ use crate::suggestion::{Hint, placeholder};
 
 const MAX_FILES_IN_MESSAGE: usize = 3;
 
-/// The deployments that the owners in a tree declare.
+/// The syncs that the owners in a tree declare.
 #[derive(Default)]
 pub(super) struct Owners {
-    pub(super) deployments: Vec<Deployment>,
-    /// The indices into `deployments` for each folder.
+    pub(super) syncs: Vec<FolderSync>,
+    /// The indices into `syncs` for each folder.
     by_folder: BTreeMap<RepoPath, Vec<usize>>,
-    /// The predicted deployments of each `ApplicationSet`. They show which Kubernetes clusters
+    /// The predicted syncs of each `ApplicationSet`. They show which Kubernetes clusters
     /// (sites) a folder goes to, but do not make the set an owner of that folder.
-    predicted_deployments: Vec<Deployment>,
+    predicted_syncs: Vec<FolderSync>,
     /// The components that controllers add to their builds.
     pub(super) components: BTreeSet<RepoPath>,
     /// Files with an owner whose path is generated at run time.
@@ -53,7 +53,7 @@ pub(super) fn find(
 ) -> anyhow::Result<Owners> {
     let mut owners = Owners::default();
     let mut objects: BTreeMap<RepoPath, Vec<Object>> = BTreeMap::new();
-    let mut settings = Vec::new();
+    let mut sources_and_projects = Vec::new();
     for file in &scan.controller_candidates {
         let parsed = documents::parse_matching(&file.text, |document| {
             mentions_controller(document.as_bytes())
@@ -78,7 +78,10 @@ pub(super) fn find(
             owners.allows_outside_files |=
                 object.id.name == "argocd-cm" && options.contains("LoadRestrictionsNone");
             if DeploySource::is_git_repository(&object) || object.id.kind == "AppProject" {
-                settings.push((file.path.clone(), object.clone()));
+                sources_and_projects.push(FileObject {
+                    file: file.path.clone(),
+                    object: object.clone(),
+                });
             }
 
             if hierarchy::is_followed(&object) {
@@ -88,30 +91,30 @@ pub(super) fn find(
     }
 
     // First pass: use the unpatched objects to decide which sources are this repository.
-    let mut claims = Vec::new();
+    let mut sync_specs = Vec::new();
     for (file, objects) in &objects {
-        claims.extend(
+        sync_specs.extend(
             objects
                 .iter()
-                .flat_map(|object| read_claims(object, file, &settings)),
+                .flat_map(|object| read_sync_specs(object, file, &sources_and_projects)),
         );
     }
 
-    let repository = ThisRepository::new(remotes, &claims);
+    let repository = ThisRepository::new(remotes, &sync_specs);
     let mut as_written = Owners::default();
-    as_written.add_claims(scan.files, claims, &repository)?;
+    as_written.add_sync_specs(scan.files, sync_specs, &repository)?;
     as_written.rebuild_index();
 
     // Second pass: read the objects as each site applies them, with its patches and variables.
     let written = WrittenOwners {
         objects: &objects,
-        sources_and_projects: &settings,
+        sources_and_projects: &sources_and_projects,
         owners: &as_written,
         repository: &repository,
     };
-    owners.add_claims(
+    owners.add_sync_specs(
         scan.files,
-        hierarchy::applied_claims(scan, graph, &written)?,
+        hierarchy::applied_sync_specs(scan, graph, &written)?,
         &repository,
     )?;
     owners.drop_uncertain_duplicates(graph, &repository);
@@ -119,50 +122,51 @@ pub(super) fn find(
     Ok(owners)
 }
 
-/// Returns the claims of an object. `settings` are the sources and projects that it may refer to.
-pub(super) fn read_claims(
+/// Returns the sync specs of an object, completed from the `GitRepository` or `AppProject` that it
+/// refers to.
+pub(super) fn read_sync_specs(
     object: &Object,
     file: &RepoPath,
-    settings: &[FileObject],
-) -> Vec<DeployClaim> {
-    let mut claims = argo::read_claims(&object.value, file);
-    claims.extend(flux::read_claim(&object.value, file));
+    sources_and_projects: &[FileObject],
+) -> Vec<SyncSpec> {
+    let mut sync_specs = argo::read_sync_specs(&object.value, file);
+    sync_specs.extend(flux::read_sync_spec(&object.value, file));
 
-    for claim in &mut claims {
-        for (_, setting) in settings {
-            claim.source.add_url_from(setting);
-            argo::record_signature_requirement(&mut claim.owner, setting);
+    for sync_spec in &mut sync_specs {
+        for candidate in sources_and_projects {
+            sync_spec.source.add_url_from(&candidate.object);
+            argo::record_signature_requirement(&mut sync_spec.owner, &candidate.object);
         }
     }
-    claims
+    sync_specs
 }
 
 impl Owners {
-    /// Adds the claims whose folders are in this tree.
-    fn add_claims(
+    /// Adds the sync specs whose folders are in this tree.
+    fn add_sync_specs(
         &mut self,
         files: &dyn Files,
-        claims: Vec<DeployClaim>,
+        sync_specs: Vec<SyncSpec>,
         repository: &ThisRepository,
     ) -> anyhow::Result<()> {
-        for claim in claims {
+        for sync_spec in sync_specs {
             // `find` has already recorded the files of `ApplicationSet`s (`is_generated`).
-            if claim.has_template_path()
-                && !claim.is_generated
-                && repository.source_match(&claim).is_some()
+            if sync_spec.has_template_path()
+                && !sync_spec.is_generated
+                && repository.source_match(&sync_spec).is_some()
             {
-                self.dynamic_path_files.push(claim.owner.file.clone());
+                self.dynamic_path_files.push(sync_spec.owner.file.clone());
             }
-            let Some(deployment) = Deployment::locate(files, claim, repository)? else {
+            let Some(sync) = FolderSync::locate(files, sync_spec, repository)? else {
                 continue;
             };
 
             self.components
-                .extend(deployment.components().map(|(_, folder)| folder));
-            if deployment.claim.is_generated {
-                self.predicted_deployments.push(deployment);
+                .extend(sync.components().map(|(_, folder)| folder));
+            if sync.spec.is_generated {
+                self.predicted_syncs.push(sync);
             } else {
-                self.deployments.push(deployment);
+                self.syncs.push(sync);
             }
         }
 
@@ -170,50 +174,50 @@ impl Owners {
         Ok(())
     }
 
-    /// Returns the deployments, including the predicted ones.
-    pub(super) fn all_deployments(&self) -> impl Iterator<Item = &Deployment> {
-        self.deployments.iter().chain(&self.predicted_deployments)
+    /// Returns the syncs, including the predicted ones.
+    pub(super) fn all_syncs(&self) -> impl Iterator<Item = &FolderSync> {
+        self.syncs.iter().chain(&self.predicted_syncs)
     }
 
-    /// Drops the deployments that may come from another repository and overlap with a more certain
+    /// Drops the syncs that may come from another repository and overlap with a more certain
     /// one.
     fn drop_uncertain_duplicates(&mut self, graph: &IncludeGraph, repository: &ThisRepository) {
         let sources: BTreeSet<String> = self
-            .deployments
+            .syncs
             .iter()
-            .map(|deployment| deployment.claim.source.display_name())
+            .map(|sync| sync.spec.source.display_name())
             .collect();
         self.reports_assumptions = !repository.addresses.is_empty() || sources.len() > 1;
         self.rebuild_index();
 
-        // Decide first and remove afterwards, because each decision looks at all deployments.
+        // Decide first and remove afterwards, because each decision looks at all syncs.
         let keep: Vec<bool> = self
-            .deployments
+            .syncs
             .iter()
-            .map(|deployment| !deployment.is_uncertain_duplicate(self, graph))
+            .map(|sync| !sync.is_uncertain_duplicate(self, graph))
             .collect();
         let mut keep = keep.into_iter();
-        self.deployments.retain(|_| keep.next().unwrap_or(true));
+        self.syncs.retain(|_| keep.next().unwrap_or(true));
         self.rebuild_index();
     }
 
     fn rebuild_index(&mut self) {
         self.by_folder.clear();
-        for (index, deployment) in self.deployments.iter().enumerate() {
+        for (index, sync) in self.syncs.iter().enumerate() {
             self.by_folder
-                .entry(deployment.folder.clone())
+                .entry(sync.folder.clone())
                 .or_default()
                 .push(index);
         }
     }
 
-    /// Returns the deployments that could apply `path`: those of the path itself, of the
+    /// Returns the syncs that could apply `path`: those of the path itself, of the
     /// kustomizations that include it (`includers`), and of all their parent folders.
-    pub(super) fn deployments_reaching(
+    pub(super) fn syncs_reaching(
         &self,
         path: &RepoPath,
         includers: &BTreeSet<RepoPath>,
-    ) -> Vec<&Deployment> {
+    ) -> Vec<&FolderSync> {
         let mut folders: BTreeSet<RepoPath> = includers
             .iter()
             .chain([path])
@@ -230,15 +234,15 @@ impl Owners {
         indices.sort_unstable();
         indices
             .into_iter()
-            .map(|index| &self.deployments[index])
+            .map(|index| &self.syncs[index])
             .collect()
     }
 
-    /// Returns the deployments of `folder` and its subfolders.
-    pub(super) fn deployments_below<'a>(
+    /// Returns the syncs of `folder` and its subfolders.
+    pub(super) fn syncs_below<'a>(
         &'a self,
         folder: &'a RepoPath,
-    ) -> impl Iterator<Item = &'a Deployment> {
+    ) -> impl Iterator<Item = &'a FolderSync> {
         // The sorted range narrows the search, but for `apps` it also has `apps-old`.
         let with_prefix = self
             .by_folder
@@ -247,7 +251,7 @@ impl Owners {
         with_prefix
             .filter(|(path, _)| path.is_in(folder))
             .flat_map(|(_, indices)| indices)
-            .map(|index| &self.deployments[*index])
+            .map(|index| &self.syncs[*index])
     }
 
     /// Returns notes about the owners that could not be followed.

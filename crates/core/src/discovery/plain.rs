@@ -13,7 +13,7 @@
 
 use std::collections::BTreeSet;
 
-use super::deployment::{Deployment, ManifestScope};
+use super::folder_sync::{FolderSync, ManifestScope};
 use super::graph::IncludeGraph;
 use super::kustomization::KUSTOMIZATION_FILE_NAMES;
 use super::manifest_file::{Content, ManifestFile};
@@ -24,17 +24,17 @@ use crate::kustomize::files::Entry;
 use crate::model::config;
 use crate::model::path::RepoPath;
 
-/// Returns whether a deployment of a plain folder applies a file directly.
-pub(super) fn applies_file(deployment: &Deployment, file: &RepoPath, graph: &IncludeGraph) -> bool {
-    let folder = &deployment.folder;
-    let is_reached = match deployment.claim.scope {
+/// Returns whether `sync`, a Flux or Argo CD object with its plain folder, applies a file directly.
+pub(super) fn applies_file(sync: &FolderSync, file: &RepoPath, graph: &IncludeGraph) -> bool {
+    let folder = &sync.folder;
+    let is_reached = match sync.spec.scope {
         ManifestScope::FolderOnly => file.parent() == *folder,
         ManifestScope::Recursive => file.is_in(folder),
         ManifestScope::FluxGenerated => {
             file.is_in(folder) && outermost_kustomization(&file.parent(), folder, graph).is_none()
         }
     };
-    is_reached && has_manifest_name(file, Some(deployment.claim.scope))
+    is_reached && has_manifest_name(file, FolderReader::Known(sync.spec.scope))
 }
 
 /// Returns the outermost folder with a kustomization on the path from `top` (exclusive) to `folder`
@@ -47,7 +47,7 @@ pub(super) fn outermost_kustomization(
     let mut folder = folder.clone();
     let mut found = None;
     while folder != *top && !folder.as_str().is_empty() {
-        if graph.nodes.contains_key(&folder) {
+        if graph.kustomizations.contains_key(&folder) {
             found = Some(folder.clone());
         }
         folder = folder.parent();
@@ -55,16 +55,15 @@ pub(super) fn outermost_kustomization(
     found
 }
 
-/// Returns whether a controller reads a file with this name. `scope` is `None` for an unknown
-/// controller.
-fn has_manifest_name(file: &RepoPath, scope: Option<ManifestScope>) -> bool {
+/// Returns whether a controller reads a file with this name.
+fn has_manifest_name(file: &RepoPath, reader: FolderReader) -> bool {
     if config::CONFIG_FILE_NAMES.contains(&file.as_str())
         || KUSTOMIZATION_FILE_NAMES.contains(&file.name())
     {
         return false;
     }
 
-    let is_flux = scope == Some(ManifestScope::FluxGenerated);
+    let is_flux = reader == FolderReader::Known(ManifestScope::FluxGenerated);
     match extension(file.as_str()) {
         "yaml" | "yml" if is_flux => !is_ignored_by_default(file),
         "yaml" | "yml" => true,
@@ -117,11 +116,19 @@ impl Listing {
     }
 }
 
+/// The controller that reads a folder.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum FolderReader {
+    /// The scope also tells the controller: `FluxGenerated` is Flux, and the others are Argo CD.
+    Known(ManifestScope),
+    /// Nothing in the repository deploys the folder, so it could be Flux or Argo CD.
+    Unknown,
+}
+
 /// A folder, and how its controller reads it.
 struct FolderRules<'a> {
     folder: &'a RepoPath,
-    /// `None` if the controller is unknown.
-    scope: Option<ManifestScope>,
+    reader: FolderReader,
     /// The `spec.ignore` patterns of the Flux `GitRepository`.
     source_ignore_rules: Vec<&'a Patterns>,
 }
@@ -129,17 +136,17 @@ struct FolderRules<'a> {
 impl FolderRules<'_> {
     fn is_argo(&self) -> bool {
         matches!(
-            self.scope,
-            Some(ManifestScope::FolderOnly | ManifestScope::Recursive)
+            self.reader,
+            FolderReader::Known(ManifestScope::FolderOnly | ManifestScope::Recursive)
         )
     }
 
     fn is_flux(&self) -> bool {
-        self.scope == Some(ManifestScope::FluxGenerated)
+        self.reader == FolderReader::Known(ManifestScope::FluxGenerated)
     }
 
     fn is_controller_unknown(&self) -> bool {
-        self.scope.is_none()
+        self.reader == FolderReader::Unknown
     }
 
     fn may_be_flux(&self) -> bool {
@@ -152,16 +159,16 @@ impl FolderRules<'_> {
 }
 
 impl FolderLister<'_> {
-    /// Lists `folder` for each of its `deployments`, and combines the results. Without deployments,
+    /// Lists `folder` for each of its `syncs`, and combines the results. Without syncs,
     /// the controller is unknown. A kustomization in the folder itself is disregarded.
     pub(super) fn list_root(
         &self,
         folder: &RepoPath,
-        deployments: &[&Deployment],
+        syncs: &[&FolderSync],
     ) -> anyhow::Result<Root> {
-        let mut listing = self.list_folder(folder, deployments.first().copied())?;
-        for deployment in deployments.iter().skip(1) {
-            listing.merge(self.list_folder(folder, Some(deployment))?);
+        let mut listing = self.list_folder(folder, syncs.first().copied())?;
+        for sync in syncs.iter().skip(1) {
+            listing.merge(self.list_folder(folder, Some(sync))?);
         }
 
         let cluster_manifests = listing
@@ -173,30 +180,32 @@ impl FolderLister<'_> {
             manifests: listing.manifests.into_iter().collect(),
             possible_manifests: listing.possible_manifests.into_iter().collect(),
             manifests_ambiguity: listing.ambiguity,
-            forced_plain_by: deployments
+            forced_plain_by: syncs
                 .iter()
-                .find_map(|deployment| deployment.claim.forced_plain_by.clone()),
+                .find_map(|sync| sync.spec.forced_plain_by.clone()),
             ..Root::new(folder.clone(), None)
         })
     }
 
-    fn list_folder(
-        &self,
-        folder: &RepoPath,
-        deployment: Option<&Deployment>,
-    ) -> anyhow::Result<Listing> {
+    fn list_folder(&self, folder: &RepoPath, sync: Option<&FolderSync>) -> anyhow::Result<Listing> {
         // The file that leeward would create. It has no effect if Flux ignores it.
         let kustomization = folder.join(KUSTOMIZATION_FILE_NAMES[0])?;
-        let claim = deployment.map(|deployment| &deployment.claim);
-        let source_ignore_rules =
-            claim.map(|claim| self.ignore.find_source_rules(&claim.owner, &kustomization));
-        let rules = FolderRules {
-            folder,
-            scope: claim.map(|claim| claim.scope),
-            source_ignore_rules: source_ignore_rules.unwrap_or_default(),
+        let rules = match sync {
+            Some(sync) => FolderRules {
+                folder,
+                reader: FolderReader::Known(sync.spec.scope),
+                source_ignore_rules: self
+                    .ignore
+                    .find_source_rules(&sync.spec.owner, &kustomization),
+            },
+            None => FolderRules {
+                folder,
+                reader: FolderReader::Unknown,
+                source_ignore_rules: Vec::new(),
+            },
         };
 
-        let ambiguity = deployment
+        let ambiguity = sync
             .and_then(settings_ambiguity)
             .or_else(|| self.chart_ambiguity(&rules));
         let mut listing = Listing {
@@ -219,7 +228,7 @@ impl FolderLister<'_> {
             };
             let is_nested = relative.contains('/') || **entry == Entry::Submodule;
             if **entry == Entry::Folder
-                || (is_nested && rules.scope == Some(ManifestScope::FolderOnly))
+                || (is_nested && rules.reader == FolderReader::Known(ManifestScope::FolderOnly))
             {
                 continue;
             }
@@ -266,7 +275,7 @@ impl FolderLister<'_> {
             ));
             return Ok(());
         }
-        if !has_manifest_name(&path, rules.scope) {
+        if !has_manifest_name(&path, rules.reader) {
             return Ok(());
         }
 
@@ -394,19 +403,21 @@ impl FolderLister<'_> {
 
 /// Returns a reason for ambiguity if a file filter or plugin in the Application decides which files
 /// are applied.
-fn settings_ambiguity(deployment: &Deployment) -> Option<String> {
-    let claim = &deployment.claim;
-    let plugin = argo::sources(&claim.owner.manifest["spec"])
+fn settings_ambiguity(sync: &FolderSync) -> Option<String> {
+    let sync_spec = &sync.spec;
+    let plugin = argo::sources(&sync_spec.owner.manifest["spec"])
         .into_iter()
-        .find(|(_, source)| source["path"] == claim.path.as_str() && source["plugin"].is_object());
+        .find(|(_, source)| {
+            source["path"] == sync_spec.path.as_str() && source["plugin"].is_object()
+        });
 
-    let field = claim
-        .narrowed_by
+    let field = sync_spec
+        .file_selection_field
         .clone()
         .or_else(|| plugin.map(|(field, _)| format!("{field}.plugin")))?;
     Some(format!(
         "`{field}` in `{}` decides which files are applied",
-        claim.owner.file
+        sync_spec.owner.file
     ))
 }
 

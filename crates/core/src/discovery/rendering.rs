@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 
-use super::deployment::{DeployClaim, Deployment, ManifestScope};
 use super::documents::is_non_empty;
+use super::folder_sync::{FolderSync, ManifestScope, SyncSpec};
 use super::graph::IncludeGraph;
 use super::{Controller, documents, plain};
 use crate::kustomize::files::{Files, Patched};
@@ -66,7 +66,7 @@ impl<'a> ResourceIndex<'a> {
             let including = graph.includers(file);
             if including
                 .iter()
-                .any(|folder| graph.nodes[folder].has_transformers)
+                .any(|folder| graph.kustomizations[folder].has_transformers)
             {
                 index.transformed.insert(file.clone());
             }
@@ -101,24 +101,22 @@ impl<'a> ResourceIndex<'a> {
     }
 
     /// Returns the input for a folder that a controller deploys.
-    pub(super) fn deployment_input(&self, deployment: &Deployment) -> BuildInput {
-        let folder = &deployment.folder;
-        let resources: Vec<RepoPath> = if deployment.is_built(self.graph) {
+    pub(super) fn sync_input(&self, sync: &FolderSync) -> BuildInput {
+        let folder = &sync.folder;
+        let resources: Vec<RepoPath> = if sync.builds_own_kustomization(self.graph) {
             vec![folder.clone()]
         } else {
+            // The keys are sorted, so those that start with the folder's path are adjacent.
             self.files_by_resource
                 .range(folder.clone()..)
                 .map(|(resource, _)| resource)
                 .take_while(|resource| resource.as_str().starts_with(folder.as_str()))
-                .filter(|resource| self.is_applied_directly(deployment, resource))
+                .filter(|resource| self.is_applied_directly(sync, resource))
                 .cloned()
                 .collect()
         };
 
-        let components: Vec<RepoPath> = deployment
-            .components()
-            .map(|(_, component)| component)
-            .collect();
+        let components: Vec<RepoPath> = sync.components().map(|(_, component)| component).collect();
         let files = resources
             .iter()
             .chain(&components)
@@ -129,7 +127,7 @@ impl<'a> ResourceIndex<'a> {
         BuildInput {
             resources,
             components,
-            settings: controller_settings(&deployment.claim),
+            settings: controller_settings(&sync.spec),
             files,
         }
     }
@@ -159,7 +157,7 @@ impl<'a> ResourceIndex<'a> {
         let mut texts = Vec::new();
 
         for resource in &input.resources {
-            if self.graph.nodes.contains_key(resource) {
+            if self.graph.kustomizations.contains_key(resource) {
                 if let Ok(built) = kustomize::build(files, resource.as_str(), &options, cache) {
                     texts.push(built.text);
                     continue;
@@ -201,15 +199,15 @@ impl<'a> ResourceIndex<'a> {
             .unwrap_or_default()
     }
 
-    /// Returns whether the deployment of a plain folder picks up a resource.
-    fn is_applied_directly(&self, deployment: &Deployment, resource: &RepoPath) -> bool {
-        if !self.graph.nodes.contains_key(resource) {
-            return plain::applies_file(deployment, resource, self.graph);
+    /// Returns whether the controller picks up `resource` from a folder without a kustomization.
+    fn is_applied_directly(&self, sync: &FolderSync, resource: &RepoPath) -> bool {
+        if !self.graph.kustomizations.contains_key(resource) {
+            return plain::applies_file(sync, resource, self.graph);
         }
         // The resource is a kustomization. Only Flux builds those, and only the outermost ones.
-        deployment.claim.scope == ManifestScope::FluxGenerated
-            && resource.is_in(&deployment.folder)
-            && plain::outermost_kustomization(resource, &deployment.folder, self.graph).as_ref()
+        sync.spec.scope == ManifestScope::FluxGenerated
+            && resource.is_in(&sync.folder)
+            && plain::outermost_kustomization(resource, &sync.folder, self.graph).as_ref()
                 == Some(resource)
     }
 }
@@ -245,11 +243,14 @@ impl BuildInput {
 }
 
 /// Returns the kustomization fields that a controller adds to its build.
-fn controller_settings(claim: &DeployClaim) -> Map<String, Value> {
-    let owner = &claim.owner;
+fn controller_settings(sync_spec: &SyncSpec) -> Map<String, Value> {
+    let owner = &sync_spec.owner;
     let (spec, namespace_field) = match owner.controller {
         Controller::Flux => (&owner.manifest["spec"], "targetNamespace"),
-        Controller::ArgoCd => (&claim.argo_kustomize, "namespace"),
+        Controller::ArgoCd => match &sync_spec.argo_kustomize {
+            Some(options) => (options, "namespace"),
+            None => return Map::new(),
+        },
     };
 
     ["patches", "namePrefix", "nameSuffix"]
@@ -275,6 +276,20 @@ pub(super) fn parse_objects(text: &str) -> Vec<Object> {
         .collect()
 }
 
+/// How closely an object in a file resembles a rendered one. The derived order compares the fields
+/// from top to bottom.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "independent signs, in order of strength"
+)]
+struct Similarity {
+    has_same_spec: bool,
+    is_name_contained: bool,
+    has_same_path: bool,
+    has_same_namespace: bool,
+}
+
 /// Finds the file that a rendered object came from.
 pub(super) struct SourceFiles<'a> {
     by_name: BTreeMap<&'a str, Vec<(&'a RepoPath, &'a Object)>>,
@@ -298,14 +313,11 @@ impl<'a> SourceFiles<'a> {
     /// object.
     pub(super) fn find(&self, rendered: &Object) -> Option<&'a RepoPath> {
         let has_kind = |(_, object): &&(&RepoPath, &Object)| object.id.kind == rendered.id.kind;
-        // Tuples compare from left to right, so the strongest sign comes first.
-        let similarity = |(_, object): &&(&RepoPath, &Object)| {
-            (
-                object.value["spec"] == rendered.value["spec"],
-                rendered.id.name.contains(&object.id.name),
-                object.string_at("/spec/path") == rendered.string_at("/spec/path"),
-                object.id.namespace == rendered.id.namespace,
-            )
+        let similarity = |(_, object): &&(&RepoPath, &Object)| Similarity {
+            has_same_spec: object.value["spec"] == rendered.value["spec"],
+            is_name_contained: rendered.id.name.contains(&object.id.name),
+            has_same_path: object.string_at("/spec/path") == rendered.string_at("/spec/path"),
+            has_same_namespace: object.id.namespace == rendered.id.namespace,
         };
 
         let same_name = self
@@ -340,9 +352,9 @@ mod tests {
             "spec": {"sources": [{"path": "a"}, {"path": "b", "kustomize": {"namePrefix": "b-"}}]},
         });
         let file = RepoPath::parse("apps.yaml").unwrap();
-        let claims = crate::discovery::argo::read_claims(&application, &file);
+        let sync_specs = crate::discovery::argo::read_sync_specs(&application, &file);
 
-        assert!(controller_settings(&claims[0]).is_empty());
-        assert_eq!(controller_settings(&claims[1])["namePrefix"], "b-");
+        assert!(controller_settings(&sync_specs[0]).is_empty());
+        assert_eq!(controller_settings(&sync_specs[1])["namePrefix"], "b-");
     }
 }

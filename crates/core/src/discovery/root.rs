@@ -28,7 +28,8 @@ impl fmt::Display for Controller {
     }
 }
 
-/// The object that makes a controller deploy a root.
+/// The Flux Kustomization or Argo CD Application that deploys a root. Unrelated to Kubernetes'
+/// `ownerReferences`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Owner {
     pub controller: Controller,

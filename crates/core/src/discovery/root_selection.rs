@@ -3,10 +3,13 @@
 //! A folder that Flux or Argo CD deploys is preferred. If there is none, the top-level
 //! kustomizations that include the manifest are used. An unreadable root produces a warning and
 //! does not block the others.
+//!
+//! A [`FolderSync`] is one Flux Kustomization or Argo CD Application ("owner") applying one folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::deployment::Deployment;
+use super::folder_sync::FolderSync;
+use super::scan::ClusterFile;
 use super::{CreatedKustomization, IndexedTree, Root, plain};
 use crate::failure::Failure;
 use crate::model::finding::Finding;
@@ -55,16 +58,16 @@ impl<'a> RootSelection<'a> {
             plain_folders: BTreeSet::new(),
         };
 
-        for (file, error) in &tree.scan.clusters {
-            selection.add_cluster_file(file, error.is_some())?;
+        for cluster_file in &tree.scan.clusters {
+            selection.add_cluster_file(cluster_file)?;
         }
 
         Ok(selection)
     }
 
-    /// Adds the roots that contain `file`. `is_broken` means that the file mentions a cluster but
-    /// cannot be parsed.
-    fn add_cluster_file(&mut self, file: &RepoPath, is_broken: bool) -> anyhow::Result<()> {
+    /// Adds the roots that contain a cluster manifest.
+    fn add_cluster_file(&mut self, cluster_file: &ClusterFile) -> anyhow::Result<()> {
+        let file = &cluster_file.path;
         let includers = self.tree.graph.includers(file);
         let top_level = self.tree.top_level_kustomizations(&includers);
         let is_deployed = self.add_deployed_roots(file, &includers)?;
@@ -91,7 +94,7 @@ impl<'a> RootSelection<'a> {
             // An include cycle has no top-level kustomization. Add one of its members, so that the
             // cycle is reported.
             self.get_or_add_root(folder);
-        } else if !is_broken && !self.tree.is_rendered_elsewhere(file) {
+        } else if cluster_file.error.is_none() && !self.tree.is_rendered_elsewhere(file) {
             self.unreached_manifests.push(file.clone());
         }
 
@@ -106,13 +109,13 @@ impl<'a> RootSelection<'a> {
     ) -> anyhow::Result<bool> {
         let tree = self.tree;
         let mut is_deployed = false;
-        for deployment in tree.owners.deployments_reaching(file, includers) {
-            for folder in tree.kustomizations_built_by(deployment, includers) {
-                self.add_kustomization(&folder, deployment)?;
+        for sync in tree.owners.syncs_reaching(file, includers) {
+            for folder in tree.kustomizations_built_by(sync, includers) {
+                self.add_kustomization(&folder, sync)?;
                 is_deployed = true;
             }
-            if tree.is_plain(deployment) && plain::applies_file(deployment, file, &tree.graph) {
-                self.add_plain(deployment)?;
+            if tree.is_plain(sync) && plain::applies_file(sync, file, &tree.graph) {
+                self.add_plain(sync)?;
                 is_deployed = true;
             }
         }
@@ -124,19 +127,19 @@ impl<'a> RootSelection<'a> {
     pub(super) fn add_kustomization(
         &mut self,
         folder: &RepoPath,
-        deployment: &Deployment,
+        sync: &FolderSync,
     ) -> anyhow::Result<()> {
-        let owner = deployment.owner(self.tree.scan.files)?;
+        let owner = sync.owner(self.tree.scan.files)?;
         if let Some(root) = self.get_or_add_root(folder) {
             root.add_owner(owner);
-            self.assumptions.extend(deployment.assumption());
+            self.assumptions.extend(sync.assumption());
         }
         Ok(())
     }
 
     /// Adds a folder of plain manifests that a controller deploys.
-    pub(super) fn add_plain(&mut self, deployment: &Deployment) -> anyhow::Result<()> {
-        let folder = &deployment.folder;
+    pub(super) fn add_plain(&mut self, sync: &FolderSync) -> anyhow::Result<()> {
+        let folder = &sync.folder;
         let is_new = self.plain_folders.insert(folder.clone());
         if is_new {
             let root = self.tree.list_plain_root(folder)?;
@@ -155,12 +158,12 @@ impl<'a> RootSelection<'a> {
         }
 
         if self.roots.contains_key(folder) {
-            self.assumptions.extend(deployment.assumption());
+            self.assumptions.extend(sync.assumption());
         }
         Ok(())
     }
 
-    /// Falls back to the folders of the `unreached` manifests if no other roots were found.
+    /// Falls back to the folders of `unreached_manifests` if no other roots were found.
     ///
     /// A kustomization that leeward created does not count: an incident in one plain folder must
     /// not hide the others.
@@ -179,7 +182,7 @@ impl<'a> RootSelection<'a> {
             .map(RepoPath::parent)
             .collect();
         for folder in folders {
-            if self.tree.graph.nodes.contains_key(&folder) {
+            if self.tree.graph.kustomizations.contains_key(&folder) {
                 self.get_or_add_root(&folder);
             } else {
                 self.roots
@@ -203,9 +206,9 @@ impl<'a> RootSelection<'a> {
             let kustomization = self
                 .tree
                 .graph
-                .nodes
+                .kustomizations
                 .get(folder)
-                .and_then(|node| node.files.first())
+                .and_then(|kustomization| kustomization.files.first())
                 .cloned();
 
             self.roots
@@ -223,9 +226,9 @@ impl<'a> RootSelection<'a> {
         let deployed = self
             .tree
             .owners
-            .deployments
+            .syncs
             .iter()
-            .map(|deployment| deployment.folder.clone());
+            .map(|sync| sync.folder.clone());
         for folder in deployed.chain(self.unreached_manifests.iter().map(RepoPath::parent)) {
             if let Some(failure) = graph.read_errors.get(&folder) {
                 self.unreadable_roots

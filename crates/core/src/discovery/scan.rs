@@ -73,14 +73,19 @@ impl TextFile {
     }
 }
 
+/// A file that defines a database cluster, or that mentions the kind but cannot be read.
+pub(super) struct ClusterFile {
+    pub(super) path: RepoPath,
+    /// Why the file cannot be decoded or parsed.
+    pub(super) error: Option<Failure>,
+}
+
 /// The files of a tree that matter to discovery.
 pub(super) struct TreeScan<'a> {
     pub(super) files: &'a dyn Files,
     /// All entries of the tree, by path.
     pub(super) entries: BTreeMap<&'a str, &'a Entry>,
-    /// Files that define a cluster. Files that mention the kind but cannot be parsed are listed
-    /// with their error.
-    pub(super) clusters: Vec<(RepoPath, Option<Failure>)>,
+    pub(super) clusters: Vec<ClusterFile>,
     /// Kustomization files. A symbolic link has its own path and the content of its target.
     pub(super) kustomizations: Vec<TextFile>,
     /// Kustomization files that are invalid symbolic links, each with its error.
@@ -133,9 +138,15 @@ impl<'a> TreeScan<'a> {
                     .push(TextFile::decode(path.clone(), &bytes));
             } else if mentions_cluster_kind(&kind_finder, content.as_bytes()) {
                 match TextFile::decode(path.clone(), &bytes).contains_cluster() {
-                    Ok(true) => scan.clusters.push((path.clone(), None)),
+                    Ok(true) => scan.clusters.push(ClusterFile {
+                        path: path.clone(),
+                        error: None,
+                    }),
                     Ok(false) => {}
-                    Err(error) => scan.clusters.push((path.clone(), Some(error))),
+                    Err(error) => scan.clusters.push(ClusterFile {
+                        path: path.clone(),
+                        error: Some(error),
+                    }),
                 }
             }
 

@@ -17,7 +17,7 @@ use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
-use manifests::{DeployUnit, Manifests, SecretRole};
+use manifests::{DeployUnit, Manifests, SecretPurpose};
 use same_site::{SiteMap, SiteRelation};
 pub use sealing::{Sealing, SealingController};
 
@@ -83,12 +83,19 @@ struct CandidateObject<'a> {
     object: &'a Object,
 }
 
+/// A Secret name, as used by the clusters below one folder.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct SecretUse {
+    folder: RepoPath,
+    secret_name: String,
+}
+
 /// The Secrets, secret stores and sealing certificates of a tree.
 pub struct SecretSources {
     manifests: Manifests,
     sites: SiteMap,
-    /// Maps a folder and a Secret name to the clusters below that folder that use the Secret.
-    readers: BTreeMap<(RepoPath, String), BTreeSet<ClusterId>>,
+    /// The clusters that read their storage credentials from each Secret.
+    readers: BTreeMap<SecretUse, BTreeSet<ClusterId>>,
     /// The files that may be Sealed Secrets certificates, by folder.
     certificates: BTreeMap<RepoPath, Vec<RepoPath>>,
 }
@@ -115,7 +122,10 @@ impl SecretSources {
             {
                 for folder in ancestors(&cluster.id.root) {
                     readers
-                        .entry((folder, name.to_owned()))
+                        .entry(SecretUse {
+                            folder,
+                            secret_name: name.to_owned(),
+                        })
                         .or_default()
                         .insert(cluster.id.clone());
                 }
@@ -132,13 +142,13 @@ impl SecretSources {
 
     /// Finds the source of a Secret in a cluster's namespace, on that cluster's site.
     pub fn find(&self, cluster: &ClusterId, name: &str) -> SecretLookup {
-        let role = SecretRole::Secret(name.to_owned());
-        let mut candidates = self.find_on_site(cluster, &role);
+        let purpose = SecretPurpose::Secret(name.to_owned());
+        let mut candidates = self.find_on_site(cluster, &purpose);
         let is_on_site = !candidates.is_empty();
 
         // No Secret is known to be deployed to this site, so fall back to the folder layout.
         if !is_on_site {
-            candidates = self.manifests.find(&role, cluster);
+            candidates = self.manifests.find(&purpose, cluster);
             candidates.retain(|candidate| {
                 self.sites.relate(cluster, candidate.unit) != SiteRelation::Different
             });
@@ -177,15 +187,19 @@ impl SecretSources {
         self.sites.relate_clusters(cluster, other) != SiteRelation::Different
     }
 
-    /// Returns the objects with `role` on the cluster's site. Prefers the cluster's own root, then
-    /// other built roots.
-    fn find_on_site(&self, cluster: &ClusterId, role: &SecretRole) -> Vec<CandidateObject<'_>> {
-        let in_root = self.manifests.find_in_root(role, cluster);
+    /// Returns the objects with `purpose` on the cluster's site. Prefers the cluster's own root,
+    /// then other built roots.
+    fn find_on_site(
+        &self,
+        cluster: &ClusterId,
+        purpose: &SecretPurpose,
+    ) -> Vec<CandidateObject<'_>> {
+        let in_root = self.manifests.find_in_root(purpose, cluster);
         if !in_root.is_empty() {
             return in_root;
         }
 
-        let all = self.manifests.find(role, cluster).into_iter();
+        let all = self.manifests.find(purpose, cluster).into_iter();
         let (built, unbuilt): (Vec<_>, Vec<_>) = all
             .filter(|candidate| self.sites.relate(cluster, candidate.unit) == SiteRelation::Same)
             .partition(|candidate| candidate.unit.is_built);
@@ -211,7 +225,10 @@ impl SecretSources {
             let contains_cluster = cluster.root.is_in(&folder);
             let readers = self
                 .readers
-                .get(&(folder, name.to_owned()))
+                .get(&SecretUse {
+                    folder,
+                    secret_name: name.to_owned(),
+                })
                 .into_iter()
                 .flatten();
             let has_reader_elsewhere = readers
@@ -229,14 +246,14 @@ impl SecretSources {
         false
     }
 
-    /// Finds the store of an `ExternalSecret`. `deployments` holds that object once for each unit
+    /// Finds the store of an `ExternalSecret`. `copies` holds that object once for each unit
     /// that deploys it.
     fn find_store(
         &self,
         cluster: &ClusterId,
-        deployments: &[CandidateObject<'_>],
+        copies: &[CandidateObject<'_>],
     ) -> Result<Object, String> {
-        let external = deployments[0].object;
+        let external = copies[0].object;
         let name = external
             .string_at("/spec/secretStoreRef/name")
             .ok_or("it has no `secretStoreRef`")?;
@@ -246,7 +263,7 @@ impl SecretSources {
 
         let stores = self.find_on_site(
             cluster,
-            &SecretRole::Store {
+            &SecretPurpose::Store {
                 kind: kind.to_owned(),
                 name: name.to_owned(),
             },
@@ -254,7 +271,7 @@ impl SecretSources {
         let store = unique_candidate(&stores)
             .ok_or_else(|| format!("Git does not show which {kind} `{name}` this site has"))?;
 
-        match deployments
+        match copies
             .iter()
             .chain(&stores)
             .find_map(CandidateObject::patching_owner)

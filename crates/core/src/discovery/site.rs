@@ -18,8 +18,17 @@ pub struct Site {
     /// The file or kustomization that the site starts from. Nothing else in the repository applies
     /// it.
     pub(super) entry_point: RepoPath,
-    /// The Argo CD destination or Flux kubeconfig, if the controller runs elsewhere.
-    pub(super) remote: Option<String>,
+    pub(super) destination: Destination,
+}
+
+/// Where a controller applies objects.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Destination {
+    /// The cluster that the entry point is applied to.
+    #[default]
+    Local,
+    /// Another cluster, named by its Argo CD destination or Flux kubeconfig.
+    Remote(String),
 }
 
 impl Site {
@@ -52,7 +61,7 @@ impl Site {
 
         Self {
             entry_point: self.entry_point.clone(),
-            remote: Some(remote),
+            destination: Destination::Remote(remote),
         }
     }
 }
@@ -61,16 +70,16 @@ impl Owner {
     /// Returns whether the owner deploys to a Kubernetes cluster other than the one that its
     /// controller runs in.
     pub fn deploys_remotely(&self) -> bool {
-        Site::default().destination_of(self).remote.is_some()
+        Site::default().destination_of(self).destination != Destination::Local
     }
 }
 
 impl fmt::Display for Site {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "from `{}`", self.entry_point)?;
-        match &self.remote {
-            Some(remote) => write!(f, " to `{remote}`"),
-            None => Ok(()),
+        match &self.destination {
+            Destination::Remote(remote) => write!(f, " to `{remote}`"),
+            Destination::Local => Ok(()),
         }
     }
 }

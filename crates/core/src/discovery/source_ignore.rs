@@ -28,7 +28,8 @@ pub(super) fn is_ignored_by_default(file: &RepoPath) -> bool {
 pub(super) struct SourceIgnore {
     /// The `.sourceignore` file of each folder.
     by_folder: BTreeMap<RepoPath, Patterns>,
-    /// `spec.ignore` of the `GitRepository` objects with each name. Sites often use the same name.
+    /// `spec.ignore` of the `GitRepository` objects with each name. Different Kubernetes clusters
+    /// (sites) often use the same name.
     by_source: BTreeMap<String, Vec<Patterns>>,
 }
 
@@ -87,7 +88,7 @@ impl SourceIgnore {
         // A source that leaves out the folder belongs to another site, unless all of them leave it
         // out.
         let (excluding, including): (Vec<_>, Vec<_>) =
-            same_name.partition(|patterns| patterns.excludes(kustomization.as_str()) == Some(true));
+            same_name.partition(|patterns| patterns.excludes(kustomization.as_str()));
         if including.is_empty() {
             excluding
         } else {
@@ -101,12 +102,12 @@ impl SourceIgnore {
         let nearest = file.ancestors().find_map(|folder| {
             self.by_folder
                 .get(&folder)?
-                .excludes(file.relative_to(&folder)?)
+                .last_match(file.relative_to(&folder)?)
         });
-        nearest == Some(true)
+        nearest == Some(PatternEffect::Exclude)
             || source_rules
                 .iter()
-                .any(|patterns| patterns.excludes(file.as_str()) == Some(true))
+                .any(|patterns| patterns.excludes(file.as_str()))
     }
 }
 
@@ -122,18 +123,29 @@ impl Patterns {
         Self(lines.filter_map(Pattern::parse).collect())
     }
 
-    /// Returns whether the last matching pattern excludes a file, or `None` if no pattern matches.
-    fn excludes(&self, file: &str) -> Option<bool> {
+    fn excludes(&self, file: &str) -> bool {
+        self.last_match(file) == Some(PatternEffect::Exclude)
+    }
+
+    /// Returns the effect of the last pattern that matches a file.
+    fn last_match(&self, file: &str) -> Option<PatternEffect> {
         self.0
             .iter()
             .rfind(|pattern| pattern.regex.is_match(file))
-            .map(|pattern| !pattern.is_negated)
+            .map(|pattern| pattern.effect)
     }
 }
 
 struct Pattern {
     regex: Regex,
-    is_negated: bool,
+    effect: PatternEffect,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum PatternEffect {
+    Exclude,
+    /// The pattern starts with `!`, and undoes an earlier exclusion.
+    Include,
 }
 
 impl Pattern {
@@ -172,31 +184,35 @@ impl Pattern {
         regex.push_str(if line.ends_with('/') { "/" } else { "(/|$)" });
         Some(Self {
             regex: Regex::new(&regex).ok()?,
-            is_negated: line.starts_with('!'),
+            effect: if line.starts_with('!') {
+                PatternEffect::Include
+            } else {
+                PatternEffect::Exclude
+            },
         })
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::PatternEffect::{Exclude, Include};
     use super::Patterns;
 
     #[test]
     fn last_matching_pattern_decides() {
-        // `Some(true)`: excluded. `Some(false)`: included again. `None`: no pattern matches.
         for (patterns, expected) in [
             ("*.md\n# apps", None),
             ("/db", None),
             ("cr.yaml/", None),
             ("apps/*.yaml", None),
-            ("db/", Some(true)),
-            ("**/[a-c]?\\.yaml", Some(true)),
-            ("apps/**", Some(true)),
-            ("/*\n!/apps", Some(false)),
-            ("/*\n!/apps\n/apps/**/cr.yaml", Some(true)),
+            ("db/", Some(Exclude)),
+            ("**/[a-c]?\\.yaml", Some(Exclude)),
+            ("apps/**", Some(Exclude)),
+            ("/*\n!/apps", Some(Include)),
+            ("/*\n!/apps\n/apps/**/cr.yaml", Some(Exclude)),
         ] {
             assert_eq!(
-                Patterns::parse(patterns).excludes("apps/db/cr.yaml"),
+                Patterns::parse(patterns).last_match("apps/db/cr.yaml"),
                 expected,
                 "{patterns}"
             );

@@ -71,6 +71,11 @@ impl TestRepo {
         self
     }
 
+    /// Adds or replaces a file.
+    fn write(&mut self, path: &str, bytes: Vec<u8>) {
+        self.files.0.insert(path.to_owned(), bytes);
+    }
+
     /// Adds a Git remote.
     fn with_remote(mut self, address: &str) -> Self {
         self.remotes.push(address.to_owned());
@@ -156,8 +161,13 @@ fn finding_ids(discovery: &RepoDiscovery) -> Vec<&'static str> {
         .collect()
 }
 
-/// A Flux Kustomization.
-fn flux(name: &str, folder: &str, extra_spec: &str) -> String {
+/// A Flux Kustomization that deploys `folder` of this repository.
+fn flux(name: &str, folder: &str) -> String {
+    flux_with_spec(name, folder, "")
+}
+
+/// Like [`flux`], with further YAML lines in `spec`, each indented by two spaces.
+fn flux_with_spec(name: &str, folder: &str, extra_spec: &str) -> String {
     format!(
         "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {{name: {name}, namespace: \
          flux-system}}\nspec:\n  path: {folder}\n  sourceRef: {{kind: GitRepository, name: flux-system}}\n{extra_spec}"
@@ -180,7 +190,10 @@ fn overlay_deployed_by_flux_is_the_only_root() {
     let discovery = TestRepo::new(&[
         (
             "clusters/prod/apps.yaml",
-            &format!("# apps\n---\n{}", flux("pxc", "./apps/prod/", extra_spec)),
+            &format!(
+                "# apps\n---\n{}",
+                flux_with_spec("pxc", "./apps/prod/", extra_spec)
+            ),
         ),
         ("apps/base/cr.yaml", CLUSTER),
         ("apps/base/kustomization.yaml", "resources: [cr.yaml]"),
@@ -290,7 +303,10 @@ fn top_level_kustomization_is_the_root_if_there_is_no_owner() {
 #[test]
 fn a_plain_folder_lists_what_flux_applies_there() {
     let tree = TestRepo::new(&[
-        ("flux.yaml", &flux("pxc", "./apps", "  suspend: true\n")),
+        (
+            "flux.yaml",
+            &flux_with_spec("pxc", "./apps", "  suspend: true\n"),
+        ),
         ("apps/pxc/cr.yaml", CLUSTER),
         ("apps/pxc/secret.yml", "kind: Secret"),
         ("apps/pxc/notes.txt", "x"),
@@ -327,7 +343,7 @@ fn a_plain_folder_lists_what_flux_applies_there() {
 #[test]
 fn a_kustomization_inside_a_folder_that_flux_generates_is_the_root() {
     let tree = TestRepo::new(&[
-        ("flux.yaml", &flux("all", "./", "")),
+        ("flux.yaml", &flux("all", "./")),
         ("apps/pxc/cr.yaml", CLUSTER),
         ("apps/pxc/kustomization.yaml", "resources: [cr.yaml]"),
         (
@@ -406,7 +422,7 @@ fn generated_paths_are_reported_only_if_a_root_has_no_owner() {
 fn two_objects_on_one_folder_are_one_root_and_a_warning() {
     let discovery = TestRepo::new(&[
         ("one.yaml", &argo("one", "{path: pxc}")),
-        ("two.yaml", &flux("two", "pxc", "")),
+        ("two.yaml", &flux("two", "pxc")),
         ("pxc/cr.yaml", CLUSTER),
         ("pxc/kustomization.yaml", "resources: [cr.yaml]"),
     ])
@@ -458,7 +474,7 @@ fn effect_of_a_flux_component_depends_on_its_files() {
     let discovery = TestRepo::new(&[
         (
             "flux.yaml",
-            &flux(
+            &flux_with_spec(
                 "pxc",
                 "pxc",
                 "  components: [../labels, ../backup, ../missing]\n",
@@ -524,7 +540,7 @@ fn flux_variables_come_from_the_nearest_config_map_and_never_from_a_secret() {
     };
     let keys = "kind: Secret\napiVersion: v1\nmetadata: {name: keys}\nstringData: {C: 'ENC[x]'}\n";
     let discovery = TestRepo::new(&[
-        ("prod/flux.yaml", &flux("pxc", "apps", extra_spec)),
+        ("prod/flux.yaml", &flux_with_spec("pxc", "apps", extra_spec)),
         ("prod/vars.yaml", &vars("prod")),
         ("test/vars.yaml", &vars("test")),
         ("keys.yaml", keys),

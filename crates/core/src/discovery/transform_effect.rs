@@ -20,6 +20,8 @@ use crate::model::yaml;
 
 /// The field that a recovery changes.
 const BACKUP_POINTER: &str = "/spec/backup";
+/// The JSON pointer to the whole object.
+const WHOLE_OBJECT_POINTER: &str = "";
 /// The API group of Secrets.
 const CORE_GROUP: &str = "";
 
@@ -39,14 +41,14 @@ pub(super) fn patch_entry_effect(entry: &Value) -> TransformEffect {
     };
     let effects = documents.iter().map(|patch| patch_effect(patch, target));
 
-    effects
-        .min()
-        .map_or(TransformEffect::BackupBlock, |effect| {
-            effect.min(option_effect)
-        })
+    match effects.min() {
+        Some(most_severe) => most_severe.min(option_effect),
+        // The patch is missing, empty or invalid, so assume the worst.
+        None => TransformEffect::BackupBlock,
+    }
 }
 
-/// Returns the effect of one patch.
+/// Returns the effect of one patch. Without a `target`, the patch selects by its own `kind`.
 pub(super) fn patch_effect(patch: &Value, target: Option<&Value>) -> TransformEffect {
     let selects = |group: &str, kind: &str| match target {
         Some(target) => {
@@ -78,6 +80,7 @@ pub(super) fn component_effect(
 
     let inputs = match list_build_inputs(files, &component) {
         Ok(inputs) => inputs,
+        // A `Failure` means a missing or broken component. Any other error is a failed read.
         Err(error) if error.is::<Failure>() => return Ok(TransformEffect::BackupBlock),
         Err(error) => return Err(error),
     };
@@ -223,7 +226,7 @@ fn changes_name(patch: &Value) -> bool {
     operations
         .filter_map(changed_paths)
         .flatten()
-        .any(|path| ["", "/metadata", "/metadata/name"].contains(&path))
+        .any(|path| [WHOLE_OBJECT_POINTER, "/metadata", "/metadata/name"].contains(&path))
 }
 
 #[cfg(test)]

@@ -1,14 +1,13 @@
 //! Indexes a Git tree once, and answers queries about its roots: the folders that are deployed as a
 //! unit.
 //!
-//! An *owner* is a Flux Kustomization or an Argo CD Application. Its *claim* is what it declares:
-//! "apply the path `apps/db` of this source". A *deployment* is a claim together with the folder
-//! of this tree that the path leads to. The controller either builds that folder's kustomization,
-//! or applies the manifests in it as they are, which makes it a *plain* folder.
+//! An *owner* is a Flux Kustomization or an Argo CD Application. A *sync* ([`FolderSync`]) is one
+//! owner applying one folder of this tree. The controller either builds that folder's
+//! kustomization, or applies the manifests in it as they are, which makes it a *plain* folder.
 
 use std::collections::BTreeSet;
 
-use super::deployment::Deployment;
+use super::folder_sync::FolderSync;
 use super::graph::IncludeGraph;
 use super::owners::Owners;
 use super::plain::FolderLister;
@@ -48,7 +47,7 @@ impl<'a> IndexedTree<'a> {
         let graph = IncludeGraph::build(&scan)?;
         let owners = super::owners::find(&scan, remotes, &graph)?;
         let ignore = SourceIgnore::read(&scan)?;
-        let cluster_files = scan.clusters.iter().map(|(file, _)| file.clone()).collect();
+        let cluster_files = scan.clusters.iter().map(|file| file.path.clone()).collect();
         Ok(Self {
             paths,
             scan,
@@ -69,16 +68,14 @@ impl<'a> IndexedTree<'a> {
     /// # Errors
     /// Fails when a file cannot be read.
     pub fn list_plain_root(&self, folder: &RepoPath) -> anyhow::Result<Root> {
-        // Start with the deployments of this folder and of its parents. Keep those that apply the
+        // Start with the syncs of this folder and of its parents. Keep those that apply the
         // folder as a root, and not as a part of another root.
         let no_includers = BTreeSet::new();
-        let mut deployments = self.owners.deployments_reaching(folder, &no_includers);
-        deployments.retain(|deployment| {
-            deployment.folder == *folder || self.builds_kustomization(deployment, folder)
-        });
+        let mut syncs = self.owners.syncs_reaching(folder, &no_includers);
+        syncs.retain(|sync| sync.folder == *folder || self.builds_kustomization(sync, folder));
         // `forced_plain_by` is the Argo CD field that turns kustomize off. The error about that
-        // field names the root's first owner, so sort the deployments that have it first.
-        deployments.sort_by_key(|deployment| deployment.claim.forced_plain_by.is_none());
+        // field names the root's first owner, so sort the syncs that have it first.
+        syncs.sort_by_key(|sync| sync.spec.forced_plain_by.is_none());
 
         let lister = FolderLister {
             scan: &self.scan,
@@ -86,9 +83,9 @@ impl<'a> IndexedTree<'a> {
             ignore: &self.ignore,
             cluster_files: &self.cluster_files,
         };
-        let mut root = lister.list_root(folder, &deployments)?;
-        for deployment in deployments {
-            root.add_owner(deployment.owner(self.scan.files)?);
+        let mut root = lister.list_root(folder, &syncs)?;
+        for sync in syncs {
+            root.add_owner(sync.owner(self.scan.files)?);
         }
 
         self.apply_load_restrictor(&mut root);
@@ -120,13 +117,13 @@ impl<'a> IndexedTree<'a> {
     /// Fails when a file cannot be read.
     pub fn deployed_roots(&self) -> anyhow::Result<Vec<Root>> {
         let mut selection = RootSelection::for_clusters(self, UnreadableRoots::Keep)?;
-        let kustomizations = self.graph.nodes.keys().cloned().collect();
-        for deployment in &self.owners.deployments {
-            for folder in self.kustomizations_built_by(deployment, &kustomizations) {
-                selection.add_kustomization(&folder, deployment)?;
+        let kustomizations = self.graph.kustomizations.keys().cloned().collect();
+        for sync in &self.owners.syncs {
+            for folder in self.kustomizations_built_by(sync, &kustomizations) {
+                selection.add_kustomization(&folder, sync)?;
             }
-            if self.is_plain(deployment) {
-                selection.add_plain(deployment)?;
+            if self.is_plain(sync) {
+                selection.add_plain(sync)?;
             }
         }
 
@@ -155,15 +152,15 @@ impl<'a> IndexedTree<'a> {
         let kustomization = kustomization::find_in_folder(files, &real)?;
         let mut root = Root::new(real, kustomization);
 
-        // Look for owners among the deployments of this folder and of its parents. One that only
+        // Look for owners among the syncs of this folder and of its parents. One that only
         // includes the folder through another kustomization does not own it.
         let no_includers = BTreeSet::new();
-        for deployment in self.owners.deployments_reaching(&root.path, &no_includers) {
-            if deployment.folder == root.path && self.is_plain(deployment) {
+        for sync in self.owners.syncs_reaching(&root.path, &no_includers) {
+            if sync.folder == root.path && self.is_plain(sync) {
                 return self.list_plain_root(&root.path);
             }
-            if self.builds_kustomization(deployment, &root.path) {
-                root.add_owner(deployment.owner(self.scan.files)?);
+            if self.builds_kustomization(sync, &root.path) {
+                root.add_owner(sync.owner(self.scan.files)?);
             }
         }
 
@@ -201,29 +198,26 @@ impl<'a> IndexedTree<'a> {
         }
     }
 
-    fn builds_kustomization(&self, deployment: &Deployment, folder: &RepoPath) -> bool {
+    fn builds_kustomization(&self, sync: &FolderSync, folder: &RepoPath) -> bool {
         let candidates = BTreeSet::from([folder.clone()]);
-        !self
-            .kustomizations_built_by(deployment, &candidates)
-            .is_empty()
+        !self.kustomizations_built_by(sync, &candidates).is_empty()
     }
 
-    /// Returns those of `kustomizations` that the deployment builds directly.
+    /// Returns those of `kustomizations` that the sync builds directly.
     pub(super) fn kustomizations_built_by(
         &self,
-        deployment: &Deployment,
+        sync: &FolderSync,
         kustomizations: &BTreeSet<RepoPath>,
     ) -> Vec<RepoPath> {
-        let deployed_folder = &deployment.folder;
-        let builds_own_kustomization = deployment.is_built(&self.graph);
-        if builds_own_kustomization {
+        let deployed_folder = &sync.folder;
+        if sync.builds_own_kustomization(&self.graph) {
             return kustomizations
                 .get(deployed_folder)
                 .cloned()
                 .into_iter()
                 .collect();
         }
-        if deployment.claim.owner.controller != Controller::Flux {
+        if sync.spec.owner.controller != Controller::Flux {
             return Vec::new();
         }
 
@@ -242,14 +236,13 @@ impl<'a> IndexedTree<'a> {
     }
 
     /// Returns whether the controller reads the folder as plain manifests.
-    pub(super) fn is_plain(&self, deployment: &Deployment) -> bool {
-        let is_chart = deployment.claim.owner.controller == Controller::ArgoCd
-            && deployment
+    pub(super) fn is_plain(&self, sync: &FolderSync) -> bool {
+        let is_chart = sync.spec.owner.controller == Controller::ArgoCd
+            && sync
                 .folder
                 .join("Chart.yaml")
                 .is_ok_and(|file| self.scan.entries.contains_key(file.as_str()));
-        let builds_own_kustomization = deployment.is_built(&self.graph);
-        !builds_own_kustomization && !is_chart
+        !sync.builds_own_kustomization(&self.graph) && !is_chart
     }
 
     /// Returns those of `includers` that are not components and that no other kustomization
@@ -257,9 +250,9 @@ impl<'a> IndexedTree<'a> {
     pub(super) fn top_level_kustomizations(&self, includers: &BTreeSet<RepoPath>) -> Vec<RepoPath> {
         let deployable = |folder: &&RepoPath| {
             self.graph
-                .nodes
+                .kustomizations
                 .get(folder)
-                .is_some_and(|node| !node.is_component)
+                .is_some_and(|kustomization| !kustomization.is_component)
         };
 
         includers

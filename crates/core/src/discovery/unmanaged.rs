@@ -9,6 +9,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::rendering::{ResourceIndex, UNAPPLIED_PATCHES, parse_objects, read_text};
+use super::scan::ClusterFile;
 use super::{IndexedTree, Root, helm};
 use crate::kustomize::Cache;
 use crate::kustomize::files::Entry;
@@ -81,7 +82,7 @@ impl UnmanagedCluster {
         let Some(name) = &self.name else { return false };
         // The leading slashes make `ends_with` compare whole segments, with or without a namespace.
         let wanted = format!("/{}", text.rsplit(':').next().unwrap_or(text));
-        [format!("/{name}"), format!("/{name}-{}", helm::CHART)]
+        [format!("/{name}"), format!("/{name}-{}", helm::PXC_CHART)]
             .iter()
             .any(|name| name.ends_with(&wanted))
     }
@@ -153,7 +154,7 @@ impl IndexedTree<'_> {
         let mut clusters = self.component_clusters()?;
         let mut possible_templates = self.non_yaml_sources();
 
-        for (file, error) in &self.scan.clusters {
+        for ClusterFile { path: file, error } in &self.scan.clusters {
             if in_roots.contains(file) || self.graph.is_included(file) || self.graph.is_patch(file)
             {
                 continue;
@@ -179,7 +180,7 @@ impl IndexedTree<'_> {
         for file in possible_templates {
             let text = read_text(self.scan.files, &file)?;
             if !defines_cluster(&text) {
-                if text.contains(helm::CHART) {
+                if text.contains(helm::PXC_CHART) {
                     scripts.push(file);
                 }
                 continue;
@@ -240,26 +241,27 @@ impl IndexedTree<'_> {
             return Ok(clusters);
         }
 
-        let index =
-            ResourceIndex::new(&self.graph, self.scan.clusters.iter().map(|(file, _)| file));
+        let index = ResourceIndex::new(
+            &self.graph,
+            self.scan.clusters.iter().map(|file| &file.path),
+        );
         let cache = Cache::default();
-        for deployment in self.owners.all_deployments() {
-            let owner = &deployment.claim.owner;
-            let mut components = deployment
+        for sync in self.owners.all_syncs() {
+            let owner = &sync.spec.owner;
+            let mut components = sync
                 .components()
                 .map(|(field, folder)| (field, index.resource_input(&folder).files));
             let Some((field, files)) = components.find(|(_, files)| !files.is_empty()) else {
                 continue;
             };
 
-            let root = deployment.folder.clone();
+            let root = sync.folder.clone();
             let origin = ClusterOrigin::Component {
                 field: field.to_owned(),
                 owner: owner.display_name.clone(),
                 root,
             };
-            let rendered =
-                index.render(self.scan.files, &index.deployment_input(deployment), &cache)?;
+            let rendered = index.render(self.scan.files, &index.sync_input(sync), &cache)?;
 
             for Object { mut value, .. } in rendered.objects.into_iter().filter(Object::is_cluster)
             {

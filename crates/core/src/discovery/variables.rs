@@ -40,9 +40,10 @@ pub(super) fn resolve_variables(
             .flat_map(|object| ["data", "stringData"].map(|field| &object.value[field]));
         let data = data.filter_map(Value::as_object).flatten();
 
-        if object.is_some_and(|object| {
+        let is_readable_config_map = object.is_some_and(|object| {
             object.id.kind == "ConfigMap" && object.value.get("sops").is_none()
-        }) {
+        });
+        if is_readable_config_map {
             let variables = data
                 .filter_map(|(name, value)| Some((name.clone(), remove_newlines(value.as_str()?))));
             substitution.variables.extend(variables);

@@ -38,6 +38,13 @@ enum Ownership {
     Confirmed,
 }
 
+/// Which of two clusters in Git the live object resembles more.
+pub(super) enum BetterMatch {
+    First,
+    Second,
+    Tie,
+}
+
 /// The properties of the live object, to compare with a [`ClusterFingerprint`].
 pub(super) struct IdentityEvidence<'a> {
     facts: ServerFacts<'a>,
@@ -55,19 +62,22 @@ impl<'a> IdentityEvidence<'a> {
         Self { facts, locations }
     }
 
-    /// Returns `Greater` if the live object is `first`, `Less` if it is `second`, and `Equal` if it
-    /// could be either.
+    /// Compares the live object with two clusters: by backup locations, then by owners.
     pub(super) fn compare(
         &self,
         first: &ClusterFingerprint,
         second: &ClusterFingerprint,
-    ) -> Ordering {
+    ) -> BetterMatch {
         let points_to_first = self.has_distinctive_location(first, second);
         let points_to_second = self.has_distinctive_location(second, first);
         match (points_to_first, points_to_second) {
-            (true, false) => Ordering::Greater,
-            (false, true) => Ordering::Less,
-            _ => self.ownership(first).cmp(&self.ownership(second)),
+            (true, false) => BetterMatch::First,
+            (false, true) => BetterMatch::Second,
+            _ => match self.ownership(first).cmp(&self.ownership(second)) {
+                Ordering::Greater => BetterMatch::First,
+                Ordering::Less => BetterMatch::Second,
+                Ordering::Equal => BetterMatch::Tie,
+            },
         }
     }
 

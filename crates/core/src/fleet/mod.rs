@@ -1,4 +1,4 @@
-//! The clusters of a repository, and the rules that match a live object to one of them.
+//! The database clusters of a repository, and the rules that match a live object to one of them.
 //!
 //! Two roots (deployed kustomizations), such as `eu` and `us`, can both build a cluster `shop/db`.
 //! Finding `shop/db` on an API server therefore does not show which of the two it is.
@@ -7,7 +7,6 @@ mod evidence;
 #[cfg(test)]
 mod tests;
 
-use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::discovery::Root;
@@ -18,7 +17,7 @@ use crate::model::live::ReadResult;
 use crate::model::object::{Object, ObjectId};
 use crate::model::observed::ClusterState;
 use crate::suggestion::Hint;
-use evidence::{ClusterFingerprint, IdentityEvidence};
+use evidence::{BetterMatch, ClusterFingerprint, IdentityEvidence};
 
 /// All clusters that one revision of a repository deploys.
 #[derive(Debug, Default)]
@@ -184,19 +183,24 @@ impl Fleet {
         let mut ambiguous = None;
         for (other_id, other) in self.clusters_with_same_name(id) {
             match evidence.compare(fingerprint, other) {
-                // The live object looks more like `id`.
-                Ordering::Greater => continue,
-                Ordering::Less => return Err(IdentityMismatch::OtherCluster(other_id.clone())),
-                Ordering::Equal => {}
+                BetterMatch::First => continue,
+                BetterMatch::Second => {
+                    return Err(IdentityMismatch::OtherCluster(other_id.clone()));
+                }
+                BetterMatch::Tie => {}
             }
 
             // The live object could be either, so the contexts in `leeward.yaml` have to decide.
+            let is_other_configured = is_configured_here(other_id);
+            if is_other_configured && !is_configured {
+                return Err(IdentityMismatch::OtherCluster(other_id.clone()));
+            }
+
             let is_other_elsewhere = self.check_context(other_id, facts.context).is_err();
-            let is_other_ruled_out = match (is_configured, is_configured_here(other_id)) {
-                (true, false) => true,
-                (false, true) => return Err(IdentityMismatch::OtherCluster(other_id.clone())),
-                (true, true) => false,
-                (false, false) => is_other_elsewhere,
+            let is_other_ruled_out = if is_configured {
+                !is_other_configured
+            } else {
+                is_other_elsewhere
             };
             if !is_other_ruled_out {
                 // Keep looking, because a later cluster may be a definite match.

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::CHART;
+use super::PXC_CHART;
 use super::chart::has_file;
 use super::release::{Release, ValuesLayer};
 use crate::discovery::argo::sources;
@@ -88,6 +88,6 @@ fn find_chart<'a>(scan: &TreeScan<'_>, source: &'a Value) -> anyhow::Result<Opti
     // A missing folder named like Percona's chart is taken to be that chart in another repository.
     let is_chart = source.get("helm").is_some()
         || has_file(scan, &folder, "Chart.yaml")
-        || folder.name() == CHART && scan.files.entry(folder.as_str())?.is_none();
+        || folder.name() == PXC_CHART && scan.files.entry(folder.as_str())?.is_none();
     Ok(is_chart.then_some(path))
 }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::release::{Release, ValuesLayer};
-use super::{CHART, CandidateFiles};
+use super::{CandidateFiles, PXC_CHART};
 use crate::discovery::documents::{items, text_field};
 use crate::discovery::rendering::read_text;
 use crate::discovery::scan::{TreeScan, has_yaml_or_json_name};
@@ -70,9 +70,9 @@ impl LocalCharts {
             let metadata = ValuesLayer::parse(file, text).values;
             for entry in items(&metadata["dependencies"])
                 .iter()
-                .filter(|entry| entry["name"] == CHART)
+                .filter(|entry| entry["name"] == PXC_CHART)
             {
-                let key = text_field(entry, "alias").unwrap_or_else(|| CHART.to_owned());
+                let key = text_field(entry, "alias").unwrap_or_else(|| PXC_CHART.to_owned());
                 let dependency = Dependency {
                     key,
                     condition: text_field(entry, "condition"),
@@ -91,7 +91,8 @@ impl LocalCharts {
             };
             let text = read_text(scan.files, template)?;
             // Percona's own chart passes the `backup` value through, as does a plain `toYaml`.
-            let copies_values = folder.name() == CHART || text.contains("toYaml .Values.backup ");
+            let copies_values =
+                folder.name() == PXC_CHART || text.contains("toYaml .Values.backup ");
             let chart = charts.entry(folder).or_default();
             chart.copies_values = copies_values;
             chart.template = Some(template.clone());
@@ -107,7 +108,7 @@ impl LocalCharts {
 
     /// Returns the chart that a release installs by its path.
     pub(super) fn find(&self, release: &Release) -> Option<&LocalChart> {
-        self.0.get(&RepoPath::parse(&release.chart).ok()?)
+        self.0.get(&release.chart_folder()?)
     }
 
     /// Returns releases for the charts that none of `known` installs: one with the defaults, and
@@ -117,14 +118,12 @@ impl LocalCharts {
         scan: &TreeScan<'_>,
         known: &[Release],
     ) -> anyhow::Result<Vec<Release>> {
-        let installed: BTreeSet<RepoPath> = known
-            .iter()
-            .flat_map(|release| RepoPath::parse(&release.chart))
-            .collect();
+        let installed: BTreeSet<RepoPath> =
+            known.iter().filter_map(Release::chart_folder).collect();
         let mut releases = Vec::new();
         for (folder, chart) in &self.0 {
             // A copy of Percona's chart inside another chart is installed only as a dependency.
-            let is_vendored = folder.name() == CHART
+            let is_vendored = folder.name() == PXC_CHART
                 && folder.ancestors().any(|outer| self.0.contains_key(&outer));
             if installed.contains(folder) || is_vendored {
                 continue;
@@ -138,11 +137,9 @@ impl LocalCharts {
             for (name, _) in scan.files.list(folder.as_str())? {
                 let is_default = ["values.yaml", "values.schema.json"].contains(&name.as_str());
                 if name.contains("values") && has_yaml_or_json_name(&name) && !is_default {
-                    let layers = vec![ValuesLayer::read(scan, folder, &name)?];
-                    releases.push(Release {
-                        layers,
-                        ..Release::new(&file, folder.as_str())
-                    });
+                    let mut release = Release::new(&file, folder.as_str());
+                    release.layers.push(ValuesLayer::read(scan, folder, &name)?);
+                    releases.push(release);
                 }
             }
         }

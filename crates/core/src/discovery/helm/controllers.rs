@@ -9,7 +9,7 @@ use super::flux::{HelmReleaseReader, ReleaseBuild};
 use super::release::{Release, ValuesLayer};
 use super::{CandidateFiles, argo};
 use crate::discovery::application_set::generate_applications;
-use crate::discovery::deployment::DeployClaim;
+use crate::discovery::folder_sync::SyncSpec;
 use crate::discovery::rendering::{
     BuildInput, ResourceIndex, SourceFiles, UNAPPLIED_PATCHES, parse_objects,
 };
@@ -33,10 +33,10 @@ pub(super) fn find_releases(
     let cache = Cache::default();
     let mut reader = HelmReleaseReader::new(scan, candidates);
     let mut releases = Vec::new();
-    for (input, claim) in find_builds(tree, &index) {
+    for PlannedBuild { input, sync_spec } in find_builds(tree, &index) {
         let rendered = index.render(scan.files, &input, &cache)?;
         let sources = SourceFiles::new(&objects_by_file, &input);
-        let mut build = describe_build(tree, candidates, &input, claim);
+        let mut build = describe_build(tree, candidates, &input, sync_spec);
         for object in rendered
             .objects
             .iter()
@@ -75,7 +75,9 @@ pub(super) fn find_releases(
             if !rendered.is_exact {
                 release.layers.push(ValuesLayer::unread(UNAPPLIED_PATCHES));
             }
-            if let Some(substitution) = claim.and_then(|claim| claim.owner.substitution.as_ref()) {
+            if let Some(substitution) =
+                sync_spec.and_then(|sync_spec| sync_spec.owner.substitution.as_ref())
+            {
                 substitute_variables(release, substitution);
             }
         }
@@ -119,26 +121,35 @@ fn find_release_objects(
     objects_by_file
 }
 
-/// Returns the builds that contain indexed files. Each comes with the declaration (claim) of the
-/// Flux or Argo CD object that deploys it, if there is one.
-fn find_builds<'a>(
-    tree: &'a IndexedTree<'_>,
-    index: &ResourceIndex<'_>,
-) -> Vec<(BuildInput, Option<&'a DeployClaim>)> {
+/// A build that has yet to be rendered.
+struct PlannedBuild<'a> {
+    input: BuildInput,
+    /// The settings of the Flux Kustomization or Argo CD Application that deploys it, if any.
+    sync_spec: Option<&'a SyncSpec>,
+}
+
+/// Returns the builds that contain indexed files, whether or not a controller deploys them.
+fn find_builds<'a>(tree: &'a IndexedTree<'_>, index: &ResourceIndex<'_>) -> Vec<PlannedBuild<'a>> {
     let mut builds = Vec::new();
     let mut deployed = BTreeSet::new();
-    for deployment in tree.owners.all_deployments() {
-        let input = index.deployment_input(deployment);
+    for sync in tree.owners.all_syncs() {
+        let input = index.sync_input(sync);
         if !input.files.is_empty() {
             deployed.extend(input.resources.iter().chain(&input.components).cloned());
-            builds.push((input, Some(&deployment.claim)));
+            builds.push(PlannedBuild {
+                input,
+                sync_spec: Some(&sync.spec),
+            });
         }
     }
 
     let unowned = index
         .top_level_resources()
         .filter(|resource| !deployed.contains(*resource));
-    builds.extend(unowned.map(|resource| (index.resource_input(resource), None)));
+    builds.extend(unowned.map(|resource| PlannedBuild {
+        input: index.resource_input(resource),
+        sync_spec: None,
+    }));
     builds
 }
 
@@ -147,7 +158,7 @@ fn describe_build<'a>(
     tree: &IndexedTree<'_>,
     candidates: &'a CandidateFiles,
     input: &BuildInput,
-    claim: Option<&DeployClaim>,
+    sync_spec: Option<&SyncSpec>,
 ) -> ReleaseBuild<'a> {
     let mut files = input.files.clone();
     for folder in input.resources.iter().chain(&input.components) {
@@ -156,8 +167,8 @@ fn describe_build<'a>(
     }
 
     // Patches can be in a patch file, in a kustomization, or in the deploying object itself.
-    let patching_owner = match claim {
-        Some(claim) if input.settings.contains_key("patches") => Some(&claim.owner.file),
+    let patching_owner = match sync_spec {
+        Some(sync_spec) if input.settings.contains_key("patches") => Some(&sync_spec.owner.file),
         _ => None,
     };
     let patches = files
@@ -172,8 +183,8 @@ fn describe_build<'a>(
         .map(|(file, text)| (file, text.as_str()))
         .collect();
 
-    let entry_point = claim
-        .map(|claim| claim.site.entry_point.clone())
+    let entry_point = sync_spec
+        .map(|sync_spec| sync_spec.site.entry_point.clone())
         .unwrap_or_default();
     ReleaseBuild {
         files,

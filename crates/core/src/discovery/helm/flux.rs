@@ -23,7 +23,7 @@ pub(super) struct ReleaseBuild<'a> {
     pub(super) files: BTreeSet<RepoPath>,
     /// The files that patch backup values, with their text.
     pub(super) patches: Vec<(&'a RepoPath, &'a str)>,
-    /// The entry point of the site that applies it.
+    /// The top-level file or kustomization through which it is applied.
     pub(super) entry_point: RepoPath,
 }
 
@@ -138,6 +138,8 @@ impl<'a> HelmReleaseReader<'a> {
         Ok(release)
     }
 
+    /// Returns the chart of `spec.chart`, or else of the source that `spec.chartRef` names. If that
+    /// source is not in the repository, its name stands in for the chart.
     fn find_chart<'s>(&'s self, object: &'s Object) -> &'s str {
         let kind = object.string_at("/spec/chartRef/kind").unwrap_or_default();
         let name = object.string_at("/spec/chartRef/name").unwrap_or_default();

@@ -23,14 +23,16 @@ pub(super) use chart::chart_of_template;
 use release::Release;
 
 /// Percona's chart for a cluster.
-pub(super) const CHART: &str = "pxc-db";
+pub(super) const PXC_CHART: &str = "pxc-db";
 
 /// Matches the chart outside comments, as in `chart = "pxc-db"` or
 /// `helm install db percona/pxc-db`.
 static CHART_REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
     let before = r#"(?:chart(?:_ref|Name)?["']? *[:=] *["']?(?:[!-~]*/)?|percona/|helm .*/)"#;
-    Regex::new(&format!(r"(?m)^[^#\n]*{before}{CHART}(?:[^a-z0-9/.-]|$)"))
-        .expect("the pattern is constant")
+    Regex::new(&format!(
+        r"(?m)^[^#\n]*{before}{PXC_CHART}(?:[^a-z0-9/.-]|$)"
+    ))
+    .expect("the pattern is constant")
 });
 
 /// The text of each file that may have a release or values.
@@ -39,7 +41,7 @@ type CandidateFiles = BTreeMap<RepoPath, String>;
 /// Returns whether a YAML file may have a release or backup values.
 pub(super) fn is_candidate(text: &str) -> bool {
     let markers = [
-        CHART,
+        PXC_CHART,
         "storageName",
         "endpointUrl",
         "helm.toolkit.fluxcd.io/",
@@ -58,7 +60,7 @@ pub(super) fn find_clusters(
 ) -> anyhow::Result<Vec<UnmanagedCluster>> {
     let scan = &tree.scan;
     let cluster_manifests: BTreeSet<&RepoPath> =
-        scan.clusters.iter().map(|(file, _)| file).collect();
+        scan.clusters.iter().map(|file| &file.path).collect();
     let mut candidates = CandidateFiles::new();
     for file in scan.helm_candidates.iter().chain(scripts) {
         candidates.insert(file.clone(), read_text(scan.files, file)?);
@@ -66,7 +68,7 @@ pub(super) fn find_clusters(
 
     let suggests_cluster = |(file, text): (&RepoPath, &String)| {
         // A cluster manifest has backup settings too, but they are not Helm values.
-        text.contains(CHART)
+        text.contains(PXC_CHART)
             || (mentions_backup_settings(text) && !cluster_manifests.contains(file))
     };
     if templates.is_empty() && !candidates.iter().any(suggests_cluster) {
@@ -115,7 +117,7 @@ fn clusters_without_release(file: &RepoPath, text: &str) -> Vec<UnmanagedCluster
             .into_iter()
             .filter(|document| document.id.kind.is_empty())
         {
-            let mut release = Release::new(file, "");
+            let mut release = Release::with_unknown_chart(file);
             release.add_inline(&document.value);
             clusters.extend(release.clusters(None));
         }
@@ -126,11 +128,11 @@ fn clusters_without_release(file: &RepoPath, text: &str) -> Vec<UnmanagedCluster
         text.contains("source.toolkit.fluxcd.io/") && !text.contains("HelmRelease");
     if clusters.is_empty()
         && !is_flux_source
-        && text.contains(CHART)
+        && text.contains(PXC_CHART)
         && CHART_REFERENCE.is_match(text)
     {
         clusters.push(UnmanagedCluster::new(
-            ClusterOrigin::Chart(CHART.to_owned()),
+            ClusterOrigin::Chart(PXC_CHART.to_owned()),
             file,
         ));
     }

@@ -1,13 +1,13 @@
 //! A Helm release with its layers of values, and the clusters that the merged values describe.
 //!
-//! [`CHART`] is `pxc-db`, Percona's chart for a cluster. It takes the backup settings from its
+//! [`PXC_CHART`] is `pxc-db`, Percona's chart for a cluster. It takes the backup settings from its
 //! `backup` value. A chart that wraps it has them further down, such as at `/orders/backup`.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::CHART;
+use super::PXC_CHART;
 use super::chart::LocalChart;
 use crate::discovery::documents::{items, merge_values};
 use crate::discovery::rendering::read_text;
@@ -21,7 +21,9 @@ use crate::model::yaml;
 
 /// Percona Server's chart. Its backup values look the same, but it uses another operator and is
 /// skipped.
-const SIMILAR_CHART: &str = "ps-db";
+const PERCONA_SERVER_CHART: &str = "ps-db";
+/// The JSON pointer to the top of the values.
+const TOP_POINTER: &str = "";
 
 /// One source of values.
 #[derive(Clone, Default)]
@@ -87,8 +89,8 @@ pub(super) struct Release {
     pub(super) name: Option<String>,
     /// The file that declares the release.
     pub(super) file: RepoPath,
-    /// The chart's name, address or path in the repository. Empty if unknown.
-    pub(super) chart: String,
+    /// The chart's name, address or path in the repository, if known.
+    chart: Option<String>,
     /// The values, lowest precedence first.
     pub(super) layers: Vec<ValuesLayer>,
 }
@@ -96,22 +98,33 @@ pub(super) struct Release {
 impl Release {
     pub(super) fn new(file: &RepoPath, chart: &str) -> Self {
         Self {
+            chart: Some(chart.to_owned()),
+            ..Self::with_unknown_chart(file)
+        }
+    }
+
+    pub(super) fn with_unknown_chart(file: &RepoPath) -> Self {
+        Self {
             name: None,
             file: file.clone(),
-            chart: chart.to_owned(),
+            chart: None,
             layers: Vec::new(),
         }
     }
 
     /// Returns the bare name, such as `pxc-db` for `oci://registry/charts/pxc-db:1.2`.
-    pub(super) fn chart_name(&self) -> &str {
-        let last = self
-            .chart
-            .trim_end_matches('/')
-            .rsplit('/')
+    fn chart_name(&self) -> Option<&str> {
+        let chart = self.chart.as_deref()?;
+        let last_segment = chart.trim_end_matches('/').rsplit('/').next()?;
+        last_segment
+            .split([':', '@', '?'])
             .next()
-            .unwrap_or_default();
-        last.split([':', '@', '?']).next().unwrap_or_default()
+            .filter(|name| !name.is_empty())
+    }
+
+    /// Reads the chart as a path in the repository. The folder need not exist.
+    pub(super) fn chart_folder(&self) -> Option<RepoPath> {
+        RepoPath::parse(self.chart.as_deref()?).ok()
     }
 
     /// Adds values from the release's own file: a mapping, or YAML in a string.
@@ -142,9 +155,9 @@ impl Release {
         // A cluster's origin is what creates it: a chart, a template, or, if the chart is unknown,
         // just these values.
         let release_origin = match self.chart_name() {
-            SIMILAR_CHART => return Vec::new(),
-            "" => ClusterOrigin::Values,
-            name => ClusterOrigin::Chart(name.to_owned()),
+            Some(PERCONA_SERVER_CHART) => return Vec::new(),
+            None => ClusterOrigin::Values,
+            Some(name) => ClusterOrigin::Chart(name.to_owned()),
         };
 
         // First find the clusters. Each entry maps the JSON pointer of a cluster's backup values to
@@ -158,14 +171,14 @@ impl Release {
                 .filter(|dependency| dependency.is_enabled(&values));
             for dependency in enabled {
                 origins.insert(
-                    child_pointer("", &dependency.key) + "/backup",
-                    ClusterOrigin::Chart(CHART.to_owned()),
+                    child_pointer(TOP_POINTER, &dependency.key) + "/backup",
+                    ClusterOrigin::Chart(PXC_CHART.to_owned()),
                 );
             }
 
             if let Some(template) = &chart.template {
                 // The chart's own template uses the first backup values that no dependency uses.
-                let pointer = find_backup_values(&values, "")
+                let pointer = find_backup_values(&values, TOP_POINTER)
                     .into_iter()
                     .find(|found| !origins.contains_key(found));
                 origins.insert(
@@ -173,13 +186,13 @@ impl Release {
                     ClusterOrigin::Template(template.clone()),
                 );
             }
-        } else if self.chart_name() == CHART {
+        } else if self.chart_name() == Some(PXC_CHART) {
             // Percona's chart itself creates exactly one cluster.
             origins.insert("/backup".to_owned(), release_origin);
         } else {
             // The chart's content is unknown, so count all values that look like backup settings.
             origins.extend(
-                find_backup_values(&values, "")
+                find_backup_values(&values, TOP_POINTER)
                     .into_iter()
                     .map(|pointer| (pointer, release_origin.clone())),
             );
@@ -281,7 +294,7 @@ fn find_backup_values(value: &Value, pointer: &str) -> Vec<String> {
 
     fields
         .chain(elements)
-        .filter(|(key, _)| key != SIMILAR_CHART)
+        .filter(|(key, _)| key != PERCONA_SERVER_CHART)
         .flat_map(|(key, child)| find_backup_values(child, &child_pointer(pointer, &key)))
         .collect()
 }

@@ -1,6 +1,6 @@
 //! Indexes the objects that provide Secrets: Secret manifests, generators, external secret stores
 //! and the Sealed Secrets controller. Each is kept both as written in its file and as deployed
-//! after the build.
+//! after the build. An object's [`SecretPurpose`] says which of these it is.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,7 +24,7 @@ const KEYWORDS: [&str; 3] = ["Secret", "OnePasswordItem", "sealed-secrets"];
 
 /// The part that an object plays in delivering a Secret.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum SecretRole {
+pub(super) enum SecretPurpose {
     /// The object is, or creates, the Secret of this name.
     Secret(String),
     Store {
@@ -40,13 +40,14 @@ pub(super) struct DeployUnit {
     /// The root, or the folder of the file.
     pub(super) path: RepoPath,
     pub(super) owner: Option<Owner>,
+    /// Whether this is a built root, and not a single file.
     pub(super) is_built: bool,
-    /// The input files that hold an object with a role.
+    /// The input files that hold an object with a purpose.
     pub(super) files: Vec<RepoPath>,
     objects: Vec<Object>,
 }
 
-/// The objects with a role in one file.
+/// The objects with a purpose in one file.
 pub(super) struct SecretFile {
     pub(super) objects: Vec<Object>,
     /// Whether the file contains anything besides a single object.
@@ -66,8 +67,8 @@ pub(super) struct Manifests {
     /// The contents of the env files that generators read.
     pub(super) env_files: BTreeMap<RepoPath, String>,
     units: Vec<DeployUnit>,
-    /// The objects by role and unit path.
-    index: BTreeMap<SecretRole, BTreeMap<RepoPath, Vec<Position>>>,
+    /// The objects by purpose and unit path.
+    index: BTreeMap<SecretPurpose, BTreeMap<RepoPath, Vec<Position>>>,
 }
 
 impl Manifests {
@@ -146,11 +147,15 @@ impl Manifests {
         Ok(manifests)
     }
 
-    /// Returns the objects with a role that fit a cluster's namespace, on any site.
-    pub(super) fn find(&self, role: &SecretRole, cluster: &ClusterId) -> Vec<CandidateObject<'_>> {
+    /// Returns the objects with a purpose that fit a cluster's namespace, on any site.
+    pub(super) fn find(
+        &self,
+        purpose: &SecretPurpose,
+        cluster: &ClusterId,
+    ) -> Vec<CandidateObject<'_>> {
         let positions = self
             .index
-            .get(role)
+            .get(purpose)
             .into_iter()
             .flat_map(BTreeMap::values)
             .flatten();
@@ -160,15 +165,15 @@ impl Manifests {
             .collect()
     }
 
-    /// Returns the objects with a role that a cluster's own root builds for its namespace.
+    /// Returns the objects with a purpose that a cluster's own root builds for its namespace.
     pub(super) fn find_in_root(
         &self,
-        role: &SecretRole,
+        purpose: &SecretPurpose,
         cluster: &ClusterId,
     ) -> Vec<CandidateObject<'_>> {
         let positions = self
             .index
-            .get(role)
+            .get(purpose)
             .and_then(|roots| roots.get(&cluster.root))
             .into_iter()
             .flatten();
@@ -187,16 +192,17 @@ impl Manifests {
     }
 
     fn add(&mut self, mut unit: DeployUnit) {
-        unit.objects.retain(|object| !list_roles(object).is_empty());
+        unit.objects
+            .retain(|object| !list_purposes(object).is_empty());
 
         for (number, object) in unit.objects.iter().enumerate() {
             let position = Position {
                 unit: self.units.len(),
                 object: number,
             };
-            for role in list_roles(object) {
+            for purpose in list_purposes(object) {
                 self.index
-                    .entry(role)
+                    .entry(purpose)
                     .or_default()
                     .entry(unit.path.clone())
                     .or_default()
@@ -223,7 +229,7 @@ impl Manifests {
         let objects: Vec<_> = values
             .into_iter()
             .map(Object::new)
-            .filter(|object| !list_roles(object).is_empty())
+            .filter(|object| !list_purposes(object).is_empty())
             .collect();
         let Some(first) = objects.first() else {
             return Ok(());
@@ -347,19 +353,19 @@ fn read_generators(text: &str) -> Vec<Value> {
         .collect()
 }
 
-fn list_roles(object: &Object) -> BTreeSet<SecretRole> {
+fn list_purposes(object: &Object) -> BTreeSet<SecretPurpose> {
     if let Some(name) = object.provided_secret_name() {
-        return [SecretRole::Secret(name.to_owned())].into();
+        return [SecretPurpose::Secret(name.to_owned())].into();
     }
 
     match object.id.kind.as_str() {
-        kind @ ("SecretStore" | "ClusterSecretStore") => [SecretRole::Store {
+        kind @ ("SecretStore" | "ClusterSecretStore") => [SecretPurpose::Store {
             kind: kind.to_owned(),
             name: object.id.name.clone(),
         }]
         .into(),
         "HelmRelease" if object.string_at("/spec/chart/spec/chart") == Some("sealed-secrets") => {
-            [SecretRole::SealingController].into()
+            [SecretPurpose::SealingController].into()
         }
         // The schema of another operator is not known, so any name in its object may be that of the
         // Secret.
@@ -368,7 +374,7 @@ fn list_roles(object: &Object) -> BTreeSet<SecretRole> {
         {
             collect_names(&object.value)
                 .into_iter()
-                .map(SecretRole::Secret)
+                .map(SecretPurpose::Secret)
                 .collect()
         }
         _ => BTreeSet::new(),

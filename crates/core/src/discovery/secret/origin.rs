@@ -10,7 +10,15 @@ use super::{CandidateObject, SecretForm, SecretSource};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
-const KEY_FIELDS: [&str; 2] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
+const ACCESS_KEY_FIELD: &str = "AWS_ACCESS_KEY_ID";
+const SECRET_KEY_FIELD: &str = "AWS_SECRET_ACCESS_KEY";
+
+/// The S3 credentials in an object, neither decoded nor decrypted.
+#[derive(PartialEq)]
+struct RawS3Key<'a> {
+    access_key: Option<&'a Value>,
+    secret_key: Option<&'a Value>,
+}
 
 /// An object as written in its file, before the build.
 #[derive(Clone, Copy)]
@@ -101,20 +109,22 @@ pub(super) fn trace_source(
     Some(source(generators.first()?.file, SecretForm::Generator))
 }
 
-/// Returns the raw values of the access key and the secret key, without decoding or decrypting
-/// them.
-fn read_key(object: &Object) -> [Option<&Value>; 2] {
+fn read_key(object: &Object) -> RawS3Key<'_> {
     let sections = ["/stringData", "/data", "/spec/encryptedData"];
-    KEY_FIELDS.map(|field| {
+    let read_field = |field: &str| {
         sections
             .iter()
             .find_map(|section| object.value.pointer(section)?.get(field))
-    })
+    };
+    RawS3Key {
+        access_key: read_field(ACCESS_KEY_FIELD),
+        secret_key: read_field(SECRET_KEY_FIELD),
+    }
 }
 
 /// Returns whether an env file holds both values of a generated Secret.
 fn holds_key(content: &str, secret: &Object) -> bool {
-    KEY_FIELDS.iter().all(|field| {
+    [ACCESS_KEY_FIELD, SECRET_KEY_FIELD].iter().all(|field| {
         // kustomize wraps long values.
         let encoded = secret.value["data"][field]
             .as_str()

@@ -31,7 +31,15 @@ struct EntryPoint {
     /// The folder of the topmost controller object.
     folder: RepoPath,
     /// The API server that the last controller object names.
-    destination: String,
+    destination: DestinationFields,
+}
+
+/// The fields that select an API server. Each is kept as JSON text, because it is only compared.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct DestinationFields {
+    flux_kubeconfig: String,
+    argo_server: String,
+    argo_name: String,
 }
 
 /// The evidence about the site of a root (a deployed folder) with database clusters.
@@ -231,18 +239,23 @@ impl SiteMap {
     /// Walks up from `owner` to the objects that nothing else deploys.
     fn find_entry_points(&self, owner: &Owner) -> BTreeSet<EntryPoint> {
         let spec = &owner.manifest["spec"];
-        // Only compared for equality. Flux sets the first field, Argo CD one of the others.
-        let destination = format!(
-            "{} {} {}",
-            spec["kubeConfig"], spec["destination"]["server"], spec["destination"]["name"]
-        );
+        let destination = DestinationFields {
+            flux_kubeconfig: spec["kubeConfig"].to_string(),
+            argo_server: spec["destination"]["server"].to_string(),
+            argo_name: spec["destination"]["name"].to_string(),
+        };
 
         let mut entry_points = BTreeSet::new();
         let mut visited = BTreeSet::from([&owner.file]);
         let mut pending = vec![&owner.file];
         while let Some(file) = pending.pop() {
             if let Some(parents) = self.parents.get(file) {
-                pending.extend(parents.iter().filter(|parent| visited.insert(*parent)));
+                for parent in parents {
+                    let is_new = visited.insert(parent);
+                    if is_new {
+                        pending.push(parent);
+                    }
+                }
             } else {
                 entry_points.insert(EntryPoint {
                     folder: file.parent(),

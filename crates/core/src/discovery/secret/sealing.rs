@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::manifests::SecretRole;
+use super::manifests::SecretPurpose;
 use super::{CandidateObject, SecretSources, SecretTree, unique_candidate};
 use crate::kustomize::files::Entry;
 use crate::model::cluster::ClusterId;
@@ -56,7 +56,7 @@ impl SecretSources {
             _ => None,
         };
 
-        let releases = self.find_on_site(cluster, &SecretRole::SealingController);
+        let releases = self.find_on_site(cluster, &SecretPurpose::SealingController);
         Sealing {
             certificate,
             controller: unique_candidate(&releases).and_then(read_controller),

@@ -12,9 +12,7 @@ fn symbolic_links_are_followed_for_roots_and_build_inputs() {
     .with_link("overlay/base", "../real")
     .with_link("overlay/cr2.yaml", "../real/cr.yaml");
     let kustomization = b"resources: [base]\npatches: [{path: cr2.yaml}]".to_vec();
-    tree.files
-        .0
-        .insert("overlay/kustomization.yaml".to_owned(), kustomization);
+    tree.write("overlay/kustomization.yaml", kustomization);
 
     assert_eq!(root_paths(&tree.discover()), "overlay");
     assert_eq!(

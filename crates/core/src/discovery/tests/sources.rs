@@ -17,7 +17,7 @@ fn git_repository(name: &str, namespace: &str, url: &str) -> String {
 
 /// Returns a Flux Kustomization whose `sourceRef` is `reference`.
 fn flux_with_source(name: &str, reference: &str, folder: &str) -> String {
-    flux(name, folder, "").replace("{kind: GitRepository, name: flux-system}", reference)
+    flux(name, folder).replace("{kind: GitRepository, name: flux-system}", reference)
 }
 
 /// A component with the cluster, and the overlay that uses it.
@@ -71,7 +71,7 @@ fn object_with_another_repository_as_source_is_not_an_owner() {
         "flux-system",
         "https://github.com/example/gateway-api",
     ) + &flux_with_source("crds", "{kind: GitRepository, name: crds}", "''");
-    let wiki = flux("wiki", "./apps/wiki", "");
+    let wiki = flux("wiki", "./apps/wiki");
 
     for remote in [Some(THIS_REPO), Some("/srv/gitops"), None] {
         let discovery = discover_with(&[&crds, &wiki], remote);
@@ -193,14 +193,14 @@ fn uncertain_source_is_assumed_to_be_this_repository_with_a_note() {
 }
 
 #[test]
-fn uncertain_source_does_not_duplicate_a_deployment() {
+fn uncertain_source_does_not_add_a_second_owner() {
     let unknown = flux_with_source("all", "{kind: GitRepository, name: other}", "./");
     let component = flux_with_source(
         "part",
         "{kind: GitRepository, name: other}",
         "./components/mysql",
     );
-    let wiki = flux("wiki", "./apps/wiki", "");
+    let wiki = flux("wiki", "./apps/wiki");
 
     assert_eq!(
         owner_names(&discover_with(
@@ -223,7 +223,7 @@ fn a_fork_or_a_mirror_keeps_its_roots() {
     // The bootstrap source counts as this repository, although its URL is not a remote.
     let upstream = "ssh://git@github.com/origin/fleet";
     let bootstrap =
-        git_repository("flux-system", "flux-system", upstream) + &flux("wiki", "./apps/wiki", "");
+        git_repository("flux-system", "flux-system", upstream) + &flux("wiki", "./apps/wiki");
     let discovery = discover_with(&[&bootstrap], Some(THIS_REPO));
     assert_eq!(
         (owner_names(&discovery), finding_ids(&discovery)),

@@ -80,7 +80,7 @@ fn base_of_a_broken_overlay_does_not_become_a_root() {
         ("base/cr.yaml", CLUSTER),
         ("base/kustomization.yaml", "resources: [cr.yaml]"),
     ];
-    let owner = flux("pxc", "./prod", "");
+    let owner = flux("pxc", "./prod");
     let invalid_yaml = vec![(
         "prod/kustomization.yaml",
         "resources:\n- ../base\npatches: [\n",
@@ -211,7 +211,7 @@ fn a_named_folder_without_a_kustomization_has_its_manifests() {
         FailureKind::Refused
     );
 
-    let owner = flux("pxc", "prod/mysql", "");
+    let owner = flux("pxc", "prod/mysql");
     files.push(("flux.yaml", &owner));
     let root = TestRepo::new(&files).root_at("prod/mysql").unwrap();
     assert_eq!(
@@ -221,17 +221,16 @@ fn a_named_folder_without_a_kustomization_has_its_manifests() {
     assert!(root.owner.is_some());
 }
 
-/// Encodes `text` as UTF-16, after the byte order `mark`, which may be empty.
-fn utf16(text: &str, mark: &str) -> Vec<u8> {
-    format!("{mark}{text}")
-        .encode_utf16()
-        .flat_map(u16::to_le_bytes)
-        .collect()
+const BYTE_ORDER_MARK: char = '\u{feff}';
+
+/// Encodes `text` as little-endian UTF-16, without adding a byte order mark.
+fn utf16(text: &str) -> Vec<u8> {
+    text.encode_utf16().flat_map(u16::to_le_bytes).collect()
 }
 
 #[test]
 fn byte_order_marks_and_utf_16_do_not_change_the_result() {
-    let owner = flux("pxc", "./prod", "  targetNamespace: pxc\n");
+    let owner = flux_with_spec("pxc", "./prod", "  targetNamespace: pxc\n");
     let files = [
         ("flux.yaml", owner.as_str()),
         ("base/cr.yaml", CLUSTER),
@@ -243,12 +242,10 @@ fn byte_order_marks_and_utf_16_do_not_change_the_result() {
     let expected = TestRepo::new(&files).discover();
     assert_eq!(root_paths(&expected), "prod");
     for (file, text) in files {
-        for bytes in [
-            format!("\u{feff}{text}").into_bytes(),
-            utf16(text, "\u{feff}"),
-        ] {
+        let marked = format!("{BYTE_ORDER_MARK}{text}");
+        for bytes in [marked.as_bytes().to_vec(), utf16(&marked)] {
             let mut tree = TestRepo::new(&files);
-            tree.files.0.insert(file.to_owned(), bytes);
+            tree.write(file, bytes);
             assert_eq!(tree.discover(), expected, "{file}");
         }
     }
@@ -263,7 +260,7 @@ fn utf_16_without_a_byte_order_mark_is_reported() {
     ];
     for (file, text) in files {
         let mut tree = TestRepo::new(&files);
-        tree.files.0.insert(file.to_owned(), utf16(text, ""));
+        tree.write(file, utf16(text));
         let discovery = tree.discover();
         let message = format!("`{file}` cannot be read: UTF-16 without a byte order mark");
         assert_eq!(root_paths(&discovery), "", "{file}");
@@ -276,10 +273,7 @@ fn utf_16_without_a_byte_order_mark_is_reported() {
 
     // If only the Flux object has this encoding, the root is found without its owner.
     let mut tree = TestRepo::new(&files);
-    tree.files.0.insert(
-        "flux.yaml".to_owned(),
-        utf16(&flux("pxc", "./prod", ""), ""),
-    );
+    tree.write("flux.yaml", utf16(&flux("pxc", "./prod")));
     let discovery = tree.discover();
 
     assert_eq!(

@@ -1,11 +1,12 @@
-//! The deployment of a folder by a Flux Kustomization or an Argo CD Application (its "owner").
+//! A *sync* is a Flux Kustomization or an Argo CD Application (the "owner") applying one folder.
 //!
-//! A [`DeployClaim`] is the declaration in the owner, and may refer to another repository. It
-//! becomes a [`Deployment`] once its folder has been found in this one.
+//! A [`SyncSpec`] is what the owner declares: "apply the path `apps/db` of this Git source". The
+//! source may be another repository. A [`FolderSync`] is a spec whose folder was found in this one.
 
 use std::collections::BTreeSet;
 
 use super::deploy_source::{DeploySource, SourceMatch, ThisRepository};
+use super::documents::ComponentEntry;
 use super::graph::IncludeGraph;
 use super::owners::Owners;
 use super::resolve::{PathKind, resolve};
@@ -27,9 +28,9 @@ pub(super) enum ManifestScope {
     Recursive,
 }
 
-/// A deployment that a Flux Kustomization or an Argo CD Application declares.
+/// What a Flux Kustomization, or one source of an Argo CD Application, says to apply.
 #[derive(Clone)]
-pub(super) struct DeployClaim {
+pub(super) struct SyncSpec {
     pub(super) source: DeploySource,
     /// `spec.path` or a source's `path`.
     pub(super) path: String,
@@ -38,13 +39,13 @@ pub(super) struct DeployClaim {
     /// The field that makes Argo CD apply plain manifests even if the folder has a kustomization.
     pub(super) forced_plain_by: Option<String>,
     /// The field that changes which files Argo CD reads, such as `directory.include`.
-    pub(super) narrowed_by: Option<String>,
-    /// Components added by the controller: the field and the folder as written.
-    pub(super) components: Vec<(String, String)>,
-    /// The `kustomize` options of the Argo CD source. Null if it has none, and for Flux.
-    pub(super) argo_kustomize: serde_json::Value,
+    pub(super) file_selection_field: Option<String>,
+    /// The Kustomize components that the controller adds to the build.
+    pub(super) components: Vec<ComponentEntry>,
+    /// The `kustomize` options of the Argo CD source.
+    pub(super) argo_kustomize: Option<serde_json::Value>,
     pub(super) owner: Owner,
-    /// The site that the folder is deployed to.
+    /// The Kubernetes cluster that the folder is deployed to.
     pub(super) site: Site,
     /// The branch, tag or commit that is deployed, if known.
     pub(super) revision: Option<Revision>,
@@ -52,42 +53,42 @@ pub(super) struct DeployClaim {
     pub(super) is_generated: bool,
 }
 
-impl DeployClaim {
+impl SyncSpec {
     /// Returns whether the path contains an unresolved template expression or variable.
     pub(super) fn has_template_path(&self) -> bool {
         self.path.contains("{{") || self.path.contains("${")
     }
 }
 
-/// A claim whose folder is in this tree.
-pub(super) struct Deployment {
+/// A sync spec whose folder is in this tree.
+pub(super) struct FolderSync {
     /// The folder, with symbolic links resolved.
     pub(super) folder: RepoPath,
-    pub(super) claim: DeployClaim,
+    pub(super) spec: SyncSpec,
     source_match: SourceMatch,
 }
 
-impl Deployment {
-    /// Returns the deployment of a claim, or `None` if its folder is not in this tree.
+impl FolderSync {
+    /// Finds the folder that `spec` names. Returns `None` if it is not in this tree.
     pub(super) fn locate(
         files: &dyn Files,
-        claim: DeployClaim,
+        spec: SyncSpec,
         repository: &ThisRepository,
     ) -> anyhow::Result<Option<Self>> {
-        if claim.has_template_path() {
+        if spec.has_template_path() {
             return Ok(None);
         }
-        let Some(source_match) = repository.source_match(&claim) else {
+        let Some(source_match) = repository.source_match(&spec) else {
             return Ok(None);
         };
-        let Ok(path) = RepoPath::parse(claim.path.trim_start_matches('/')) else {
+        let Ok(path) = RepoPath::parse(spec.path.trim_start_matches('/')) else {
             return Ok(None);
         };
 
         match resolve(files, &path) {
             Ok(Some(resolved)) if resolved.kind == PathKind::Folder => Ok(Some(Self {
                 folder: resolved.real,
-                claim,
+                spec,
                 source_match,
             })),
             Ok(_) => Ok(None),
@@ -99,17 +100,17 @@ impl Deployment {
 
     /// Returns the field and the folder of each component that the controller adds.
     pub(super) fn components(&self) -> impl Iterator<Item = (&str, RepoPath)> {
-        self.claim
+        self.spec
             .components
             .iter()
-            .filter_map(|(field, path)| Some((field.as_str(), self.folder.join(path).ok()?)))
+            .filter_map(|entry| Some((entry.field.as_str(), self.folder.join(&entry.path).ok()?)))
     }
 
     /// Returns the owner, with a transform added for each of its components.
     pub(super) fn owner(&self, files: &dyn Files) -> anyhow::Result<Owner> {
-        let mut owner = self.claim.owner.clone();
-        for (field, entry) in &self.claim.components {
-            let effect = component_effect(files, &self.folder, entry)?;
+        let mut owner = self.spec.owner.clone();
+        for ComponentEntry { field, path } in &self.spec.components {
+            let effect = component_effect(files, &self.folder, path)?;
             owner.transforms.push(Transform {
                 field: field.clone(),
                 effect,
@@ -124,17 +125,17 @@ impl Deployment {
             SourceMatch::Certain => None,
             SourceMatch::Assumed(reason) => Some(format!(
                 "assuming that `{}` is this repository: {reason}",
-                self.claim.source.display_name()
+                self.spec.source.display_name()
             )),
         }
     }
 
     /// Returns whether the controller builds the folder's kustomization.
-    pub(super) fn is_built(&self, graph: &IncludeGraph) -> bool {
-        self.claim.forced_plain_by.is_none() && graph.nodes.contains_key(&self.folder)
+    pub(super) fn builds_own_kustomization(&self, graph: &IncludeGraph) -> bool {
+        self.spec.forced_plain_by.is_none() && graph.kustomizations.contains_key(&self.folder)
     }
 
-    /// Returns whether this deployment applies `folder`, directly or not. `includers` are the
+    /// Returns whether this sync applies `folder`, directly or not. `includers` are the
     /// kustomizations that include it.
     fn covers(
         &self,
@@ -145,11 +146,11 @@ impl Deployment {
         let top = &self.folder;
         let includes =
             |kustomization: &RepoPath| kustomization == folder || includers.contains(kustomization);
-        if self.is_built(graph) {
+        if self.builds_own_kustomization(graph) {
             return includes(top);
         }
 
-        match self.claim.scope {
+        match self.spec.scope {
             // Below a subfolder with a kustomization, Flux applies only what that includes.
             ManifestScope::FluxGenerated => {
                 folder.is_in(top)
@@ -161,25 +162,30 @@ impl Deployment {
         }
     }
 
-    /// Returns whether this deployment may come from another repository, and overlaps with a
-    /// deployment whose source is more likely to be this one.
+    /// Returns whether this sync may come from another repository, and overlaps with a
+    /// sync whose source is more likely to be this one.
+    ///
+    /// For example, two owners both apply `apps`, but only one has this repository's URL. The other
+    /// probably means a folder of the same name elsewhere.
     pub(super) fn is_uncertain_duplicate(&self, owners: &Owners, graph: &IncludeGraph) -> bool {
         if self.source_match == SourceMatch::Certain {
             return false;
         }
 
         let includers = graph.includers(&self.folder);
-        let is_recursive = !self.is_built(graph) && self.claim.scope != ManifestScope::FolderOnly;
-        let mut others = owners.deployments_reaching(&self.folder, &includers);
+        let is_recursive =
+            !self.builds_own_kustomization(graph) && self.spec.scope != ManifestScope::FolderOnly;
+        let mut others = owners.syncs_reaching(&self.folder, &includers);
         if is_recursive {
-            others.extend(owners.deployments_below(&self.folder));
+            others.extend(owners.syncs_below(&self.folder));
         }
 
-        others.retain(|other| !other.claim.source.is_same(&self.claim.source));
+        others.retain(|other| !other.spec.source.is_same(&self.spec.source));
         others.iter().any(|other| {
             // If both sources are uncertain, prefer the one whose path has a kustomization.
             let is_likelier = other.source_match == SourceMatch::Certain
-                || (self.folder != other.folder && graph.nodes.contains_key(&other.folder));
+                || (self.folder != other.folder
+                    && graph.kustomizations.contains_key(&other.folder));
             let contains_other = is_recursive && other.folder.is_in(&self.folder);
             is_likelier && (contains_other || other.covers(&self.folder, &includers, graph))
         })
