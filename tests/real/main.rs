@@ -89,6 +89,10 @@ const TESTS: &[RealTest] = &[
         [KUBERNETES, OPERATOR_FILES]
     ),
     test!(
+        smoke::api_server_serves_a_watch_without_a_resource_version,
+        [KUBERNETES]
+    ),
+    test!(
         smoke::controller_manager_finishes_deleting_a_namespace,
         [KUBERNETES, CONTROLLER_MANAGER]
     ),

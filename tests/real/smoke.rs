@@ -39,6 +39,23 @@ pub(crate) fn api_server_accepts_the_crds_and_a_cluster(testbed: &Testbed) {
     );
 }
 
+/// `kwok` depends on such watches. With an old etcd they fail, and pods start up to a minute late.
+pub(crate) fn api_server_serves_a_watch_without_a_resource_version(testbed: &Testbed) {
+    let watch = "/api/v1/namespaces?watch=true&timeoutSeconds=2";
+    let cluster = testbed.kubernetes();
+
+    // A busy server may send no event before the watch ends.
+    let result = wait_until(Duration::from_mins(1), || {
+        let events = cluster.kubectl(&["get", "--raw", watch])?;
+        if events.starts_with(r#"{"type":"ADDED""#) {
+            Ok(())
+        } else {
+            Err(events)
+        }
+    });
+    assert_eq!(result, Ok(()));
+}
+
 pub(crate) fn controller_manager_finishes_deleting_a_namespace(testbed: &Testbed) {
     let cluster = testbed.kubernetes();
     cluster.wait_for_controllers().unwrap();

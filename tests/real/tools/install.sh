@@ -18,8 +18,8 @@ name=${1:?usage: install.sh [--find] NAME}
 
 # The versions are fixed, so that a new package cannot change a test result.
 # MinIO is not listed: its package (2025-01-20) treats key policies and a full disk differently from the pinned version.
+# etcd is not listed: with its package (3.4.16), the API server rejects watches that have no resource version.
 case $name in
-    etcd) package=etcd=3.4.16 ;;
     kube-apiserver | kube-controller-manager | kube-scheduler) package=kubernetes-server=1.34.3 ;;
     kubectl) package=kubernetes-client=1.34.3 ;;
     gitea) package=gitea=1.25.5 ;;

@@ -12,8 +12,9 @@ use serde_json::json;
 use crate::parallel::run_cases;
 use crate::support::exit_code::FOUND;
 use crate::testbed::Testbed;
-use crate::testbed::operator::{MISSING_SECRET, PodExit};
+use crate::testbed::operator::{MISSING_SECRET, PodExit, START_TIMEOUT};
 use crate::testbed::s3_server::{S3Options, S3Server};
+use crate::testbed::wait::wait_until;
 use recovery::{FailoverEnv, GitOpsController, TARGET_SECRET, test_backup_name};
 
 /// The name of a case and its test function.
@@ -135,13 +136,20 @@ fn secret_is_missing(testbed: &Testbed, minio: &S3Server) {
         .assert_check(FOUND, "secret", "failed", MISSING_SECRET);
     assert_eq!(env.test_backups(), [""; 0]);
 
-    let without_secrets = ["--test-backup", "--fetch", "--timeout", "45"];
-    env.verify(&without_secrets).assert_check(
-        FOUND,
-        "backup",
-        "waiting",
-        "CreateContainerConfigError",
-    );
+    // Without that access, it creates one, and reports why the pod cannot start.
+    let without_secrets = ["--test-backup", "--fetch", "--timeout", "2"];
+    let result = wait_until(START_TIMEOUT, || {
+        let result = env.verify(&without_secrets);
+        let (_, message) = result.check("backup");
+        if message.contains(MISSING_SECRET) {
+            Ok(result)
+        } else {
+            Err(format!("{result:#?}"))
+        }
+    });
+    result
+        .unwrap()
+        .assert_check(FOUND, "backup", "waiting", "CreateContainerConfigError");
     assert_eq!(env.test_backups(), [test_backup_name(1)]);
 
     // A manual Backup exceeds the operator's own deadline.
