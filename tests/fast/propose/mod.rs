@@ -4,6 +4,7 @@ mod bad_disk;
 mod cleanup;
 mod continued;
 mod everyday_edits;
+mod failed_target;
 mod foreign_content;
 mod overlay_drift;
 mod planned_move;

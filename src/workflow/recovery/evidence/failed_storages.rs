@@ -122,8 +122,9 @@ pub(crate) fn find_recovery_evidence(
     // (deployed folder) count, because the same endpoint may be a different server elsewhere.
     let verdicts = state.request.verdicts.iter().map(|saved| &saved.report);
     for verdict in verdicts.filter(|verdict| verdict.cluster.root == cluster.id.root.as_str()) {
-        if is_after_failure(verdict.read_at.parse().ok())
-            && let Some(backup) = &verdict.backup
+        if let Some(backup) = &verdict.backup
+            && let Some(completed_at) = &backup.completed
+            && is_after_failure(completed_at.parse().ok())
             && backup.state == "Succeeded"
             && is_failed_storage(&backup.storage)
             && confirmed_backup.is_none_or(|name| *name == backup.name)
