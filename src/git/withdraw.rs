@@ -212,20 +212,17 @@ impl Remote<'_> {
     ) -> Option<Failure> {
         let (messages, hint) = match push {
             PushOutcome::Refused { messages, .. } | PushOutcome::AuthFailed { messages } => {
-                let mut command = SuggestedCommand::git("push");
-                if let Some(tip) = tip {
+                let hint = match tip {
                     // The lease protects commits that are pushed before the user runs this command.
-                    command = command.switch(&format!("--force-with-lease={branch}:{tip}"));
-                }
-
-                (
-                    messages,
-                    Hint::from(
-                        command
-                            .operand(&self.name)
-                            .operand(format!(":refs/heads/{branch}")),
-                    ),
-                )
+                    Some(tip) => SuggestedCommand::git("push")
+                        .switch(&format!("--force-with-lease={branch}:{tip}"))
+                        .operand(&self.name)
+                        .operand(format!(":refs/heads/{branch}"))
+                        .into(),
+                    // The branch could not be fetched, so it may have a user's commits.
+                    None => Hint::from("give Git access to the remote, then run the command again"),
+                };
+                (messages, hint)
             }
             PushOutcome::Unreachable { messages } | PushOutcome::Unconfirmed { messages } => {
                 (messages, Hint::from("run the command again"))

@@ -482,6 +482,24 @@ fn deletes_the_local_branch_at_once_and_the_remote_one_when_it_is_reachable() {
 }
 
 #[test]
+fn does_not_suggest_deleting_a_remote_branch_that_it_could_not_fetch() {
+    let (repo, commit) = repo_with_pushed_proposal();
+    let deny = repo.temp_dir().join("deny");
+    write_script(&deny, "echo 'Permission denied (publickey).' >&2\nexit 1");
+    repo.git(&["config", "remote.origin.uploadpack", deny.to_str().unwrap()]);
+
+    let run = repo.leeward(&WITHDRAW);
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
+    assert!(
+        run.stderr.contains("hint: give Git access to the remote"),
+        "{run:?}"
+    );
+
+    repo.git(&["config", "--unset", "remote.origin.uploadpack"]);
+    assert_eq!(remote_tip(&repo, BRANCH), commit);
+}
+
+#[test]
 fn refuses_an_invalid_or_missing_incident_id() {
     let repo = TestRepo::gitops();
     repo.assert_refuses(
