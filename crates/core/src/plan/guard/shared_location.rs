@@ -5,7 +5,7 @@
 //! binlogs of two clusters get mixed up. A conflict that the plan introduces is refused. One that
 //! already exists gets a warning.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::PlanFinding;
 use crate::model::backup::{BackupSpec, Storage};
@@ -114,6 +114,14 @@ fn check_location(
     let with_new_writers: Vec<usize> = (0..sharers.len())
         .filter(|&index| sharers[index].after.len() > sharers[index].before.len())
         .collect();
+    // A new writer clashes with any other cluster's writer of the same kind. Comparing it with the
+    // last of each kind finds a clash if any later cluster has one.
+    let last_with_schedule = sharers
+        .iter()
+        .rposition(|cluster| cluster.after.iter().any(|writer| writer.cron.is_some()));
+    let last_with_collector = sharers
+        .iter()
+        .rposition(|cluster| cluster.after.iter().any(|writer| writer.cron.is_none()));
 
     let mut findings = Vec::new();
     for (index, current) in sharers
@@ -128,7 +136,11 @@ fn check_location(
         // one.
         let first_beyond_window = with_new_writers.partition_point(|&other| other < window_end);
         let beyond_window = &with_new_writers[first_beyond_window..];
-        let extra = &beyond_window[..beyond_window.len().min(MAX_COMPARED)];
+        let mut extra: BTreeSet<usize> = beyond_window.iter().copied().take(MAX_COMPARED).collect();
+        if current.after.len() > current.before.len() {
+            let last_of_each_kind = last_with_schedule.into_iter().chain(last_with_collector);
+            extra.extend(last_of_each_kind.filter(|&other| other >= window_end));
+        }
 
         for other in (index..window_end).chain(extra.iter().copied()) {
             findings.extend(compare_clusters(location, current, &sharers[other]));

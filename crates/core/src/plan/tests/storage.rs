@@ -273,6 +273,29 @@ fn refuses_a_location_that_another_cluster_writes_to() {
 }
 
 #[test]
+fn refuses_a_clash_with_the_last_of_many_clusters_at_a_location() {
+    let storages = "storages: {mine: {type: s3, s3: {bucket: dr/prod/cluster1, endpointUrl: 'https://b:9000'}}}";
+    let schedule = "schedule: [{name: nightly, schedule: 7 7 * * *, storageName: mine}]";
+
+    // The binlogs of other clusters do not clash with the moved schedule.
+    let mut case = PlanCase::failover();
+    for number in 0..12 {
+        case = case.with_other_cluster(
+            &format!("binlogs{number}"),
+            &format!("{{{storages}, pitr: {{storageName: mine}}}}"),
+        );
+    }
+    assert!(!case.findings("place-shared").contains("refuse:"));
+
+    let findings = case
+        .with_other_cluster("last", &format!("{{{storages}, {schedule}}}"))
+        .findings("place-shared");
+    let refusal =
+        "refuse: schedule `daily-inc1` of pxc-a/cluster1 and schedule `nightly` of pxc-a/last";
+    assert!(findings.contains(refusal), "{findings}");
+}
+
+#[test]
 fn warns_about_an_already_shared_location() {
     let case = PlanCase::failover().with_other_cluster(
         "cluster2",
