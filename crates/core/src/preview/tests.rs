@@ -86,6 +86,37 @@ fn reapplying_an_untouched_object_changes_nothing() {
 }
 
 #[test]
+fn a_flux_ignore_rule_is_reported_with_and_without_managed_fields() {
+    let method = ApplyMethod::Flux;
+    let before = cluster(3, &json!({}));
+    let after = cluster(5, &json!({}));
+    let mut flux = owner(method);
+    flux["spec"]["ignore"] = json!([{"paths": ["/spec/pxc/size"]}]);
+
+    let with_managers = applied(&before, method);
+    let mut without_managers = with_managers.clone();
+    let metadata = without_managers["metadata"].as_object_mut().unwrap();
+    metadata.remove("managedFields");
+
+    for live in [with_managers, without_managers] {
+        let preview = run_preview(
+            &changed_root(&[&before], &[&after]),
+            &live_state(&[live], flux.clone()),
+            method,
+            &default_options(),
+        );
+
+        let findings = &preview.objects[0].findings;
+        assert!(
+            findings
+                .iter()
+                .any(|finding| finding.message.contains("`spec.ignore[0]`")),
+            "{findings:#?}"
+        );
+    }
+}
+
+#[test]
 fn only_flux_removes_a_storage_added_with_kubectl() {
     let add = |live| {
         with_edit(

@@ -63,7 +63,11 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
     };
 
     let Some(managers) = field_managers(input.live) else {
-        return predict_without_managers(input, &sent);
+        return Prediction {
+            skip_reason,
+            findings,
+            ..predict_without_managers(input, &sent)
+        };
     };
 
     // leeward's dry run takes nothing over, so its result is predicted separately.
@@ -91,7 +95,10 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
     if !is_applied {
         let why = "Flux finds nothing to apply, because it ignores most of `metadata`";
         predicted.value = input.live.clone();
-        predicted.skip_reason = Some(why.to_owned());
+        let has_ignored_change = sent != *input.sent;
+        if !has_ignored_change {
+            predicted.skip_reason = Some(why.to_owned());
+        }
     }
 
     predicted

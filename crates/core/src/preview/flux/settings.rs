@@ -220,28 +220,21 @@ fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
 
 /// Parses an entry whose ID has the form `<namespace>_<name>_<group>_<kind>`.
 fn parse_inventory_entry(entry: &Value) -> Option<ObjectId> {
-    let parts: Vec<&str> = entry.get("id")?.as_str()?.split('_').collect();
-    let [namespace, name_start, name_rest @ .., group, kind] = parts.as_slice() else {
-        return None;
-    };
-
-    // Flux encodes a colon, which RBAC names may contain, as two underscores. Splitting `a__b`
-    // therefore leaves an empty part where the colon was.
-    let name_suffix: String = name_rest
-        .iter()
-        .map(|part| if part.is_empty() { ":" } else { *part })
-        .collect();
+    let (namespace, rest) = entry.get("id")?.as_str()?.split_once('_')?;
+    let (rest, kind) = rest.rsplit_once('_')?;
+    let (name, group) = rest.rsplit_once('_')?;
 
     Some(ObjectId {
-        group: (*group).to_owned(),
+        group: group.to_owned(),
         version: entry
             .get("v")
             .and_then(Value::as_str)
             .unwrap_or_default()
             .to_owned(),
-        kind: (*kind).to_owned(),
-        namespace: Some((*namespace).to_owned()).filter(|namespace| !namespace.is_empty()),
-        name: format!("{name_start}{name_suffix}"),
+        kind: kind.to_owned(),
+        namespace: Some(namespace.to_owned()).filter(|namespace| !namespace.is_empty()),
+        // Flux encodes a colon, which RBAC names may contain, as two underscores.
+        name: name.replace("__", ":"),
     })
 }
 
@@ -265,6 +258,11 @@ mod tests {
 
         let role = parse("pxc_a__b_rbac.authorization.k8s.io_Role");
         assert_eq!((role.name.as_str(), role.kind.as_str()), ("a:b", "Role"));
+        assert_eq!(
+            parse("pxc_a____b_rbac.authorization.k8s.io_Role").name,
+            "a::b"
+        );
+        assert_eq!(parse("pxc_a_b_rbac.authorization.k8s.io_Role").name, "a_b");
     }
 
     #[test]
