@@ -49,7 +49,8 @@ pub(crate) fn stop_after_refusal(
         let is_blocked = match object.action {
             ObjectAction::Create | ObjectAction::Change if is_flux => rank >= refused_rank,
             ObjectAction::Create | ObjectAction::Change => rank > refused_rank,
-            // Flux prunes last; Argo CD prunes first in its wave.
+            // Flux prunes last. Argo CD prunes first in each wave. The waves of its deletions are
+            // not modelled, so all of them stay listed.
             ObjectAction::Delete => is_flux,
             ObjectAction::Unchanged | ObjectAction::CannotTell => false,
         };
