@@ -112,7 +112,7 @@ static GITEA: ForgeProfile = ForgeProfile {
     token_header: "authorization",
     token_prefix: "token ",
     headers: &[("accept", "application/json")],
-    permissions: "scopes `write:repository`, `write:issue`, `read:user`, and its user write access",
+    permissions: "scopes `write:repository`, `write:issue`, `read:user`, and write access for its user",
     draft_prefixes: &["WIP: ", "WIP:", "[WIP] ", "[WIP]"],
     api: &Gitea,
 };

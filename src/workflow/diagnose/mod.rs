@@ -61,7 +61,7 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
             request, &git, &evidence, &subject,
         ))
     } else {
-        subject_checks::drop_undeclared_names(request, &git, &mut subject)
+        subject_checks::check_names_against_git(request, &git, &mut subject)
     };
     notes.extend(identity_note);
 

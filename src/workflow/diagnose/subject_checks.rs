@@ -1,7 +1,8 @@
 //! Checks the cluster and storage names that the user gave against Git and the evidence.
 //!
 //! A wrong name does not prevent the diagnosis of a log. It produces a note and is left out of the
-//! suggested command.
+//! suggested command. `request.subject` holds the names as the user gave them, and `subject` is the
+//! copy that these checks correct.
 
 use std::collections::BTreeSet;
 
@@ -14,8 +15,9 @@ use crate::workflow::declared_clusters::{DeclaredClusters, LazyRepository};
 /// suggested command.
 pub(super) const CLUSTER_PLACEHOLDER: &str = "NAMESPACE/NAME";
 
-/// Removes the names that Git does not declare from the subject, and returns notes about them.
-pub(super) fn drop_undeclared_names(
+/// Replaces unknown clusters with a placeholder, removes an unknown storage, and returns a note for
+/// each.
+pub(super) fn check_names_against_git(
     request: &DiagnoseRequest,
     git: &LazyRepository<'_>,
     subject: &mut DiagnosisSubject,
@@ -101,7 +103,9 @@ pub(super) fn drop_mismatched_storage(
 ) -> Option<String> {
     let leading = &diagnosis.leading_suspect;
     let endpoint = leading.endpoint.as_ref()?;
-    if request.live.is_some() || !request.bundles.is_empty() || request.subject.storage.is_none() {
+    // A live cluster and saved evidence have their own storages, which may differ from Git's.
+    let has_own_storages = request.live.is_some() || !request.bundles.is_empty();
+    if has_own_storages || request.subject.storage.is_none() {
         return None;
     }
 

@@ -1,4 +1,7 @@
 //! Finds and compares the access keys in Kubernetes Secrets. No message contains a key.
+//!
+//! A key rotation records the old access keys in the key file (`--credentials`), next to the new
+//! key, so that it can revoke them later.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -9,10 +12,10 @@ use super::key_file::OLD_KEY_VARIABLE;
 use super::live::DeployedClusters;
 use crate::s3::S3Credentials;
 
-/// The origin of keys is used only in messages, and this module shows none of those.
+/// `S3Credentials::from_secret` takes a label for its errors, which this module discards.
 const NO_ORIGIN: &str = "";
 
-/// The access keys in the Secrets that get the new key.
+/// The access keys that a rotation is about to replace. Messages call them the old keys.
 #[derive(Default)]
 pub(super) struct CurrentKeys {
     pub(super) keys: Vec<SecretString>,

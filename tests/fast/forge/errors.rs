@@ -47,7 +47,7 @@ fn the_hint_for_a_rejected_token_sets_a_new_one() {
         (
             ForgeKind::Gitea,
             "invalid username, password or token",
-            "export GITEA_TOKEN=TOKEN # scopes `write:repository`, `write:issue`, `read:user`, and its user write access",
+            "export GITEA_TOKEN=TOKEN # scopes `write:repository`, `write:issue`, `read:user`, and write access for its user",
         ),
     ] {
         let body = json!({"message": message, "documentation_url": "https://d"});
@@ -74,7 +74,7 @@ fn the_hint_for_a_missing_permission_names_it() {
     let actions_hint = "http://HOST:PORT/o/r/settings/actions: allow GitHub Actions to create and approve pull requests";
     let saml_hint = "http://HOST:PORT/settings/tokens: authorise the token of `GH_ENTERPRISE_TOKEN` for the organisation";
     let gitlab_hint = "give the token of `GITLAB_TOKEN` on `g/s/r`: scope `api`, role Developer";
-    let gitea_hint = "give the token of `GITEA_TOKEN` on `o/r`: scopes `write:repository`, `write:issue`, `read:user`, and its user write access";
+    let gitea_hint = "give the token of `GITEA_TOKEN` on `o/r`: scopes `write:repository`, `write:issue`, `read:user`, and write access for its user";
 
     for (kind, status, message, hint) in [
         (

@@ -311,7 +311,7 @@ impl FolderLister<'_> {
         let is_ignored = self.is_ignored_by_flux(path, rules);
         if rules.is_flux() && !is_ignored {
             // Flux never skips a file because of its content.
-            self.add_manifest(path, path.clone(), rules, listing);
+            self.add_file(path, rules, listing);
             return Ok(());
         }
 
@@ -322,13 +322,14 @@ impl FolderLister<'_> {
                 file.content == Content::Other && extension(path.as_str()) != "json";
             let is_skipped = file.is_skipped_by_argo || is_unrelated_yaml;
             if !is_skipped {
-                self.add_manifest(path, path.clone(), rules, listing);
+                self.add_file(path, rules, listing);
             }
             return Ok(());
         }
 
-        // The controller is unknown, or a Flux ignore rule matches. A file with objects always
-        // matters. Any other file only matters in the folder itself, and if no rule ignores it.
+        // The controller is unknown, or a Flux ignore rule matches, so the file may or may not be
+        // applied. A file with objects is added anyway, because leaving it out could prune them.
+        // Other files are skipped if they are ignored or in a subfolder.
         let is_unignored_child = path.parent() == *rules.folder && !is_ignored;
         match file.content {
             Content::Objects => {
@@ -337,10 +338,10 @@ impl FolderLister<'_> {
                         "`{path}` has a comment that makes Argo CD skip it, but not Flux"
                     ));
                 }
-                self.add_manifest(path, path.clone(), rules, listing);
+                self.add_file(path, rules, listing);
             }
             Content::Empty if is_unignored_child => {
-                self.add_manifest(path, path.clone(), rules, listing);
+                self.add_file(path, rules, listing);
             }
             Content::Other if is_unignored_child => {
                 listing.mark_ambiguous(format!("`{path}` is not a Kubernetes manifest"));
@@ -349,6 +350,10 @@ impl FolderLister<'_> {
         }
 
         Ok(())
+    }
+
+    fn add_file(&self, file: &RepoPath, rules: &FolderRules<'_>, listing: &mut Listing) {
+        self.add_manifest(file, file.clone(), rules, listing);
     }
 
     /// Adds `resource`, which is either `file` or, if `file` is a kustomization, its folder.

@@ -48,8 +48,8 @@ pub(super) fn resolve_variables(
                 .filter_map(|(name, value)| Some((name.clone(), remove_newlines(value.as_str()?))));
             substitution.variables.extend(variables);
         } else {
-            // The source is secret, encrypted or missing. Its keys override earlier values with
-            // unknown ones.
+            // The keys of a secret or encrypted source override earlier values with unknown ones.
+            // A source that is not in Git has no known keys, so the earlier values stay.
             for (name, _) in data {
                 substitution.variables.remove(name);
             }

@@ -1,4 +1,7 @@
 //! Finds backups that go to the old storage although a merged incident moved them.
+//!
+//! An incident is the record in Git of one recovery. Its stage `protect` adds the new storages, and
+//! `resume` completes the switch. A later edit of the user's manifests can override either.
 
 use std::collections::BTreeSet;
 
@@ -61,7 +64,7 @@ pub(super) fn needs_protect_again(
 
     let to = &incident.destination;
 
-    // `to.binlogs` is empty if the binlogs did not move.
+    // `binlog_storage` is empty if the binlogs did not move.
     let mut target_storages = to
         .storages
         .iter()
@@ -86,6 +89,7 @@ fn was_moved_by(incident: &Incident, schedule: &Schedule) -> bool {
 /// Returns whether the schedule writes to a storage that the incident left, and that no later
 /// incident has returned to.
 fn is_on_old_storage(incident: &Incident, schedule: &Schedule, history: &[Incident]) -> bool {
+    // A key rotation lists storages as its destination, but moves nothing.
     let has_moved_back = |other: &Incident| {
         other.opened_at > incident.opened_at
             && other.action != Action::Rotate

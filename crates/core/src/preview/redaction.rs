@@ -132,22 +132,17 @@ fn label_redacted(value: &mut Option<Value>, side: &str) {
 
 /// Returns whether a field holds the data of a Secret, or of a template for one.
 fn is_secret_field(id: &ObjectId, pointer: &str) -> bool {
-    let overlaps_any = |outer: &[&str]| {
-        outer
-            .iter()
-            .any(|outer| is_within(pointer, outer) || is_within(outer, pointer))
-    };
+    let is_within_any = |paths: &[&str]| paths.iter().any(|path| is_within(pointer, path));
     match (id.group.as_str(), id.kind.as_str()) {
-        _ if id.is_secret() => overlaps_any(&["/data", "/stringData"]) || pointer.is_empty(),
+        _ if id.is_secret() => pointer.is_empty() || is_within_any(&["/data", "/stringData"]),
         // A change above the template, such as a whole new `spec`, also holds ordinary settings.
         // It is only searched for known secrets.
         ("external-secrets.io", _) => {
-            overlaps_any(&["/spec/target/template/data"])
-                && is_within(pointer, "/spec/target/template")
+            is_within_any(&["/spec/target/template/data"]) || pointer == "/spec/target/template"
         }
         ("bitnami.com", "SealedSecret") => {
-            overlaps_any(&["/spec/template/data", "/spec/template/stringData"])
-                && is_within(pointer, "/spec/template")
+            is_within_any(&["/spec/template/data", "/spec/template/stringData"])
+                || pointer == "/spec/template"
         }
         _ => false,
     }

@@ -4,6 +4,8 @@
 mod secrets;
 mod target;
 
+use std::path::PathBuf;
+
 use anyhow::Context as _;
 use jiff::Timestamp;
 
@@ -85,10 +87,6 @@ fn build_subject(
         .cluster(&selected_cluster.id)
         .cloned()
         .context("the cluster is gone from the base")?;
-    let underlying_incidents = without_incident
-        .prerequisites(&selected_cluster.id)
-        .map(|merged| merged.incident.clone())
-        .collect();
     let without_overlay = without_incident
         .clusters_of(&current.id.root)
         .iter()
@@ -101,28 +99,12 @@ fn build_subject(
     let cluster_config = state.config.cluster(&current.id);
     let merged = state.incidents_of(&selected_cluster.id);
     let incidents = || merged.iter().map(|merged| &merged.incident);
-    let is_current = |incident: &&Incident| incident.id == resolved.id.as_str();
+    let is_this_incident = |incident: &&Incident| incident.id == resolved.id.as_str();
     let secrets = produced_secrets(&objects, current.id.namespace.as_deref());
-    let has_same_name = |cluster: &Cluster| {
-        cluster.id.name == current.id.name && cluster.id.namespace != current.id.namespace
-    };
-    let has_name_clash = state
-        .clusters_of(&current.id.root)
-        .iter()
-        .any(has_same_name);
 
+    let has_name_clash = has_name_clash(state, &current);
     let target = resolve_target(state, resolved, &without_overlay, has_name_clash)?;
-    // An unknown target may be defined in a `leeward.yaml` that is not committed yet. The planner
-    // can then point the user to that file.
-    let work_tree_config = match &target {
-        Some(Target::Listed(name))
-            if state.request.config.is_none()
-                && !without_overlay.backup.storages.contains_key(name) =>
-        {
-            work_tree_config_with_target(state.repository, name)
-        }
-        _ => None,
-    };
+    let work_tree_config = find_uncommitted_config(state, target.as_ref(), &without_overlay);
 
     let targets = state.config.targets.keys().chain(
         cluster_config
@@ -130,14 +112,14 @@ fn build_subject(
             .flat_map(|entry| entry.targets.keys()),
     );
     let renamed_secrets = find_renamed_secrets(&secrets, target.as_ref());
-    let failed_storages = failed_storages
-        .iter()
-        .map(|FailedStorage { storage, incident }| {
-            Ok(PriorStorageFailure {
-                recovery: find_recovery_evidence(state, live, storage, incident, &current)?,
-                ..storage.clone()
-            })
+
+    let mut prior_failures = Vec::new();
+    for FailedStorage { storage, incident } in failed_storages {
+        prior_failures.push(PriorStorageFailure {
+            recovery: find_recovery_evidence(state, live, storage, incident, &current)?,
+            ..storage.clone()
         });
+    }
 
     Ok(PlanSubject {
         storage: selected_cluster.storage.clone(),
@@ -149,18 +131,21 @@ fn build_subject(
         has_name_clash,
         is_binlog_location_empty: cluster_config.and_then(|entry| entry.binlogs_empty)
             == Some(true),
-        incident_in_base: incidents().find(is_current).cloned(),
+        incident_in_base: incidents().find(is_this_incident).cloned(),
         other_incidents: incidents()
-            .filter(|incident| !is_current(incident))
+            .filter(|incident| !is_this_incident(incident))
             .cloned()
             .collect(),
-        underlying_incidents,
+        underlying_incidents: without_incident
+            .prerequisites(&selected_cluster.id)
+            .map(|merged| merged.incident.clone())
+            .collect(),
         // `collect_subjects` fills in the next four fields.
         proof: BackupProof::Unchecked,
         backup_counts: None,
         backup_count_error: None,
         terminating_backups: Vec::new(),
-        failed_storages: failed_storages.collect::<anyhow::Result<_>>()?,
+        failed_storages: prior_failures,
         target_names: targets.cloned().collect(),
         local_config_path: work_tree_config.map(|path| path.to_string_lossy().into_owned()),
         target,
@@ -169,11 +154,38 @@ fn build_subject(
     })
 }
 
+/// Returns whether the cluster's root has a cluster of the same name in another namespace.
+fn has_name_clash(state: &BaseState, cluster: &Cluster) -> bool {
+    state
+        .clusters_of(&cluster.id.root)
+        .iter()
+        .any(|other| other.id.name == cluster.id.name && other.id.namespace != cluster.id.namespace)
+}
+
+/// Returns the work tree's `leeward.yaml` if only that file defines the target, so that the planner
+/// can point the user to it.
+fn find_uncommitted_config(
+    state: &BaseState,
+    target: Option<&Target>,
+    cluster: &Cluster,
+) -> Option<PathBuf> {
+    // A name that the configuration lacks is taken for one of the cluster's listed storages.
+    let Some(Target::Listed(name)) = target else {
+        return None;
+    };
+
+    let has_config_flag = state.request.config.is_some();
+    if has_config_flag || cluster.backup.storages.contains_key(name) {
+        return None;
+    }
+    work_tree_config_with_target(state.repository, name)
+}
+
 /// Returns the operator's behaviour for a cluster, or refuses an invalid or unsupported version.
 ///
 /// The operator version is `requested`, or else comes from `leeward.yaml`. The resource's version
-/// is its `crVersion`. Without either, `apiVersion` is used, which contains the version in 1.10 and
-/// 1.11.
+/// is its `crVersion`. If neither version is known, it is read from an `apiVersion` such as
+/// `v1-11-0`.
 pub fn resolve_operator_rules(
     requested: Option<Version>,
     config: &Config,

@@ -1,5 +1,9 @@
 //! Guards for schedules: colliding backup names, cron expressions that break the operator, and
 //! changes to retention.
+//!
+//! The operator prunes backups by schedule name. An outage moves and renames the schedules at stage
+//! `protect`, so pruning of their old backups stops. A planned move keeps the names and switches at
+//! stage `resume`, so pruning continues.
 
 use serde_json::Value;
 
@@ -25,14 +29,14 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
             moved_schedules(context).flat_map(|schedule| explain_retention(context, schedule)),
         );
     } else if context.request.action == Action::Move {
-        // A planned move switches its schedules at stage `resume`, and an outage at `protect`.
         findings.extend(warn_pruning_continues(context));
     }
 
     findings
 }
 
-/// Returns the schedules as they were before they moved.
+/// Returns the schedules as they were before leeward's overlay moved them. There are none at stage
+/// `protect` of a planned move, or in a key rotation.
 fn moved_schedules<'a>(context: &'a GuardContext) -> impl Iterator<Item = &'a Schedule> {
     let incident = &context.desired.incident;
     let is_moving = incident.has_moved() && !incident.schedules.is_empty();
@@ -101,6 +105,7 @@ fn check_cron(schedule: &Schedule, rules: VersionRules) -> Option<Finding> {
         CronHazard::Every => {
             "`@every` crashes the operator's reconcile: later schedules do not run and nothing is pruned, although the cluster shows ready"
         }
+        // The operator puts the first characters of the cron's checksum into each backup's name.
         CronHazard::ShortChecksum => {
             "its checksum is too short, which crashes the operator at the next run"
         }

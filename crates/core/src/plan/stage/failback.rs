@@ -82,22 +82,23 @@ pub(super) fn desired_state(
 }
 
 /// Returns whether PITR has to stay off until another backup succeeds on the original storage.
-///
-/// A binlog collector with bad keys stops every backup (docs/operator.md 9). After a buffer, the
-/// operator marks the binlog gap on the newest backup, and fails every reconciliation if that is on
-/// a volume (docs/operator.md 12.12).
 fn must_pause_pitr(merged: &Incident, subject: &PlanSubject) -> bool {
     let is_second_failback = merged.stage == Stage::Failback;
     if is_second_failback || !subject.without_overlay.backup.pitr.enabled {
         return false;
     }
 
+    // A buffer incident sends backups to a volume. When paused PITR resumes, the operator marks the
+    // binlog gap on the newest backup, and fails every reconciliation if that backup is on a volume
+    // (docs/operator.md 12.12).
     let is_paused = !subject.current.backup.pitr.enabled;
     let had_volumes = subject
         .other_incidents
         .iter()
         .chain([merged])
         .any(|incident| incident.action == Action::Buffer);
+
+    // A binlog collector with bad keys stops every backup (docs/operator.md 9).
     let has_untested_keys = restores_old_secret(merged) && merged.moves_binlogs();
     has_untested_keys || (is_paused && had_volumes)
 }
@@ -105,10 +106,7 @@ fn must_pause_pitr(merged: &Incident, subject: &PlanSubject) -> bool {
 /// Returns whether this failback switches the storages back to their old Secret, which cannot be
 /// tested before the merge.
 fn restores_old_secret(merged: &Incident) -> bool {
-    // For a rotation, `to.target` is the new Secret, or empty if the Secret kept its name.
-    let has_switched_secret =
-        merged.action == Action::Rotate && !merged.destination.target.is_empty();
-    has_switched_secret && merged.stage != Stage::Failback
+    merged.new_secret_in_use().is_some()
 }
 
 /// Checks that the original storage and its keys work, and warns about backups that will be
@@ -155,9 +153,9 @@ pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> V
 
 /// Warns about a Backup whose deletion was blocked by the outage, and can now finish.
 fn pending_deletion_warning(name: &str, subject: &PlanSubject, incident: &Incident) -> Finding {
-    let storages = incident.destination_storages().join("`, `");
+    let storages = incident.original_storages().join("`, `");
     let message = format!(
-        "Backup `{name}` is being deleted, and `{storages}` works again: its data goes now unless you keep it"
+        "Backup `{name}` is being deleted: once `{storages}` works again, its data is deleted too unless you keep it"
     );
     let keep_data = SuggestedCommand::kubectl("patch")
         .operand("pxc-backup")
@@ -203,8 +201,7 @@ fn secret_switch_warnings(merged: &Incident, subject: &PlanSubject) -> Vec<Findi
 
 /// Reports the backup that shows that the original storage works, or refuses if there is none.
 fn check_backup_proof(subject: &PlanSubject, incident: &Incident) -> Finding {
-    // `incident` is already at stage failback, so its destination is the original storage.
-    let original_storages = incident.destination_storages().join("`, `");
+    let original_storages = incident.original_storages().join("`, `");
 
     // The suggested test backup needs `--storage` only for the first failback. Once that is merged,
     // the original storage is the default.
@@ -213,10 +210,12 @@ fn check_backup_proof(subject: &PlanSubject, incident: &Incident) -> Finding {
         .as_ref()
         .is_some_and(|merged| merged.stage != Stage::Failback);
     let storage = if is_first_failback {
-        incident.destination_storages().into_iter().next()
+        incident.original_storages().into_iter().next()
     } else {
         None
     };
+
+    // `verify` checks the settings in effect, and those come from the latest incident.
     let latest_incident = subject
         .other_incidents
         .iter()
