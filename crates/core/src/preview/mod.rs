@@ -31,7 +31,7 @@ pub mod schema;
 mod shared;
 
 #[cfg(test)]
-mod fixtures;
+pub(crate) mod fixtures;
 #[cfg(test)]
 mod properties;
 #[cfg(test)]
@@ -43,5 +43,6 @@ pub use controller::target::is_different_owner;
 pub use controller::{RootController, controller_objects_to_read, find_controller};
 pub use input::{ApplyMethod, MergeTarget, PreviewOptions, RootChange, SecretReading};
 pub use outcome::{Basis, FieldChange, ObjectAction, ObjectPreview, RootPreview, UnsureField};
+pub(crate) use root::preview_each_object;
 pub use root::{objects_to_dry_run, objects_to_read, preview, preview_among};
 pub use shared::SharedPreviewData;

@@ -35,6 +35,19 @@ pub fn preview(
     preview_among(root_change, controller, live, options, &shared)
 }
 
+/// Previews each object of a single root on its own. Unlike [`preview`], this keeps the drift even
+/// if the controller follows a tag, a commit or another branch than the target of the merge.
+pub(crate) fn preview_each_object(
+    root_change: &RootChange,
+    controller: &RootController,
+    live: &LiveData,
+    options: &PreviewOptions,
+) -> Vec<ObjectPreview> {
+    let shared = SharedPreviewData::new(&[(root_change, controller)], live, options);
+    let pairs = pair_manifests(root_change);
+    preview_pairs(&pairs, root_change, controller, live, options, &shared)
+}
+
 /// Previews one of several roots. `shared` lets it detect objects that move between them.
 pub fn preview_among(
     root_change: &RootChange,
@@ -43,11 +56,8 @@ pub fn preview_among(
     options: &PreviewOptions,
     shared: &SharedPreviewData<'_>,
 ) -> RootPreview {
-    let in_git: Vec<ObjectId> = pair_manifests(root_change)
-        .iter()
-        .map(|pair| pair.id.clone())
-        .collect();
     let mut pairs = pair_manifests(root_change);
+    let in_git: Vec<ObjectId> = pairs.iter().map(|pair| pair.id.clone()).collect();
     // Flux may also prune objects that it once applied and that neither commit contains.
     pairs.extend(
         inventory::stale_objects(&in_git, root_change, controller).map(|id| ManifestPair {
@@ -56,26 +66,7 @@ pub fn preview_among(
             after: None,
         }),
     );
-
-    let head_object_ids: Vec<ObjectId> = pairs
-        .iter()
-        .filter(|pair| pair.after.is_some())
-        .map(|pair| pair.id.clone())
-        .collect();
-
-    let context = RootContext {
-        root: root_change,
-        controller,
-        live,
-        options,
-        shared,
-        head_object_ids: &head_object_ids,
-    };
-
-    let mut objects: Vec<ObjectPreview> = pairs
-        .iter()
-        .map(|pair| preview_object(*pair, &context))
-        .collect();
+    let mut objects = preview_pairs(&pairs, root_change, controller, live, options, shared);
 
     // So far, each object was previewed on its own. Two steps now correct `objects` in place.
     // First, if the API server would refuse one object, the objects that it blocks do not change.
@@ -136,6 +127,34 @@ pub fn preview_among(
         findings,
         objects,
     }
+}
+
+fn preview_pairs(
+    pairs: &[ManifestPair<'_>],
+    root_change: &RootChange,
+    controller: &RootController,
+    live: &LiveData,
+    options: &PreviewOptions,
+    shared: &SharedPreviewData<'_>,
+) -> Vec<ObjectPreview> {
+    let head_object_ids: Vec<ObjectId> = pairs
+        .iter()
+        .filter(|pair| pair.after.is_some())
+        .map(|pair| pair.id.clone())
+        .collect();
+    let context = RootContext {
+        root: root_change,
+        controller,
+        live,
+        options,
+        shared,
+        head_object_ids: &head_object_ids,
+    };
+
+    pairs
+        .iter()
+        .map(|pair| preview_object(*pair, &context))
+        .collect()
 }
 
 /// Returns the objects to read for a preview: those in Git, and those that remain only in Flux's

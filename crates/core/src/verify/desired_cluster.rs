@@ -80,7 +80,7 @@ impl DesiredCluster {
             operator: operator_version,
             merge_target: MergeTarget::default(),
         };
-        let objects = preview::preview(&self.deployed, &controller, &live, &options).objects;
+        let objects = preview::preview_each_object(&self.deployed, &controller, &live, &options);
 
         let object = objects.iter().find(|object| object.id == id);
         Ok(self.backup_drift(object.with_context(|| format!("the preview does not have `{id}`"))?))
@@ -152,4 +152,59 @@ impl DesiredCluster {
 
 fn is_backup_field(pointer: &str) -> bool {
     pointer == BACKUP_POINTER || pointer.starts_with(&format!("{BACKUP_POINTER}/"))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::model::version::Version;
+    use crate::preview::ApplyMethod;
+    use crate::preview::fixtures::{applied, changed_root, kustomization, live_state};
+
+    fn cluster_with_bucket(bucket: &str) -> Value {
+        let storage = json!({"type": "s3", "s3": {"bucket": bucket}});
+        json!({"apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster",
+            "metadata": {"name": "cluster1", "namespace": "pxc"},
+            "spec": {"backup": {"storages": {"a": storage}}}})
+    }
+
+    fn desired_cluster(manifest: &Value) -> DesiredCluster {
+        let deployed = changed_root(&[manifest], &[manifest]);
+        let cluster = Cluster::from_object(&deployed.path, &deployed.after[0], None);
+        DesiredCluster {
+            root: Root::default(),
+            deployed,
+            cluster: cluster.unwrap().unwrap(),
+            namespace: "pxc".to_owned(),
+            rules: VersionRules::new(Version::parse("1.20.0").ok(), None).unwrap(),
+        }
+    }
+
+    #[test]
+    fn reports_drift_whichever_revision_the_controller_follows() {
+        let desired = desired_cluster(&cluster_with_bucket("new"));
+        let live_cluster = applied(&cluster_with_bucket("old"), ApplyMethod::Flux);
+        let mut owner = kustomization();
+        owner["spec"]["sourceRef"] = json!({"kind": "GitRepository", "name": "fleet"});
+
+        for reference in [
+            json!({"branch": "main"}),
+            json!({"tag": "v1"}),
+            json!({"semver": ">=1.0"}),
+        ] {
+            let source = json!({"apiVersion": "source.toolkit.fluxcd.io/v1", "kind": "GitRepository",
+                "metadata": {"name": "fleet", "namespace": "flux-system"}, "spec": {"ref": reference}});
+            let live = live_state(&[live_cluster.clone(), source], owner.clone());
+
+            let comparison = desired.compare_with_live(&live, &BTreeMap::new()).unwrap();
+
+            let SpecComparison::Compared { drifted, .. } = comparison else {
+                panic!("{comparison:?}");
+            };
+            let paths: Vec<&str> = drifted.iter().map(|field| field.path.as_str()).collect();
+            assert_eq!(paths, ["spec.backup.storages.a.s3.bucket"], "{reference}");
+        }
+    }
 }
