@@ -242,7 +242,7 @@ impl Poll<'_> {
             backups,
             own_backup,
         ));
-        checks.extend(self.check_collector(reader, grace_end, history));
+        checks.extend(self.check_collector(reader, grace_end, backups, history));
 
         let may_create_backup = result.verdict.can_continue();
         let followed = match tracker {
@@ -264,6 +264,7 @@ impl Poll<'_> {
         &self,
         reader: &mut PollReader<'_>,
         grace_end: Option<Timestamp>,
+        backups: Result<&[BackupObject], &RequestError>,
         history: &mut PollHistory,
     ) -> Option<Check> {
         let change = self.git.expected_change();
@@ -314,7 +315,6 @@ impl Poll<'_> {
             && change.is_planned_binlog_move()
         {
             let keys = self.bucket.list_binlog_keys(reader, storage, self.now);
-            let backups = history.backups.as_deref().unwrap_or_default();
             return Some(verify::check_binlog_coverage(
                 check,
                 storage,

@@ -1,4 +1,4 @@
-//! Checks that the binlogs on the new storage of a planned move start before a backup there.
+//! After a planned move to a new storage, checks that the binlogs there start before a backup.
 //!
 //! A point-in-time restore silently skips transactions between the backup and the first binlog
 //! (docs/operator.md, section 12.4), so a running collector is not enough.
@@ -21,21 +21,24 @@ pub fn binlog_key_prefix(storage: &Storage) -> String {
     }
 }
 
-/// Takes the collector check that has `passed` so far, and fails it if the oldest binlog on
-/// `storage` is newer than every backup. If there are no keys to examine, it only adds a remark.
+/// Extends a `collector` check that has passed so far: fails it if the oldest binlog on `storage`
+/// is newer than every backup. `binlog_keys` are S3 object keys.
+///
+/// If there are no binlogs yet, or the binlogs or backups could not be listed, the check still
+/// passes, with a note.
 pub fn check_binlog_coverage(
     passed: Check,
     storage: &Storage,
     binlog_keys: Result<Vec<String>, RequestError>,
-    backups: &[BackupObject],
+    backups: Result<&[BackupObject], &RequestError>,
     criteria: &ProofCriteria<'_>,
     now: Timestamp,
 ) -> Check {
-    let keys = match binlog_keys {
-        Ok(keys) => keys,
-        Err(error) => {
+    let (keys, backups) = match (&binlog_keys, backups) {
+        (Ok(keys), Ok(backups)) => (keys, backups),
+        (Err(error), _) | (_, Err(error)) => {
             return Check {
-                hint: error.hint,
+                hint: error.hint.clone(),
                 ..with_unchecked_note(passed, &error.message)
             };
         }
@@ -84,4 +87,56 @@ fn with_unchecked_note(check: Check, reason: &str) -> Check {
         check.message
     );
     Check { message, ..check }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::model::backup::BackupSpec;
+    use crate::model::live::ErrorReason;
+    use crate::verify::Outcome;
+
+    /// Runs the check for a storage that has one binlog.
+    fn run_check(backups: Result<&[BackupObject], &RequestError>) -> Check {
+        let storage = json!({"type": "s3", "s3": {"bucket": "dr"}});
+        let spec = BackupSpec::from_value(&json!({"storages": {"b": storage}})).unwrap();
+        let storages = ["b".to_owned()];
+        let criteria = ProofCriteria {
+            incident: "i",
+            cluster: "c1",
+            storages: &storages,
+            merged_at: None,
+            change_digest: "0a",
+            spec: &spec,
+        };
+
+        check_binlog_coverage(
+            Check::passed(CheckName::Collector, "it runs"),
+            spec.storages.get("b").unwrap(),
+            Ok(vec!["binlog_1795341600_000001_0a".to_owned()]),
+            backups,
+            &criteria,
+            Timestamp::UNIX_EPOCH,
+        )
+    }
+
+    #[test]
+    fn fails_if_no_backup_follows_the_first_binlog() {
+        assert_eq!(run_check(Ok(&[])).outcome, Outcome::Failed);
+    }
+
+    #[test]
+    fn does_not_take_unread_backups_for_missing_ones() {
+        let error = RequestError::new(ErrorReason::TimedOut, "no answer");
+
+        let check = run_check(Err(&error));
+
+        assert_eq!(check.outcome, Outcome::Passed);
+        assert_eq!(
+            check.message,
+            "it runs; not checked: whether its binlogs reach back to a backup: no answer"
+        );
+    }
 }
