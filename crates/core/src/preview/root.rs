@@ -8,7 +8,6 @@ use super::context::RootContext;
 use super::controller::RootController;
 use super::controller::apply_order::stop_after_refusal;
 use super::controller::desired::desired_object;
-use super::controller::settings::OwnerName;
 use super::controller::source_check::{SourceCheck, check_source};
 use super::controller::{related, source_check, unmodelled};
 use super::flux::{inventory, variables};
@@ -21,7 +20,7 @@ use super::{
 use crate::model::finding::Finding;
 use crate::model::live::{LiveData, ReadResult};
 use crate::model::object::{Object, ObjectId};
-use crate::model::shell::quoted_operand;
+use crate::suggestion::SuggestedCommand;
 
 /// Previews a single root.
 pub fn preview(
@@ -245,18 +244,9 @@ fn paused_finding(controller: &RootController, is_emptied: bool) -> Option<Findi
             let message = format!(
                 "{caveat}`{owner}` is suspended: merging changes nothing until it is resumed"
             );
-            let hint =
-                controller
-                    .flux
-                    .identity
-                    .as_ref()
-                    .and_then(|OwnerName { name, namespace }| {
-                        Some(format!(
-                            "flux resume kustomization {} --namespace {}",
-                            quoted_operand(name)?,
-                            quoted_operand(namespace)?
-                        ))
-                    });
+            let hint = controller.flux.identity.as_ref().and_then(|identity| {
+                SuggestedCommand::flux_resume_kustomization(&identity.name, &identity.namespace)
+            });
 
             Some(Finding::warn("suspended", message).optional_hint(hint))
         }

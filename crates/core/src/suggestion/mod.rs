@@ -6,6 +6,7 @@
 mod arguments;
 mod command;
 mod effects;
+mod flux;
 mod hint;
 mod quote;
 #[cfg(test)]

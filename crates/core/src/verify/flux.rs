@@ -9,7 +9,6 @@ use serde_json::Value;
 use super::object_status::{self, Condition, condition, text_at};
 use super::revision::{ContainsChange, abbreviate, commit_id};
 use super::verdict::{Check, CheckName};
-use crate::model::shell::is_safe_operand;
 use crate::suggestion::{Hint, SuggestedCommand};
 
 /// Reasons for `Ready=False` that occur after the objects were applied. Later checks examine those
@@ -180,7 +179,10 @@ impl FluxKustomization<'_> {
                 CheckName::Applied,
                 format!("{} is suspended; {progress}", self.name()),
             );
-            return check.optional_hint(resume_command(&["kustomization"], self.object));
+            return check.optional_hint(SuggestedCommand::flux_resume_kustomization(
+                text_at(self.object, "/metadata/name"),
+                text_at(self.object, "/metadata/namespace"),
+            ));
         }
 
         if let Some(check) = self
@@ -213,7 +215,8 @@ impl FluxKustomization<'_> {
     ) -> Option<Check> {
         let kind = text_at(source, "/kind");
         let namespace = text_at(source, "/metadata/namespace");
-        let source_name = format!("`{kind} {namespace}/{}`", text_at(source, "/metadata/name"));
+        let name = text_at(source, "/metadata/name");
+        let source_name = format!("`{kind} {namespace}/{name}`");
         let revision = text_at(source, "/status/artifact/revision");
         if revision_has_change(revision) == Some(ContainsChange::Yes) {
             return None;
@@ -225,7 +228,9 @@ impl FluxKustomization<'_> {
                 self.name()
             );
             let check = Check::failed(CheckName::Applied, message);
-            return Some(check.optional_hint(resume_command(&["source", "git"], source)));
+            return Some(
+                check.optional_hint(SuggestedCommand::flux_resume_git_source(name, namespace)),
+            );
         }
 
         let not_ready = condition(source, "Ready").filter(|ready| ready.status == "False");
@@ -255,21 +260,6 @@ impl FluxKustomization<'_> {
         };
         Some(check.hint(Hint::switch("--reconcile")))
     }
-}
-
-/// Returns `flux resume` for an object, or `None` if its name or namespace would be read as a flag.
-fn resume_command(subcommands: &[&str], object: &Value) -> Option<SuggestedCommand> {
-    let name = text_at(object, "/metadata/name");
-    let namespace = text_at(object, "/metadata/namespace");
-    if !is_safe_operand(name) || !is_safe_operand(namespace) {
-        return None;
-    }
-
-    let mut command = SuggestedCommand::program("flux").operand("resume");
-    for subcommand in subcommands {
-        command = command.operand(subcommand);
-    }
-    Some(command.operand(name).flag("--namespace", namespace))
 }
 
 fn describe_condition(condition: &Condition<'_>) -> String {

@@ -13,7 +13,7 @@ use crate::model::git_address::GitAddress;
 use crate::model::live::{Absence, ErrorReason, LiveData, ReadResult, RequestError};
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
-use crate::model::shell::{is_safe_operand, quoted_operand};
+use crate::model::shell::is_safe_operand;
 use crate::model::url::without_user;
 use crate::preview::argocd::settings::HydratorBranches;
 use crate::preview::{ApplyMethod, Basis, MergeTarget, ObjectAction, ObjectPreview};
@@ -120,10 +120,10 @@ fn staging_finding(branches: &HydratorBranches) -> Finding {
 }
 
 fn suspended_finding(source: &ObjectId) -> Finding {
-    let names =
-        quoted_operand(&source.name).zip(source.namespace.as_deref().and_then(quoted_operand));
-    let hint = names
-        .map(|(name, namespace)| format!("flux resume source git {name} --namespace {namespace}"));
+    let hint = source
+        .namespace
+        .as_deref()
+        .and_then(|namespace| SuggestedCommand::flux_resume_git_source(&source.name, namespace));
     let message = format!("`{source}` is suspended: merging changes nothing until it is resumed");
     Finding::warn("suspended", message).optional_hint(hint)
 }
