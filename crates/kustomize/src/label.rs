@@ -23,7 +23,8 @@ pub(super) struct LabelEntry {
     pub(super) pairs: BTreeMap<String, String>,
     include_selectors: bool,
     include_templates: bool,
-    include_volume_claim_templates: bool,
+    /// `None` if absent. Versions that do not know this field reject it even if it is `false`.
+    include_volume_claim_templates: Option<bool>,
     /// Additional fields that get the labels.
     pub(super) fields: Vec<FieldSpec>,
 }
@@ -37,19 +38,19 @@ impl LabelEntry {
         has_claims: bool,
         versions: &VersionTracker,
     ) -> Result<Vec<FieldSpec>> {
+        if self.include_volume_claim_templates.is_some()
+            && !versions.supports(Version::V5_8_3, "`includeVolumeClaimTemplates`")
+        {
+            return Err(invalid(
+                "unknown field `includeVolumeClaimTemplates` in `labels`",
+            ));
+        }
+
         let mut specs = self.fields.clone();
         merge(&mut specs, &configuration.labels)?;
         if self.include_selectors {
             merge(&mut specs, &configuration.common_labels)?;
         } else {
-            if self.include_volume_claim_templates
-                && !versions.supports(Version::V5_8_3, "`includeVolumeClaimTemplates`")
-            {
-                return Err(invalid(
-                    "unknown field `includeVolumeClaimTemplates` in `labels`",
-                ));
-            }
-
             let templates = &configuration.template_labels;
             let (claim_specs, pod_specs): (Vec<_>, Vec<_>) = templates
                 .iter()
@@ -63,7 +64,9 @@ impl LabelEntry {
             // newer versions label them only with `includeVolumeClaimTemplates`.
             let skips_claims = has_claims
                 && versions.supports(Version::V5_8_3, "`includeTemplates` for claim templates");
-            if self.include_volume_claim_templates || (self.include_templates && !skips_claims) {
+            if self.include_volume_claim_templates == Some(true)
+                || (self.include_templates && !skips_claims)
+            {
                 merge(&mut specs, &claim_specs)?;
             }
 

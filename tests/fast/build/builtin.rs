@@ -3,10 +3,15 @@
 //! A fixture is a folder with `input/` and either `expected.yaml` or, if kustomize fails,
 //! `expected-failure`. The root is `input/over` if that exists, otherwise `input`.
 //! `tests/fixtures/kustomize/regenerate.sh` records the output again.
+//!
+//! The other tests cover what a recording cannot show: options, errors and differences between
+//! versions.
 
 use std::path::{Path, PathBuf};
 
-use leeward::kustomize::{BuildError, Built, Cache, Extent, Options, Restrictor, build};
+use leeward::kustomize::{
+    BuildError, Built, Cache, Extent, Memory, Options, Restrictor, Version, build, build_as,
+};
 
 use crate::support::kustomize_input::{load_tree, memory_tree};
 
@@ -90,6 +95,44 @@ fn a_partial_build_stops_at_the_requested_extent() {
     assert!(!build_until(Extent::Accumulated).contains("renamed"));
     assert_eq!(build_until(Extent::Patched).matches("renamed").count(), 1);
     assert_eq!(build_until(Extent::Whole).matches("renamed").count(), 2);
+}
+
+/// Returns a kustomization that labels a `StatefulSet` with a volume claim template. `settings` are
+/// further fields of its `labels` entry.
+fn labelled_stateful_set(settings: &str) -> Memory {
+    let kustomization = format!("resources: [db.yaml]\nlabels: [{{pairs: {{a: b}}, {settings}}}]");
+    let stateful_set = "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db}\n\
+                        spec: {volumeClaimTemplates: [{metadata: {name: data}}]}";
+    memory_tree(&[
+        ("kustomization.yaml", &kustomization),
+        ("db.yaml", stateful_set),
+    ])
+}
+
+#[test]
+fn older_versions_reject_include_volume_claim_templates_whatever_its_value() {
+    for settings in [
+        "includeVolumeClaimTemplates: true",
+        "includeVolumeClaimTemplates: false",
+        "includeVolumeClaimTemplates: true, includeSelectors: true",
+    ] {
+        let files = labelled_stateful_set(settings);
+        let build_error = |version| {
+            let (result, _) = build_as(version, &files, "", &Options::default(), &Cache::new());
+            result.err()
+        };
+
+        let unknown_field = BuildError::Invalid {
+            file: "kustomization.yaml".to_owned(),
+            reason: "unknown field `includeVolumeClaimTemplates` in `labels`".to_owned(),
+        };
+        assert_eq!(
+            build_error(Version::V5_8_1),
+            Some(unknown_field),
+            "{settings}"
+        );
+        assert_eq!(build_error(Version::V5_8_3), None, "{settings}");
+    }
 }
 
 #[test]
