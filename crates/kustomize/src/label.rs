@@ -62,11 +62,13 @@ impl LabelEntry {
 
             // `includeTemplates` used to cover volume claim templates too. Those are immutable, so
             // newer versions label them only with `includeVolumeClaimTemplates`.
-            let skips_claims = has_claims
-                && versions.supports(Version::V5_8_3, "`includeTemplates` for claim templates");
-            if self.include_volume_claim_templates == Some(true)
-                || (self.include_templates && !skips_claims)
-            {
+            let includes_claims = self.include_volume_claim_templates == Some(true)
+                || (self.include_templates
+                    && has_claims
+                    && !versions
+                        .supports(Version::V5_8_3, "`includeTemplates` for claim templates"))
+                || (self.include_templates && !has_claims);
+            if includes_claims {
                 merge(&mut specs, &claim_specs)?;
             }
 

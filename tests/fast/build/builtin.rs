@@ -136,6 +136,30 @@ fn older_versions_reject_include_volume_claim_templates_whatever_its_value() {
 }
 
 #[test]
+fn labels_depend_on_the_version_only_if_they_include_templates() {
+    let version_dependent_features = |settings| {
+        let files = labelled_stateful_set(settings);
+        let (_, features) = build_as(
+            Version::V5_8_1,
+            &files,
+            "",
+            &Options::default(),
+            &Cache::new(),
+        );
+        Vec::from_iter(features)
+    };
+
+    assert_eq!(
+        version_dependent_features("includeTemplates: false"),
+        Vec::<&str>::new()
+    );
+    assert_eq!(
+        version_dependent_features("includeTemplates: true"),
+        ["`includeTemplates` for claim templates"]
+    );
+}
+
+#[test]
 fn generator_errors_contain_no_secret_value() {
     for (text, env_file) in [
         ("secretGenerator: [{name: a, literals: [hunter2]}]", ""),
