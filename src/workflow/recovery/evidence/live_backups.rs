@@ -16,6 +16,7 @@ use crate::plan::PlanSubject;
 use crate::suggestion::{Hint, placeholder};
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::base::instances::find_instances;
+use crate::workflow::recovery::request::SavedVerdict;
 use crate::workflow::sites::{Observation, Observations, Unobserved, observe};
 
 /// The result of looking for the Backups of one cluster.
@@ -182,12 +183,10 @@ fn unknown_or_error<'a>(
 ) -> anyhow::Result<BackupLookup<'a>> {
     if reason.is_fatal {
         let mut failure = reason.failure.clone();
-        // `--verdict` cannot help a cleanup, which needs the list of all Backups.
-        if state.request.incident.stage != Stage::Cleanup {
-            failure
-                .hint
-                .get_or_insert_with(|| Hint::flag("--verdict", placeholder("FILE")));
-        }
+        let request = state.request;
+        failure.hint = failure
+            .hint
+            .or_else(|| offline_hint(request.incident.stage, &request.verdicts));
 
         return Err(failure).with_context(|| {
             format!(
@@ -198,6 +197,18 @@ fn unknown_or_error<'a>(
     }
 
     Ok(BackupLookup::Unknown(reason.failure.clone()))
+}
+
+/// Returns the advice for running a stage without the API server that the flags select.
+fn offline_hint(stage: Stage, verdicts: &[SavedVerdict]) -> Option<Hint> {
+    match stage {
+        // A verdict cannot replace the list of all Backups.
+        Stage::Cleanup => None,
+        _ if !verdicts.is_empty() => Some("leave out --context and --kubeconfig".into()),
+        // Even with a verdict, a failback counts the Backups if the flags select an API server.
+        Stage::Failback => Some("replace --context and --kubeconfig with --verdict FILE".into()),
+        Stage::Protect | Stage::Resume => Some(Hint::flag("--verdict", placeholder("FILE"))),
+    }
 }
 
 fn record_backups(subject: &mut PlanSubject, backups: &[BackupObject]) {
@@ -262,5 +273,17 @@ mod tests {
 
         assert!(has_storages_of_git(&idle_spec("new", "ours"), &git));
         assert!(!has_storages_of_git(&idle_spec("new", "theirs"), &git));
+    }
+
+    #[test]
+    fn the_offline_hint_of_a_failback_drops_the_flags_for_the_api_server() {
+        let hint = |stage| offline_hint(stage, &[]).map(|hint| hint.to_string());
+
+        assert_eq!(hint(Stage::Resume).as_deref(), Some("--verdict FILE"));
+        assert_eq!(
+            hint(Stage::Failback).as_deref(),
+            Some("replace --context and --kubeconfig with --verdict FILE")
+        );
+        assert_eq!(hint(Stage::Cleanup), None);
     }
 }
