@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 
 use super::ControllerMode;
 use super::scenario::{FidelityScenario, is_full_run};
+use crate::support::json::merge_patch;
 use crate::testbed::Testbed;
 use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy};
 use crate::testbed::flux::ApplyResults;
 use crate::testbed::gitea::{FileTree, GiteaRepo};
-use crate::testbed::merge_patch::merge_patch;
 
 /// A repository with all scenarios, deployed by one controller.
 pub(crate) struct DeployedScenarios<'a> {

@@ -7,7 +7,7 @@ use leeward::model::yaml;
 use serde_json::{Value, json};
 
 use super::ControllerMode;
-use crate::testbed::merge_patch::merge_patch;
+use crate::support::json::merge_patch;
 
 /// The objects that scenarios start from.
 const BASES: &str = include_str!("bases.yaml");

@@ -8,8 +8,8 @@ use serde_json::Value;
 
 use crate::support::exit_code::REFUSED;
 use crate::support::git;
+use crate::support::json::merge_patch;
 use crate::testbed::Testbed;
-use crate::testbed::merge_patch::merge_patch;
 use crate::testbed::operator::CLUSTER;
 use crate::testbed::pxc_cluster::PxcCluster;
 

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{healthy_storage, schedule};
+use crate::support::json::merge_patch;
 use crate::testbed::Testbed;
-use crate::testbed::merge_patch::merge_patch;
 use crate::testbed::operator::START_TIMEOUT;
 use crate::testbed::pxc_cluster::{PxcCluster, object_name};
 use crate::testbed::wait::wait_until;

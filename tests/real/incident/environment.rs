@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::support::exit_code::FOUND;
+use crate::support::json::merge_patch;
 use crate::testbed::Testbed;
 use crate::testbed::flux::kustomization;
 use crate::testbed::gitea::{FileTree, GiteaRepo};
@@ -101,10 +102,7 @@ impl<'a> IncidentEnv<'a> {
             &json!({"pxc": single_node, "haproxy": single_node, "unsafeFlags": flags}),
         );
         pxc.manifest["spec"]["backup"]["storages"] = json!({});
-        crate::testbed::merge_patch::merge_patch(
-            &mut pxc.manifest["spec"]["backup"],
-            &backup_patch,
-        );
+        merge_patch(&mut pxc.manifest["spec"]["backup"], &backup_patch);
         pxc.manifest["spec"]["backup"]["storages"]
             .as_object_mut()
             .unwrap()

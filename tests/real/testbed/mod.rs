@@ -12,7 +12,6 @@ pub(crate) mod flux;
 pub(crate) mod gitea;
 pub(crate) mod http_client;
 pub(crate) mod kubernetes;
-pub(crate) mod merge_patch;
 pub(crate) mod operator;
 pub(crate) mod process;
 pub(crate) mod program;

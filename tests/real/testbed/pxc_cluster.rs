@@ -7,8 +7,8 @@ use std::time::Duration;
 use leeward::model::yaml;
 use serde_json::{Value, json};
 
+use crate::support::json::merge_patch;
 use crate::testbed::Testbed;
-use crate::testbed::merge_patch::merge_patch;
 use crate::testbed::operator::{
     CLUSTER, PodExit, RunningOperator, START_TIMEOUT, SharedAccess, cluster_manifest,
 };

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use super::responses::{self, api_group, api_prefix, api_resource, failure, object_not_found};
 use super::{Objects, object_path};
 use crate::support::http::{Request, Response};
+use crate::support::json::merge_patch;
 use crate::support::repo::NOW;
 
 /// The API version, resource name and kind of each type that the store serves.
@@ -208,17 +209,6 @@ fn discovery_document(api_version: &str) -> Response {
 
 fn last_segment(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or_default()
-}
-
-fn merge_patch(object: &mut Value, patch: &Value) {
-    match patch.as_object() {
-        Some(fields) => {
-            for (name, value) in fields {
-                merge_patch(&mut object[name.as_str()], value);
-            }
-        }
-        None => *object = patch.clone(),
-    }
 }
 
 /// Checks the `name=value` terms of a label selector, and ignores set-based terms.
