@@ -4,8 +4,10 @@
 //! an excerpt is taken from it and matched.
 
 use std::collections::HashMap;
+use std::sync::LazyLock;
 
 use memchr::{memchr, memchr_iter, memrchr};
+use regex::bytes::Regex;
 
 use super::chronology::LinePosition;
 use super::evidence::{Log, LogContext};
@@ -18,12 +20,20 @@ use super::signature::Signature;
 use super::signature_table::SIGNATURES;
 use crate::redact::line::{MultilineRedactor, decode_log_line, redact_line};
 
-/// The minimum length of a line prefix that counts as a timestamp.
-const MIN_TIMESTAMP_LENGTH: usize = 15;
 /// The maximum number of lines in the match cache.
 const MAX_CACHED_LINES: usize = 64;
 /// The maximum length of a cached line, and how much of a line is searched for its timestamp.
 const MAX_SHORT_LINE_LENGTH: usize = 4096;
+
+/// Matches the timestamps at the start of a line. `kubectl logs --timestamps` adds a second one.
+static LEADING_TIMESTAMPS: LazyLock<Regex> = LazyLock::new(|| {
+    // `2026-11-22`, `2026/11/22` or xbcloud's `261122`.
+    let date = r"(?:\d{4}[-/]\d\d[-/]\d\d|\d{6})";
+    let time = r"\d{1,2}:\d\d:\d\d(?:[.,]\d+)?";
+    let zone = r"(?:Z|[+-]\d\d:?\d\d)?";
+    Regex::new(&format!(r"(?-u)^(?:{date}(?:T| +){time}{zone}\s+)+"))
+        .expect("the pattern is a constant that the tests compile")
+});
 
 /// The signatures that a line matches, and its masked text.
 type LineMatch = (Vec<&'static Signature>, String);
@@ -156,7 +166,7 @@ impl Scanner {
         let is_outside_secret = self.redactor.is_idle();
         let cached = self
             .match_cache
-            .get(strip_timestamp(line))
+            .get(strip_timestamps(line))
             .filter(|_| is_outside_secret)
             .cloned();
         let (signatures, text) = cached.unwrap_or_else(|| {
@@ -170,7 +180,7 @@ impl Scanner {
                 && self.match_cache.len() < MAX_CACHED_LINES
             {
                 self.match_cache
-                    .insert(strip_timestamp(line).to_vec(), matched.clone());
+                    .insert(strip_timestamps(line).to_vec(), matched.clone());
             }
 
             matched
@@ -211,14 +221,11 @@ fn line_bounds(block: &[u8], at: usize) -> (usize, usize) {
     )
 }
 
-/// Returns a line without its leading timestamp.
-fn strip_timestamp(line: &[u8]) -> &[u8] {
-    let end = line
-        .iter()
-        .position(|byte| !byte.is_ascii_digit() && !b" .,:/+-TZ".contains(byte));
-    &line[end
-        .filter(|end| *end >= MIN_TIMESTAMP_LENGTH)
-        .unwrap_or_default()..]
+/// Returns a line without its leading timestamps.
+fn strip_timestamps(line: &[u8]) -> &[u8] {
+    LEADING_TIMESTAMPS
+        .find(line)
+        .map_or(line, |timestamps| &line[timestamps.end()..])
 }
 
 /// Returns how many lines end in a block.
@@ -297,6 +304,18 @@ mod tests {
         assert_eq!(
             sighting.sample_lines[0].text,
             "2026-11-22T10:00:00.5Z password=*** (AccessDenied)"
+        );
+    }
+
+    #[test]
+    fn lines_that_differ_in_an_address_after_the_timestamp_are_matched_separately() {
+        // Port 3306 is the database's, so only the second line is about a storage.
+        let log = b"2026-11-22T10:00:00Z 10.0.0.1:3306 curl: connection refused\n\
+                    2026-11-22T10:00:01Z 10.0.0.2:9000 curl: connection refused\n";
+        let sightings = scan(log, log.len());
+        assert!(
+            sightings.contains(&("network-broken", 1, 2, 2)),
+            "{sightings:?}"
         );
     }
 
