@@ -11,7 +11,7 @@ use regex::bytes::Regex;
 
 use super::chronology::LinePosition;
 use super::evidence::{Log, LogContext};
-use super::line_decoder::{LineDecoder, truncate_overlong};
+use super::line_decoder::{LineDecoder, MAX_LINE_BYTES, truncate_overlong};
 use super::line_text::{excerpt_around, unescape_quotes};
 use super::log_metadata::pod_prefix;
 use super::log_time::LogTime;
@@ -112,7 +112,7 @@ impl Scanner {
 
     /// Scans the remaining buffered input and returns the result.
     pub fn finish(mut self) -> Log {
-        self.log.has_long_line = self.lines.has_overlong_line;
+        self.log.has_long_line |= self.lines.has_overlong_line;
         let rest = std::mem::replace(&mut self.lines, LineDecoder::new(false)).finish();
         self.scan_lines(&rest);
         // Count a last line that has no line break.
@@ -163,6 +163,8 @@ impl Scanner {
     /// Matches a candidate line. Errors tend to repeat, so results are cached, except near a
     /// multiline secret.
     fn scan_candidate(&mut self, line: &[u8], number: u64) {
+        self.log.has_long_line |= line.len() > MAX_LINE_BYTES;
+
         let is_outside_secret = self.redactor.is_idle();
         let cached = self
             .match_cache
@@ -330,6 +332,14 @@ mod tests {
         assert_eq!(scan(&text, 65_536), [("denied", 1, 1, 1)]);
         let mut scanner = Scanner::new("x");
         scanner.feed(&text);
+        assert!(scanner.finish().has_long_line);
+    }
+
+    #[test]
+    fn overlong_line_in_the_middle_of_a_block_is_flagged() {
+        let log = format!("a\nAccessDenied {}\nb\n", "x".repeat(MAX_LINE_BYTES));
+        let mut scanner = Scanner::new("x");
+        scanner.feed(log.as_bytes());
         assert!(scanner.finish().has_long_line);
     }
 
