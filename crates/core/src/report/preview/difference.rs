@@ -13,27 +13,13 @@ const CONTEXT_LINES: usize = 2;
 pub(super) fn lines(change: &FieldChange, note: Option<&str>) -> Vec<(Style, String)> {
     let note = note.unwrap_or_default();
     let path = &change.path;
-    let manager = change
-        .changed_by
-        .as_ref()
-        .map(|manager| format!(" ({manager})"))
-        .unwrap_or_default();
-    let before = change.before.as_ref().map(to_yaml);
-    let after = change.after.as_ref().map(to_yaml);
-
-    let fits_one_line = before
-        .iter()
-        .chain(&after)
-        .all(|yaml| yaml.lines().count() == 1);
-    if fits_one_line {
-        let before = before.as_deref().map_or("none", str::trim_end);
-        let after = after.as_deref().map_or("none", str::trim_end);
-        return vec![(
-            Style::Plain,
-            format!("{path}  {before} → {after}{manager}{note}"),
-        )];
+    let manager = manager_suffix(change);
+    if let Some(values) = values_on_one_line(change) {
+        return vec![(Style::Plain, format!("{path}  {values}{manager}{note}"))];
     }
 
+    let before = change.before.as_ref().map(to_yaml);
+    let after = change.after.as_ref().map(to_yaml);
     let diff = TextDiff::from_lines(
         before.as_deref().unwrap_or_default(),
         after.as_deref().unwrap_or_default(),
@@ -61,6 +47,36 @@ pub(super) fn lines(change: &FieldChange, note: Option<&str>) -> Vec<(Style, Str
     }
 
     lines
+}
+
+/// Returns the field's path, with the old and the new value if they fit on one line.
+pub(super) fn summary(change: &FieldChange) -> String {
+    let path = &change.path;
+    let manager = manager_suffix(change);
+    match values_on_one_line(change) {
+        Some(values) => format!("{path} {values}{manager}"),
+        None => format!("{path}{manager}"),
+    }
+}
+
+/// Returns `BEFORE → AFTER`, or `None` if the YAML of a value has several lines.
+fn values_on_one_line(change: &FieldChange) -> Option<String> {
+    let one_line = |value: Option<&Value>| {
+        let yaml = value.map_or_else(|| "none".to_owned(), to_yaml);
+        (yaml.lines().count() == 1).then(|| yaml.trim_end().to_owned())
+    };
+    let before = one_line(change.before.as_ref())?;
+    let after = one_line(change.after.as_ref())?;
+    Some(format!("{before} → {after}"))
+}
+
+/// Names the field manager that changed the live value, if it is known.
+fn manager_suffix(change: &FieldChange) -> String {
+    change
+        .changed_by
+        .as_ref()
+        .map(|manager| format!(" ({manager})"))
+        .unwrap_or_default()
 }
 
 fn to_yaml(value: &Value) -> String {

@@ -346,6 +346,15 @@ fn redacts_url_credentials_in_errors() {
 }
 
 #[test]
+fn the_summary_keeps_the_spaces_in_a_value() {
+    let mut changed = object(id("v1", "ConfigMap", "a"), ObjectAction::Change);
+    changed.effective_changes = vec![change("data.a", json!("x  y"), json!("x y"))];
+    let text = report(vec![root("apps", vec![changed])]).text(false);
+
+    assert!(text.contains("data.a x  y → x y\n"), "{text}");
+}
+
+#[test]
 fn omits_the_builder_if_nothing_was_built() {
     let report = PreviewReport {
         builder: String::new(),

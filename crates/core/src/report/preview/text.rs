@@ -81,16 +81,15 @@ fn write_summary(writer: &mut TextWriter, report: &PreviewReport) {
 /// Summarizes the effect on an object. For a changed object, it lists the first few fields.
 /// Returns `None` if no effect is known.
 fn summarize_effect(object: &ObjectPreview) -> Option<String> {
-    let field = |change: &FieldChange| {
-        let (_, first_line) = difference::lines(change, None).swap_remove(0);
-        // The detailed view sets the path apart with two spaces. A summary needs only one.
-        first_line.replace("  ", " ")
-    };
     match object.action {
         ObjectAction::Create => Some("is created".to_owned()),
         ObjectAction::Delete => Some("is deleted".to_owned()),
         ObjectAction::Change => {
-            let fields: Vec<String> = object.effective_changes.iter().map(field).collect();
+            let fields: Vec<String> = object
+                .effective_changes
+                .iter()
+                .map(difference::summary)
+                .collect();
             Some(abbreviate_list(&fields))
         }
         ObjectAction::Unchanged | ObjectAction::CannotTell => None,
