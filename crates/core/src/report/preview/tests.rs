@@ -355,6 +355,22 @@ fn the_summary_keeps_the_spaces_in_a_value() {
 }
 
 #[test]
+fn details_show_the_failed_read_of_a_root_once() {
+    let message = "may not get `argocd-cm`";
+    let quoting = Finding::warn("owner-not-read", format!("not read ({message})"));
+
+    for findings in [Vec::new(), vec![quoting]] {
+        let unread = RootPreview {
+            read_error: Some(RequestError::new(ErrorReason::Forbidden, message)),
+            findings,
+            ..root("apps", Vec::new())
+        };
+        let text = report(vec![unread]).text(true);
+        assert_eq!(text.matches(message).count(), 1, "{text}");
+    }
+}
+
+#[test]
 fn omits_the_builder_if_nothing_was_built() {
     let report = PreviewReport {
         builder: String::new(),

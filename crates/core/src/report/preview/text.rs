@@ -166,6 +166,7 @@ fn write_root(writer: &mut TextWriter, root: &RootPreview, with_heading: bool) {
     }
 
     writer.findings(root.findings.iter().map(FindingLine::new));
+    write_root_read_error(writer, root);
     for object in notable_objects(root) {
         write_object(writer, object);
     }
@@ -176,6 +177,17 @@ fn write_root(writer: &mut TextWriter, root: &RootPreview, with_heading: bool) {
         .filter(|object| is_quiet(object))
         .map(|object| object.id.to_string());
     write_unchanged(writer, &quiet.collect::<Vec<_>>(), "object");
+}
+
+/// Writes the failed read of a root, unless one of its findings already quotes the error.
+fn write_root_read_error(writer: &mut TextWriter, root: &RootPreview) {
+    let Some(error) = &root.read_error else {
+        return;
+    };
+    let quotes_error = |finding: &Finding| finding.message.contains(&error.message);
+    if !root.findings.iter().any(quotes_error) {
+        writer.findings([FindingLine::read_error(&error.message, error.hint.as_ref())]);
+    }
 }
 
 fn write_object(writer: &mut TextWriter, object: &ObjectPreview) {
