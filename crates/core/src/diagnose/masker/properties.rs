@@ -150,22 +150,18 @@ fn scan(log: &[u8], block_size: usize) -> Vec<String> {
     scanner.finish().sightings.iter().map(describe).collect()
 }
 
-/// Inserts `secret` into `template`. Directly after `://`, slashes are replaced, because they would
-/// start the URL's path.
-fn fill_template(template: &str, secret: &str) -> String {
-    let follows_scheme = template.contains("://{}");
-    template.replace(
-        "{}",
-        &if follows_scheme {
-            secret.replace('/', "+")
-        } else {
-            secret.to_owned()
-        },
-    )
+/// Returns `secret` in a form that `template` can hold. Directly after `://`, slashes are replaced,
+/// because they would start the URL's path.
+fn fit_to_template(secret: &str, template: &str) -> String {
+    if template.contains("://{}") {
+        secret.replace('/', "+")
+    } else {
+        secret.to_owned()
+    }
 }
 
-/// Checks the three properties. With an overlong line, the quoted text is not compared, because
-/// masking shifts the part of the line that is read.
+/// Checks the three properties of the module comment. With an overlong line, the sample lines are
+/// not compared, because masking shifts the part of the line that is read.
 fn check_masking(log: &str, secret: &str, block_size: usize) -> Result<(), TestCaseError> {
     let masked = mask(log.as_bytes(), block_size);
     let matches = scan(log.as_bytes(), block_size);
@@ -207,20 +203,24 @@ fn offset() -> impl Strategy<Value = usize> {
 }
 
 /// Generates mostly short secrets and a few very long ones.
+///
+/// They have upper-case consonants but no vowels, so that no part of one can spell a word of a
+/// template, such as `SECRET`, and be taken for a leak. Each has a digit, because some rules mask
+/// only values that look generated.
 fn secret() -> impl Strategy<Value = String> {
-    prop_oneof![9 => "[A-Z2-9+/]{4}[2-9][A-Z2-9+]{8,40}", 1 => "[A-Z2-9+/]{4}[2-9][A-Z2-9+]{4000,9000}"]
+    prop_oneof![
+        9 => "[B-DF-HJ-NP-TV-XZ2-9+/]{4}[2-9][B-DF-HJ-NP-TV-XZ2-9+]{8,40}",
+        1 => "[B-DF-HJ-NP-TV-XZ2-9+/]{4}[2-9][B-DF-HJ-NP-TV-XZ2-9+]{4000,9000}",
+    ]
 }
 
 #[test]
 fn every_template_is_masked() {
-    let secret = "QZ7+WXYV9KJ2/HGF3D";
     let find_leak = |template: &&str| {
-        let log = format!(
-            "a\n{ERROR_LINE} {}\nlorem {} {ERROR_LINE}\nz",
-            fill_template(template, secret),
-            fill_template(template, secret)
-        );
-        check_masking(&log, secret, 64)
+        let secret = fit_to_template("QZ7+WXYV9KJ2/HGF3D", template);
+        let filled = template.replace("{}", &secret);
+        let log = format!("a\n{ERROR_LINE} {filled}\nlorem {filled} {ERROR_LINE}\nz");
+        check_masking(&log, &secret, 64)
             .err()
             .map(|error| format!("{template}: {error}"))
     };
@@ -242,14 +242,15 @@ proptest! {
         block_size in prop::sample::select(&[700, 1 << 16, 1 << 20][..]),
     ) {
         let filler = |length: usize| "lorem, ".chars().cycle().take(length).collect::<String>();
-        let template = fill_template(template, &secret);
+        let secret = fit_to_template(&secret, template);
+        let filled = template.replace("{}", &secret);
         let (first, last) = if is_error_first {
             (ERROR_LINE, "")
         } else {
             ("", ERROR_LINE)
         };
         let log = format!(
-            "a\n{first} {} {template} {}{last}\nz AccessDenied",
+            "a\n{first} {} {filled} {}{last}\nz AccessDenied",
             filler(before),
             filler(after)
         );
@@ -257,30 +258,23 @@ proptest! {
     }
 
     #[test]
-    fn multiline_secret_is_masked(
+    fn multiline_secret_is_masked_and_not_matched(
         template in prop::sample::select(&MULTILINE_TEMPLATES[..]),
         secret in secret(),
-        lines in 0..40_usize,
-        is_matched in any::<bool>(),
+        lines_before in 0..40_usize,
+        // With the error code, a line inside the secret looks like an error.
+        suffix in prop::sample::select(&["", "AccessDenied"][..]),
         block_size in 1..600_usize,
     ) {
-        // A line inside a secret may itself match a signature.
-        let secret = if is_matched {
-            format!("{secret}AccessDenied")
-        } else {
-            secret
-        };
         let log = format!(
             "{}{}\n{ERROR_LINE}\n",
-            "a line of a good run\n".repeat(lines),
-            template.replace("{}", &secret)
+            "a line of a good run\n".repeat(lines_before),
+            template.replace("{}", &format!("{secret}{suffix}"))
         );
-        let secret = secret.trim_end_matches("AccessDenied");
-        check_masking(&log, secret, block_size)?;
-        prop_assert!(
-            scan(log.as_bytes(), block_size)
-                .iter()
-                .any(|entry| entry.starts_with("denied 1 "))
-        );
+        check_masking(&log, &secret, block_size)?;
+
+        // The signature `denied` matches once: `ERROR_LINE`, but not the suffix.
+        let matches = scan(log.as_bytes(), block_size);
+        prop_assert!(matches.iter().any(|entry| entry.starts_with("denied 1 ")));
     }
 }
