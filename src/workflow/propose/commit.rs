@@ -12,6 +12,7 @@ use crate::failure::{Failure, refused};
 use crate::git::{BranchUpdate, Commit, CommitRequest, Remote, Repository, Signing};
 use crate::report::ProposalLine;
 use crate::suggestion::{Hint, placeholder};
+use crate::workflow::errors::to_external_failure;
 use crate::workflow::forges::{connect, detect_project};
 use crate::workflow::incidents::branch_name;
 use crate::workflow::recovery::{Recovery, RecoveryRequest};
@@ -123,8 +124,8 @@ pub(super) fn commit_recovery(
 }
 
 /// Refuses to merge `base` into a branch whose open pull request targets another base, because the
-/// pull request would then contain all of `base`. Errors of the forge are ignored here; updating
-/// the pull request reports them later.
+/// pull request would then contain all of `base`. A published branch only moves forward, so this
+/// also fails if the forge cannot be asked.
 fn check_pull_request_base(
     remote: &Remote<'_>,
     push: &PushOptions,
@@ -136,11 +137,12 @@ fn check_pull_request_base(
     };
 
     let base = remote.short_branch_name(base);
-    let forge =
-        detect_project(remote, options.forge).and_then(|project| connect(project, push.timeout));
-    let open = forge
-        .ok()
-        .and_then(|forge| forge.find_open_pull(branch).ok().flatten());
+    let find_open_pull = || -> anyhow::Result<_> {
+        connect(detect_project(remote, options.forge)?, push.timeout)?.find_open_pull(branch)
+    };
+    let open = find_open_pull()
+        .with_context(|| format!("`{branch}` was not updated, because its target is not known"))
+        .map_err(|error| to_external_failure(&error))?;
     let Some(pull) = open.filter(|pull| pull.base != base) else {
         return Ok(());
     };

@@ -19,5 +19,6 @@ mod races;
 mod rate_limits;
 mod token_in_processes;
 mod token_in_requests;
+mod unknown_target;
 mod verbose;
 mod withdraw;
