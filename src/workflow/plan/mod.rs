@@ -58,10 +58,6 @@ pub fn run(
             plan_refusal(&recovery, &request),
         ));
     };
-    if let Some(folder) = &output_folder {
-        write_files(folder, proven)
-            .with_context(|| format!("failed to write to `{}`", folder.display()))?;
-    }
 
     let propose = request
         .propose_command()
@@ -81,6 +77,12 @@ pub fn run(
         };
 
         report.direct_script = recovery.direct_script(repository, &options)?;
+    }
+
+    // Write last. Files from a refused run would make the corrected run refuse the folder.
+    if let Some(folder) = &output_folder {
+        write_files(folder, proven)
+            .with_context(|| format!("failed to write to `{}`", folder.display()))?;
     }
 
     let base_has_change = proven.changes.is_empty();
