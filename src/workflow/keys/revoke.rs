@@ -1,6 +1,7 @@
 //! Disables an old key once the new one works and nothing depends on the old one. A key counts as
 //! disabled only after the storage has refused it.
 
+use anyhow::Context as _;
 use secrecy::SecretString;
 
 use super::git_state::GitState;
@@ -46,29 +47,47 @@ impl KeyContext<'_> {
             self.check_git_secrets(git, &old_keys)?;
         }
 
-        // This result stands unless the loop finds an old key that still works.
-        report.operation = KeyOperation::AlreadyRevoked;
+        let accounts = self.find_accounts(&old_keys, &new_key)?;
+        self.disable_accounts(&accounts)?;
+
+        report.operation = if accounts.is_empty() {
+            KeyOperation::AlreadyRevoked
+        } else {
+            KeyOperation::Revoked
+        };
         report.next = None;
-
-        for (key, account) in self.find_accounts(&old_keys, &new_key)? {
-            self.connect_admin()
-                .and_then(|admin| admin.disable(key, &account))
-                .map_err(|error| self.storage_failure(error))?;
-            if !self.is_disabled(key)? {
-                return Err(external(
-                    "the storage still takes the old key, although it said that it is disabled",
-                )
-                .into());
-            }
-
-            report.operation = KeyOperation::Revoked;
-            if matches!(account, Account::User { .. }) {
-                report.warnings.push(USER_DISABLED_WARNING.to_owned());
-            }
+        if accounts.iter().any(|(_, account)| is_user(account)) {
+            report.warnings.push(USER_DISABLED_WARNING.to_owned());
         }
-
-        report.warnings.dedup();
         Ok(report)
+    }
+
+    /// Disables each account, and checks that the storage then rejects its key.
+    ///
+    /// An error after a user was disabled includes the warning about that, because the next run
+    /// skips the user and cannot warn any more.
+    fn disable_accounts(&self, accounts: &[(&SecretString, Account)]) -> anyhow::Result<()> {
+        let mut has_disabled_user = false;
+        let result = accounts.iter().try_for_each(|(key, account)| {
+            self.connect_admin()
+                .and_then(|admin| admin.disable(key, account))
+                .map_err(|error| self.storage_failure(error))?;
+            has_disabled_user |= is_user(account);
+
+            if self.is_disabled(key)? {
+                Ok(())
+            } else {
+                Err(external(
+                    "the storage still takes the old key, although it said that it is disabled",
+                ))
+            }
+        });
+
+        if has_disabled_user {
+            result.with_context(|| format!("failed to finish, but {USER_DISABLED_WARNING}"))
+        } else {
+            Ok(result?)
+        }
     }
 
     /// Tests the new key, and refuses unless it works wherever the old one is needed.
@@ -143,7 +162,7 @@ impl KeyContext<'_> {
         }
 
         // Users come last, because disabling one also affects its access keys.
-        accounts.sort_by_key(|(_, account)| matches!(account, Account::User { .. }));
+        accounts.sort_by_key(|(_, account)| is_user(account));
         Ok(accounts)
     }
 
@@ -156,4 +175,8 @@ impl KeyContext<'_> {
         )
         .map_err(|error| self.storage_failure(error))
     }
+}
+
+fn is_user(account: &Account) -> bool {
+    matches!(account, Account::User { .. })
 }

@@ -2,5 +2,8 @@
 
 mod create;
 mod expiry;
+mod partial_revoke;
+mod external_secrets;
 mod revoke;
 mod secret_commands;
+mod sites;
