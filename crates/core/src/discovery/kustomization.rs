@@ -9,13 +9,15 @@ use crate::kustomize::encoding;
 use crate::kustomize::files::Files;
 use crate::model::path::RepoPath;
 use crate::model::yaml;
-use crate::suggestion::{Hint, quoted};
+use crate::suggestion::SuggestedCommand;
 
 use super::resolve::{PathKind, resolve};
 
+/// The usual name of a kustomization file, and the one that leeward creates.
+pub(super) const DEFAULT_FILE_NAME: &str = "kustomization.yaml";
 /// The names Kustomize looks for; two in one folder are an error.
 pub const KUSTOMIZATION_FILE_NAMES: [&str; 3] =
-    ["kustomization.yaml", "kustomization.yml", "Kustomization"];
+    [DEFAULT_FILE_NAME, "kustomization.yml", "Kustomization"];
 /// The fields that include other kustomizations and manifests.
 pub(super) const INCLUDE_FIELDS: [&str; 3] = ["resources", "bases", "components"];
 
@@ -35,6 +37,7 @@ impl Kustomization {
             .with_context(|| format!("failed to read kustomization `{file}`"))
     }
 
+    /// Like [`Self::parse`], for decoded text. The error does not name the file.
     pub(super) fn read(text: &str) -> Result<Self, Failure> {
         match yaml::parse_documents(text)?.into_iter().next() {
             Some(Value::Object(fields)) => Ok(Self { fields }),
@@ -86,30 +89,31 @@ impl Kustomization {
 /// # Errors
 /// Fails if the folder has several kustomization files or cannot be read.
 pub fn find_in_folder(files: &dyn Files, folder: &RepoPath) -> anyhow::Result<Option<RepoPath>> {
-    let mut found = Vec::new();
+    let mut kustomizations = Vec::new();
     for name in KUSTOMIZATION_FILE_NAMES {
         let file = folder.join(name)?;
         if resolve(files, &file)?.is_some_and(|resolved| resolved.kind == PathKind::File) {
-            found.push(file);
+            kustomizations.push(file);
         }
     }
 
-    if found.len() > 1 {
-        return Err(multiple_files_error(folder, &found).into());
+    if kustomizations.len() > 1 {
+        return Err(multiple_files_error(folder, &kustomizations).into());
     }
 
-    Ok(found.pop())
+    Ok(kustomizations.pop())
 }
 
-/// Returns the error for a folder with several kustomization files.
-pub(super) fn multiple_files_error(folder: &RepoPath, found: &[RepoPath]) -> Failure {
-    let mut found = found.to_vec();
-    found.sort_by_key(|file| {
+/// Returns the error for a folder with several kustomization files. Its hint removes the file with
+/// the least usual name.
+pub(super) fn multiple_files_error(folder: &RepoPath, kustomizations: &[RepoPath]) -> Failure {
+    let mut kustomizations = kustomizations.to_vec();
+    kustomizations.sort_by_key(|file| {
         KUSTOMIZATION_FILE_NAMES
             .iter()
             .position(|name| *name == file.name())
     });
-    let names: Vec<String> = found
+    let names: Vec<String> = kustomizations
         .iter()
         .map(|file| format!("`{}`", file.name()))
         .collect();
@@ -118,11 +122,8 @@ pub(super) fn multiple_files_error(folder: &RepoPath, found: &[RepoPath]) -> Fai
         "folder `{folder}` holds more than one kustomization: {}",
         names.join(", ")
     ));
-    match found.last() {
-        Some(file) => error.hint(Hint::RepositoryScript(format!(
-            "git rm {}",
-            quoted(file.as_str())
-        ))),
+    match kustomizations.last() {
+        Some(file) => error.hint(SuggestedCommand::git("rm").operand(file.as_str())),
         None => error,
     }
 }
