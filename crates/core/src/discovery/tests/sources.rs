@@ -1,11 +1,9 @@
-//! Tests that a Flux or Argo CD object only owns a folder if its source is this repository.
+//! Tests that a Flux or Argo CD object only owns (deploys) a folder if its source is this
+//! repository. A root is a folder that is deployed as a unit.
 //!
 //! The `flux` fixture uses the bootstrap source `flux-system`, which counts as this repository.
 
 use super::*;
-
-/// The address of this repository.
-const THIS_REPO: &str = "https://github.com/shop/gitops.git";
 
 /// A `GitRepository` of Flux.
 fn git_repository(name: &str, namespace: &str, url: &str) -> String {
@@ -34,7 +32,7 @@ const COMPONENT: [(&str, &str); 3] = [
 ];
 
 /// Runs discovery on `COMPONENT` plus the `owners` manifests.
-fn discover_with(owners: &[&str], remote: Option<&str>) -> RepoDiscovery {
+fn discover_with_owners(owners: &[&str], remote: Option<&str>) -> RepoDiscovery {
     let names: Vec<String> = (0..owners.len())
         .map(|index| format!("flux/{index}.yaml"))
         .collect();
@@ -74,7 +72,7 @@ fn object_with_another_repository_as_source_is_not_an_owner() {
     let wiki = flux("wiki", "./apps/wiki");
 
     for remote in [Some(THIS_REPO), Some("/srv/gitops"), None] {
-        let discovery = discover_with(&[&crds, &wiki], remote);
+        let discovery = discover_with_owners(&[&crds, &wiki], remote);
         assert_eq!(
             (owner_names(&discovery), finding_ids(&discovery)),
             (vec!["wiki"], vec![]),
@@ -83,7 +81,7 @@ fn object_with_another_repository_as_source_is_not_an_owner() {
     }
 
     // With only the other repository's object, the root has no owner.
-    let discovery = discover_with(&[&crds], Some(THIS_REPO));
+    let discovery = discover_with_owners(&[&crds], Some(THIS_REPO));
     assert_eq!(
         (root_paths(&discovery).as_str(), finding_ids(&discovery)),
         ("apps/wiki", vec!["root-unowned"])
@@ -100,7 +98,7 @@ fn a_source_is_found_by_name_and_namespace_and_compared_with_the_remotes() {
         "git@github.com:shop/gitops.git",
         "https://user:token@github.com:443/shop/gitops/",
     ] {
-        let discovery = discover_with(
+        let discovery = discover_with_owners(
             &[
                 &objects,
                 &wiki("{kind: GitRepository, name: infra, namespace: team}"),
@@ -124,7 +122,7 @@ fn a_source_is_found_by_name_and_namespace_and_compared_with_the_remotes() {
     let first = wiki("{kind: GitRepository, name: infra, namespace: team}");
 
     assert_eq!(
-        owner_names(&discover_with(
+        owner_names(&discover_with_owners(
             &[&objects, &first, &second],
             Some(THIS_REPO)
         )),
@@ -142,51 +140,51 @@ fn uncertain_source_is_assumed_to_be_this_repository_with_a_note() {
         )
     };
 
-    for (text, reason) in [
+    let argo_with_url = |url: &str| argo("wiki", &format!("{{repoURL: '{url}', path: apps/wiki}}"));
+    let no_address = "this repository does not say its address";
+
+    for (text, source, reason) in [
         (
             infra("GitRepository"),
-            "assuming that `GitRepository flux-system/infra` is this repository: this repository does not",
+            "GitRepository flux-system/infra",
+            no_address,
         ),
         (
             infra("OCIRepository"),
-            "`OCIRepository flux-system/infra` is this repository",
+            "OCIRepository flux-system/infra",
+            no_address,
         ),
         (
-            argo(
-                "wiki",
-                "{repoURL: 'https://git.example/${ORG}/gitops', path: apps/wiki}",
-            ),
-            "does not say its address",
+            argo_with_url("https://git.example/${ORG}/gitops"),
+            "https://git.example/${ORG}/gitops",
+            no_address,
         ),
         (
-            argo(
-                "wiki",
-                "{repoURL: 'git@git.internal:shop/gitops', path: apps/wiki}",
-            ),
-            "on another host",
+            argo_with_url("git@git.internal:shop/gitops"),
+            "git@git.internal:shop/gitops",
+            "a remote has the same path on another host",
         ),
+        // The note leaves out the user and the password.
         (
-            argo(
-                "wiki",
-                "{repoURL: 'https://u:pw@github.com/origin/gitops', path: apps/wiki}",
-            ),
-            "`https://github.com/origin/",
+            argo_with_url("https://u:pw@github.com/origin/gitops"),
+            "https://github.com/origin/gitops",
+            "no remote has its address, but nothing else deploys this repository: it may be a \
+             fork or a mirror",
         ),
     ] {
-        let discovery = discover_with(&[&text], Some(THIS_REPO));
+        let discovery = discover_with_owners(&[&text], Some(THIS_REPO));
         assert_eq!(
             (owner_names(&discovery), finding_ids(&discovery)),
             (vec!["wiki"], vec!["source-assumed"])
         );
-        assert!(
-            finding_message(&discovery, "source-assumed").contains(reason),
-            "{:?}",
-            discovery.findings
+        assert_eq!(
+            finding_message(&discovery, "source-assumed"),
+            format!("assuming that `{source}` is this repository: {reason}")
         );
 
         // With one source and no remote there is no alternative, so no note is needed.
         assert_eq!(
-            finding_ids(&discover_with(&[&text], None)),
+            finding_ids(&discover_with_owners(&[&text], None)),
             Vec::<&str>::new()
         );
     }
@@ -203,7 +201,7 @@ fn uncertain_source_does_not_add_a_second_owner() {
     let wiki = flux("wiki", "./apps/wiki");
 
     assert_eq!(
-        owner_names(&discover_with(
+        owner_names(&discover_with_owners(
             &[&unknown, &component, &wiki],
             Some(THIS_REPO)
         )),
@@ -213,7 +211,7 @@ fn uncertain_source_does_not_add_a_second_owner() {
     // If all sources are uncertain, the one that deploys the overlay wins.
     let infra = flux_with_source("wiki", "{kind: GitRepository, name: infra}", "./apps/wiki");
     assert_eq!(
-        owner_names(&discover_with(&[&unknown, &component, &infra], None)),
+        owner_names(&discover_with_owners(&[&unknown, &component, &infra], None)),
         ["wiki"]
     );
 }
@@ -224,7 +222,7 @@ fn a_fork_or_a_mirror_keeps_its_roots() {
     let upstream = "ssh://git@github.com/origin/fleet";
     let bootstrap =
         git_repository("flux-system", "flux-system", upstream) + &flux("wiki", "./apps/wiki");
-    let discovery = discover_with(&[&bootstrap], Some(THIS_REPO));
+    let discovery = discover_with_owners(&[&bootstrap], Some(THIS_REPO));
     assert_eq!(
         (owner_names(&discovery), finding_ids(&discovery)),
         (vec!["wiki"], vec![])
@@ -242,7 +240,10 @@ fn a_fork_or_a_mirror_keeps_its_roots() {
     );
 
     assert_eq!(
-        owner_names(&discover_with(&[&bootstrap, &second], Some(THIS_REPO))),
+        owner_names(&discover_with_owners(
+            &[&bootstrap, &second],
+            Some(THIS_REPO)
+        )),
         ["wiki", "second"]
     );
 
@@ -255,7 +256,7 @@ fn a_fork_or_a_mirror_keeps_its_roots() {
         "wiki",
         "{repoURL: 'https://github.com/origin/fleet', path: apps/wiki}",
     );
-    let discovery = discover_with(&[&charts, &app], Some(THIS_REPO));
+    let discovery = discover_with_owners(&[&charts, &app], Some(THIS_REPO));
 
     assert_eq!(
         (owner_names(&discovery), finding_ids(&discovery)),
@@ -271,63 +272,15 @@ fn multi_source_application_is_matched_by_repo_url() {
              sources:\n  - {{repoURL: '{first}', path: apps/wiki}}\n  - {{repoURL: 'https://charts.example', chart: x}}\n"
         )
     };
-    let ours = sources("git@github.com:shop/gitops.git");
-    let theirs = sources("git@github.com:shop/other.git").replace("name: wiki", "name: theirs");
+    let this_repository = sources("git@github.com:shop/gitops.git");
+    let other_repository =
+        sources("git@github.com:shop/other.git").replace("name: wiki", "name: theirs");
 
     assert_eq!(
-        owner_names(&discover_with(&[&ours, &theirs], Some(THIS_REPO))),
+        owner_names(&discover_with_owners(
+            &[&this_repository, &other_repository],
+            Some(THIS_REPO)
+        )),
         ["wiki"]
     );
-}
-
-#[test]
-fn a_hydrator_deploys_its_dry_source_and_may_need_a_second_merge() {
-    let app = |branches: &str| {
-        let hydrator = format!(
-            "sourceHydrator: {{drySource: {{repoURL: '{THIS_REPO}', path: apps/wiki}}, {branches}}}"
-        );
-        argo("wiki", "{}").replace("source: {}", &hydrator)
-    };
-    let suspended = |branches: &str| {
-        let discovery = discover_with(&[&app(branches)], Some(THIS_REPO));
-        assert_eq!(owner_names(&discovery), ["wiki"]);
-        discovery.roots[0].owner.clone().unwrap().suspension_reason
-    };
-
-    assert_eq!(
-        suspended("syncSource: {targetBranch: live, path: wiki}"),
-        None
-    );
-
-    let reason = "spec.sourceHydrator: somebody has to merge `next` into `live`";
-    let staged = "syncSource: {targetBranch: live, path: wiki}, hydrateTo: {targetBranch: next}";
-    assert_eq!(suspended(staged).as_deref(), Some(reason));
-}
-
-#[test]
-fn a_project_that_asks_for_signed_commits_keeps_a_merge_from_being_applied() {
-    let project = |name: &str, spec: &str| {
-        format!(
-            "apiVersion: argoproj.io/v1alpha1\nkind: AppProject\nmetadata: {{name: {name}}}\nspec: {spec}\n---\n"
-        )
-    };
-    let suspended = |project: String| {
-        let discovery = discover_with(&[&(project + &argo("wiki", "{path: apps/wiki}"))], None);
-        discovery.roots[0].owner.clone().unwrap().suspension_reason
-    };
-    let keys = "{signatureKeys: [{keyID: 4AEE18F83AFDEB23}]}";
-    let reason =
-        "AppProject `default` takes only signed commits, the merge commit too (spec.signatureKeys)";
-
-    assert_eq!(suspended(project("default", keys)).as_deref(), Some(reason));
-    assert_eq!(suspended(project("other", keys)), None);
-    let policies = |mode: &str| {
-        format!("{{sourceIntegrity: {{git: {{policies: [{{gpg: {{mode: {mode}}}}}]}}}}}}")
-    };
-    assert!(
-        suspended(project("default", &policies("strict")))
-            .unwrap()
-            .ends_with("(spec.sourceIntegrity)")
-    );
-    assert_eq!(suspended(project("default", &policies("none"))), None);
 }

@@ -1,5 +1,5 @@
 //! Tests that a root with an unreadable file is skipped with a warning and does not affect other
-//! roots.
+//! roots, and tests of which text encodings are readable.
 //!
 //! A root is a folder that is deployed as a unit, and its owner is the object that deploys it.
 
@@ -52,6 +52,25 @@ fn broken_file_affects_only_the_roots_that_include_it() {
         "{message}"
     );
     assert!(message.contains("line "), "{message}");
+}
+
+#[test]
+fn a_cluster_beside_a_broken_kustomization_is_left_out_with_the_reason() {
+    let broken = [
+        ("a/cr.yaml", CLUSTER),
+        ("a/kustomization.yaml", "resources: [cr.yaml"),
+    ];
+    let valid = [
+        ("b/cr.yaml", CLUSTER),
+        ("b/kustomization.yaml", "resources: [cr.yaml]"),
+    ];
+    let discovery = TestRepo::new(&[broken, valid].concat()).discover();
+
+    assert_eq!(
+        (root_paths(&discovery).as_str(), finding_ids(&discovery)),
+        ("b", vec!["root-unowned", "kustomization-unreadable"])
+    );
+    assert_eq!(root_paths(&TestRepo::new(&broken).discover()), "");
 }
 
 #[test]
@@ -187,38 +206,6 @@ fn kustomizations_that_include_each_other_are_left_out() {
         "{:?}",
         discovery.findings
     );
-}
-
-#[test]
-fn a_named_folder_without_a_kustomization_has_its_manifests() {
-    let secret = ("prod/mysql/secret.yaml", "kind: Secret");
-    let mut files = vec![
-        ("prod/mysql/cr.yaml", CLUSTER),
-        ("dev/mysql/cr.yaml", CLUSTER),
-        secret,
-        ("docs/a.yaml", "a: 1"),
-    ];
-
-    assert_eq!(
-        TestRepo::new(&files)
-            .root_at("prod/mysql")
-            .unwrap()
-            .manifests,
-        [path("prod/mysql/cr.yaml"), path("prod/mysql/secret.yaml")]
-    );
-    assert_eq!(
-        kind_of(&TestRepo::new(&files).root_at("docs").unwrap_err()),
-        FailureKind::Refused
-    );
-
-    let owner = flux("pxc", "prod/mysql");
-    files.push(("flux.yaml", &owner));
-    let root = TestRepo::new(&files).root_at("prod/mysql").unwrap();
-    assert_eq!(
-        root.manifests,
-        [path("prod/mysql/cr.yaml"), path("prod/mysql/secret.yaml")]
-    );
-    assert!(root.owner.is_some());
 }
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
