@@ -13,8 +13,15 @@ use crate::model::revision::Revision;
 
 const GROUP: &str = "argoproj.io";
 /// Fields of `source.kustomize` that configure the build but do not change objects themselves.
-const BUILD_OPTIONS: &str = "version kubeVersion apiVersions ignoreMissingComponents forceCommonAnnotations forceCommonLabels \
-    commonAnnotationsEnvsubst";
+const BUILD_OPTIONS: [&str; 7] = [
+    "version",
+    "kubeVersion",
+    "apiVersions",
+    "ignoreMissingComponents",
+    "forceCommonAnnotations",
+    "forceCommonLabels",
+    "commonAnnotationsEnvsubst",
+];
 
 pub(super) fn is_application_set(value: &Value) -> bool {
     let object = Object::new(value.clone());
@@ -126,8 +133,8 @@ pub(crate) fn signature_requirement(project: &Value) -> Option<&'static str> {
     }
 }
 
-/// Adds to `owner.suspension_reason` if `project` is the owner's `AppProject` and requires signed
-/// commits.
+/// Adds to `owner.suspension_reason` if `owner` is an Application, and `project` is its
+/// `AppProject` and requires signed commits.
 pub(super) fn record_signature_requirement(owner: &mut Owner, project: &Object) {
     let name = owner
         .manifest
@@ -152,14 +159,14 @@ pub(super) fn record_signature_requirement(owner: &mut Owner, project: &Object) 
 
 /// Returns the setting that stops Argo CD from applying a merged change automatically, if any.
 fn suspension_reason(object: &Object, spec: &Value) -> Option<String> {
-    let skip = "argocd.argoproj.io/skip-reconcile";
+    let skip_annotation = "argocd.argoproj.io/skip-reconcile";
     if object
         .value
         .pointer("/metadata/annotations")
-        .and_then(|annotations| annotations.get(skip))
+        .and_then(|annotations| annotations.get(skip_annotation))
         == Some(&Value::from("true"))
     {
-        return Some(format!("metadata.annotations[{skip}]: \"true\""));
+        return Some(format!("metadata.annotations[{skip_annotation}]: \"true\""));
     }
 
     if let Some((from, to)) = hydrator_branches(spec) {
@@ -179,10 +186,10 @@ fn suspension_reason(object: &Object, spec: &Value) -> Option<String> {
 }
 
 /// Returns the settings that change the built objects or keep fields from being synced. Components
-/// are read separately.
-fn read_transforms(spec: &Value, field: &str, source: &Value) -> Vec<Transform> {
+/// are read separately. `source_field` is the field path of `source`, such as `spec.sources[0]`.
+fn read_transforms(spec: &Value, source_field: &str, source: &Value) -> Vec<Transform> {
     let kustomize = source.get("kustomize").unwrap_or(&Value::Null);
-    let prefix = format!("{field}.kustomize");
+    let prefix = format!("{source_field}.kustomize");
     let mut transforms: Vec<Transform> = indexed_entries(kustomize, &prefix, "patches")
         .into_iter()
         .filter(|(_, entry)| !transform_effect::is_unrelated_patch(entry))
@@ -197,12 +204,7 @@ fn read_transforms(spec: &Value, field: &str, source: &Value) -> Vec<Transform> 
             "namePrefix" | "nameSuffix" => TransformEffect::Names,
             // Patches are handled above. `images` and `replicas` change only workloads.
             "patches" | "components" | "images" | "replicas" => continue,
-            name if BUILD_OPTIONS
-                .split_whitespace()
-                .any(|setting| setting == name) =>
-            {
-                continue;
-            }
+            name if BUILD_OPTIONS.contains(&name) => continue,
             _ => TransformEffect::Other,
         };
 
@@ -216,7 +218,7 @@ fn read_transforms(spec: &Value, field: &str, source: &Value) -> Vec<Transform> 
 
     if source.get("plugin").is_some() {
         transforms.push(Transform {
-            field: format!("{field}.plugin"),
+            field: format!("{source_field}.plugin"),
             effect: TransformEffect::Other,
         });
     }

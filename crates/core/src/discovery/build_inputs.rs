@@ -24,9 +24,8 @@ const MAX_DEPTH: usize = 200;
 const VENDOR_HINT: &str = "vendor the base into the repository as a folder";
 /// Longer strings are not tried as paths.
 const MAX_PATH_LENGTH: usize = 4096;
-// Kustomize ignores the case of field names, so they are compared in lower case.
-
-/// Keys whose values are always file paths, at any depth.
+/// Keys whose values are always file paths, at any depth. All field names in this file are in lower
+/// case, because Kustomize ignores their case.
 const FILE_KEYS: [&str; 6] = [
     "files",
     "envs",

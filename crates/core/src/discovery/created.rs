@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use memchr::memmem;
 
-use super::kustomization::{KUSTOMIZATION_FILE_NAMES, Kustomization, find_in_folder};
+use super::kustomization::{DEFAULT_FILE_NAME, Kustomization, find_in_folder};
 use super::manifest_file::{Content, ManifestFile};
 use super::{IndexedTree, Root, list_build_inputs};
 use crate::failure::Failure;
@@ -34,7 +34,7 @@ impl CreatedKustomization {
     /// # Errors
     /// Fails if the tree cannot be read.
     pub fn read(files: &dyn Files, folder: &RepoPath) -> anyhow::Result<Option<Self>> {
-        let file = folder.join(KUSTOMIZATION_FILE_NAMES[0])?;
+        let file = folder.join(DEFAULT_FILE_NAME)?;
         let Some(Entry::File { .. }) = files.entry(file.as_str())? else {
             return Ok(None);
         };
@@ -61,7 +61,7 @@ impl CreatedKustomization {
     pub fn find_all(files: &dyn Files, paths: &[(String, Entry)]) -> anyhow::Result<Vec<Self>> {
         paths
             .iter()
-            .filter(|(path, _)| path.rsplit('/').next() == Some(KUSTOMIZATION_FILE_NAMES[0]))
+            .filter(|(path, _)| path.rsplit('/').next() == Some(DEFAULT_FILE_NAME))
             .filter_map(|(path, _)| RepoPath::parse(path).ok())
             .filter_map(|file| Self::read(files, &file.parent()).transpose())
             .collect()
@@ -107,8 +107,12 @@ impl CreatedKustomization {
     /// Fails if the tree cannot be read.
     pub fn check_entries_exist(&self, base: &dyn Files) -> anyhow::Result<Option<Finding>> {
         // The proposed commit adds the files in `recovery` itself, so `base` need not have them.
-        let overlays = self.file.parent().join("recovery")?;
-        for path in self.includes.iter().filter(|path| !path.is_in(&overlays)) {
+        let recovery_folder = self.file.parent().join("recovery")?;
+        for path in self
+            .includes
+            .iter()
+            .filter(|path| !path.is_in(&recovery_folder))
+        {
             if base.entry(path.as_str())?.is_none() {
                 let message = format!(
                     "`{}` lists `{path}`, which no longer exists, so it would not build",
@@ -121,8 +125,8 @@ impl CreatedKustomization {
         Ok(None)
     }
 
-    /// Returns the manifests of `root` that the kustomization does not use. leeward's own incident
-    /// records and overlays in `recovery` do not count.
+    /// Returns the manifests of the folder `root` that the kustomization does not use. What leeward
+    /// writes into `recovery` does not count: an `incident.yaml`, or a folder (overlay) with one.
     fn find_unlisted(&self, files: &dyn Files, root: &Root) -> anyhow::Result<Vec<RepoPath>> {
         // Patches and indirectly included files are in use too. A folder that does not build has
         // only its direct entries.
@@ -132,17 +136,17 @@ impl CreatedKustomization {
             Err(error) if error.is::<Failure>() => BTreeSet::new(),
             Err(error) => return Err(error),
         };
-        let overlays = root.path.join("recovery")?;
+        let recovery_folder = root.path.join("recovery")?;
 
         let mut unlisted = Vec::new();
         for path in root.manifests.iter().chain(&root.possible_manifests) {
-            let is_incident = path.is_in(&overlays) && path.name() == "incident.yaml";
+            let is_incident = path.is_in(&recovery_folder) && path.name() == "incident.yaml";
             if is_incident || self.includes.contains(path) || build_inputs.contains(path) {
                 continue;
             }
 
             let is_unlisted = if files.entry(path.as_str())? == Some(Entry::Folder) {
-                let is_overlay = path.is_in(&overlays)
+                let is_overlay = path.is_in(&recovery_folder)
                     && files.entry(path.join("incident.yaml")?.as_str())?.is_some();
                 let is_included = || {
                     find_in_folder(files, path)

@@ -158,7 +158,7 @@ impl DeploySource {
 pub(super) struct ThisRepository {
     pub(super) addresses: Vec<GitAddress>,
     /// Whether any Flux or Argo CD object certainly deploys from this repository.
-    is_deployed: bool,
+    is_certainly_deployed: bool,
 }
 
 impl ThisRepository {
@@ -171,7 +171,7 @@ impl ThisRepository {
             .collect();
         let mut repository = Self {
             addresses,
-            is_deployed: false,
+            is_certainly_deployed: false,
         };
 
         if !sync_specs
@@ -187,14 +187,16 @@ impl ThisRepository {
         }
 
         // Check again, because the bootstrap URL may have been added.
-        repository.is_deployed = sync_specs
+        repository.is_certainly_deployed = sync_specs
             .iter()
             .any(|sync_spec| repository.is_certain_match(&sync_spec.source));
         repository
     }
 
     fn is_certain_match(&self, source: &DeploySource) -> bool {
+        // An object that names no source cannot mean another repository.
         let is_unspecified = source.name_or_url().is_none();
+        // `flux bootstrap` points its source at the repository that holds the Flux objects.
         let is_bootstrap_without_url = source.is_bootstrap() && source.repositories.is_empty();
         is_unspecified || is_bootstrap_without_url || source.is_one_of(&self.addresses)
     }
@@ -219,7 +221,7 @@ impl ThisRepository {
         // A different address may be the upstream of a fork, unless other objects already use this
         // repository's own address. The name or the path must fit too, and the top folder is no
         // evidence, because every repository has one.
-        let may_be_fork = !self.is_deployed && (has_same_name || !deploys_top_folder);
+        let may_be_fork = !self.is_certainly_deployed && (has_same_name || !deploys_top_folder);
 
         let reason = if source_addresses.is_empty() {
             "this repository does not say its address"

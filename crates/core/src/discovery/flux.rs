@@ -65,6 +65,7 @@ fn read_transforms(spec: &Value) -> Vec<Transform> {
             if transform_effect::is_unrelated_patch(entry) {
                 continue;
             }
+            // An entry of `patchesStrategicMerge` is the patch itself, and has no target.
             let effect = if name == "patchesStrategicMerge" {
                 transform_effect::patch_effect(entry, None)
             } else {

@@ -73,7 +73,7 @@ pub(super) fn applied_sync_specs(
     written: &WrittenOwners<'_>,
 ) -> anyhow::Result<Vec<SyncSpec>> {
     let index = ResourceIndex::new(graph, written.objects.keys());
-    let candidates: Vec<RepoPath> = index.top_level_resources().cloned().collect();
+    let top_level: Vec<RepoPath> = index.top_level_resources().cloned().collect();
     let mut walker = Walker {
         scan,
         graph,
@@ -83,11 +83,12 @@ pub(super) fn applied_sync_specs(
         cache: Cache::default(),
     };
 
-    // Also start from files inside an include cycle, which no top-level resource reaches.
-    let remaining = written.objects.keys().filter(|file| !graph.is_patch(file));
+    // Each top-level resource is a candidate for an entry point. So is each file that is still
+    // unvisited after them, because it is inside an include cycle.
+    let all_files = written.objects.keys().filter(|file| !graph.is_patch(file));
     let mut traversals = Vec::new();
     let mut visited = BTreeSet::new();
-    for candidate in candidates.iter().chain(remaining) {
+    for candidate in top_level.iter().chain(all_files) {
         if !visited.contains(candidate) {
             let traversal = walker.traverse(candidate)?;
             visited.extend(traversal.applied.iter().cloned());
@@ -267,13 +268,13 @@ impl Walker<'_> {
     /// Returns the sync specs of an object on a site, or records it if it is a `GitRepository`.
     fn read_object(
         &mut self,
-        source: FileObject,
+        file_object: FileObject,
         site: &Site,
         traversal: &mut Traversal,
     ) -> anyhow::Result<Vec<SyncSpec>> {
-        let FileObject { file, object } = &source;
+        let FileObject { file, object } = &file_object;
         if DeploySource::is_git_repository(object) {
-            traversal.git_repositories.push(source);
+            traversal.git_repositories.push(file_object);
             return Ok(Vec::new());
         }
 

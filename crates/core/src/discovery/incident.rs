@@ -69,7 +69,7 @@ pub fn find_incident_files(
         }
     }
 
-    let mut found = Vec::new();
+    let mut incidents = Vec::new();
     for (folder, overlay_files) in overlays {
         // A missing file reads as empty.
         let read = |name: &str| {
@@ -90,11 +90,11 @@ pub fn find_incident_files(
 
         // Other tools may use the same file names, so one of the files must have leeward's marker.
         if contains(&bytes, INCIDENT_MARKER) || contains(&read(OVERLAY_FILE)?, OVERLAY_MARKER) {
-            found.push(IncidentFile { path, root, bytes });
+            incidents.push(IncidentFile { path, root, bytes });
         }
     }
 
-    Ok(found)
+    Ok(incidents)
 }
 
 /// Returns the folder of `path` if the file may be the record or the kustomization of an overlay.
@@ -131,6 +131,10 @@ mod tests {
         assert_eq!(root_folder("recovery/minio-a-1122"), Some(""));
         assert_eq!(root_folder("docs"), None);
         assert_eq!(root_folder("a/norecovery/x"), None);
+    }
+
+    #[test]
+    fn only_the_exact_file_name_marks_an_overlay() {
         assert_eq!(
             overlay_folder("a/recovery/x/incident.yaml"),
             Some("a/recovery/x")

@@ -8,16 +8,17 @@ use crate::kustomize::files::Files;
 use crate::kustomize::read_manifest;
 use crate::model::path::RepoPath;
 
-/// The comment that makes Argo CD skip a file of a plain folder.
+/// The comment that makes Argo CD skip a file in a folder without a kustomization.
 const ARGO_SKIP: &str = "+argocd:skip-file-rendering";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Content {
-    /// Kubernetes objects, which may be malformed.
+    /// Documents with a top-level `kind`. They may be malformed, but Argo CD also treats them as
+    /// Kubernetes objects.
     Objects,
     /// Only comments and empty documents.
     Empty,
-    /// Other data, such as Helm values.
+    /// Other data, such as most Helm values.
     Other,
 }
 
@@ -52,7 +53,10 @@ impl ManifestFile {
     }
 }
 
+/// Prefers `Objects` if in doubt, because a controller prunes the objects of a file that is left
+/// out of a kustomization.
 fn classify_text(path: &RepoPath, text: &str) -> Content {
+    // This recognizes most manifests without parsing them.
     if text.lines().any(|line| line.starts_with("kind:")) {
         return Content::Objects;
     }

@@ -45,6 +45,14 @@ pub(super) struct Owners {
     pub(super) reports_assumptions: bool,
 }
 
+/// The Flux and Argo CD objects as they are written in the files.
+struct ControllerObjects {
+    /// The owners, `ApplicationSet` objects and `GitRepository` objects, by file.
+    objects: BTreeMap<RepoPath, Vec<Object>>,
+    /// The `GitRepository` and `AppProject` objects.
+    sources_and_projects: Vec<FileObject>,
+}
+
 /// Finds the owners in a tree. `remotes` are the Git URLs of this repository.
 pub(super) fn find(
     scan: &TreeScan<'_>,
@@ -52,43 +60,10 @@ pub(super) fn find(
     graph: &IncludeGraph,
 ) -> anyhow::Result<Owners> {
     let mut owners = Owners::default();
-    let mut objects: BTreeMap<RepoPath, Vec<Object>> = BTreeMap::new();
-    let mut sources_and_projects = Vec::new();
-    for file in &scan.controller_candidates {
-        let parsed = documents::parse_matching(&file.text, |document| {
-            mentions_controller(document.as_bytes())
-        });
-        let has_application_set = parsed.values.iter().any(argo::is_application_set);
-        let is_unreadable = parsed.error.is_some() || file.encoding_error.is_some();
-        let is_template = is_unreadable && file.text.contains("{{");
-        if has_application_set || is_template {
-            owners.dynamic_path_files.push(file.path.clone());
-        } else if is_unreadable {
-            owners.unreadable_files.push(file.path.clone());
-        }
-
-        if file.encoding_error.is_some() {
-            continue;
-        }
-
-        for object in parsed.values.into_iter().map(Object::new) {
-            let options = object
-                .string_at("/data/kustomize.buildOptions")
-                .unwrap_or_default();
-            owners.allows_outside_files |=
-                object.id.name == "argocd-cm" && options.contains("LoadRestrictionsNone");
-            if DeploySource::is_git_repository(&object) || object.id.kind == "AppProject" {
-                sources_and_projects.push(FileObject {
-                    file: file.path.clone(),
-                    object: object.clone(),
-                });
-            }
-
-            if hierarchy::is_followed(&object) {
-                objects.entry(file.path.clone()).or_default().push(object);
-            }
-        }
-    }
+    let ControllerObjects {
+        objects,
+        sources_and_projects,
+    } = owners.read_objects(scan);
 
     // First pass: use the unpatched objects to decide which sources are this repository.
     let mut sync_specs = Vec::new();
@@ -142,6 +117,53 @@ pub(super) fn read_sync_specs(
 }
 
 impl Owners {
+    /// Parses the Flux and Argo CD objects. Also records the files that cannot be followed, and
+    /// whether Argo CD allows outside files.
+    fn read_objects(&mut self, scan: &TreeScan<'_>) -> ControllerObjects {
+        let mut objects: BTreeMap<RepoPath, Vec<Object>> = BTreeMap::new();
+        let mut sources_and_projects = Vec::new();
+        for file in &scan.controller_candidates {
+            let parsed = documents::parse_matching(&file.text, |document| {
+                mentions_controller(document.as_bytes())
+            });
+            let has_application_set = parsed.values.iter().any(argo::is_application_set);
+            let is_unreadable = parsed.error.is_some() || file.encoding_error.is_some();
+            let is_template = is_unreadable && file.text.contains("{{");
+            if has_application_set || is_template {
+                self.dynamic_path_files.push(file.path.clone());
+            } else if is_unreadable {
+                self.unreadable_files.push(file.path.clone());
+            }
+
+            if file.encoding_error.is_some() {
+                continue;
+            }
+
+            for object in parsed.values.into_iter().map(Object::new) {
+                let options = object
+                    .string_at("/data/kustomize.buildOptions")
+                    .unwrap_or_default();
+                self.allows_outside_files |=
+                    object.id.name == "argocd-cm" && options.contains("LoadRestrictionsNone");
+                if DeploySource::is_git_repository(&object) || object.id.kind == "AppProject" {
+                    sources_and_projects.push(FileObject {
+                        file: file.path.clone(),
+                        object: object.clone(),
+                    });
+                }
+
+                if hierarchy::is_followed(&object) {
+                    objects.entry(file.path.clone()).or_default().push(object);
+                }
+            }
+        }
+
+        ControllerObjects {
+            objects,
+            sources_and_projects,
+        }
+    }
+
     /// Adds the sync specs whose folders are in this tree.
     fn add_sync_specs(
         &mut self,
@@ -150,7 +172,7 @@ impl Owners {
         repository: &ThisRepository,
     ) -> anyhow::Result<()> {
         for sync_spec in sync_specs {
-            // `find` has already recorded the files of `ApplicationSet`s (`is_generated`).
+            // `read_objects` has already recorded the files of `ApplicationSet`s (`is_generated`).
             if sync_spec.has_template_path()
                 && !sync_spec.is_generated
                 && repository.source_match(&sync_spec).is_some()

@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 
 use super::folder_sync::{FolderSync, ManifestScope};
 use super::graph::IncludeGraph;
-use super::kustomization::KUSTOMIZATION_FILE_NAMES;
+use super::kustomization::{DEFAULT_FILE_NAME, KUSTOMIZATION_FILE_NAMES};
 use super::manifest_file::{Content, ManifestFile};
 use super::scan::TreeScan;
 use super::source_ignore::{Patterns, SourceIgnore, is_ignored_by_default};
@@ -45,17 +45,18 @@ pub(super) fn outermost_kustomization(
     graph: &IncludeGraph,
 ) -> Option<RepoPath> {
     let mut folder = folder.clone();
-    let mut found = None;
+    let mut outermost = None;
     while folder != *top && !folder.as_str().is_empty() {
         if graph.kustomizations.contains_key(&folder) {
-            found = Some(folder.clone());
+            outermost = Some(folder.clone());
         }
         folder = folder.parent();
     }
-    found
+    outermost
 }
 
-/// Returns whether a controller reads a file with this name.
+/// Returns whether a controller reads a file with this name as a manifest. leeward's own
+/// configuration and kustomization files never count.
 fn has_manifest_name(file: &RepoPath, reader: FolderReader) -> bool {
     if config::CONFIG_FILE_NAMES.contains(&file.as_str())
         || KUSTOMIZATION_FILE_NAMES.contains(&file.name())
@@ -189,7 +190,7 @@ impl FolderLister<'_> {
 
     fn list_folder(&self, folder: &RepoPath, sync: Option<&FolderSync>) -> anyhow::Result<Listing> {
         // The file that leeward would create. It has no effect if Flux ignores it.
-        let kustomization = folder.join(KUSTOMIZATION_FILE_NAMES[0])?;
+        let kustomization = folder.join(DEFAULT_FILE_NAME)?;
         let rules = match sync {
             Some(sync) => FolderRules {
                 folder,

@@ -30,7 +30,7 @@ pub(super) struct ResourceIndex<'a> {
     graph: &'a IncludeGraph,
     files_by_resource: BTreeMap<RepoPath, Vec<RepoPath>>,
     /// The selected files that a kustomization may modify.
-    transformed: BTreeSet<RepoPath>,
+    transformed_files: BTreeSet<RepoPath>,
 }
 
 /// The part of a build that contains selected files.
@@ -60,18 +60,18 @@ impl<'a> ResourceIndex<'a> {
         let mut index = Self {
             graph,
             files_by_resource: BTreeMap::new(),
-            transformed: BTreeSet::new(),
+            transformed_files: BTreeSet::new(),
         };
         for file in files {
-            let including = graph.includers(file);
-            if including
+            let includers = graph.includers(file);
+            if includers
                 .iter()
                 .any(|folder| graph.kustomizations[folder].has_transformers)
             {
-                index.transformed.insert(file.clone());
+                index.transformed_files.insert(file.clone());
             }
 
-            for resource in including.into_iter().chain([file.clone()]) {
+            for resource in includers.into_iter().chain([file.clone()]) {
                 index
                     .files_by_resource
                     .entry(resource)
@@ -138,7 +138,7 @@ impl<'a> ResourceIndex<'a> {
             || input
                 .files
                 .iter()
-                .any(|file| self.transformed.contains(file))
+                .any(|file| self.transformed_files.contains(file))
     }
 
     /// Builds each resource, then applies the controller's settings to the result. If a build
@@ -325,17 +325,12 @@ impl<'a> SourceFiles<'a> {
             .get(rendered.id.name.as_str())
             .into_iter()
             .flatten();
-        same_name
+        let any_name = self.by_name.values().flatten();
+        let (file, _) = same_name
             .filter(has_kind)
             .max_by_key(similarity)
-            .or_else(|| {
-                self.by_name
-                    .values()
-                    .flatten()
-                    .filter(has_kind)
-                    .max_by_key(similarity)
-            })
-            .map(|(file, _)| *file)
+            .or_else(|| any_name.filter(has_kind).max_by_key(similarity))?;
+        Some(*file)
     }
 }
 

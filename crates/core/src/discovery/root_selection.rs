@@ -165,13 +165,13 @@ impl<'a> RootSelection<'a> {
 
     /// Falls back to the folders of `unreached_manifests` if no other roots were found.
     ///
-    /// A kustomization that leeward created does not count: an incident in one plain folder must
-    /// not hide the others.
-    fn add_unowned_plain(&mut self) -> anyhow::Result<()> {
+    /// A root without an owner does not count if leeward created its kustomization: it was such a
+    /// folder itself, and an incident there must not hide the others.
+    fn add_unreached_folders(&mut self) -> anyhow::Result<()> {
         for root in self.roots.values() {
-            let was_unowned_plain_folder = root.owner.is_none()
+            let is_created_by_leeward = root.owner.is_none()
                 && CreatedKustomization::read(self.tree.files(), &root.path)?.is_some();
-            if !was_unowned_plain_folder {
+            if !is_created_by_leeward {
                 return Ok(());
             }
         }
@@ -239,7 +239,7 @@ impl<'a> RootSelection<'a> {
 
         self.unreached_manifests
             .retain(|file| !self.unreadable_roots.contains_key(&file.parent()));
-        self.add_unowned_plain()?;
+        self.add_unreached_folders()?;
         for root in self.roots.values_mut() {
             self.tree.apply_load_restrictor(root);
         }
@@ -268,13 +268,13 @@ impl<'a> RootSelection<'a> {
             }
         }));
 
-        let is_known = |folder: &&RepoPath| {
+        let is_root = |folder: &&RepoPath| {
             self.roots.contains_key(*folder) || self.unreadable_roots.contains_key(*folder)
         };
         for folder in self
             .skipped_kustomizations
             .iter()
-            .filter(|folder| !is_known(folder))
+            .filter(|folder| !is_root(folder))
         {
             let message = format!(
                 "`{folder}` has a cluster, but is left out: no Flux Kustomization or Argo CD \

@@ -153,13 +153,14 @@ impl SecretSources {
                 self.sites.relate(cluster, candidate.unit) != SiteRelation::Different
             });
 
-            let is_nearest =
-                |candidate: &CandidateObject<'_>| self.is_nearest_reader(cluster, candidate, name);
-            let nearest: Vec<_> = candidates.iter().copied().filter(is_nearest).collect();
-            if nearest.is_empty() && !candidates.is_empty() {
+            let is_assigned = |candidate: &CandidateObject<'_>| {
+                self.is_assigned_by_folder(cluster, candidate, name)
+            };
+            let assigned: Vec<_> = candidates.iter().copied().filter(is_assigned).collect();
+            if assigned.is_empty() && !candidates.is_empty() {
                 return self.ambiguous(&candidates);
             }
-            candidates = nearest;
+            candidates = assigned;
         }
 
         if candidates.is_empty() {
@@ -188,7 +189,7 @@ impl SecretSources {
     }
 
     /// Returns the objects with `purpose` on the cluster's site. Prefers the cluster's own root,
-    /// then other built roots.
+    /// then other roots, then files that no build reads.
     fn find_on_site(
         &self,
         cluster: &ClusterId,
@@ -210,8 +211,8 @@ impl SecretSources {
     /// another site.
     ///
     /// Walks up from the candidate's folder. The walk must reach a folder that contains `cluster`
-    /// without meeting another user of the Secret that may be on a different site.
-    fn is_nearest_reader(
+    /// without meeting a cluster that reads the Secret and may be on a different site.
+    fn is_assigned_by_folder(
         &self,
         cluster: &ClusterId,
         candidate: &CandidateObject<'_>,
@@ -246,8 +247,8 @@ impl SecretSources {
         false
     }
 
-    /// Finds the store of an `ExternalSecret`. `copies` holds that object once for each unit
-    /// that deploys it.
+    /// Finds the store of an `ExternalSecret`. `copies` holds that same object once for each root
+    /// or file that deploys it, and is not empty.
     fn find_store(
         &self,
         cluster: &ClusterId,

@@ -147,7 +147,7 @@ impl IndexedTree<'_> {
         &self,
         roots: &[&Root],
     ) -> anyhow::Result<Vec<UnmanagedCluster>> {
-        let in_roots: BTreeSet<&RepoPath> = roots
+        let files_in_roots: BTreeSet<&RepoPath> = roots
             .iter()
             .flat_map(|root| root.manifests.iter().chain(&root.cluster_manifests))
             .collect();
@@ -155,7 +155,9 @@ impl IndexedTree<'_> {
         let mut possible_templates = self.non_yaml_sources();
 
         for ClusterFile { path: file, error } in &self.scan.clusters {
-            if in_roots.contains(file) || self.graph.is_included(file) || self.graph.is_patch(file)
+            if files_in_roots.contains(file)
+                || self.graph.is_included(file)
+                || self.graph.is_patch(file)
             {
                 continue;
             }
@@ -174,12 +176,24 @@ impl IndexedTree<'_> {
             }));
         }
 
+        clusters.extend(self.template_clusters(possible_templates)?);
+        Ok(clusters)
+    }
+
+    /// Returns the clusters that the templates among `possible_templates` define, and those of all
+    /// Helm releases.
+    fn template_clusters(
+        &self,
+        possible_templates: Vec<RepoPath>,
+    ) -> anyhow::Result<Vec<UnmanagedCluster>> {
+        let mut clusters = Vec::new();
         let mut chart_templates = Vec::new();
         let mut scripts = Vec::new();
-        let mut charts = BTreeSet::new();
+        let mut seen_charts = BTreeSet::new();
         for file in possible_templates {
             let text = read_text(self.scan.files, &file)?;
             if !defines_cluster(&text) {
+                // A script or Terraform code may install Percona's chart instead.
                 if text.contains(helm::PXC_CHART) {
                     scripts.push(file);
                 }
@@ -189,7 +203,7 @@ impl IndexedTree<'_> {
             // A chart's values describe one cluster, which is attributed to its first template.
             // Every other template is reported with unknown settings.
             let is_first_of_chart = match helm::chart_of_template(&self.scan, &file) {
-                Some(chart) => charts.insert(chart),
+                Some(chart) => seen_charts.insert(chart),
                 None => false,
             };
             if is_first_of_chart {
@@ -216,6 +230,7 @@ impl IndexedTree<'_> {
                 .is_disjoint(&self.owners.components)
     }
 
+    /// Returns the files with one of the [`TEMPLATE_TYPES`].
     fn non_yaml_sources(&self) -> Vec<RepoPath> {
         let types: BTreeSet<&str> = TEMPLATE_TYPES.split(' ').collect();
         let files = self

@@ -11,8 +11,11 @@ use crate::model::path::RepoPath;
 use crate::model::substitution::remove_newlines;
 
 /// Resolves `substituteFrom` in order: a later object overrides an earlier one, and `substitute`
-/// overrides all. Afterwards, `sources` lists only the objects (`KIND/NAME`) whose values are
-/// unknown.
+/// overrides all. Afterwards, `substitution.sources` lists only the objects (`KIND/NAME`) whose
+/// values are unknown.
+///
+/// `owner` is the Kustomization. `entry_point` is the top-level file or folder through which it is
+/// applied, and helps to choose among objects of the same name.
 pub(super) fn resolve_variables(
     owner: &mut Owner,
     entry_point: &RepoPath,
@@ -35,22 +38,23 @@ pub(super) fn resolve_variables(
         };
 
         let object = objects.find(&reference)?.map(|(_, object)| object);
-        let data = object
+        let entries = object
             .into_iter()
-            .flat_map(|object| ["data", "stringData"].map(|field| &object.value[field]));
-        let data = data.filter_map(Value::as_object).flatten();
+            .flat_map(|object| ["data", "stringData"].map(|field| &object.value[field]))
+            .filter_map(Value::as_object)
+            .flatten();
 
         let is_readable_config_map = object.is_some_and(|object| {
             object.id.kind == "ConfigMap" && object.value.get("sops").is_none()
         });
         if is_readable_config_map {
-            let variables = data
+            let variables = entries
                 .filter_map(|(name, value)| Some((name.clone(), remove_newlines(value.as_str()?))));
             substitution.variables.extend(variables);
         } else {
             // The keys of a secret or encrypted source override earlier values with unknown ones.
             // A source that is not in Git has no known keys, so the earlier values stay.
-            for (name, _) in data {
+            for (name, _) in entries {
                 substitution.variables.remove(name);
             }
             substitution.sources.push(source);

@@ -45,7 +45,7 @@ pub(super) fn read_releases(
         }
 
         release.add_inline(helm.get("valuesObject").unwrap_or(&helm["values"]));
-        release.add_overrides(helm, &["parameters", "fileParameters"]);
+        release.add_unread_fields(helm, &["parameters", "fileParameters"]);
 
         // These files can override the Helm parameters. They are reported, but not evaluated.
         for name in [

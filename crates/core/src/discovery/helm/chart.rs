@@ -17,21 +17,21 @@ use crate::model::path::RepoPath;
 pub(super) struct LocalChart {
     /// Its `values.yaml`.
     pub(super) defaults: ValuesLayer,
-    /// The template that has a cluster.
+    /// The template that defines a cluster.
     pub(super) template: Option<RepoPath>,
-    /// Whether the template takes its storages and schedules from the `backup` value unchanged.
-    pub(super) copies_values: bool,
-    pub(super) dependencies: Vec<Dependency>,
+    /// Whether the template copies the storages and schedules of the `backup` value unchanged.
+    pub(super) copies_backup_values: bool,
+    pub(super) pxc_dependencies: Vec<PxcDependency>,
 }
 
-/// A dependency on Percona's chart.
-pub(super) struct Dependency {
+/// A dependency on Percona's chart, [`PXC_CHART`].
+pub(super) struct PxcDependency {
     /// The key of its values: the alias, or else the chart's name.
     pub(super) key: String,
-    condition: Option<String>,
+    pub(super) condition: Option<String>,
 }
 
-impl Dependency {
+impl PxcDependency {
     /// Evaluates `condition`: the first of its paths that has a boolean decides.
     pub(super) fn is_enabled(&self, values: &Value) -> bool {
         for path in self
@@ -56,6 +56,8 @@ impl Dependency {
 pub(super) struct LocalCharts(BTreeMap<RepoPath, LocalChart>);
 
 impl LocalCharts {
+    /// Reads the charts of `templates`, which each define a cluster, and those among `candidates`
+    /// that depend on Percona's chart.
     pub(super) fn read(
         scan: &TreeScan<'_>,
         templates: &[RepoPath],
@@ -73,14 +75,14 @@ impl LocalCharts {
                 .filter(|entry| entry["name"] == PXC_CHART)
             {
                 let key = text_field(entry, "alias").unwrap_or_else(|| PXC_CHART.to_owned());
-                let dependency = Dependency {
+                let dependency = PxcDependency {
                     key,
                     condition: text_field(entry, "condition"),
                 };
                 charts
                     .entry(file.parent())
                     .or_default()
-                    .dependencies
+                    .pxc_dependencies
                     .push(dependency);
             }
         }
@@ -91,10 +93,10 @@ impl LocalCharts {
             };
             let text = read_text(scan.files, template)?;
             // Percona's own chart passes the `backup` value through, as does a plain `toYaml`.
-            let copies_values =
+            let copies_backup_values =
                 folder.name() == PXC_CHART || text.contains("toYaml .Values.backup ");
             let chart = charts.entry(folder).or_default();
-            chart.copies_values = copies_values;
+            chart.copies_backup_values = copies_backup_values;
             chart.template = Some(template.clone());
         }
 

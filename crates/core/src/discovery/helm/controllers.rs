@@ -19,6 +19,8 @@ use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
 
+/// Returns the releases of all builds. `candidates` are the files that may have a release or
+/// values.
 pub(super) fn find_releases(
     tree: &IndexedTree<'_>,
     candidates: &CandidateFiles,
@@ -94,6 +96,7 @@ fn can_install_chart(object: &Object) -> bool {
     )
 }
 
+/// Returns the objects that can install a chart, as they are written in each file.
 fn find_release_objects(
     tree: &IndexedTree<'_>,
     candidates: &CandidateFiles,
@@ -143,10 +146,10 @@ fn find_builds<'a>(tree: &'a IndexedTree<'_>, index: &ResourceIndex<'_>) -> Vec<
         }
     }
 
-    let unowned = index
+    let undeployed = index
         .top_level_resources()
         .filter(|resource| !deployed.contains(*resource));
-    builds.extend(unowned.map(|resource| PlannedBuild {
+    builds.extend(undeployed.map(|resource| PlannedBuild {
         input: index.resource_input(resource),
         sync_spec: None,
     }));

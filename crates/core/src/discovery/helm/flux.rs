@@ -38,6 +38,7 @@ pub(super) struct HelmReleaseReader<'a> {
 }
 
 impl<'a> HelmReleaseReader<'a> {
+    /// Indexes `candidates`, the files that may have a release or values.
     pub(super) fn new(scan: &'a TreeScan<'a>, candidates: &'a CandidateFiles) -> Self {
         let mut chart_sources = BTreeMap::new();
         let mut files_by_text: BTreeMap<_, Vec<_>> = BTreeMap::new();
@@ -49,8 +50,11 @@ impl<'a> HelmReleaseReader<'a> {
 
             for object in parse_objects(text) {
                 let data = object.value["data"].as_object().into_iter().flatten();
-                for text in data.filter_map(|(_, value)| value.as_str()) {
-                    files_by_text.entry(text.to_owned()).or_default().push(file);
+                for values_text in data.filter_map(|(_, value)| value.as_str()) {
+                    files_by_text
+                        .entry(values_text.to_owned())
+                        .or_default()
+                        .push(file);
                 }
 
                 if let Some(chart) = object
@@ -133,7 +137,7 @@ impl<'a> HelmReleaseReader<'a> {
             values: spec["values"].clone(),
             unread_source: None,
         });
-        release.add_overrides(spec, &["postRenderers"]);
+        release.add_unread_fields(spec, &["postRenderers"]);
 
         Ok(release)
     }
@@ -160,18 +164,18 @@ impl<'a> HelmReleaseReader<'a> {
         reference: &ConfigReference<'_>,
         build: &ReleaseBuild<'_>,
     ) -> anyhow::Result<ValuesLayer> {
-        let written = self.config.find(reference)?;
-        let written_file = written.map(|(file, _)| file);
-        let mut config_maps = build
+        let in_git = self.config.find(reference)?;
+        let defining_file = in_git.map(|(file, _)| file);
+        let mut built_config_maps = build
             .config_maps
             .get(reference.name)
             .into_iter()
             .flatten()
             .copied();
 
-        let object = config_maps
+        let object = built_config_maps
             .find(|object| object.id.namespace.as_deref() == reference.namespace)
-            .or(written.map(|(_, object)| object));
+            .or(in_git.map(|(_, object)| object));
 
         // Only a whole values file in an unencrypted ConfigMap is read.
         let is_values_file = reference.kind == "ConfigMap" && entry.get("targetPath").is_none();
@@ -183,7 +187,7 @@ impl<'a> HelmReleaseReader<'a> {
             _ => None,
         };
         let Some(text) = text else {
-            let location = written_file
+            let location = defining_file
                 .map(|file| format!(" in `{file}`"))
                 .unwrap_or_default();
             return Ok(ValuesLayer::unread(format!(
@@ -197,9 +201,9 @@ impl<'a> HelmReleaseReader<'a> {
         let same_text = self.files_by_text.get(text).into_iter().flatten().copied();
         let file = same_text
             .filter(|file| build.files.contains(*file))
-            .max_by_key(|file| Some(*file) == written_file);
+            .max_by_key(|file| Some(*file) == defining_file);
         Ok(ValuesLayer::parse(
-            file.or(written_file).unwrap_or(reference.file),
+            file.or(defining_file).unwrap_or(reference.file),
             text,
         ))
     }

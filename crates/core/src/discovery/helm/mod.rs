@@ -85,6 +85,7 @@ pub(super) fn find_clusters(
     for mut release in releases {
         let chart = charts.find(&release);
         if let Some(chart) = chart {
+            // The chart's own `values.yaml` has the lowest precedence.
             release.layers.insert(0, chart.defaults.clone());
         }
         clusters.extend(release.clusters(chart));

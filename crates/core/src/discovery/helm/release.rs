@@ -1,6 +1,6 @@
 //! A Helm release with its layers of values, and the clusters that the merged values describe.
 //!
-//! [`PXC_CHART`] is `pxc-db`, Percona's chart for a cluster. It takes the backup settings from its
+//! [`PXC_CHART`] is `pxc-db`, Percona's chart for a cluster. It reads the backup settings from its
 //! `backup` value. A chart that wraps it has them further down, such as at `/orders/backup`.
 
 use std::collections::BTreeMap;
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::PXC_CHART;
-use super::chart::LocalChart;
+use super::chart::{LocalChart, PxcDependency};
 use crate::discovery::documents::{items, merge_values};
 use crate::discovery::rendering::read_text;
 use crate::discovery::scan::TreeScan;
@@ -24,6 +24,8 @@ use crate::model::yaml;
 const PERCONA_SERVER_CHART: &str = "ps-db";
 /// The JSON pointer to the top of the values.
 const TOP_POINTER: &str = "";
+/// The JSON pointer to the backup settings in the values of Percona's chart.
+const BACKUP_POINTER: &str = "/backup";
 
 /// One source of values.
 #[derive(Clone, Default)]
@@ -139,131 +141,149 @@ impl Release {
         });
     }
 
-    /// Records the fields of `spec` that leeward does not evaluate, if they mention backups.
-    pub(super) fn add_overrides(&mut self, spec: &Value, fields: &[&str]) {
-        let relevant = fields
-            .iter()
-            .filter(|field| spec[**field].to_string().contains("backup"));
-        self.layers
-            .extend(relevant.map(|field| ValuesLayer::unread(format!("`{field}`"))));
+    /// Adds an unread layer for each of `fields` whose text in `spec` mentions backups. These are
+    /// fields that can change the result, but that leeward does not evaluate.
+    pub(super) fn add_unread_fields(&mut self, spec: &Value, fields: &[&str]) {
+        for &field in fields {
+            if spec[field].to_string().contains("backup") {
+                self.layers.push(ValuesLayer::unread(format!("`{field}`")));
+            }
+        }
     }
 
     /// Returns the clusters that the release creates. `local_chart` is its chart, if that is in
     /// the repository.
     pub(super) fn clusters(&self, local_chart: Option<&LocalChart>) -> Vec<UnmanagedCluster> {
         let values = merge_all(self.layers.iter().map(|layer| &layer.values));
-        // A cluster's origin is what creates it: a chart, a template, or, if the chart is unknown,
-        // just these values.
-        let release_origin = match self.chart_name() {
-            Some(PERCONA_SERVER_CHART) => return Vec::new(),
-            None => ClusterOrigin::Values,
-            Some(name) => ClusterOrigin::Chart(name.to_owned()),
-        };
+        let origins = self.find_origins(&values, local_chart);
+        let has_several_clusters = origins.len() > 1;
 
-        // First find the clusters. Each entry maps the JSON pointer of a cluster's backup values to
-        // its origin.
-        let mut origins = BTreeMap::new();
-        if let Some(chart) = local_chart {
-            // `dependencies` lists only those on Percona's chart. Each enabled one is a cluster.
-            let enabled = chart
-                .dependencies
-                .iter()
-                .filter(|dependency| dependency.is_enabled(&values));
-            for dependency in enabled {
-                origins.insert(
-                    child_pointer(TOP_POINTER, &dependency.key) + "/backup",
-                    ClusterOrigin::Chart(PXC_CHART.to_owned()),
-                );
-            }
-
-            if let Some(template) = &chart.template {
-                // The chart's own template uses the first backup values that no dependency uses.
-                let pointer = find_backup_values(&values, TOP_POINTER)
-                    .into_iter()
-                    .find(|found| !origins.contains_key(found));
-                origins.insert(
-                    pointer.unwrap_or("/backup".to_owned()),
-                    ClusterOrigin::Template(template.clone()),
-                );
-            }
-        } else if self.chart_name() == Some(PXC_CHART) {
-            // Percona's chart itself creates exactly one cluster.
-            origins.insert("/backup".to_owned(), release_origin);
-        } else {
-            // The chart's content is unknown, so count all values that look like backup settings.
-            origins.extend(
-                find_backup_values(&values, TOP_POINTER)
-                    .into_iter()
-                    .map(|pointer| (pointer, release_origin.clone())),
-            );
-        }
-
-        // Then describe each cluster that was found.
-        let has_several = origins.len() > 1;
         let mut clusters = Vec::new();
         for (pointer, origin) in origins {
-            let mut cluster = self.cluster_at(&values, &pointer, origin);
-            if matches!(cluster.origin, ClusterOrigin::Template(_))
-                && local_chart.is_some_and(|chart| !chart.copies_values)
-            {
-                // The template may turn the values into anything, so the settings are unknown.
-                cluster.backup = None;
-            }
+            // A template that does not copy the values may turn them into anything.
+            let may_transform_values = matches!(origin, ClusterOrigin::Template(_))
+                && local_chart.is_some_and(|chart| !chart.copies_backup_values);
+            let backup = if may_transform_values {
+                None
+            } else {
+                read_backup_spec(&values, &pointer)
+            };
+            let name = if has_several_clusters {
+                self.name_with_parent_key(&pointer)
+            } else {
+                self.name.clone()
+            };
 
-            // Tell several clusters apart by the parent key: `orders` in `/orders/backup`.
-            if has_several
-                && let Some(key) = pointer.rsplit('/').nth(1)
-                && !key.is_empty()
-            {
-                cluster.name = Some(
-                    self.name
-                        .as_ref()
-                        .map_or_else(|| key.to_owned(), |name| format!("{name}-{key}")),
-                );
-            }
-
-            clusters.push(cluster);
+            clusters.push(UnmanagedCluster {
+                name,
+                origin,
+                file: self.file.clone(),
+                settings_files: self.files_setting(&pointer),
+                backup,
+                unread_inputs: self.unread_sources(),
+            });
         }
 
         clusters
     }
 
-    /// Describes the cluster whose backup settings are at the JSON `pointer` in the merged
-    /// `values`.
-    fn cluster_at(&self, values: &Value, pointer: &str, origin: ClusterOrigin) -> UnmanagedCluster {
-        let contributing = self
-            .layers
-            .iter()
-            .filter(|layer| layer.values.pointer(pointer).is_some());
-        let mut settings_files: Vec<RepoPath> =
-            contributing.flat_map(|layer| layer.files.clone()).collect();
-        settings_files.dedup();
-
-        let settings = values
-            .pointer(pointer)
-            .filter(|settings| settings["enabled"] != false);
-        // Charts are recognized by name, so a `pxc-db` may not be Percona's and may take other
-        // values. If backups are enabled without `storages`, the settings are unknown (`None`).
-        let has_known_shape = settings.is_none_or(|settings| settings["storages"].is_object());
-        let backup = if has_known_shape {
-            BackupSpec::from_value(settings.unwrap_or(&Value::Null)).ok()
-        } else {
-            None
+    /// Finds the clusters in the merged `values`.
+    fn find_origins(&self, values: &Value, local_chart: Option<&LocalChart>) -> OriginsByPointer {
+        let origin = match self.chart_name() {
+            Some(PERCONA_SERVER_CHART) => return OriginsByPointer::new(),
+            Some(name) => ClusterOrigin::Chart(name.to_owned()),
+            None => ClusterOrigin::Values,
         };
 
-        UnmanagedCluster {
-            name: self.name.clone(),
-            origin,
-            file: self.file.clone(),
-            settings_files,
-            backup,
-            unread_inputs: self
-                .layers
-                .iter()
-                .filter_map(|layer| layer.unread_source.clone())
-                .collect(),
+        if let Some(chart) = local_chart {
+            find_origins_in_chart(chart, values)
+        } else if self.chart_name() == Some(PXC_CHART) {
+            // Percona's chart itself creates exactly one cluster.
+            OriginsByPointer::from([(BACKUP_POINTER.to_owned(), origin)])
+        } else {
+            // The chart's content is unknown, so count all values that look like backup settings.
+            find_backup_values(values, TOP_POINTER)
+                .into_iter()
+                .map(|pointer| (pointer, origin.clone()))
+                .collect()
         }
     }
+
+    /// Names one of several clusters: `RELEASE-orders` for the one at `/orders/backup`.
+    fn name_with_parent_key(&self, pointer: &str) -> Option<String> {
+        let parent_key = pointer.rsplit('/').nth(1).filter(|key| !key.is_empty());
+        match (&self.name, parent_key) {
+            (Some(name), Some(key)) => Some(format!("{name}-{key}")),
+            (None, Some(key)) => Some(key.to_owned()),
+            (name, None) => name.clone(),
+        }
+    }
+
+    /// Returns the files that set the value at `pointer`, lowest precedence first.
+    fn files_setting(&self, pointer: &str) -> Vec<RepoPath> {
+        let mut files: Vec<RepoPath> = self
+            .layers
+            .iter()
+            .filter(|layer| layer.values.pointer(pointer).is_some())
+            .flat_map(|layer| layer.files.clone())
+            .collect();
+        files.dedup();
+        files
+    }
+
+    fn unread_sources(&self) -> Vec<String> {
+        self.layers
+            .iter()
+            .filter_map(|layer| layer.unread_source.clone())
+            .collect()
+    }
+}
+
+/// Maps the JSON pointer to each cluster's backup values to what creates that cluster.
+type OriginsByPointer = BTreeMap<String, ClusterOrigin>;
+
+/// Finds the clusters of a chart in the repository: one for each enabled dependency on Percona's
+/// chart, and one for its own template.
+fn find_origins_in_chart(chart: &LocalChart, values: &Value) -> OriginsByPointer {
+    let pointer_of =
+        |dependency: &PxcDependency| child_pointer(TOP_POINTER, &dependency.key) + BACKUP_POINTER;
+
+    let mut origins = OriginsByPointer::new();
+    for dependency in &chart.pxc_dependencies {
+        if dependency.is_enabled(values) {
+            origins.insert(
+                pointer_of(dependency),
+                ClusterOrigin::Chart(PXC_CHART.to_owned()),
+            );
+        }
+    }
+
+    if let Some(template) = &chart.template {
+        // Assume that the template uses the first backup values that no dependency uses.
+        let pointer = find_backup_values(values, TOP_POINTER)
+            .into_iter()
+            .find(|pointer| !origins.contains_key(pointer))
+            .unwrap_or_else(|| BACKUP_POINTER.to_owned());
+        origins.insert(pointer, ClusterOrigin::Template(template.clone()));
+    }
+
+    origins
+}
+
+/// Reads the backup settings at `pointer`. Returns `None` if they are unknown.
+fn read_backup_spec(values: &Value, pointer: &str) -> Option<BackupSpec> {
+    let settings = values.pointer(pointer);
+    let Some(settings) = settings.filter(|settings| settings["enabled"] != false) else {
+        // The cluster has no backups, which is an empty spec.
+        return BackupSpec::from_value(&Value::Null).ok();
+    };
+
+    // Charts are recognized by name, so a `pxc-db` may not be Percona's, and may expect its
+    // settings in another form.
+    if !settings["storages"].is_object() {
+        return None;
+    }
+    BackupSpec::from_value(settings).ok()
 }
 
 fn merge_all<'a>(layers: impl IntoIterator<Item = &'a Value>) -> Value {
@@ -277,8 +297,10 @@ fn merge_all<'a>(layers: impl IntoIterator<Item = &'a Value>) -> Value {
 /// Returns pointers to the values that have the shape of `spec.backup`. This finds forks and
 /// wrappers of the chart.
 fn find_backup_values(value: &Value, pointer: &str) -> Vec<String> {
-    let mut writers = items(&value["schedule"]).iter().chain([&value["pitr"]]);
-    if value["storages"].is_object() && writers.any(|writer| writer["storageName"].is_string()) {
+    let names_storage = |entry: &Value| entry["storageName"].is_string();
+    let uses_storage =
+        items(&value["schedule"]).iter().any(names_storage) || names_storage(&value["pitr"]);
+    if value["storages"].is_object() && uses_storage {
         return vec![pointer.to_owned()];
     }
 

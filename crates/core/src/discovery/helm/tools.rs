@@ -57,13 +57,15 @@ fn read_helmfile_release(
         }
     }
 
-    let opaque = ["secrets", "inherit", "valuesTemplate"]
+    // These fields bring in values from elsewhere, so their text does not show whether they set
+    // backup values.
+    let indirect_fields = ["secrets", "inherit", "valuesTemplate"]
         .into_iter()
         .filter(|field| entry.get(field).is_some());
     release
         .layers
-        .extend(opaque.map(|field| ValuesLayer::unread(format!("`{field}`"))));
-    release.add_overrides(
+        .extend(indirect_fields.map(|field| ValuesLayer::unread(format!("`{field}`"))));
+    release.add_unread_fields(
         entry,
         &["set", "setString", "jsonPatches", "strategicMergePatches"],
     );

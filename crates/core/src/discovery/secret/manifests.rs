@@ -17,8 +17,8 @@ use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::yaml;
 
-/// The kind under which an entry of `secretGenerator` is indexed.
-pub(super) const GENERATOR: &str = "SecretGenerator";
+/// An invented `kind`, which lets an entry of `secretGenerator` be indexed like an object.
+pub(super) const GENERATOR_KIND: &str = "SecretGenerator";
 /// A document without any of these words is not parsed.
 const KEYWORDS: [&str; 3] = ["Secret", "OnePasswordItem", "sealed-secrets"];
 
@@ -78,64 +78,77 @@ impl Manifests {
         inputs: &[BTreeSet<RepoPath>],
     ) -> anyhow::Result<Self> {
         let mut manifests = Self::default();
+        manifests.read_files(tree, inputs)?;
+        for (root, inputs) in tree.roots.iter().zip(inputs) {
+            manifests.add_root(tree, root, inputs);
+        }
+        manifests.add_unbuilt_files();
+        Ok(manifests)
+    }
 
+    fn read_files(
+        &mut self,
+        tree: &SecretTree<'_>,
+        inputs: &[BTreeSet<RepoPath>],
+    ) -> anyhow::Result<()> {
         // kustomize accepts a manifest with any file name.
         let all_inputs: BTreeSet<&RepoPath> = inputs.iter().flatten().collect();
-        for (path, _) in tree
-            .paths
-            .iter()
-            .filter(|(_, entry)| matches!(entry, Entry::File { .. }))
-        {
-            let Ok(file) = RepoPath::parse(path) else {
-                continue;
-            };
-            if scan::has_yaml_or_json_name(path) || all_inputs.contains(&file) {
-                manifests.read_file(tree.files, file)?;
+        for (path, entry) in tree.paths {
+            if matches!(entry, Entry::File { .. })
+                && let Ok(file) = RepoPath::parse(path)
+                && (scan::has_yaml_or_json_name(path) || all_inputs.contains(&file))
+            {
+                self.read_file(tree.files, file)?;
             }
         }
+        Ok(())
+    }
 
-        let mut unbuilt: BTreeSet<RepoPath> = manifests.files.keys().cloned().collect();
-        for (root, inputs) in tree.roots.iter().zip(inputs) {
-            let files: Vec<_> = inputs
-                .iter()
-                .filter(|file| manifests.files.contains_key(file))
-                .cloned()
-                .collect();
-            if files.is_empty() {
-                continue;
-            }
+    /// Builds and indexes a root, if any of its `inputs` has an object with a purpose.
+    fn add_root(&mut self, tree: &SecretTree<'_>, root: &Root, inputs: &BTreeSet<RepoPath>) {
+        let files: Vec<_> = inputs
+            .iter()
+            .filter(|file| self.files.contains_key(file))
+            .cloned()
+            .collect();
+        if files.is_empty() {
+            return;
+        }
 
-            // Build once per owner, because each has its own namespace and variables. A root
-            // without an owner is built once, with `None`.
-            let other_owners = root.other_owners.iter().cloned().map(Some);
-            for owner in std::iter::once(root.owner.clone()).chain(other_owners) {
-                let root = Root {
-                    owner: owner.clone(),
-                    other_owners: Vec::new(),
-                    // Only used without a kustomization, where other files cannot affect these.
-                    manifests: files.clone(),
-                    ..root.clone()
-                };
-                let Some(objects) = (tree.build)(&root) else {
-                    continue;
-                };
-
-                manifests.add(DeployUnit {
-                    path: root.path,
+        // Build once per owner, because each has its own namespace and variables. A root without
+        // an owner is built once, with `None`.
+        let other_owners = root.other_owners.iter().cloned().map(Some);
+        for owner in std::iter::once(root.owner.clone()).chain(other_owners) {
+            let root_of_owner = Root {
+                owner: owner.clone(),
+                other_owners: Vec::new(),
+                // A folder without a kustomization has no patches, so its other manifests cannot
+                // affect `files`. A kustomization ignores this field.
+                manifests: files.clone(),
+                ..root.clone()
+            };
+            if let Some(objects) = (tree.build)(&root_of_owner) {
+                self.add(DeployUnit {
+                    path: root.path.clone(),
                     owner,
                     is_built: true,
                     files: files.clone(),
                     objects,
                 });
-                for file in &files {
-                    unbuilt.remove(file);
-                }
             }
         }
+    }
 
-        for file in unbuilt {
-            let objects = manifests.files[&file].objects.clone();
-            manifests.add(DeployUnit {
+    /// Indexes each file that is not part of any root that was added.
+    fn add_unbuilt_files(&mut self) {
+        let mut unbuilt_files: BTreeSet<RepoPath> = self.files.keys().cloned().collect();
+        for file in self.units.iter().flat_map(|unit| &unit.files) {
+            unbuilt_files.remove(file);
+        }
+
+        for file in unbuilt_files {
+            let objects = self.files[&file].objects.clone();
+            self.add(DeployUnit {
                 path: file.parent(),
                 owner: None,
                 is_built: false,
@@ -143,8 +156,6 @@ impl Manifests {
                 objects,
             });
         }
-
-        Ok(manifests)
     }
 
     /// Returns the objects with a purpose that fit a cluster's namespace, on any site.
@@ -161,7 +172,7 @@ impl Manifests {
             .flatten();
         positions
             .map(|position| self.get(*position))
-            .filter(|found| found.is_visible_to(cluster))
+            .filter(|candidate| candidate.is_visible_to(cluster))
             .collect()
     }
 
@@ -179,7 +190,7 @@ impl Manifests {
             .flatten();
         let candidates = positions.map(|position| self.get(*position));
         candidates
-            .filter(|found| found.unit.is_built && found.is_visible_to(cluster))
+            .filter(|candidate| candidate.unit.is_built && candidate.is_visible_to(cluster))
             .collect()
     }
 
@@ -341,7 +352,7 @@ fn read_generators(text: &str) -> Vec<Value> {
             .field("namespace")
             .unwrap_or(&entry["namespace"]);
         let metadata = json!({"name": entry["name"], "namespace": namespace});
-        json!({"kind": GENERATOR, "metadata": metadata, "envs": entry["envs"], "env": entry["env"]})
+        json!({"kind": GENERATOR_KIND, "metadata": metadata, "envs": entry["envs"], "env": entry["env"]})
     };
 
     kustomization

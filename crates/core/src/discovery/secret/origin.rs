@@ -1,11 +1,11 @@
-//! Traces a deployed Secret back to the file that holds its key. Overlays can rename and patch a
-//! Secret, so the file is recognized by its (usually encrypted) values.
+//! Traces a deployed Secret back to the file that holds its S3 credentials. Overlays can rename and
+//! patch a Secret, so the file is recognized by its (usually encrypted) values.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use super::manifests::{GENERATOR, Manifests, list_env_files};
+use super::manifests::{GENERATOR_KIND, Manifests, list_env_files};
 use super::{CandidateObject, SecretForm, SecretSource};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
@@ -15,7 +15,7 @@ const SECRET_KEY_FIELD: &str = "AWS_SECRET_ACCESS_KEY";
 
 /// The S3 credentials in an object, neither decoded nor decrypted.
 #[derive(PartialEq)]
-struct RawS3Key<'a> {
+struct RawCredentials<'a> {
     access_key: Option<&'a Value>,
     secret_key: Option<&'a Value>,
 }
@@ -27,103 +27,130 @@ struct WrittenObject<'a> {
     object: &'a Object,
 }
 
-/// Returns the source of a deployed object, or `None` if no single file holds its key.
+/// Returns the file that defines a deployed object, or `None` if Git does not show which one does.
 pub(super) fn trace_source(
     manifests: &Manifests,
     candidate: CandidateObject<'_>,
 ) -> Option<SecretSource> {
     let deployed = candidate.object;
-    let source = |file: &RepoPath, form| SecretSource {
-        file: file.clone(),
-        object: deployed.clone(),
-        form,
+    let inputs = find_similarly_named(manifests, candidate);
+
+    let kind = deployed.id.kind.as_str();
+    let (file, form) = match kind {
+        "Secret" | "SealedSecret" => trace_credentials(manifests, deployed, &inputs)?,
+        // An entry of `secretGenerator` stays as it is if its kustomization was not built.
+        GENERATOR_KIND => (first_file_of_kind(&inputs, kind)?, SecretForm::Generator),
+        // An operator creates the Secret from this object, so there are no values to compare.
+        _ => (first_file_of_kind(&inputs, kind)?, SecretForm::Other),
     };
 
+    Some(SecretSource {
+        file,
+        object: deployed.clone(),
+        form,
+    })
+}
+
+/// Returns the objects in the input files of the build that may have become `candidate`. Those with
+/// exactly its name come first.
+fn find_similarly_named<'a>(
+    manifests: &'a Manifests,
+    candidate: CandidateObject<'a>,
+) -> Vec<WrittenObject<'a>> {
+    let deployed_name = &candidate.object.id.name;
     let mut inputs = Vec::new();
     for file in &candidate.unit.files {
         // kustomize may add a prefix and a suffix to a name.
         let objects = manifests.files[file]
             .objects
             .iter()
-            .filter(|object| deployed.id.name.contains(&object.id.name));
+            .filter(|object| deployed_name.contains(&object.id.name));
         inputs.extend(objects.map(|object| WrittenObject { file, object }));
     }
-    // Put exact name matches first.
-    inputs.sort_by_key(|input| input.object.id.name != deployed.id.name);
 
-    let inputs_of_kind = |kind: &str| {
-        inputs
-            .iter()
-            .copied()
-            .filter(|input| input.object.id.kind == kind)
-            .collect::<Vec<_>>()
-    };
-    let same_kind = inputs_of_kind(&deployed.id.kind);
-    match deployed.id.kind.as_str() {
-        "Secret" | "SealedSecret" => {}
-        GENERATOR => return Some(source(same_kind.first()?.file, SecretForm::Generator)),
-        _ => return Some(source(same_kind.first()?.file, SecretForm::Other)),
-    }
+    inputs.sort_by_key(|input| input.object.id.name != *deployed_name);
+    inputs
+}
 
-    // First, look for a single manifest with the same S3 key.
-    let holders: Vec<_> = same_kind
+fn first_file_of_kind(inputs: &[WrittenObject<'_>], kind: &str) -> Option<RepoPath> {
+    let input = inputs.iter().find(|input| input.object.id.kind == kind)?;
+    Some(input.file.clone())
+}
+
+/// Finds the manifest, or else the generator's env file, with the credentials of `secret`. Falls
+/// back to the kustomization of a generator, which may get them from literals or whole files.
+fn trace_credentials(
+    manifests: &Manifests,
+    secret: &Object,
+    inputs: &[WrittenObject<'_>],
+) -> Option<(RepoPath, SecretForm)> {
+    let matching_manifests: Vec<_> = inputs
         .iter()
-        .filter(|input| read_key(input.object) == read_key(deployed))
+        .filter(|input| input.object.id.kind == secret.id.kind)
+        .filter(|input| read_credentials(input.object) == read_credentials(secret))
         .collect();
-    if let [holder] = holders[..] {
-        let definitions = inputs
+    if let [manifest] = matching_manifests[..] {
+        let definition_count = inputs
             .iter()
-            .filter(|input| input.object.id.name == holder.object.id.name)
+            .filter(|input| input.object.id.name == manifest.object.id.name)
             .count();
         let form = SecretForm::Manifest {
-            written: holder.object.clone(),
-            is_shared: manifests.files[holder.file].is_shared,
-            is_merged: definitions > 1,
+            written: manifest.object.clone(),
+            is_shared: manifests.files[manifest.file].is_shared,
+            is_merged: definition_count > 1,
         };
-        return Some(source(holder.file, form));
+        return Some((manifest.file.clone(), form));
     }
 
-    // Otherwise, look for a single env file of a `secretGenerator` with that key.
-    let generators = inputs_of_kind(GENERATOR);
-    let env_files: Vec<RepoPath> = generators
+    let matching_env_files = find_env_files(manifests, secret, inputs);
+    if let [file] = &matching_env_files[..] {
+        let is_encrypted = manifests.env_files[file]
+            .lines()
+            .any(|line| line.starts_with("AWS_SECRET_ACCESS_KEY=ENC["));
+        return Some((file.clone(), SecretForm::EnvFile { is_encrypted }));
+    }
+
+    let kustomization = first_file_of_kind(inputs, GENERATOR_KIND)?;
+    Some((kustomization, SecretForm::Generator))
+}
+
+/// Returns the env files of the generators among `inputs` that hold the credentials of `secret`.
+fn find_env_files(
+    manifests: &Manifests,
+    secret: &Object,
+    inputs: &[WrittenObject<'_>],
+) -> Vec<RepoPath> {
+    inputs
         .iter()
+        .filter(|input| input.object.id.kind == GENERATOR_KIND)
         // Skip a generator whose name got a suffix. That may be a hash of the content, so editing
         // the env file would rename the Secret.
-        .filter(|generator| deployed.id.name.ends_with(&generator.object.id.name))
+        .filter(|generator| secret.id.name.ends_with(&generator.object.id.name))
         .flat_map(|generator| list_env_files(generator.file, generator.object))
         .filter(|file| {
             manifests
                 .env_files
                 .get(file)
-                .is_some_and(|content| holds_key(content, deployed))
+                .is_some_and(|content| holds_credentials(content, secret))
         })
-        .collect();
-
-    if let [file] = &env_files[..] {
-        let is_encrypted = manifests.env_files[file]
-            .lines()
-            .any(|line| line.starts_with("AWS_SECRET_ACCESS_KEY=ENC["));
-        return Some(source(file, SecretForm::EnvFile { is_encrypted }));
-    }
-
-    Some(source(generators.first()?.file, SecretForm::Generator))
+        .collect()
 }
 
-fn read_key(object: &Object) -> RawS3Key<'_> {
+fn read_credentials(object: &Object) -> RawCredentials<'_> {
     let sections = ["/stringData", "/data", "/spec/encryptedData"];
     let read_field = |field: &str| {
         sections
             .iter()
             .find_map(|section| object.value.pointer(section)?.get(field))
     };
-    RawS3Key {
+    RawCredentials {
         access_key: read_field(ACCESS_KEY_FIELD),
         secret_key: read_field(SECRET_KEY_FIELD),
     }
 }
 
 /// Returns whether an env file holds both values of a generated Secret.
-fn holds_key(content: &str, secret: &Object) -> bool {
+fn holds_credentials(content: &str, secret: &Object) -> bool {
     [ACCESS_KEY_FIELD, SECRET_KEY_FIELD].iter().all(|field| {
         // kustomize wraps long values.
         let encoded = secret.value["data"][field]

@@ -76,71 +76,87 @@ impl SiteMap {
     /// Collects the evidence. `inputs` holds the input files of each root.
     pub(super) fn new(tree: &SecretTree<'_>, inputs: &[BTreeSet<RepoPath>]) -> Self {
         let mut map = Self::default();
-        for cluster in tree.clusters {
-            let site = map.roots.entry(cluster.id.root.clone()).or_default();
-            site.clusters.insert(cluster.id.namespaced_name());
-            site.context = site
-                .context
-                .take()
-                .or_else(|| tree.contexts.get(&cluster.id).cloned());
-        }
+        map.add_clusters(tree);
+        map.add_parents(tree, inputs);
+        map.add_entry_points(tree);
+        map
+    }
 
-        let owners = || {
-            tree.roots
-                .iter()
-                .flat_map(|root| root.owners().map(move |owner| (root, owner)))
-        };
-        let owner_files: BTreeSet<&RepoPath> = owners().map(|(_, owner)| &owner.file).collect();
+    fn add_clusters(&mut self, tree: &SecretTree<'_>) {
+        for cluster in tree.clusters {
+            let site = self.roots.entry(cluster.id.root.clone()).or_default();
+            site.clusters.insert(cluster.id.namespaced_name());
+            if site.context.is_none() {
+                site.context = tree.contexts.get(&cluster.id).cloned();
+            }
+        }
+    }
+
+    fn add_parents(&mut self, tree: &SecretTree<'_>, inputs: &[BTreeSet<RepoPath>]) {
+        let owner_files: BTreeSet<&RepoPath> = tree
+            .roots
+            .iter()
+            .flat_map(|root| root.owners().map(|owner| &owner.file))
+            .collect();
 
         for (root, inputs) in tree.roots.iter().zip(inputs) {
             for file in inputs.iter().filter(|file| owner_files.contains(file)) {
                 for parent in root.owners().filter(|owner| owner.file != *file) {
-                    map.parents
+                    self.parents
                         .entry(file.clone())
                         .or_default()
                         .insert(parent.file.clone());
                 }
             }
         }
+    }
 
-        // A site has one context, and its owners and clusters have unique names. An entry point
-        // that leads to two different values for one of these must serve several sites.
-        let mut seen = BTreeMap::new();
-        for (root, owner) in owners() {
-            let entry_points = map.find_entry_points(owner);
-            let mut unique_values = vec![(
-                UniquePerSite::OwnerFile(owner.display_name.clone()),
-                owner.file.to_string(),
-            )];
-            if let Some(site) = map.roots.get_mut(&root.path) {
+    /// Records the entry points of each root, and those that serve several sites.
+    ///
+    /// A site has one context, and its owners and clusters have unique names. An entry point that
+    /// leads to two different values for one of these must serve several sites.
+    fn add_entry_points(&mut self, tree: &SecretTree<'_>) {
+        let roots_and_owners = tree
+            .roots
+            .iter()
+            .flat_map(|root| root.owners().map(move |owner| (root, owner)));
+
+        let mut first_values = BTreeMap::new();
+        for (root, owner) in roots_and_owners {
+            let entry_points = self.find_entry_points(owner);
+            if let Some(site) = self.roots.get_mut(&root.path) {
                 site.entry_points.extend(entry_points.iter().cloned());
-                for name in &site.clusters {
-                    unique_values.push((
-                        UniquePerSite::ClusterRoot(name.clone()),
-                        root.path.to_string(),
-                    ));
-                }
-                if let Some(context) = &site.context {
-                    unique_values.push((UniquePerSite::Context, context.clone()));
-                }
             }
 
-            for entry_point in entry_points {
-                for (key, value) in &unique_values {
-                    let first_value = seen
+            for (key, value) in self.list_unique_values(&root.path, owner) {
+                for entry_point in &entry_points {
+                    let first_value = first_values
                         .entry((entry_point.clone(), key.clone()))
                         .or_insert_with(|| value.clone());
-                    if first_value != value {
-                        map.multi_site_entry_points.insert(entry_point.clone());
+                    if *first_value != value {
+                        self.multi_site_entry_points.insert(entry_point.clone());
                     }
                 }
             }
         }
-
-        map
     }
 
-    /// Compares the site of `unit` with the site of `cluster`.
+    /// Returns the values that hold on the site to which `owner` deploys `root`.
+    fn list_unique_values(&self, root: &RepoPath, owner: &Owner) -> Vec<(UniquePerSite, String)> {
+        let owner_key = UniquePerSite::OwnerFile(owner.display_name.clone());
+        let mut values = vec![(owner_key, owner.file.to_string())];
+        if let Some(site) = self.roots.get(root) {
+            for name in &site.clusters {
+                values.push((UniquePerSite::ClusterRoot(name.clone()), root.to_string()));
+            }
+            if let Some(context) = &site.context {
+                values.push((UniquePerSite::Context, context.clone()));
+            }
+        }
+        values
+    }
+
+    /// Compares the site of `unit`, a built root or a single file, with the site of `cluster`.
     pub(super) fn relate(&self, cluster: &ClusterId, unit: &DeployUnit) -> SiteRelation {
         if unit.is_built {
             let entry_points = unit
@@ -220,15 +236,15 @@ impl SiteMap {
             }
         }
 
-        let common: Vec<_> = site.entry_points.intersection(entry_points).collect();
-        let shares_single_site_entry_point = common
+        let common_entry_points: Vec<_> = site.entry_points.intersection(entry_points).collect();
+        let shares_single_site_entry_point = common_entry_points
             .iter()
             .any(|entry_point| !self.multi_site_entry_points.contains(*entry_point));
         let lacks_entry_points = site.entry_points.is_empty() || entry_points.is_empty();
 
         if shares_single_site_entry_point {
             SiteRelation::Same
-        } else if lacks_entry_points || !common.is_empty() {
+        } else if lacks_entry_points || !common_entry_points.is_empty() {
             // Any common entry point serves several sites here, so it proves nothing.
             SiteRelation::Unknown
         } else {
