@@ -30,26 +30,27 @@ pub fn storage_endpoint(cluster: &Cluster, storage: &str) -> Option<String> {
     cluster.backup.storages.get(storage).map(Storage::endpoint)
 }
 
-/// Returns the affected storages. Refuses if they are unused, or if binlogs would stay behind on
-/// their endpoint.
+/// Returns the affected storages of the cluster in `subject`, as it is without this incident's
+/// changes. Refuses if they are unused, or if binlogs would stay behind on their endpoint.
 pub(super) fn find_affected(
     request: &StageRequest,
     subject: &PlanSubject,
 ) -> Result<AffectedSet, Finding> {
     let backup = &subject.without_overlay.backup;
     let storage = &subject.storage;
-    let failed = backup
+    let failed_storage = backup
         .storages
         .get(storage)
         .ok_or_else(|| missing_storage_finding(backup, storage))?;
-    let endpoint = failed.endpoint();
+    let endpoint = failed_storage.endpoint();
 
     let is_affected = |name: &&String| {
         let candidate = &backup.storages[*name];
         let has_same_endpoint = candidate.endpoint() == endpoint;
         if request.action == Action::Rotate {
             // A key rotation only affects the storages that use the same Secret.
-            has_same_endpoint && candidate.credentials_secret() == failed.credentials_secret()
+            has_same_endpoint
+                && candidate.credentials_secret() == failed_storage.credentials_secret()
         } else {
             has_same_endpoint
         }
@@ -97,25 +98,28 @@ fn missing_storage_finding(backup: &BackupSpec, storage: &str) -> Finding {
 fn unused_storage_finding(
     storages: &[String],
     backup: &BackupSpec,
-    history: &[Incident],
+    other_incidents: &[Incident],
 ) -> Finding {
-    let used: Vec<&str> = backup
+    let used_storages: Vec<&str> = backup
         .storages
         .keys()
         .map(String::as_str)
         .filter(|name| backup.uses(name))
         .collect();
-    let alternatives = if used.is_empty() {
+    let alternatives = if used_storages.is_empty() {
         String::new()
     } else {
-        format!(", only `{}`", used.join("`, `"))
+        format!(", only `{}`", used_storages.join("`, `"))
     };
 
     let message = format!(
         "no schedule and no point-in-time recovery uses `{}`{alternatives}",
         storages.join("`, `")
     );
-    let suggestion = ArgumentValue::known_or(find_successor(storages, backup, history), "NAME");
+    let suggestion = ArgumentValue::known_or(
+        find_replacement_storage(storages, backup, other_incidents),
+        "NAME",
+    );
     Finding::refuse("storage-unused", message).hint(Hint::flag("--storage", suggestion))
 }
 
@@ -148,19 +152,22 @@ fn refuse_pitr_left_behind(
 }
 
 /// Returns the current storage of a schedule that an earlier incident moved away from `storages`.
-fn find_successor<'a>(
+fn find_replacement_storage<'a>(
     storages: &[String],
     backup: &'a BackupSpec,
-    history: &[Incident],
+    other_incidents: &[Incident],
 ) -> Option<&'a str> {
-    let moved_names: Vec<&str> = history
+    let moved_names: Vec<&str> = other_incidents
         .iter()
         .flat_map(|incident| &incident.schedules)
         .filter(|moved| storages.contains(&moved.original_storage))
         .map(|moved| moved.original_name.as_str())
         .collect();
-    let moved = backup.schedules.iter().find(|schedule| {
-        moved_names.contains(&schedule_name::original_name(&schedule.name, history))
+    let schedule = backup.schedules.iter().find(|schedule| {
+        moved_names.contains(&schedule_name::original_name(
+            &schedule.name,
+            other_incidents,
+        ))
     })?;
-    Some(&moved.storage)
+    Some(&schedule.storage)
 }

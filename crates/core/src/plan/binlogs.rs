@@ -18,8 +18,8 @@ enum CollectorState {
     Enabled,
     /// An earlier incident paused PITR, and its stage `resume` has not turned it on again yet.
     AwaitingResume,
-    /// An earlier incident moved backups to volumes, which is unsafe with PITR on (docs/operator.md
-    /// 12.12).
+    /// An earlier incident moved backups to volumes (a *buffer*), which is unsafe with PITR on
+    /// (docs/operator.md 12.12).
     PausedForBuffer,
 }
 
@@ -64,10 +64,10 @@ impl<'a> BinlogDestination<'a> {
 /// Returns whether the incident paused PITR and left it pointing at `storage`. A buffer keeps the
 /// original storage.
 fn has_paused_pitr(incident: &Incident, storage: &str) -> bool {
-    let destination = if incident.action == Action::Buffer {
+    let pitr_storage = if incident.action == Action::Buffer {
         &incident.pitr.original_storage
     } else {
         &incident.destination.binlog_storage
     };
-    incident.stage == Stage::Protect && incident.pitr.was_enabled && destination == storage
+    incident.stage == Stage::Protect && incident.pitr.was_enabled && pitr_storage == storage
 }

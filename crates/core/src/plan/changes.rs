@@ -61,8 +61,8 @@ impl BackupChange {
     /// Returns a copy with `transform` applied to every string in its values, for redaction.
     #[must_use]
     pub fn map_strings(&self, transform: &dyn Fn(&str) -> String) -> Self {
-        let mut changed = self.clone();
-        match &mut changed {
+        let mut copy = self.clone();
+        match &mut copy {
             Self::RemoveStorage { .. } => {}
             Self::AddStorage { value, .. } => *value = map_strings(value, transform),
             Self::SetStorageField { was, now, .. } | Self::SetPitr { was, now, .. } => {
@@ -76,7 +76,7 @@ impl BackupChange {
             }
         }
 
-        changed
+        copy
     }
 }
 
@@ -261,23 +261,25 @@ fn changed_pitr_fields(
         &mut Vec::new(),
         &mut fields,
     );
-    let change = |FieldDifference {
-                      path,
-                      before: was,
-                      after: now,
-                  }| {
-        let field = path.join("/");
-        match (field.as_str(), now) {
-            ("enabled" | "storageName", Some(now)) => Ok(BackupChange::SetPitr { field, was, now }),
-            _ => Err(unexpected_difference(
-                incident,
-                &format!("`{field}` of pitr differs"),
-            )),
-        }
-    };
 
     // The fields are sorted, so a reviewer sees `enabled` before `storageName`.
-    fields.into_iter().map(change).collect()
+    let mut changes = Vec::new();
+    for difference in fields {
+        let field = difference.path.join("/");
+        let ("enabled" | "storageName", Some(now)) = (field.as_str(), difference.after) else {
+            return Err(unexpected_difference(
+                incident,
+                &format!("`{field}` of pitr differs"),
+            ));
+        };
+        changes.push(BackupChange::SetPitr {
+            field,
+            was: difference.before,
+            now,
+        });
+    }
+
+    Ok(changes)
 }
 
 fn unexpected_difference(incident: &Incident, difference: &str) -> Finding {

@@ -14,16 +14,15 @@ use crate::suggestion::{Subcommand, SuggestedCommand};
 
 /// Returns a schedule that the incident moved, and that writes to the old storage again.
 ///
-/// `history` has the incidents of the cluster. One of them may have moved the schedule back on
-/// purpose.
+/// A schedule does not count if a later one of `cluster_incidents` moved it back on purpose.
 pub fn find_returned_schedule<'a>(
     incident: &Incident,
     backup: &'a BackupSpec,
-    history: &[Incident],
+    cluster_incidents: &[Incident],
 ) -> Option<&'a Schedule> {
     let mut schedules = backup.schedules.iter();
     schedules.find(|schedule| {
-        was_moved_by(incident, schedule) && is_on_old_storage(incident, schedule, history)
+        was_moved_by(incident, schedule) && is_on_old_storage(incident, schedule, cluster_incidents)
     })
 }
 
@@ -31,10 +30,11 @@ pub fn find_returned_schedule<'a>(
 pub fn check_added_schedules(
     incident: &Incident,
     backup: &BackupSpec,
-    history: &[Incident],
+    cluster_incidents: &[Incident],
 ) -> Vec<Finding> {
     let is_added = |schedule: &&Schedule| {
-        !was_moved_by(incident, schedule) && is_on_old_storage(incident, schedule, history)
+        !was_moved_by(incident, schedule)
+            && is_on_old_storage(incident, schedule, cluster_incidents)
     };
     let warn = |schedule: &Schedule| {
         let message = format!(
@@ -44,8 +44,11 @@ pub fn check_added_schedules(
             schedule.storage,
             incident.id
         );
-        Finding::warn("schedule-left-behind", message)
-            .hint(suggest_move(incident, schedule, history))
+        Finding::warn("schedule-left-behind", message).hint(suggest_move(
+            incident,
+            schedule,
+            cluster_incidents,
+        ))
     };
 
     backup.schedules.iter().filter(is_added).map(warn).collect()
@@ -56,27 +59,34 @@ pub fn check_added_schedules(
 pub(super) fn needs_protect_again(
     incident: &Incident,
     backup: &BackupSpec,
-    history: &[Incident],
+    cluster_incidents: &[Incident],
 ) -> bool {
-    if incident.stage != Stage::Resume || history.iter().any(|later| later.supersedes(incident)) {
+    if incident.stage != Stage::Resume {
+        return false;
+    }
+    // A later incident has replaced these changes on purpose.
+    if cluster_incidents
+        .iter()
+        .any(|other| other.supersedes(incident))
+    {
         return false;
     }
 
-    let to = &incident.destination;
+    let destination = &incident.destination;
 
     // `binlog_storage` is empty if the binlogs did not move.
-    let mut target_storages = to
+    let mut target_storages = destination
         .storages
         .iter()
-        .chain([&to.binlog_storage])
+        .chain([&destination.binlog_storage])
         .filter(|name| !name.is_empty());
     let has_lost_storage = target_storages.any(|name| !backup.storages.contains_key(name));
-    let has_lost_binlogs =
-        incident.moves_binlogs() && backup.pitr.storage.as_ref() != Some(&to.binlog_storage);
+    let has_lost_binlogs = incident.moves_binlogs()
+        && backup.pitr.storage.as_ref() != Some(&destination.binlog_storage);
 
     has_lost_storage
         || has_lost_binlogs
-        || find_returned_schedule(incident, backup, history).is_some()
+        || find_returned_schedule(incident, backup, cluster_incidents).is_some()
 }
 
 fn was_moved_by(incident: &Incident, schedule: &Schedule) -> bool {
@@ -88,7 +98,11 @@ fn was_moved_by(incident: &Incident, schedule: &Schedule) -> bool {
 
 /// Returns whether the schedule writes to a storage that the incident left, and that no later
 /// incident has returned to.
-fn is_on_old_storage(incident: &Incident, schedule: &Schedule, history: &[Incident]) -> bool {
+fn is_on_old_storage(
+    incident: &Incident,
+    schedule: &Schedule,
+    cluster_incidents: &[Incident],
+) -> bool {
     // A key rotation lists storages as its destination, but moves nothing.
     let has_moved_back = |other: &Incident| {
         other.opened_at > incident.opened_at
@@ -97,18 +111,18 @@ fn is_on_old_storage(incident: &Incident, schedule: &Schedule, history: &[Incide
     };
     incident.has_moved()
         && incident.affected.storages.contains(&schedule.storage)
-        && !history.iter().any(has_moved_back)
+        && !cluster_incidents.iter().any(has_moved_back)
 }
 
 /// Returns the command that moves an added schedule to where the others are.
 fn suggest_move(
     incident: &Incident,
     schedule: &Schedule,
-    history: &[Incident],
+    cluster_incidents: &[Incident],
 ) -> SuggestedCommand {
     // Later incidents may have moved the backups again. Follow them to the current target.
     let mut latest = incident;
-    while let Some(later) = history
+    while let Some(later) = cluster_incidents
         .iter()
         .find(|later| later.has_moved() && later.supersedes(latest))
     {
@@ -120,9 +134,12 @@ fn suggest_move(
         return protect_command(incident);
     }
 
-    let taken: BTreeSet<&str> = history.iter().map(|other| other.id.as_str()).collect();
+    let taken_ids: BTreeSet<&str> = cluster_incidents
+        .iter()
+        .map(|other| other.id.as_str())
+        .collect();
     SuggestedCommand::leeward(Subcommand::Propose)
-        .flag("--incident", next_id(&incident.id, &taken))
+        .flag("--incident", next_id(&incident.id, &taken_ids))
         .flag("--cluster", incident.cluster.to_selector())
         .flag("--storage", &schedule.storage)
         .flag("--to", &latest.destination.target)

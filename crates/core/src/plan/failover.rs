@@ -1,6 +1,7 @@
 //! Edits a backup spec so that the affected schedules and binlogs go to the target.
 //!
-//! The target is an S3 location, a buffer of volumes, or a storage that the cluster already has.
+//! The target is an S3 location, a *buffer* of volumes, or a storage that the cluster already
+//! *lists*. This serves both an outage and a *planned move* away from a storage that still works.
 
 mod entry;
 mod recorded_target;
@@ -37,7 +38,7 @@ pub(super) fn move_to_target(
     target.name().clone_into(&mut draft.destination.target);
 
     let backup = &subject.without_overlay.backup;
-    let moved: Vec<&Schedule> = backup
+    let affected_schedules: Vec<&Schedule> = backup
         .schedules
         .iter()
         .filter(|schedule| affected.contains(&schedule.storage))
@@ -45,21 +46,21 @@ pub(super) fn move_to_target(
 
     // Backups that start in the same second overwrite each other if they share a location
     // (docs/operator.md 12.2).
-    let needs_separate_storages =
-        cluster_target.supports_subfolders() && can_any_coincide(&moved, subject, target.name());
-    for schedule in &moved {
+    let needs_separate_storages = cluster_target.supports_subfolders()
+        && can_any_coincide(&affected_schedules, subject, target.name());
+    for schedule in &affected_schedules {
         let original_name = schedule_name::original_name(&schedule.name, &subject.other_incidents);
         let dedicated_to = if needs_separate_storages {
             Some(original_name)
         } else {
             None
         };
-        let entry =
+        let storage =
             cluster_target.schedule_storage(dedicated_to, &backup.storages[&schedule.storage])?;
-        add_storage(&mut draft.block, &entry, subject.rules)?;
-        move_schedule(request, subject, schedule, &entry.name, &mut draft)?;
-        if !draft.destination.storages.contains(&entry.name) {
-            draft.destination.storages.push(entry.name);
+        add_storage(&mut draft.block, &storage, subject.rules)?;
+        move_schedule(request, subject, schedule, &storage.name, &mut draft)?;
+        if !draft.destination.storages.contains(&storage.name) {
+            draft.destination.storages.push(storage.name);
         }
     }
 
@@ -92,16 +93,16 @@ fn refuse_same_endpoint(
         .hint("choose a target on another endpoint"))
 }
 
-/// Returns whether a moved schedule can start in the same minute as another one, or as a schedule
+/// Returns whether one of `schedules` can start in the same minute as another one, or as a schedule
 /// already on `storage`.
-fn can_any_coincide(moved: &[&Schedule], subject: &PlanSubject, storage: &str) -> bool {
+fn can_any_coincide(schedules: &[&Schedule], subject: &PlanSubject, storage: &str) -> bool {
     let existing: Vec<&Schedule> = subject
         .without_overlay
         .backup
         .schedules_on(storage)
         .collect();
-    for (index, schedule) in moved.iter().enumerate() {
-        let mut others = moved[index + 1..].iter().chain(&existing);
+    for (index, schedule) in schedules.iter().enumerate() {
+        let mut others = schedules[index + 1..].iter().chain(&existing);
         if others.any(|other| cron::can_coincide(&schedule.cron, &other.cron)) {
             return true;
         }
@@ -111,20 +112,20 @@ fn can_any_coincide(moved: &[&Schedule], subject: &PlanSubject, storage: &str) -
 }
 
 /// Adds a storage to `block`, the raw `spec.backup`, or reuses an equivalent one of the same name.
-fn add_storage(block: &mut Value, entry: &Storage, rules: VersionRules) -> Result<(), Finding> {
+fn add_storage(block: &mut Value, storage: &Storage, rules: VersionRules) -> Result<(), Finding> {
     let storages = ensure_mapping(block, "storages");
-    if let Some(value) = storages.get(&entry.name) {
+    if let Some(value) = storages.get(&storage.name) {
         let existing = Storage {
-            name: entry.name.clone(),
+            name: storage.name.clone(),
             value: value.clone(),
         };
-        if is_equivalent(&existing, entry) {
+        if is_equivalent(&existing, storage) {
             return Ok(());
         }
 
         let message = format!(
             "the cluster already has a storage `{}` with other settings",
-            entry.name
+            storage.name
         );
         return Err(
             Finding::refuse("storage-taken", message).hint("rename the target in leeward.yaml")
@@ -134,16 +135,16 @@ fn add_storage(block: &mut Value, entry: &Storage, rules: VersionRules) -> Resul
     // Drop the fields that this operator's CRD lacks, unless the storage cannot work without them.
     // Those stay, so that the safety check for unsupported fields refuses the plan.
     let is_essential = |field: &str| {
-        let is_connection_block = field == entry.kind();
-        let disables_tls_check = field == "verifyTLS" && !entry.verifies_tls();
+        let is_connection_block = field == storage.kind();
+        let disables_tls_check = field == "verifyTLS" && !storage.verifies_tls();
         is_connection_block || disables_tls_check
     };
-    let mut value = entry.value.clone();
+    let mut value = storage.value.clone();
     if let Some(fields) = value.as_object_mut() {
         fields.retain(|field, _| rules.crd_has_field(field) || is_essential(field));
     }
 
-    storages.insert(entry.name.clone(), value);
+    storages.insert(storage.name.clone(), value);
     Ok(())
 }
 
@@ -169,8 +170,8 @@ fn move_schedule(
     storage: &str,
     draft: &mut BackupDraft,
 ) -> Result<(), Finding> {
-    let is_planned = request.action == Action::Move;
-    let (original_name, new_name) = if is_planned {
+    let is_planned_move = request.action == Action::Move;
+    let (original_name, new_name) = if is_planned_move {
         (schedule.name.as_str(), schedule.name.clone())
     } else {
         let original_name = schedule_name::original_name(&schedule.name, &subject.other_incidents);
@@ -204,7 +205,7 @@ fn move_schedule(
             entry.insert("name".to_owned(), json!(new_name));
             entry.insert("storageName".to_owned(), json!(storage));
 
-            if !is_planned {
+            if !is_planned_move {
                 retention::set_retention(entry, request.action, request.retention, subject.rules);
             }
         }
@@ -247,22 +248,23 @@ fn move_pitr(
         return Ok(());
     }
 
-    let failed = backup
+    // The new storage copies its pod settings from this one.
+    let failed_storage = backup
         .storages
         .get(binlogs.storage)
         .unwrap_or(&backup.storages[&subject.storage]);
-    let mut entry = cluster_target.binlog_storage(failed)?;
+    let mut storage = cluster_target.binlog_storage(failed_storage)?;
 
     // If the target is one of the cluster's own storages, the name `TARGET-binlogs` may already
     // belong to a storage with other settings. The incident id then makes the name unique.
     let is_taken =
-        |existing: &Storage| existing.name == entry.name && !is_equivalent(existing, &entry);
+        |existing: &Storage| existing.name == storage.name && !is_equivalent(existing, &storage);
     if cluster_target.is_listed() && backup.storages.values().any(is_taken) {
-        entry.name = format!("{}-{}", entry.name, request.incident);
+        storage.name = format!("{}-{}", storage.name, request.incident);
     }
-    add_storage(&mut draft.block, &entry, subject.rules)?;
-    ensure_mapping(&mut draft.block, "pitr").insert("storageName".to_owned(), json!(entry.name));
-    draft.destination.binlog_storage = entry.name;
+    add_storage(&mut draft.block, &storage, subject.rules)?;
+    ensure_mapping(&mut draft.block, "pitr").insert("storageName".to_owned(), json!(storage.name));
+    draft.destination.binlog_storage = storage.name;
     Ok(())
 }
 

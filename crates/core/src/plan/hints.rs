@@ -3,10 +3,10 @@
 use crate::model::incident::{Action, Incident, IncidentCluster, Stage};
 use crate::suggestion::{ArgumentValue, Subcommand, SuggestedCommand, placeholder};
 
-/// Returns the command that proposes stage protect of an incident again. The incident records its
-/// storage and target.
+/// Returns the command that proposes stage `protect` of an incident again. It needs no `--storage`
+/// and no `--to`, because the incident records both.
 pub fn protect_command(incident: &Incident) -> SuggestedCommand {
-    // For a key rotation, `to.target` is the new Secret, or empty if the Secret keeps its name.
+    // For a key rotation, the target is the new Secret, or empty if the Secret keeps its name.
     let has_new_secret =
         incident.action == Action::Rotate && !incident.destination.target.is_empty();
 

@@ -165,7 +165,7 @@ fn plan_cluster(request: &StageRequest, subject: PlanSubject) -> ClusterPlan {
         Err(refusal) => return ClusterPlan::refused(subject, refusal),
     };
     let findings = check_cluster(request, &subject, &desired);
-    let effect = merge_effect(request.stage, &subject.current.backup, &desired);
+    let changes_on_merge = find_changes_on_merge(request.stage, &subject.current.backup, &desired);
 
     // The incident only pauses point-in-time recovery if the user's own manifests have it on.
     let is_pitr_paused =
@@ -177,7 +177,7 @@ fn plan_cluster(request: &StageRequest, subject: PlanSubject) -> ClusterPlan {
         incident: Some(desired.incident),
         state: Some(state),
         changes: desired.changes,
-        changes_on_merge: effect,
+        changes_on_merge,
         desired_spec: desired.backup,
         findings,
     }
@@ -201,37 +201,42 @@ fn check_cluster(
     // Since the first stage was merged, someone may have added a schedule on the old storage.
     if subject.incident_in_base.is_some() && matches!(request.stage, Stage::Resume | Stage::Cleanup)
     {
-        let history: Vec<Incident> = subject
-            .other_incidents
-            .iter()
-            .chain([&desired.incident])
-            .cloned()
-            .collect();
-
-        for incident in subject
-            .underlying_incidents
-            .iter()
-            .chain([&desired.incident])
-        {
-            findings.extend(check_added_schedules(incident, &desired.backup, &history));
-        }
+        findings.extend(check_schedules_left_behind(subject, desired));
     }
 
     guard::missing_location::require_locations(&desired.backup, &mut findings);
     findings
 }
 
+/// Warns about the schedules that still write to a storage that this incident, or an earlier one
+/// that it builds on, has left.
+fn check_schedules_left_behind(subject: &PlanSubject, desired: &DesiredState) -> Vec<Finding> {
+    let mut cluster_incidents = subject.other_incidents.clone();
+    cluster_incidents.push(desired.incident.clone());
+
+    subject
+        .underlying_incidents
+        .iter()
+        .chain([&desired.incident])
+        .flat_map(|incident| check_added_schedules(incident, &desired.backup, &cluster_incidents))
+        .collect()
+}
+
 /// Returns the changes from the `current` spec in the base to the desired one.
-fn merge_effect(stage: Stage, current: &BackupSpec, desired: &DesiredState) -> Vec<BackupChange> {
-    if let Ok(effect) = changes::diff_specs(current, &desired.backup, &desired.incident) {
-        return effect;
+fn find_changes_on_merge(
+    stage: Stage,
+    current: &BackupSpec,
+    desired: &DesiredState,
+) -> Vec<BackupChange> {
+    if let Ok(changes) = changes::diff_specs(current, &desired.backup, &desired.incident) {
+        return changes;
     }
 
     // `diff_specs` fails if something was removed, so fall back to the changes of the overlay.
     // At cleanup, the base already has all of these except the removal of storages.
-    let mut effect = desired.changes.clone();
+    let mut changes = desired.changes.clone();
     if stage == Stage::Cleanup {
-        effect.retain(|change| matches!(change, BackupChange::RemoveStorage { .. }));
+        changes.retain(|change| matches!(change, BackupChange::RemoveStorage { .. }));
     }
-    effect
+    changes
 }

@@ -13,12 +13,16 @@ use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident};
 use crate::model::version::VersionRules;
 
-/// A buffer keeps few backups, because each one takes a volume (docs/operator.md 3).
+/// A buffer is a temporary target with one volume per backup, so it keeps few of them
+/// (docs/operator.md 3).
 const DEFAULT_BUFFER_RETENTION: u32 = 2;
 
 /// Gives a schedule back the retention that it had before a buffer shortened it.
-pub(super) fn restore_after_buffer(schedule: &mut Map<String, Value>, history: &[Incident]) {
-    let buffers = history
+pub(super) fn restore_after_buffer(
+    schedule: &mut Map<String, Value>,
+    other_incidents: &[Incident],
+) {
+    let buffers = other_incidents
         .iter()
         .filter(|incident| incident.action == Action::Buffer);
     let has_name = |name: &str| schedule.get("name").is_some_and(|current| current == name);
@@ -92,7 +96,7 @@ fn write_retention_block(
 
     // A buffer must delete from storage. From 1.19 on, its volumes have no owner reference, so
     // nothing else removes them (docs/operator.md 3).
-    let delete = if action == Action::Buffer {
+    let deletes_from_storage = if action == Action::Buffer {
         Value::Bool(true)
     } else {
         original_field("deleteFromStorage").unwrap_or(Value::Bool(true))
@@ -100,7 +104,7 @@ fn write_retention_block(
     let kind = original_field("type").unwrap_or_else(|| json!("count"));
     schedule.insert(
         "retention".to_owned(),
-        json!({"type": kind, "count": count, "deleteFromStorage": delete}),
+        json!({"type": kind, "count": count, "deleteFromStorage": deletes_from_storage}),
     );
 
     schedule.remove("keep");

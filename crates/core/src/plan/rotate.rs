@@ -21,11 +21,11 @@ pub(super) fn rotate_keys(
     affected: &AffectedSet,
     mut draft: BackupDraft,
 ) -> Result<BackupDraft, Finding> {
-    let failed = &subject.without_overlay.backup.storages[&subject.storage];
-    let Some(old_secret) = failed.credentials_secret() else {
+    let storage = &subject.without_overlay.backup.storages[&subject.storage];
+    let Some(old_secret) = storage.credentials_secret() else {
         let message = format!(
             "storage `{}` has no Secret: its keys come from the node's role",
-            failed.name
+            storage.name
         );
         return Err(Finding::refuse("secret-absent", message));
     };

@@ -10,13 +10,12 @@ use crate::model::name::{IncidentId, SCHEDULE_NAME_MAX};
 use crate::suggestion::{Hint, placeholder};
 
 /// Returns the name a schedule had before any incident.
-pub(super) fn original_name<'a>(name: &'a str, history: &'a [Incident]) -> &'a str {
-    let moved = history.iter().flat_map(|incident| &incident.schedules);
-    moved
-        .filter(|schedule| schedule.new_name == name)
-        .map(|schedule| schedule.original_name.as_str())
-        .next()
-        .unwrap_or(name)
+pub(super) fn original_name<'a>(name: &'a str, other_incidents: &'a [Incident]) -> &'a str {
+    other_incidents
+        .iter()
+        .flat_map(|incident| &incident.schedules)
+        .find(|schedule| schedule.new_name == name)
+        .map_or(name, |schedule| schedule.original_name.as_str())
 }
 
 /// Returns `<original>-<incident>`, shortened to fit.
@@ -44,15 +43,16 @@ pub(super) fn shorten_name(name: &str, limit: usize) -> String {
 
 /// Returns the names that existing backups can have: those of the current schedules and those in
 /// other incidents.
-fn used_names<'a>(backup: &'a BackupSpec, history: &'a [Incident]) -> Vec<&'a str> {
-    let moved = history.iter().flat_map(|incident| &incident.schedules);
-    let moved =
-        moved.flat_map(|schedule| [schedule.original_name.as_str(), schedule.new_name.as_str()]);
+fn used_names<'a>(backup: &'a BackupSpec, other_incidents: &'a [Incident]) -> Vec<&'a str> {
+    let recorded_names = other_incidents
+        .iter()
+        .flat_map(|incident| &incident.schedules)
+        .flat_map(|schedule| [schedule.original_name.as_str(), schedule.new_name.as_str()]);
     backup
         .schedules
         .iter()
         .map(|schedule| schedule.name.as_str())
-        .chain(moved)
+        .chain(recorded_names)
         .collect()
 }
 
@@ -75,9 +75,9 @@ pub(super) fn check_length(name: &str) -> Result<(), Finding> {
 pub(super) fn check_unused(
     name: &str,
     backup: &BackupSpec,
-    history: &[Incident],
+    other_incidents: &[Incident],
 ) -> Result<(), Finding> {
-    if used_names(backup, history).contains(&name) {
+    if used_names(backup, other_incidents).contains(&name) {
         let message = format!(
             "schedule name `{name}` is taken: the operator prunes by name, and would delete backups on both storages"
         );

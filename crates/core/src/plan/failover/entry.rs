@@ -66,7 +66,7 @@ impl<'a> ClusterTarget<'a> {
         }
     }
 
-    /// Returns the canonical endpoint, or `None` for a new buffer.
+    /// Returns the canonical endpoint, or `None` for a filesystem target.
     pub(super) fn endpoint(&self) -> Option<String> {
         match self {
             Self::S3 { target, .. } => Some(canonical_endpoint_in_region(
@@ -96,33 +96,37 @@ impl<'a> ClusterTarget<'a> {
     pub(super) fn schedule_storage(
         &self,
         dedicated_to: Option<&str>,
-        failed: &Storage,
+        failed_storage: &Storage,
     ) -> Result<Storage, Finding> {
         if let Some(schedule) = dedicated_to {
-            return self.subfolder_storage(&schedule_folder(schedule), failed);
+            return self.subfolder_storage(&schedule_folder(schedule), failed_storage);
         }
 
         match self {
             Self::S3 { target, path } => check_storage_name(Storage {
                 name: target.name.clone(),
-                value: s3_value(target, path, failed),
+                value: s3_value(target, path, failed_storage),
             }),
             Self::Filesystem(target) => Ok(Storage {
                 name: target.name.clone(),
-                value: volume_value(target, failed),
+                value: volume_value(target, failed_storage),
             }),
             Self::Listed(storage) => Ok((*storage).clone()),
         }
     }
 
-    pub(super) fn binlog_storage(&self, failed: &Storage) -> Result<Storage, Finding> {
-        self.subfolder_storage(BINLOG_FOLDER, failed)
+    pub(super) fn binlog_storage(&self, failed_storage: &Storage) -> Result<Storage, Finding> {
+        self.subfolder_storage(BINLOG_FOLDER, failed_storage)
     }
 
-    fn subfolder_storage(&self, subfolder: &str, failed: &Storage) -> Result<Storage, Finding> {
+    fn subfolder_storage(
+        &self,
+        subfolder: &str,
+        failed_storage: &Storage,
+    ) -> Result<Storage, Finding> {
         match self {
             Self::S3 { target, path } => {
-                let value = s3_value(target, &format!("{path}/{subfolder}"), failed);
+                let value = s3_value(target, &format!("{path}/{subfolder}"), failed_storage);
                 check_storage_name(Storage {
                     name: entry_name(&target.name, subfolder),
                     value,
@@ -264,15 +268,15 @@ fn check_storage_name(storage: Storage) -> Result<Storage, Finding> {
     .hint("give the target a shorter name"))
 }
 
-fn s3_value(target: &S3Target, path: &str, failed: &Storage) -> Value {
+fn s3_value(target: &S3Target, path: &str, failed_storage: &Storage) -> Value {
     let mut value = target.storage_entry(path);
-    copy_pod_fields(failed, &mut value);
+    copy_pod_fields(failed_storage, &mut value);
     value
 }
 
 /// Returns a filesystem storage, for which the operator creates one volume per backup
 /// (docs/operator.md 3).
-fn volume_value(target: &FilesystemTarget, failed: &Storage) -> Value {
+fn volume_value(target: &FilesystemTarget, failed_storage: &Storage) -> Value {
     let mut claim = Map::new();
     if let Some(class) = &target.storage_class {
         claim.insert("storageClassName".to_owned(), json!(class));
@@ -284,7 +288,7 @@ fn volume_value(target: &FilesystemTarget, failed: &Storage) -> Value {
         json!({"requests": {"storage": target.size.to_string()}}),
     );
     let mut value = json!({"type": "filesystem", "volume": {"persistentVolumeClaim": claim}});
-    copy_pod_fields(failed, &mut value);
+    copy_pod_fields(failed_storage, &mut value);
 
     value
 }
@@ -314,9 +318,13 @@ fn subfolder_value(storage: &Storage, subfolder: &str) -> Value {
 }
 
 /// Copies the [`POD_FIELDS`], except for leeward's own annotations.
-fn copy_pod_fields(failed: &Storage, value: &mut Value) {
+fn copy_pod_fields(failed_storage: &Storage, value: &mut Value) {
     for field in POD_FIELDS {
-        let mut copied = failed.value.get(field).cloned().unwrap_or(Value::Null);
+        let mut copied = failed_storage
+            .value
+            .get(field)
+            .cloned()
+            .unwrap_or(Value::Null);
         if field == "annotations"
             && let Some(annotations) = copied.as_object_mut()
         {

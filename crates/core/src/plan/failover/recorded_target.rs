@@ -1,7 +1,7 @@
 //! Reconstructs an incident's target from the patch in its overlay.
 //!
 //! A target that was given with flags is recorded nowhere else. This lets the user propose the
-//! incident again without them.
+//! incident again without repeating the flags.
 
 use serde_json::Value;
 
@@ -18,6 +18,7 @@ pub fn target_from_patch(
     cluster: &ClusterId,
     has_name_clash: bool,
 ) -> Option<TargetEntry> {
+    // Every new storage has the target's settings. If no schedule moved, only the binlogs have one.
     let storage = incident
         .destination
         .storages

@@ -8,57 +8,60 @@ use crate::model::version::Quirk;
 use crate::suggestion::quoted;
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
-    let cluster = &context.subject.without_overlay;
-    let failed_storages = context.desired.affected.storages.join("`, `");
-    let mut findings = Vec::new();
-    if cluster.is_paused {
-        findings.push(
-            Finding::warn(
-                "cluster-paused",
-                "the cluster is paused (`spec.pause`), so no backup runs",
-            )
-            .hint("pause: false"),
-        );
-    }
-
-    let rules = context.subject.rules;
-    if !cluster.backup.allows_parallel()
-        && rules.crd_has_field("allowParallel")
-        && context.request.action.is_outage()
-    {
-        // Some operator versions also wait for failed Jobs until they are deleted.
-        let failed_jobs_block = rules.has_quirk(Quirk::CountsFailedJobs);
-        let blocking_state = if failed_jobs_block {
-            "unfinished or failed"
-        } else {
-            "unfinished"
-        };
-        let message = format!(
-            "an {blocking_state} Backup on `{failed_storages}` blocks all later ones (`allowParallel: false`)"
-        );
-
-        findings.push(
-            Finding::warn("backup-lease", message).hint(unblock_hint(cluster, failed_jobs_block)),
-        );
-    }
-
+    let mut findings = Vec::from_iter(check_paused(&context.subject.without_overlay));
+    findings.extend(check_blocking_backups(context));
     if context.request.action == Action::Rotate && context.request.stage == Stage::Protect {
         findings.extend(check_rotated_secrets(context));
     }
+    findings.push(note_unchecked(context));
+    findings
+}
 
+fn check_paused(cluster: &Cluster) -> Option<Finding> {
+    let message = "the cluster is paused (`spec.pause`), so no backup runs";
+    cluster
+        .is_paused
+        .then(|| Finding::warn("cluster-paused", message).hint("pause: false"))
+}
+
+/// Warns that a Backup that is stuck on the failed storage keeps later ones from starting.
+fn check_blocking_backups(context: &GuardContext) -> Option<Finding> {
+    let cluster = &context.subject.without_overlay;
+    let rules = context.subject.rules;
+    let runs_one_at_a_time =
+        !cluster.backup.allows_parallel() && rules.crd_has_field("allowParallel");
+    if !runs_one_at_a_time || !context.request.action.is_outage() {
+        return None;
+    }
+
+    // Some operator versions also wait for failed Jobs until they are deleted.
+    let failed_jobs_block = rules.has_quirk(Quirk::CountsFailedJobs);
+    let blocking_state = if failed_jobs_block {
+        "unfinished or failed"
+    } else {
+        "unfinished"
+    };
+    let failed_storages = context.desired.affected.storages.join("`, `");
+    let message = format!(
+        "an {blocking_state} Backup on `{failed_storages}` blocks all later ones (`allowParallel: false`)"
+    );
+    Some(Finding::warn("backup-lease", message).hint(unblock_hint(cluster, failed_jobs_block)))
+}
+
+/// Lists the conditions that only the API server shows.
+fn note_unchecked(context: &GuardContext) -> Finding {
     // A buffer writes backups to volumes, which the operator's sidecar cannot (docs/operator.md 3).
-    let has_gate = context.request.action == Action::Buffer && rules.has_quirk(Quirk::HasSidecar);
-    let gate_caveat = if has_gate {
+    let may_use_sidecar = context.subject.rules.has_quirk(Quirk::HasSidecar);
+    let sidecar_caveat = if context.request.action == Action::Buffer && may_use_sidecar {
         ". Backups to volumes fail if the operator's feature gate `XtrabackupSidecar` is on"
     } else {
         ""
     };
+    let failed_storages = context.desired.affected.storages.join("`, `");
     let message = format!(
-        "not checked without access to the cluster: unfinished Backups on `{failed_storages}`, restores, and whether the cluster is paused{gate_caveat}"
+        "not checked without access to the cluster: unfinished Backups on `{failed_storages}`, restores, and whether the cluster is paused{sidecar_caveat}"
     );
-    findings.push(Finding::note("not-checked", message));
-
-    findings
+    Finding::note("not-checked", message)
 }
 
 /// Returns a shell line that lists the Backups and stops the Job of one. Deleting the Backup itself
@@ -83,17 +86,17 @@ fn check_rotated_secrets(context: &GuardContext) -> Vec<Finding> {
         let storage = cluster.backup.storages.get(&subject.storage)?;
         storage.credentials_secret().map(str::to_owned)
     };
-    let original = secret_name(&subject.without_overlay).unwrap_or_default();
+    let original_secret = secret_name(&subject.without_overlay).unwrap_or_default();
 
-    let Some(new) = context
+    let Some(new_secret) = context
         .request
         .new_secret
         .as_deref()
-        .filter(|name| *name != original)
+        .filter(|name| *name != original_secret)
     else {
         // The Secret keeps its name, so the user has to replace its content.
         let message = format!(
-            "put the new keys into Secret `{original}` before you merge this, and keep the old keys valid until then"
+            "put the new keys into Secret `{original_secret}` before you merge this, and keep the old keys valid until then"
         );
         return vec![Finding::warn("secret-content", message)];
     };
@@ -106,9 +109,9 @@ fn check_rotated_secrets(context: &GuardContext) -> Vec<Finding> {
     old_secrets.dedup();
 
     let mut findings = Vec::new();
-    for old in old_secrets.iter().filter(|old| *old != new) {
+    for old in old_secrets.iter().filter(|old| *old != new_secret) {
         let message = format!(
-            "keep Secret `{old}` with working keys as long as any Backup uses it (new backups use `{new}`)"
+            "keep Secret `{old}` with working keys as long as any Backup uses it (new backups use `{new_secret}`)"
         );
         findings.push(Finding::warn("old-secret", message));
     }

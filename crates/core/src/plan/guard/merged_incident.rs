@@ -1,4 +1,7 @@
 //! Guards for manual changes that were made after stage `protect` of the incident was merged.
+//!
+//! That first stage moves the schedules from the failed storages to a new one, the target. `merged`
+//! is the incident's record on the deployed branch.
 
 use super::GuardContext;
 use crate::model::backup::Storage;
@@ -47,7 +50,7 @@ fn check_failed_storages(context: &GuardContext, merged: &Incident) -> Vec<Findi
 /// Refuses to resume if a moved schedule is gone or no longer writes to the target.
 fn check_moved_schedules(context: &GuardContext, merged: &Incident) -> Vec<Finding> {
     let current = &context.subject.current.backup;
-    let changed = merged.schedules.iter().filter(|moved| {
+    let changed_schedules = merged.schedules.iter().filter(|moved| {
         let Some(schedule) = current.schedule(&moved.new_name) else {
             return true;
         };
@@ -63,5 +66,7 @@ fn check_moved_schedules(context: &GuardContext, merged: &Incident) -> Vec<Findi
         Finding::refuse("schedule-changed", message).hint(protect_command(merged))
     };
 
-    changed.map(|moved| finding(&moved.new_name)).collect()
+    changed_schedules
+        .map(|moved| finding(&moved.new_name))
+        .collect()
 }

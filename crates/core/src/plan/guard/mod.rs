@@ -35,8 +35,11 @@ pub(super) struct GuardContext<'a> {
 impl GuardContext<'_> {
     /// Returns the storages that this incident sends backups or binlogs to.
     fn target_storages(&self) -> impl Iterator<Item = &Storage> {
-        let to = &self.desired.incident.destination;
-        let names = to.storages.iter().chain([&to.binlog_storage]);
+        let destination = &self.desired.incident.destination;
+        let names = destination
+            .storages
+            .iter()
+            .chain([&destination.binlog_storage]);
         names.filter_map(|name| self.desired.backup.storages.get(name))
     }
 

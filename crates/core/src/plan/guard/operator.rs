@@ -23,7 +23,7 @@ struct KnownBug {
 const KNOWN_BUGS: &[KnownBug] = &[
     KnownBug {
         severity: restore_loses_nodes,
-        message: "do not restore while `{storage}` is down: operator {operator} stops the database and deletes the data of all nodes but one before it looks for the backup",
+        message: "do not restore while `{failed_storage}` is down: operator {operator} stops the database and deletes the data of all nodes but one before it looks for the backup",
         hint: None,
     },
     KnownBug {
@@ -33,32 +33,32 @@ const KNOWN_BUGS: &[KnownBug] = &[
     },
     KnownBug {
         severity: prunes_nothing,
-        message: "operator {operator} deletes no old backups of a cluster with crVersion {cr}",
+        message: "operator {operator} deletes no old backups of a cluster with crVersion {cr_version}",
         hint: Some("crVersion: 1.16.0"),
     },
     KnownBug {
         severity: fills_buffer,
-        message: "the buffer has no `quota`, and operator {operator} deletes no old backups of a cluster with crVersion {cr}",
+        message: "the buffer has no `quota`, and operator {operator} deletes no old backups of a cluster with crVersion {cr_version}",
         hint: Some("set `quota` of the target in leeward.yaml"),
     },
     KnownBug {
         severity: lacks_init_script,
-        message: "operator {operator} cannot start the binlog collector of a cluster with crVersion {cr} again",
+        message: "operator {operator} cannot start the binlog collector of a cluster with crVersion {cr_version} again",
         hint: Some("initContainer.image: percona/percona-xtradb-cluster-operator:1.15.1"),
     },
     KnownBug {
         severity: backup_image_lacks_programs,
-        message: "no backup runs with crVersion {cr} and a `backup.image` of 1.15 or newer",
+        message: "no backup runs with crVersion {cr_version} and a `backup.image` of 1.15 or newer",
         hint: Some("crVersion: 1.15.0"),
     },
     KnownBug {
         severity: ignores_verify_tls,
-        message: "the binlog collector of {older} ignores `verifyTLS: false` of `{binlogs}`",
+        message: "the binlog collector of {older_version} ignores `verifyTLS: false` of `{binlog_storage}`",
         hint: Some("choose a target with a certificate that the cluster trusts"),
     },
     KnownBug {
         severity: names_too_long,
-        message: "operator {operator} makes the names of backups on `{overlong}` too long, so none starts",
+        message: "operator {operator} makes the names of backups on `{overlong_storage}` too long, so none starts",
         hint: Some("upgrade the operator to 1.16.1, or give the target a shorter name"),
     },
 ];
@@ -78,41 +78,45 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
 fn fill_template(context: &GuardContext, template: &str) -> String {
     let rules = context.subject.rules;
     let subject = context.subject;
-    let overlong = find_overlong_storage(context)
+    let overlong_storage = find_overlong_storage(context)
         .map(|storage| storage.name.as_str())
         .unwrap_or_default();
     template
         .replace("{operator}", &rules.operator.to_string())
-        .replace("{cr}", &rules.cr_version.to_string())
-        .replace("{older}", &rules.operator.min(rules.cr_version).to_string())
-        .replace("{storage}", &subject.storage)
+        .replace("{cr_version}", &rules.cr_version.to_string())
+        .replace(
+            "{older_version}",
+            &rules.operator.min(rules.cr_version).to_string(),
+        )
+        .replace("{failed_storage}", &subject.storage)
         .replace("{cluster}", &subject.without_overlay.id.name)
         .replace(
-            "{binlogs}",
+            "{binlog_storage}",
             &context.desired.incident.destination.binlog_storage,
         )
-        .replace("{overlong}", overlong)
+        .replace("{overlong_storage}", overlong_storage)
 }
 
 /// Up to 1.13, a restore deletes data before it finds out that the storage is down.
 fn restore_loses_nodes(context: &GuardContext) -> Option<Level> {
-    let is_down = context.request.action != Action::Move && context.request.stage == Stage::Protect;
-    (context
+    // Only a planned move starts from a storage that is known to work. Warn once, at the first
+    // stage.
+    let may_be_down =
+        context.request.action != Action::Move && context.request.stage == Stage::Protect;
+    let has_bug = context
         .subject
         .rules
-        .has_quirk(Quirk::DeletesDataBeforeRestore)
-        && is_down)
-        .then_some(Level::Warn)
+        .has_quirk(Quirk::DeletesDataBeforeRestore);
+    (has_bug && may_be_down).then_some(Level::Warn)
 }
 
 /// Up to 1.13, the operator tracks schedules by cluster name and ignores the namespace.
 fn confuses_cluster_names(context: &GuardContext) -> Option<Level> {
-    (context
+    let has_bug = context
         .subject
         .rules
-        .has_quirk(Quirk::ConfusesSameNamedClusters)
-        && context.subject.has_name_clash)
-        .then_some(Level::Warn)
+        .has_quirk(Quirk::ConfusesSameNamedClusters);
+    (has_bug && context.subject.has_name_clash).then_some(Level::Warn)
 }
 
 /// From 1.16 on, retention looks for labels that the Backups of an older `crVersion` do not have.
@@ -128,8 +132,8 @@ fn prunes_nothing(context: &GuardContext) -> Option<Level> {
     (moves_schedules && !context.subject.rules.prunes()).then_some(Level::Warn)
 }
 
-/// Without retention or a quota, a buffer keeps creating volumes until their backing storage is
-/// full.
+/// A buffer is a target with one volume per backup. Without retention or a quota, it keeps creating
+/// volumes until their backing storage is full.
 fn fills_buffer(context: &GuardContext) -> Option<Level> {
     let has_no_quota = context.request.action == Action::Buffer
         && target_quota(context.subject.target.as_ref()).is_none();

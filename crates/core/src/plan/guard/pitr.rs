@@ -171,14 +171,11 @@ fn check_unmoved_binlogs(context: &GuardContext) -> Option<Finding> {
     let storage = backup.storages.get(backup.active_pitr_storage()?)?;
 
     // An earlier incident already moved the binlogs to this target.
-    let mut earlier = context
-        .subject
-        .other_incidents
-        .iter()
-        .map(|earlier| &earlier.destination);
-    if earlier
-        .any(|to| to.target == incident.destination.target && to.binlog_storage == storage.name)
-    {
+    let is_already_on_target = context.subject.other_incidents.iter().any(|other| {
+        other.destination.target == incident.destination.target
+            && other.destination.binlog_storage == storage.name
+    });
+    if is_already_on_target {
         return None;
     }
 
@@ -197,7 +194,12 @@ fn check_unmoved_binlogs(context: &GuardContext) -> Option<Finding> {
 /// Warns if only the binlogs moved, because scheduled backups then prove nothing about the target.
 fn check_binlog_only_target(context: &GuardContext) -> Option<Finding> {
     let incident = &context.desired.incident;
-    if incident.action == Action::Rotate || !incident.destination.storages.is_empty() {
+    // A key rotation moves nothing. `check_rotated_bucket` covers it.
+    if incident.action == Action::Rotate {
+        return None;
+    }
+    let has_moved_schedules = !incident.destination.storages.is_empty();
+    if has_moved_schedules {
         return None;
     }
 
@@ -232,7 +234,7 @@ fn check_resume(context: &GuardContext) -> Vec<Finding> {
     let mut findings = vec![check_backup_proof(context)];
     findings.extend(check_binlog_only_target(context));
     findings.extend(note_assumed_binlogs(context));
-    findings.extend(check_matches_proven_storage(context));
+    findings.extend(check_matches_tested_storage(context));
     findings.extend(check_rotated_bucket(context));
     findings.extend(check_timeout(context));
     findings.extend(check_location_is_empty(context, Level::Warn));
@@ -244,12 +246,12 @@ fn check_resume(context: &GuardContext) -> Vec<Finding> {
 /// Requires a successful Backup on the target, because PITR on a broken bucket stops every backup
 /// (docs/operator.md 9).
 fn check_backup_proof(context: &GuardContext) -> Finding {
-    let to = &context.desired.incident.destination;
-    let target_storages = if to.storages.is_empty() {
+    let destination = &context.desired.incident.destination;
+    let target_storages = if destination.storages.is_empty() {
         // Only the binlogs moved.
-        std::slice::from_ref(&to.binlog_storage)
+        std::slice::from_ref(&destination.binlog_storage)
     } else {
-        &to.storages
+        &destination.storages
     };
     let incident = &context.desired.incident;
     let test_backup = test_backup_command(&incident.id, &incident.cluster);
@@ -294,34 +296,35 @@ fn check_backup_proof(context: &GuardContext) -> Finding {
 /// still have.
 fn note_assumed_binlogs(context: &GuardContext) -> Option<Finding> {
     let incident = &context.desired.incident;
-    let is_moved = incident.action == Action::Move && incident.moves_binlogs();
+    let is_planned_binlog_move = incident.action == Action::Move && incident.moves_binlogs();
     let message = "assuming that a node still has all binlogs since that backup: one that was rebuilt since has only newer ones";
-    is_moved.then(|| Finding::note("binlogs-assumed", message))
+    is_planned_binlog_move.then(|| Finding::note("binlogs-assumed", message))
 }
 
 /// Refuses a binlog storage whose connection settings differ from those of the successful backup
 /// (docs/operator.md 12.10).
-fn check_matches_proven_storage(context: &GuardContext) -> Option<Finding> {
+fn check_matches_tested_storage(context: &GuardContext) -> Option<Finding> {
     let backup = &context.desired.backup;
-    let to = &context.desired.incident.destination;
+    let destination = &context.desired.incident.destination;
 
     // A rotation changes only the Secret: the collector has already worked with its own bucket and
     // TLS settings.
     let is_rotation = context.desired.incident.action == Action::Rotate;
-    let proven = backup.storages.get(to.storages.first()?)?;
-    let binlogs = backup.storages.get(backup.active_pitr_storage()?)?;
+    // The new storages of the schedules all come from one target, so the first stands for all.
+    let tested_storage = backup.storages.get(destination.storages.first()?)?;
+    let binlog_storage = backup.storages.get(backup.active_pitr_storage()?)?;
     let ca = |storage: &Storage| storage.value.pointer("/s3/caBundle").cloned();
 
     // Find the first difference: its name for the message, and its field path for the hint.
-    let (setting, field) = if proven.endpoint() != binlogs.endpoint() {
+    let (setting, field) = if tested_storage.endpoint() != binlog_storage.endpoint() {
         ("endpoint", "s3.endpointUrl")
-    } else if !is_rotation && proven.bucket() != binlogs.bucket() {
+    } else if !is_rotation && tested_storage.bucket() != binlog_storage.bucket() {
         ("bucket", "s3.bucket")
-    } else if proven.credentials_secret() != binlogs.credentials_secret() {
+    } else if tested_storage.credentials_secret() != binlog_storage.credentials_secret() {
         ("Secret", "s3.credentialsSecret")
-    } else if !is_rotation && proven.verifies_tls() != binlogs.verifies_tls() {
+    } else if !is_rotation && tested_storage.verifies_tls() != binlog_storage.verifies_tls() {
         ("verifyTLS", "verifyTLS")
-    } else if !is_rotation && ca(proven) != ca(binlogs) {
+    } else if !is_rotation && ca(tested_storage) != ca(binlog_storage) {
         ("caBundle", "s3.caBundle")
     } else {
         return None;
@@ -329,11 +332,11 @@ fn check_matches_proven_storage(context: &GuardContext) -> Option<Finding> {
 
     let message = format!(
         "{setting} of `{}` differs from that of `{}`, where a backup succeeded",
-        binlogs.name, proven.name
+        binlog_storage.name, tested_storage.name
     );
     Some(
         Finding::refuse("binlogs-unlike-backups", message)
-            .hint(format!("storages.{}.{field}", binlogs.name)),
+            .hint(format!("storages.{}.{field}", binlog_storage.name)),
     )
 }
 
@@ -345,13 +348,13 @@ fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
     if incident.action != Action::Rotate {
         return None;
     }
-    let binlogs = backup.storages.get(&incident.destination.binlog_storage)?;
+    let binlog_storage = backup.storages.get(&incident.destination.binlog_storage)?;
 
     let is_same_bucket = |name: &String| {
         backup
             .storages
             .get(name)
-            .is_some_and(|storage| storage.bucket() == binlogs.bucket())
+            .is_some_and(|storage| storage.bucket() == binlog_storage.bucket())
     };
     let is_proven = match &context.subject.proof {
         BackupProof::Verdict { storage, .. } | BackupProof::Seen { storage, .. } => {
@@ -369,7 +372,7 @@ fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
 
     let message = format!(
         "no backup is known to have used Secret `{}` in the bucket of `{}`: if its keys are refused there, the binlog collector stops every backup",
-        incident.destination.target, binlogs.name
+        incident.destination.target, binlog_storage.name
     );
     let hint = SuggestedCommand::leeward(Subcommand::Diagnose)
         .flag("--cluster", &context.subject.current.id)

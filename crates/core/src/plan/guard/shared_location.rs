@@ -1,5 +1,5 @@
-//! Detects schedules and binlog collectors that write to the same location, across all clusters of
-//! the repository.
+//! Detects *writers* (schedules and binlog collectors) that share a location, across all clusters
+//! of the repository.
 //!
 //! Backups that start in the same second overwrite each other (docs/operator.md 12.2), and the
 //! binlogs of two clusters get mixed up. A conflict that the plan introduces is refused. One that
@@ -111,7 +111,7 @@ fn check_location(
     sharers: &[ClusterWriters],
     plan_count: usize,
 ) -> Vec<ClashFinding> {
-    let with_new_writers: Vec<usize> = (0..sharers.len())
+    let indices_with_new_writers: Vec<usize> = (0..sharers.len())
         .filter(|&index| sharers[index].after.len() > sharers[index].before.len())
         .collect();
     // A new writer clashes with any other cluster's writer of the same kind. Comparing it with the
@@ -134,21 +134,24 @@ fn check_location(
 
         // Only a new writer causes a refusal, so add a few clusters beyond the window that have
         // one.
-        let first_beyond_window = with_new_writers.partition_point(|&other| other < window_end);
-        let beyond_window = &with_new_writers[first_beyond_window..];
-        let mut extra: BTreeSet<usize> = beyond_window.iter().copied().take(MAX_COMPARED).collect();
+        let first_beyond_window =
+            indices_with_new_writers.partition_point(|&other| other < window_end);
+        let beyond_window = &indices_with_new_writers[first_beyond_window..];
+        let mut extra_indices: BTreeSet<usize> =
+            beyond_window.iter().copied().take(MAX_COMPARED).collect();
         if current.after.len() > current.before.len() {
             let last_of_each_kind = last_with_schedule.into_iter().chain(last_with_collector);
-            extra.extend(last_of_each_kind.filter(|&other| other >= window_end));
+            extra_indices.extend(last_of_each_kind.filter(|&other| other >= window_end));
         }
 
-        for other in (index..window_end).chain(extra.iter().copied()) {
+        for other in (index..window_end).chain(extra_indices.iter().copied()) {
             findings.extend(compare_clusters(location, current, &sharers[other]));
         }
 
-        let skipped = sharers.len() - window_end - extra.len();
-        if skipped > 0 {
-            let message = format!("{skipped} more clusters write to the same place `{location}`");
+        let skipped_count = sharers.len() - window_end - extra_indices.len();
+        if skipped_count > 0 {
+            let message =
+                format!("{skipped_count} more clusters write to the same place `{location}`");
             let sorts_last = WriterId {
                 cluster_index: current.cluster_index,
                 position: usize::MAX,

@@ -19,11 +19,11 @@ use crate::suggestion::{Hint, placeholder};
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     let backup = &context.desired.backup;
-    let used = backup
+    let used_storages = backup
         .storages
         .values()
         .filter(|storage| backup.uses(&storage.name) || is_target(context, storage));
-    let mut findings: Vec<Finding> = used
+    let mut findings: Vec<Finding> = used_storages
         .flat_map(|storage| check_storage(context, storage))
         .collect();
     findings.extend(
@@ -231,10 +231,10 @@ fn check_region(context: &GuardContext) -> Option<Finding> {
 
 /// Notes that `containerOptions` were copied, because they may be specific to the old storage.
 fn check_copied_options(context: &GuardContext) -> Option<Finding> {
-    let copied = |storage: &&Storage| {
+    let has_copied_options = |storage: &&Storage| {
         context.is_new(&storage.name) && storage.value.get("containerOptions").is_some()
     };
-    let storage = context.target_storages().find(copied)?;
+    let storage = context.target_storages().find(has_copied_options)?;
     let message = format!(
         "`containerOptions` of `{}` are copied from the failed storage",
         storage.name
@@ -273,10 +273,10 @@ fn check_failed_before(context: &GuardContext) -> Option<Finding> {
             .subject
             .failed_storages
             .iter()
-            .find(|failed| failed.matches(storage))
+            .find(|failure| failure.matches(storage))
     };
 
-    let Some((storage, failed)) = context
+    let Some((storage, failure)) = context
         .target_storages()
         .find_map(|storage| Some((storage, find_failure(storage)?)))
     else {
@@ -284,8 +284,8 @@ fn check_failed_before(context: &GuardContext) -> Option<Finding> {
     };
 
     let location = storage.location().unwrap_or_default();
-    let incident = &failed.incident;
-    Some(match &failed.recovery {
+    let incident = &failure.incident;
+    Some(match &failure.recovery {
         StorageRecovery::Unproven => {
             let message = format!(
                 "`{location}` failed in incident `{incident}`, and no successful backup there is known since"
@@ -315,14 +315,14 @@ fn check_failed_endpoint(context: &GuardContext) -> Option<Finding> {
             .subject
             .failed_storages
             .iter()
-            .find(|failed| failed.endpoint == storage.endpoint())
+            .find(|failure| failure.endpoint == storage.endpoint())
     };
-    let (storage, failed) = context
+    let (storage, failure) = context
         .target_storages()
         .find_map(|storage| Some((storage, find_failure(storage)?)))?;
     let message = format!(
         "`{}` is on `{}`, where another bucket failed in incident `{}`: this one may not work either",
-        storage.name, failed.endpoint, failed.incident
+        storage.name, failure.endpoint, failure.incident
     );
 
     Some(Finding::warn("target-endpoint-failed-before", message))

@@ -4,10 +4,12 @@
 //! with the schedules, because a full backup has already succeeded on the original storage
 //! (docs/operator.md 12.20). If that is unsafe, point-in-time recovery (PITR) stays off until the
 //! stage is proposed a second time.
+//!
+//! `merged` is the incident's record on the deployed branch.
 
 use serde_json::Value;
 
-use super::resume::refuse_superseded;
+use super::resume::refuse_if_later_incident_moved_backups;
 use crate::model::backup::Storage;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident, Stage};
@@ -34,7 +36,7 @@ pub(super) fn desired_state(
 
     // A rotation or a planned move cannot be undone once a later incident builds on it.
     if !merged.action.is_outage() {
-        refuse_superseded(merged, &subject.other_incidents)?;
+        refuse_if_later_incident_moved_backups(merged, &subject.other_incidents)?;
     }
 
     let without_overlay = &subject.without_overlay.backup;
@@ -125,7 +127,7 @@ pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> V
                 Finding::warn("secret-content", message),
             ]
         }
-        // The first stage of a move only added a storage.
+        // The first stage of a planned move only added a storage.
         Some(merged) if merged.action == Action::Move && !merged.has_moved() => Vec::new(),
         Some(merged) if merged.action == Action::Move => {
             let target_storages = merged.destination.storages.join("`, `");
@@ -184,18 +186,18 @@ fn old_secret(subject: &PlanSubject) -> &str {
 
 /// Warns that both the old and the new Secret need working keys.
 fn secret_switch_warnings(merged: &Incident, subject: &PlanSubject) -> Vec<Finding> {
-    let new = &merged.destination.target;
-    let old = old_secret(subject);
-    let content = format!(
-        "Secret `{old}` needs working keys before you merge this: no backup can prove them earlier"
+    let new_secret = &merged.destination.target;
+    let old_secret = old_secret(subject);
+    let content_message = format!(
+        "Secret `{old_secret}` needs working keys before you merge this: no backup can prove them earlier"
     );
-    let kept = format!(
-        "keep Secret `{new}` with working keys as long as any Backup uses it (new backups use `{old}`)"
+    let keep_message = format!(
+        "keep Secret `{new_secret}` with working keys as long as any Backup uses it (new backups use `{old_secret}`)"
     );
 
     vec![
-        Finding::warn("secret-content", content),
-        Finding::warn("old-secret", kept),
+        Finding::warn("secret-content", content_message),
+        Finding::warn("old-secret", keep_message),
     ]
 }
 

@@ -2,6 +2,9 @@
 //!
 //! If binlogs need a new storage or Secret, point-in-time recovery is paused until a backup has
 //! shown that it works.
+//!
+//! The stage can be proposed again after its merge. `merged` is then the incident's record on the
+//! deployed branch.
 
 use serde_json::json;
 
@@ -38,13 +41,13 @@ pub(super) fn desired_state(
         // A planned move only adds the storages at this stage. The rest follows once a backup has
         // succeeded there.
         Action::Move => {
-            let mut moved = move_to_target(request, subject, &affected, draft)?;
-            let storages = moved.block["storages"].take();
+            let mut moved_draft = move_to_target(request, subject, &affected, draft)?;
+            let storages = moved_draft.block["storages"].take();
 
             // Undo every edit of the spec except the new storages.
-            moved.block.clone_from(&without_overlay.value);
-            moved.block["storages"] = storages;
-            moved
+            moved_draft.block.clone_from(&without_overlay.value);
+            moved_draft.block["storages"] = storages;
+            moved_draft
         }
     };
 
@@ -81,6 +84,7 @@ fn annotate_key_expiry(
     subject: &PlanSubject,
     mut draft: BackupDraft,
 ) -> BackupDraft {
+    // A buffer writes to volumes, which have no key.
     if request.action == Action::Buffer {
         return draft;
     }
@@ -127,7 +131,7 @@ fn refuse_other_target(subject: &PlanSubject, draft: &BackupDraft) -> Result<(),
         return Ok(());
     };
 
-    // For a rotation, `to.target` is the new Secret. Repeating the rotation without that name would
+    // For a rotation, the target is the new Secret. Repeating the rotation without that name would
     // switch back to the old Secret.
     let drops_new_secret =
         draft.destination.target.is_empty() && !merged.destination.target.is_empty();
@@ -154,7 +158,7 @@ fn refuse_repeated_rotation(
         return Ok(());
     };
 
-    // An empty `to.target` means that there is no new Secret.
+    // An empty target means that there is no new Secret.
     let is_in_place = incident.action == Action::Rotate
         && incident.destination.target.is_empty()
         && merged.destination.target.is_empty();
@@ -164,7 +168,7 @@ fn refuse_repeated_rotation(
         return Ok(());
     }
 
-    let taken = subject
+    let taken_ids = subject
         .other_incidents
         .iter()
         .map(|incident| incident.id.as_str())
@@ -175,7 +179,7 @@ fn refuse_repeated_rotation(
     );
 
     Err(Finding::refuse("rotation-done", message)
-        .hint(Hint::flag("--incident", next_id(&merged.id, &taken))))
+        .hint(Hint::flag("--incident", next_id(&merged.id, &taken_ids))))
 }
 
 /// Returns the content of `incident.yaml` at stage `protect`.

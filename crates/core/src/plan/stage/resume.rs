@@ -1,5 +1,8 @@
-//! Stage `resume` turns point-in-time recovery on again. In a planned move, it switches schedules
-//! and binlogs to the target.
+//! Stage `resume` completes an incident whose first stage, `protect`, is merged.
+//!
+//! - After an outage or a key rotation, it turns point-in-time recovery on again.
+//! - In a *planned move* away from a storage that works, `protect` only added the new storages (the
+//!   *target*). This stage switches the schedules and binlogs to them.
 //!
 //! Binlogs may only go to the storage that a backup has tested, because a broken binlog storage
 //! stops every backup (docs/operator.md 9, 12.10).
@@ -50,11 +53,12 @@ pub(super) fn desired_state(
     refuse_missing_storage(merged, current)?;
     let mut block = current.value.clone();
     if merged.action == Action::Move {
-        refuse_superseded(merged, &subject.other_incidents)?;
-        refuse_changed_writers(merged, current)?;
+        refuse_if_later_incident_moved_backups(merged, &subject.other_incidents)?;
+        refuse_changed_schedules(merged, current)?;
+        refuse_changed_binlog_storage(merged, current)?;
         switch_to_target(&mut block, merged, &subject.other_incidents);
     } else {
-        refuse_taken_over(merged, current, &subject.other_incidents)?;
+        refuse_if_later_incident_moved_binlogs(merged, current, &subject.other_incidents)?;
         refuse_wrong_binlog_storage(merged, current)?;
         refuse_returned_schedule(merged, current, &subject.other_incidents)?;
         if let Some(enabled) = block.pointer_mut("/pitr/enabled") {
@@ -63,23 +67,10 @@ pub(super) fn desired_state(
     }
 
     let backup = parse_spec(&block)?;
-
-    // Prefer a Backup that was checked, then one that the user names, then the recorded one. Stage
-    // protect records none, so a name in its file was added by hand and is ignored.
-    let recorded_backup = if merged.stage == Stage::Resume {
-        merged.confirmed_backup.clone()
-    } else {
-        None
-    };
     let incident = Incident {
         stage: Stage::Resume,
-        confirmed_backup: subject
-            .proof
-            .backup()
-            .map(str::to_owned)
-            .or(request.confirmed_backup.clone())
-            .or(recorded_backup),
-        schedules: remaining_schedules(merged, subject),
+        confirmed_backup: choose_confirmed_backup(request, subject, merged),
+        schedules: schedules_to_record(merged, subject),
         ..merged.clone()
     };
 
@@ -96,29 +87,53 @@ pub(super) fn desired_state(
     })
 }
 
-/// Returns the moved schedules of an outage without those that were deleted from the manifests
-/// since.
-fn remaining_schedules(merged: &Incident, subject: &PlanSubject) -> Vec<MovedSchedule> {
+/// Returns the name of the Backup to record as evidence that the target works.
+fn choose_confirmed_backup(
+    request: &StageRequest,
+    subject: &PlanSubject,
+    merged: &Incident,
+) -> Option<String> {
+    if let Some(checked_backup) = subject.proof.backup() {
+        return Some(checked_backup.to_owned());
+    }
+    if let Some(named_by_user) = &request.confirmed_backup {
+        return Some(named_by_user.clone());
+    }
+
+    // If this stage is proposed again, keep the Backup that it recorded. Stage `protect` records
+    // none, so a name in its record was added by hand and is ignored.
+    if merged.stage == Stage::Resume {
+        merged.confirmed_backup.clone()
+    } else {
+        None
+    }
+}
+
+/// Returns the schedules in the incident's record. Leaves out those that the user has deleted
+/// since, where that is safe.
+fn schedules_to_record(merged: &Incident, subject: &PlanSubject) -> Vec<MovedSchedule> {
+    // A planned move matches schedules to storages by their position in this list.
+    if !merged.action.is_outage() {
+        return merged.schedules.clone();
+    }
+    // Another incident may have renamed a schedule, which then only looks deleted.
+    if !subject.other_incidents.is_empty() {
+        return merged.schedules.clone();
+    }
+
     let current = &subject.current.backup;
+    let without_overlay = &subject.without_overlay.backup;
     let mut remaining = merged.schedules.clone();
     remaining.retain(|moved| {
         current.schedule(&moved.new_name).is_some()
-            || subject
-                .without_overlay
-                .backup
-                .schedule(&moved.original_name)
-                .is_some()
+            || without_overlay.schedule(&moved.original_name).is_some()
     });
 
-    // Keep the full list in three cases: a planned move matches schedules to storages by position,
-    // another incident may have renamed a schedule that looks deleted, or no schedule would remain.
-    let can_drop_deleted =
-        merged.action.is_outage() && subject.other_incidents.is_empty() && !remaining.is_empty();
-    if can_drop_deleted {
-        remaining
-    } else {
-        merged.schedules.clone()
+    // An empty list would read as an incident that never moved a schedule.
+    if remaining.is_empty() {
+        return merged.schedules.clone();
     }
+    remaining
 }
 
 /// Refuses to resume again while a moved schedule is back on the failed storage: this stage would
@@ -126,12 +141,12 @@ fn remaining_schedules(merged: &Incident, subject: &PlanSubject) -> Vec<MovedSch
 fn refuse_returned_schedule(
     merged: &Incident,
     current: &BackupSpec,
-    history: &[Incident],
+    other_incidents: &[Incident],
 ) -> Result<(), Finding> {
     if merged.stage != Stage::Resume {
         return Ok(());
     }
-    let Some(schedule) = find_returned_schedule(merged, current, history) else {
+    let Some(schedule) = find_returned_schedule(merged, current, other_incidents) else {
         return Ok(());
     };
 
@@ -143,8 +158,14 @@ fn refuse_returned_schedule(
 }
 
 /// Refuses to continue an incident if a later one has moved its backups again.
-pub(super) fn refuse_superseded(merged: &Incident, history: &[Incident]) -> Result<(), Finding> {
-    let Some(later) = history.iter().find(|later| later.supersedes(merged)) else {
+pub(super) fn refuse_if_later_incident_moved_backups(
+    merged: &Incident,
+    other_incidents: &[Incident],
+) -> Result<(), Finding> {
+    let Some(later) = other_incidents
+        .iter()
+        .find(|later| later.supersedes(merged))
+    else {
         return Ok(());
     };
     let message = format!(
@@ -154,14 +175,17 @@ pub(super) fn refuse_superseded(merged: &Incident, history: &[Incident]) -> Resu
     Err(Finding::refuse("incident-moved", message).hint(Hint::flag("--incident", &later.id)))
 }
 
-/// Refuses a planned move if its schedules or binlog storage have been changed since stage protect.
-fn refuse_changed_writers(merged: &Incident, current: &BackupSpec) -> Result<(), Finding> {
+/// Refuses a planned move if a schedule was added on the old storage, or if one that it moves was
+/// pointed at a third storage.
+fn refuse_changed_schedules(merged: &Incident, current: &BackupSpec) -> Result<(), Finding> {
+    // Once the switch is merged, a new schedule only gets a warning, from `check_added_schedules`.
+    let is_switch_pending = !merged.has_moved();
     let find_recorded = |name: &str| merged.schedules.iter().find(|moved| moved.new_name == name);
     for schedule in &current.schedules {
         let is_on_old_storage = merged.affected.storages.contains(&schedule.storage);
         let is_on_target = merged.destination.storages.contains(&schedule.storage);
         let message = match find_recorded(&schedule.name) {
-            None if is_on_old_storage && !merged.has_moved() => {
+            None if is_on_old_storage && is_switch_pending => {
                 format!(
                     "schedule `{}` is new and would stay on `{}`",
                     schedule.name, schedule.storage
@@ -179,12 +203,17 @@ fn refuse_changed_writers(merged: &Incident, current: &BackupSpec) -> Result<(),
         return Err(Finding::refuse("schedule-changed", message).hint(protect_command(merged)));
     }
 
-    let binlogs = current.pitr.storage.as_deref().unwrap_or_default();
+    Ok(())
+}
+
+/// Refuses a planned move if the binlogs go to neither their old storage nor their new one.
+fn refuse_changed_binlog_storage(merged: &Incident, current: &BackupSpec) -> Result<(), Finding> {
+    let pitr_storage = current.pitr.storage.as_deref().unwrap_or_default();
     if merged.moves_binlogs()
-        && binlogs != merged.pitr.original_storage
-        && binlogs != merged.destination.binlog_storage
+        && pitr_storage != merged.pitr.original_storage
+        && pitr_storage != merged.destination.binlog_storage
     {
-        let message = format!("point-in-time recovery now uses storage `{binlogs}`");
+        let message = format!("point-in-time recovery now uses storage `{pitr_storage}`");
         return Err(Finding::refuse("pitr-elsewhere", message).hint(protect_command(merged)));
     }
 
@@ -192,7 +221,7 @@ fn refuse_changed_writers(merged: &Incident, current: &BackupSpec) -> Result<(),
 }
 
 /// Points the schedules and the binlogs of a planned move at their new storages.
-fn switch_to_target(block: &mut Value, merged: &Incident, history: &[Incident]) {
+fn switch_to_target(block: &mut Value, merged: &Incident, other_incidents: &[Incident]) {
     // There is either one storage per schedule, in the same order, or a single shared one.
     let storage_at = |index: usize| {
         merged
@@ -215,7 +244,7 @@ fn switch_to_target(block: &mut Value, merged: &Incident, history: &[Incident]) 
         if let Some(storage) = position.and_then(storage_at)
             && let Some(schedule) = schedule.as_object_mut()
         {
-            retention::restore_after_buffer(schedule, history);
+            retention::restore_after_buffer(schedule, other_incidents);
             schedule.insert("storageName".to_owned(), json!(storage));
         }
     }
@@ -232,6 +261,7 @@ fn refuse_missing_storage(merged: &Incident, current: &BackupSpec) -> Result<(),
         .storages
         .iter()
         .chain([&merged.destination.binlog_storage]);
+    // `binlog_storage` is empty if the binlogs do not move.
     let is_missing = |name: &&String| !name.is_empty() && !current.storages.contains_key(*name);
     let Some(name) = names.into_iter().find(is_missing) else {
         return Ok(());
@@ -241,17 +271,18 @@ fn refuse_missing_storage(merged: &Incident, current: &BackupSpec) -> Result<(),
 }
 
 /// Refuses if a later incident has moved the binlogs. That incident has to be resumed instead.
-fn refuse_taken_over(
+fn refuse_if_later_incident_moved_binlogs(
     merged: &Incident,
     current: &BackupSpec,
-    history: &[Incident],
+    other_incidents: &[Incident],
 ) -> Result<(), Finding> {
+    // Parsing cannot fail here, because the time was validated when the record was read.
     let opened_at = |incident: &Incident| incident.opened_at.parse::<Timestamp>().ok();
     let owns_binlog_storage = |incident: &&Incident| {
         !incident.destination.binlog_storage.is_empty()
             && current.pitr.storage.as_ref() == Some(&incident.destination.binlog_storage)
     };
-    let later = history
+    let later = other_incidents
         .iter()
         .filter(owns_binlog_storage)
         .find(|incident| opened_at(incident) > opened_at(merged));
@@ -275,12 +306,17 @@ fn refuse_wrong_binlog_storage(merged: &Incident, current: &BackupSpec) -> Resul
         return Err(Finding::refuse("pitr-elsewhere", message).hint(protect_command(merged)));
     }
 
+    // A key rotation changes only the Secret, so its binlogs stay on the same endpoint.
+    if merged.action == Action::Rotate {
+        return Ok(());
+    }
+
     let endpoint = current
         .storages
         .get(pitr_storage)
         .map(Storage::endpoint)
         .unwrap_or_default();
-    if merged.action != Action::Rotate && endpoint == merged.affected.endpoint {
+    if endpoint == merged.affected.endpoint {
         let message = format!(
             "point-in-time recovery would go to `{pitr_storage}` on `{endpoint}`, the failed endpoint"
         );

@@ -72,10 +72,10 @@ fn schedules_and_binlogs_return_together() {
 
 #[test]
 fn after_a_buffer_pitr_needs_a_second_failback() {
-    let first = failback(PlanCase::buffer());
-    assert_eq!(restored(&first), ONLY_SCHEDULES);
-    assert_eq!(total_steps(&first), 2);
-    assert_eq!(restored(&failback(first)), EVERYTHING);
+    let first_failback = failback(PlanCase::buffer());
+    assert_eq!(restored(&first_failback), ONLY_SCHEDULES);
+    assert_eq!(total_steps(&first_failback), 2);
+    assert_eq!(restored(&failback(first_failback)), EVERYTHING);
 }
 
 #[test]
@@ -92,43 +92,44 @@ fn refuses_without_a_backup_on_the_original_storage() {
 fn warns_about_pending_backup_deletions() {
     let message = "Backup `old-1` is being deleted: once `minio-a` works again, its data is deleted too unless you keep it";
     let keep = r#"kubectl patch pxc-backup old-1 -n pxc-a --type merge -p '{"metadata":{"finalizers":null}}'"#;
-    let ending = failback(PlanCase::resume())
+    let with_deletion = failback(PlanCase::resume())
         .with_subject(|subject| subject.terminating_backups = vec!["old-1".to_owned()]);
-    ending.assert_findings("backup-ending", &format!("warn: {message}\n  hint: {keep}"));
+    with_deletion.assert_findings("backup-ending", &format!("warn: {message}\n  hint: {keep}"));
 }
 
 #[test]
 fn storages_get_their_old_secret_back_and_binlogs_wait_for_a_backup_with_it() {
     let rotated = PlanCase::rotate(Some("a-keys-2"));
-    let first = failback(rotated.clone());
-    assert_eq!(restored(&first), ONLY_SCHEDULES);
+    let first_failback = failback(rotated.clone());
+    assert_eq!(restored(&first_failback), ONLY_SCHEDULES);
     assert_eq!(
-        first.plan().incident.unwrap().confirmed_backup,
+        first_failback.plan().incident.unwrap().confirmed_backup,
         None,
         "that backup had the new keys"
     );
     assert_eq!(
-        first.plan().desired_spec.storages,
-        first.subject.without_overlay.backup.storages
+        first_failback.plan().desired_spec.storages,
+        first_failback.subject.without_overlay.backup.storages
     );
-    assert_eq!(total_steps(&first), 2);
+    assert_eq!(total_steps(&first_failback), 2);
 
     let message = "Secret `a-keys` needs working keys before you merge this: no backup can prove them earlier";
-    first.assert_findings("secret-content", &format!("warn: {message}"));
+    first_failback.assert_findings("secret-content", &format!("warn: {message}"));
     let message = "keep Secret `a-keys-2` with working keys as long as any Backup uses it (new backups use `a-keys`)";
-    first.assert_findings("old-secret", &format!("warn: {message}"));
+    first_failback.assert_findings("old-secret", &format!("warn: {message}"));
 
     // The second failback turns point-in-time recovery on, but only after a successful backup.
-    let second = first
+    let second_failback = first_failback
         .merged()
         .with_request(|request| request.stage = Stage::Failback);
-    let second = second.with_subject(|subject| subject.proof = BackupProof::Unchecked);
+    let second_failback =
+        second_failback.with_subject(|subject| subject.proof = BackupProof::Unchecked);
     assert!(
-        second
+        second_failback
             .findings("unconfirmed")
             .starts_with("refuse: no successful full backup is known on `minio-a`")
     );
-    assert_eq!(restored(&failback(second)), EVERYTHING);
+    assert_eq!(restored(&failback(second_failback)), EVERYTHING);
 
     // Without point-in-time recovery, one failback is enough.
     let without_pitr = failback(rotated.patch_manifest("pitr: {enabled: false}"));
@@ -177,16 +178,16 @@ fn refuses_to_undo_a_rotation_that_a_later_incident_builds_on() {
 
 #[test]
 fn a_planned_move_is_taken_back_from_either_stage() {
-    let first = PlanCase::failover().with_request(|request| request.action = Action::Move);
+    let planned_move = PlanCase::failover().with_request(|request| request.action = Action::Move);
 
     // Before the schedules have moved, a failback changes nothing and needs no backup.
-    let early =
-        failback(first.clone()).with_subject(|subject| subject.proof = BackupProof::Unchecked);
+    let early = failback(planned_move.clone())
+        .with_subject(|subject| subject.proof = BackupProof::Unchecked);
     assert_eq!(restored(&early), EVERYTHING);
     assert_eq!(early.plan().changes_on_merge, Vec::new());
 
-    let moved = first.merged().confirm_resume();
-    let failed_back = failback(moved);
+    let switched = planned_move.merged().confirm_resume();
+    let failed_back = failback(switched);
     assert_eq!(restored(&failed_back), EVERYTHING);
 
     failed_back.assert_findings(
@@ -210,18 +211,18 @@ fn cleanup_after_failback_waits_until_the_target_has_no_backups() {
         case.with_subject(|subject| subject.backup_counts = Some(backups_per_storage))
     };
 
-    let needed = clean_up(PlanCase::resume(), &[("minio-b", 2)]);
-    needed.assert_findings("backups-held", "refuse: storages stay while Backups need them, 2 now: `minio-b`, `minio-b-binlogs`\n  hint: leeward backups --cluster prod:pxc-a/cluster1 --storage minio-b");
+    let target_has_backups = clean_up(PlanCase::resume(), &[("minio-b", 2)]);
+    target_has_backups.assert_findings("backups-held", "refuse: storages stay while Backups need them, 2 now: `minio-b`, `minio-b-binlogs`\n  hint: leeward backups --cluster prod:pxc-a/cluster1 --storage minio-b");
     let hint = clean_up(PlanCase::resume(), &[("minio-b-binlogs", 1)]).findings("backups-held");
     assert!(
         hint.ends_with(" --storage minio-b-binlogs"),
         "the hint names a storage that has backups: {hint}"
     );
 
-    let done = clean_up(PlanCase::resume(), &[("minio-a", 2)]);
+    let target_is_empty = clean_up(PlanCase::resume(), &[("minio-a", 2)]);
     assert_eq!(
-        done.plan().desired_spec,
-        done.subject.without_overlay.backup
+        target_is_empty.plan().desired_spec,
+        target_is_empty.subject.without_overlay.backup
     );
 
     // After a buffer, the second failback has to come first.

@@ -114,10 +114,10 @@ fn reports_a_filesystem_schedule_while_pitr_is_on() {
         );
 
     // Moving the first schedule to volumes is refused.
-    let moves = PlanCase::listed().patch_manifest(&binlogs_on_archive).patch_manifest(
+    let without_nas_schedule = PlanCase::listed().patch_manifest(&binlogs_on_archive).patch_manifest(
         "{pitr: {storageName: archive}, schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}]}",
     );
-    moves
+    without_nas_schedule
         .with_subject(|subject| {
             subject.target = Some(crate::model::target::Target::Listed("nas".to_owned()));
         })
@@ -165,7 +165,7 @@ fn asks_whether_the_binlog_location_is_empty() {
 }
 
 #[test]
-fn refuses_resume_without_a_backup_that_succeeded() {
+fn resume_needs_a_backup_and_notes_if_it_was_not_checked() {
     PlanCase::resume()
         .with_request(|request| request.confirmed_backup = None)
         .assert_findings(
@@ -252,7 +252,7 @@ fn warns_about_a_short_timeout() {
 }
 
 #[test]
-fn refuses_resources_that_panic_the_operator() {
+fn reports_collector_resources_without_memory() {
     let cpu = "pitr: {resources: {requests: {cpu: 100m}}}";
     let message = "`pitr.resources` sets no memory, which crashes the operator\n  hint: resources.requests.memory";
     PlanCase::resume()

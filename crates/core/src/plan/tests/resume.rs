@@ -22,13 +22,15 @@ fn refuses_binlogs_on_an_untested_storage() {
     );
 
     // The right storage, but edited to point at the failed endpoint.
-    let failed = "storages: {minio-b-binlogs: {s3: {endpointUrl: 'https://a:9000'}}}";
+    let to_failed_endpoint = "storages: {minio-b-binlogs: {s3: {endpointUrl: 'https://a:9000'}}}";
     let message =
         "point-in-time recovery would go to `minio-b-binlogs` on `a:9000`, the failed endpoint";
-    PlanCase::resume().patch_overlay(failed).assert_findings(
-        "pitr-elsewhere",
-        &format!("refuse: {message}\n  hint: {PROTECT_COMMAND}"),
-    );
+    PlanCase::resume()
+        .patch_overlay(to_failed_endpoint)
+        .assert_findings(
+            "pitr-elsewhere",
+            &format!("refuse: {message}\n  hint: {PROTECT_COMMAND}"),
+        );
 }
 
 #[test]
@@ -133,57 +135,64 @@ fn refuses_to_resume_a_buffer() {
 
 #[test]
 fn a_planned_move_reports_its_binlog_assumption_and_continued_pruning() {
-    let moved = PlanCase::failover()
+    let planned_move = PlanCase::failover()
         .with_request(|request| request.action = Action::Move)
         .merged()
         .confirm_resume();
-    let plan = moved.plan();
+    let plan = planned_move.plan();
     assert!(!plan.is_refused(), "{:#?}", plan.findings);
     assert_eq!(
         plan.desired_spec.active_pitr_storage(),
         Some("minio-b-binlogs")
     );
 
-    moved.assert_findings(
+    planned_move.assert_findings(
         "binlogs-assumed",
         "note: assuming that a node still has all binlogs since that backup: one that was \
          rebuilt since has only newer ones",
     );
-    let deletes = moved.findings("retention-continues");
-    assert!(
-        deletes.starts_with("warn: each new backup of `daily") && deletes.contains("`minio-a`"),
-        "{deletes}"
+    planned_move.assert_findings(
+        "retention-continues",
+        "warn: each new backup of `daily` deletes the oldest one, first those on `minio-a`",
     );
+    planned_move.assert_findings("retention-frozen", "");
+}
 
-    moved.assert_findings("retention-frozen", "");
+/// Returns stage resume of a planned move whose spec was patched after stage protect was merged.
+fn planned_move_after_edit(patch: &str) -> PlanCase {
+    PlanCase::failover()
+        .with_request(|request| request.action = Action::Move)
+        .merged()
+        .patch_overlay(patch)
+        .confirm_resume()
 }
 
 #[test]
-fn refuses_a_planned_move_whose_writers_have_changed() {
-    let resume_after_edit = |patch: &str| {
-        let case = PlanCase::failover()
-            .with_request(|request| request.action = Action::Move)
-            .merged()
-            .patch_overlay(patch);
-        case.confirm_resume()
-    };
-    let hint = "\n  hint: leeward propose --incident inc1 --cluster prod:pxc-a/cluster1";
-    let moved = "refuse: point-in-time recovery now uses storage `archive`";
-    resume_after_edit("pitr: {storageName: archive}")
-        .assert_findings("pitr-elsewhere", &format!("{moved}{hint}"));
-
-    // A schedule was added on the old storage.
-    let new = "schedule: [{name: hourly, schedule: '5 * * * *', storageName: minio-a}]";
-    let message = "refuse: schedule `hourly` is new and would stay on `minio-a`";
-    resume_after_edit(new).assert_findings("schedule-changed", &format!("{message}{hint}"));
-
-    // Turning point-in-time recovery off is allowed, and the move leaves it off.
-    let off = resume_after_edit("pitr: {enabled: false}").plan();
-    assert!(
-        !off.is_refused() && !off.desired_spec.pitr.enabled,
-        "{:#?}",
-        off.findings
+fn refuses_a_planned_move_whose_binlog_storage_has_changed() {
+    let message = "point-in-time recovery now uses storage `archive`";
+    planned_move_after_edit("pitr: {storageName: archive}").assert_findings(
+        "pitr-elsewhere",
+        &format!("refuse: {message}\n  hint: {PROTECT_COMMAND}"),
     );
+}
+
+#[test]
+fn refuses_a_planned_move_with_a_new_schedule_on_the_old_storage() {
+    let message = "schedule `hourly` is new and would stay on `minio-a`";
+    planned_move_after_edit(
+        "schedule: [{name: hourly, schedule: '5 * * * *', storageName: minio-a}]",
+    )
+    .assert_findings(
+        "schedule-changed",
+        &format!("refuse: {message}\n  hint: {PROTECT_COMMAND}"),
+    );
+}
+
+#[test]
+fn a_planned_move_leaves_pitr_off_if_the_user_turned_it_off() {
+    let plan = planned_move_after_edit("pitr: {enabled: false}").plan();
+    assert!(!plan.is_refused(), "{:#?}", plan.findings);
+    assert!(!plan.desired_spec.pitr.enabled);
 }
 
 #[test]

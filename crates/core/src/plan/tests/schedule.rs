@@ -43,14 +43,14 @@ fn refuses_a_name_that_another_incident_used() {
         original_storage: "minio-a".to_owned(),
         original_retention: serde_json::Value::Null,
     };
-    let before = Incident {
+    let earlier_incident = Incident {
         id: "inc0".to_owned(),
         schedules: vec![moved],
         ..incident
     };
 
     PlanCase::failover()
-        .with_subject(|subject| subject.other_incidents.push(before))
+        .with_subject(|subject| subject.other_incidents.push(earlier_incident))
         .assert_findings(
             "schedule-name-taken",
             "refuse: schedule name `daily-inc1` is taken: the operator prunes by name, and \
@@ -71,6 +71,7 @@ fn backups_that_leave_a_buffer_get_their_retention_back() {
             "1.20.0",
             (Some(7), false),
         ),
+        // A schedule without any retention.
         ("type: full", "1.20.0", (None, false)),
     ] {
         // Merges `case`, and returns a new failover away from its buffer `storage`.
@@ -136,8 +137,8 @@ fn reports_colliding_backup_names() {
     let case = PlanCase::failover()
         .patch_manifest(schedule_patch)
         .patch_manifest(storages);
-    let long = "{type: s3, endpoint: 'https://b:9000', bucket: dr, credentialsSecret: b-keys}";
-    case.with_target("a-very-long-storage-1", long)
+    let target = "{type: s3, endpoint: 'https://b:9000', bucket: dr, credentialsSecret: b-keys}";
+    case.with_target("a-very-long-storage-1", target)
         .assert_findings(
             "backup-name-shared",
             "refuse: schedules `daily-inc1` and `copy` run at the same time, and their storage \
@@ -147,14 +148,16 @@ fn reports_colliding_backup_names() {
         );
 
     // A collision that existed before the failover is only a warning.
-    let before = "schedule: [{name: a, schedule: 0 0 * * *, storageName: archive}, {name: b, schedule: 0 0 * \
+    let existing_collision = "schedule: [{name: a, schedule: 0 0 * * *, storageName: archive}, {name: b, schedule: 0 0 * \
         * *, storageName: archive}, {name: daily, schedule: 1 0 * * *, storageName: minio-a}]";
-    PlanCase::failover().patch_manifest(before).assert_findings(
-        "backup-name-shared",
-        "warn: schedules `a` and `b` run at the same time, and their storage names share \
+    PlanCase::failover()
+        .patch_manifest(existing_collision)
+        .assert_findings(
+            "backup-name-shared",
+            "warn: schedules `a` and `b` run at the same time, and their storage names share \
          the prefix `archive`: both backups get the same name, and one is lost\n  \
          hint: give the target another name",
-    );
+        );
 }
 
 #[test]
@@ -187,6 +190,7 @@ fn warns_about_crons_that_break_the_operator() {
             .assert_findings("cron-hazard", text);
     }
 
+    // Operator 1.11 can run `@every`.
     let every = "schedule: [{name: daily, schedule: '@every 1h', storageName: minio-a}]";
     PlanCase::failover()
         .patch_manifest(every)
@@ -201,10 +205,10 @@ fn warns_that_old_backups_are_no_longer_pruned() {
         "warn: existing backups of `daily` on `minio-a` are kept and no longer pruned: \
          delete them by hand once you no longer need them",
     );
-    let old = PlanCase::failover()
+    let on_old_operator = PlanCase::failover()
         .with_operator("1.11.0")
         .findings("retention-frozen");
-    assert!(old.ends_with(
+    assert!(on_old_operator.ends_with(
         "once you no longer need them, but not while the storage is down: their data would stay"
     ));
 }
@@ -245,24 +249,25 @@ fn explains_version_dependent_retention_settings() {
             "note: `retention` of schedule `daily` has no effect: operator 1.17.0 only knows \
              `keep`",
         );
-    let kept = with_retention("retention: {type: count, count: 5, deleteFromStorage: false}");
-    kept.assert_findings(
+    let keeps_data = with_retention("retention: {type: count, count: 5, deleteFromStorage: false}");
+    keeps_data.assert_findings(
         "retention-meaning",
         "note: schedule `daily` has `deleteFromStorage: false`: pruned backups stay in the \
          bucket, but lose their Backup object",
     );
 
-    kept.with_subject(|subject| {
-        let cr = crate::model::version::Version::parse("1.17.0").unwrap();
-        subject.rules =
-            crate::model::version::VersionRules::new(Some(subject.rules.operator), Some(cr))
-                .unwrap();
-    })
-    .assert_findings(
-        "retention-meaning",
-        "note: `deleteFromStorage: false` of schedule `daily` has no effect with crVersion \
+    keeps_data
+        .with_subject(|subject| {
+            let cr = crate::model::version::Version::parse("1.17.0").unwrap();
+            subject.rules =
+                crate::model::version::VersionRules::new(Some(subject.rules.operator), Some(cr))
+                    .unwrap();
+        })
+        .assert_findings(
+            "retention-meaning",
+            "note: `deleteFromStorage: false` of schedule `daily` has no effect with crVersion \
          1.17.0: pruning deletes the data",
-    );
+        );
 }
 
 #[test]

@@ -1,5 +1,5 @@
-//! Tests of the preconditions of each stage: a valid storage and target, and the right order of
-//! stages.
+//! Tests of the preconditions of each stage: a valid storage and target, the right order of stages,
+//! and no conflicting edits since the last one. Also tests what a key rotation records.
 //!
 //! In the fixture, incident `inc1` moves backups from `minio-a` at `a:9000` to `minio-b`, or to the
 //! cluster's other storage `archive` in `PlanCase::listed`. `patch_manifest` edits the user's

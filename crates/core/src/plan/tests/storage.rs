@@ -21,7 +21,7 @@ fn refuses_a_listed_storage_without_a_bucket() {
 }
 
 #[test]
-fn refuses_another_storage_without_a_bucket() {
+fn refuses_a_used_storage_without_a_bucket_even_if_it_is_not_the_target() {
     PlanCase::failover()
         .patch_manifest("storages: {archive: {s3: {bucket: /}}}")
         .assert_findings(
@@ -277,7 +277,8 @@ fn refuses_a_clash_with_the_last_of_many_clusters_at_a_location() {
     let storages = "storages: {mine: {type: s3, s3: {bucket: dr/prod/cluster1, endpointUrl: 'https://b:9000'}}}";
     let schedule = "schedule: [{name: nightly, schedule: 7 7 * * *, storageName: mine}]";
 
-    // The binlogs of other clusters do not clash with the moved schedule.
+    // Twelve clusters are more than the guard compares one by one. Their binlogs do not clash with
+    // the moved schedule.
     let mut case = PlanCase::failover();
     for number in 0..12 {
         case = case.with_other_cluster(
