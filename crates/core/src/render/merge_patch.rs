@@ -1,9 +1,9 @@
 //! The permanent patch that the last stage of a recovery (`cleanup`) writes when it cannot edit the
 //! cluster's manifest.
 //!
-//! Nothing renders this patch again, so it must survive later edits of the manifest. It therefore
-//! uses no list index and tests no value. kustomize replaces a list of a custom resource as a
-//! whole, so a patch that moves one schedule lists all of them.
+//! leeward does not regenerate this patch, so it must survive later edits of the manifest. It
+//! therefore uses no list index and tests no value. kustomize replaces a list of a custom resource
+//! as a whole, so a patch that moves one schedule lists all of them.
 
 use serde_json::{Value, json};
 
@@ -40,8 +40,11 @@ impl MergePatch {
                 BackupChange::AddStorage { name, value, .. } => {
                     patch["storages"][name] = value.clone();
                 }
-                BackupChange::RemoveStorage { name } if spec["storages"].get(name).is_none() => {}
-                BackupChange::RemoveStorage { name } => patch["storages"][name] = Value::Null,
+                BackupChange::RemoveStorage { name } => {
+                    if spec["storages"].get(name).is_some() {
+                        patch["storages"][name] = Value::Null;
+                    }
+                }
                 BackupChange::SetStorageField {
                     storage,
                     field,
@@ -147,13 +150,13 @@ fn split_pointer(backup_source: &BackupSource) -> Vec<&str> {
 /// Changes the fields of a schedule that differ between `old` and `new`. Later build steps may set
 /// the others.
 fn move_schedule(schedules: &mut Value, old: &Schedule, new: &Schedule) -> Result<(), Failure> {
-    let is_moved =
+    let has_either_name =
         |schedule: &&mut Value| schedule["name"] == old.name || schedule["name"] == new.name;
     let schedule = schedules
         .as_array_mut()
         .into_iter()
         .flatten()
-        .find(is_moved)
+        .find(has_either_name)
         .and_then(Value::as_object_mut);
 
     let schedule = schedule.ok_or_else(|| {
@@ -187,6 +190,8 @@ fn merge_values(target: &mut Value, patch: &Value) {
     }
 }
 
+/// Appends the JSON 6902 operations that apply the merge `patch` to `target`, the value at
+/// `pointer`.
 fn collect_operations(patch: &Value, target: &Value, pointer: &str, operations: &mut Vec<Value>) {
     match patch {
         Value::Object(fields) if target.is_object() => {

@@ -32,16 +32,28 @@ struct PatchStep {
     ops: Vec<PatchOperation>,
 }
 
-/// One operation; `kind` says which part of the template writes it.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 struct PatchOperation {
-    /// `test`, `replace`, `add`, `remove`, `add-s3`, `add-volume`, `add-retention`,
-    /// `replace-retention`.
-    kind: &'static str,
+    kind: OperationKind,
     /// JSON pointer.
     path: String,
-    /// The value, in the form the template's part expects.
+    /// The value, in the form that the template expects for `kind`.
     value: Value,
+}
+
+/// Selects the branch of `backup-patch.yaml.j2` that writes an operation. The last four are an
+/// `add` or a `replace` whose value is written as a block, one field per line.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+enum OperationKind {
+    Test,
+    Replace,
+    Add,
+    Remove,
+    AddS3,
+    AddVolume,
+    AddRetention,
+    ReplaceRetention,
 }
 
 /// Renders `backup-patch.yaml`. `cluster` is the cluster at the point of the build where the patch
@@ -134,7 +146,7 @@ fn no_op_step(cluster: &Cluster) -> PatchStep {
     PatchStep {
         comment,
         ops: vec![PatchOperation {
-            kind: "test",
+            kind: OperationKind::Test,
             path: NO_OP_PATH.to_owned(),
             value: json!(cluster.backup_source.object.kind),
         }],
@@ -271,7 +283,6 @@ impl PatchBuilder<'_> {
             .ok_or_else(not_found)?;
         let already_has_new_name = self.cluster.backup.schedules[index].name == new.name;
         let index = index.to_string();
-        let new = &new.value;
         let mut ops = Vec::new();
 
         if already_has_new_name {
@@ -280,21 +291,21 @@ impl PatchBuilder<'_> {
             // removed.
             let path = format!("{}/schedule/{index}/name", self.spec_pointer);
             ops.push(PatchOperation {
-                kind: "test",
+                kind: OperationKind::Test,
                 path,
-                value: new["name"].clone(),
+                value: new.value["name"].clone(),
             });
         }
 
         for field in ["name", "storageName"] {
             ops.extend(
-                self.set(&["schedule", &index, field], &new[field])
+                self.set(&["schedule", &index, field], &new.value[field])
                     .unwrap_or_default(),
             );
         }
 
-        ops.extend(self.set_retention(&index, new));
-        let comment = if old.name == new["name"] {
+        ops.extend(self.set_retention(&index, &new.value));
+        let comment = if old.name == new.value["name"] {
             format!(
                 "{} moves and keeps its name: retention deletes its backups on {} one by one.",
                 old.name, old.storage
@@ -321,13 +332,12 @@ impl PatchBuilder<'_> {
             }
         }
 
-        // The template writes the `retention` mapping with parts of its own. `keep` is a plain
-        // number.
-        for op in &mut ops {
-            op.kind = match (op.kind, op.value.is_object()) {
-                ("add", true) => "add-retention",
-                ("replace", true) => "replace-retention",
-                (kind, _) => kind,
+        // `retention` is a mapping, which is written as a block. `keep` is a plain number.
+        for op in ops.iter_mut().filter(|op| op.value.is_object()) {
+            op.kind = match op.kind {
+                OperationKind::Add => OperationKind::AddRetention,
+                OperationKind::Replace => OperationKind::ReplaceRetention,
+                kind => kind,
             };
         }
 
@@ -352,7 +362,7 @@ impl PatchBuilder<'_> {
         // changes independently.
         let set_again = || {
             vec![PatchOperation {
-                kind: "add",
+                kind: OperationKind::Add,
                 path: format!("{}/pitr/{field}", self.spec_pointer),
                 value: new.clone(),
             }]
@@ -378,8 +388,11 @@ impl PatchBuilder<'_> {
 
         match self.current_value(path) {
             Some(old) if old == new => None,
-            Some(old) => Some(vec![op("test", old), op("replace", new)]),
-            None => Some(vec![op("add", new)]),
+            Some(old) => Some(vec![
+                op(OperationKind::Test, old),
+                op(OperationKind::Replace, new),
+            ]),
+            None => Some(vec![op(OperationKind::Add, new)]),
         }
     }
 
@@ -392,12 +405,12 @@ impl PatchBuilder<'_> {
 
         vec![
             PatchOperation {
-                kind: "test",
+                kind: OperationKind::Test,
                 path: full_path.clone(),
                 value: old.clone(),
             },
             PatchOperation {
-                kind: "remove",
+                kind: OperationKind::Remove,
                 path: full_path,
                 value: Value::Null,
             },
@@ -419,7 +432,7 @@ impl PatchBuilder<'_> {
 
             if !exists && !self.created_parents.contains(&parent) {
                 ops.push(PatchOperation {
-                    kind: "add",
+                    kind: OperationKind::Add,
                     path: format!("{}{parent}", self.spec_pointer),
                     value: json!({}),
                 });

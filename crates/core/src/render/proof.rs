@@ -193,9 +193,11 @@ fn find_unknown_secret(
             .collect()
     };
     let produced = produced_secrets(input.after, plan.cluster.id.namespace.as_deref());
-    let before = referenced(&plan.cluster.backup);
+    let referenced_before = referenced(&plan.cluster.backup);
     let is_known = |name: &String| {
-        produced.contains(name) || input.declared_secrets.contains(name) || before.contains(name)
+        produced.contains(name)
+            || input.declared_secrets.contains(name)
+            || referenced_before.contains(name)
     };
 
     referenced(backup).into_iter().find(|name| !is_known(name))
@@ -235,7 +237,7 @@ fn find_unplanned_schedule_change<'a>(
     plan: &'a ClusterPlan,
     after: &'a BackupSpec,
 ) -> Option<ValueDifference<'a>> {
-    let moved: BTreeSet<&str> = plan
+    let moved_names: BTreeSet<&str> = plan
         .incident
         .iter()
         .flat_map(|incident| &incident.schedules)
@@ -250,7 +252,7 @@ fn find_unplanned_schedule_change<'a>(
         .zip(&after.schedules)
         .enumerate()
     {
-        if old != new && !moved.contains(new.name.as_str()) {
+        if old != new && !moved_names.contains(new.name.as_str()) {
             let path = format!("/schedule/{index}");
             return Some(ValueDifference {
                 path,

@@ -1,93 +1,132 @@
-//! Adapts the JSON patch of a merged recovery (its overlay) after the user added, removed or
-//! reordered schedules, or changed a retention.
+//! Adapts the JSON patch of a merged incident to later edits of the user's manifests.
 //!
-//! The patch addresses schedules by index, so such edits break it. The adapted patch is never
-//! committed: it is built to recover the intended state, from which a later stage renders a new
-//! overlay.
+//! The patch redirects backup schedules to another storage. It addresses them by index, and guards
+//! each change with a `test` operation on the old value. So it stops applying once the user adds,
+//! removes or reorders schedules, or changes a retention.
+//!
+//! The adapted patch is never committed. leeward only builds it, to learn which state the incident
+//! intends, and renders a new patch from that.
 
 use serde_json::{Value, json};
 
+use crate::model::backup::Schedule;
 use crate::model::cluster::Cluster;
 use crate::model::incident::Incident;
 use crate::model::yaml;
 
-/// Returns the patch with the indices that its schedules have in `cluster`, which is built without
-/// the overlay.
+/// An operation of the patch on one field of a schedule.
+struct ScheduleOperation<'a> {
+    /// The schedule's index when the patch was written.
+    index: &'a str,
+    field: &'a str,
+    operation: &'a Value,
+}
+
+impl<'a> ScheduleOperation<'a> {
+    /// Returns `None` unless the path of `operation` is `prefix` followed by `INDEX/FIELD`.
+    fn parse(operation: &'a Value, prefix: &str) -> Option<Self> {
+        let path = operation["path"].as_str()?;
+        let (index, field) = path.strip_prefix(prefix)?.split_once('/')?;
+        Some(Self {
+            index,
+            field,
+            operation,
+        })
+    }
+
+    fn is_test(&self) -> bool {
+        self.operation["op"] == "test"
+    }
+
+    /// Returns whether the field is `retention`, or `keep`, its older form.
+    fn is_on_retention(&self) -> bool {
+        matches!(self.field, "retention" | "keep")
+    }
+}
+
+/// Returns `patch` with the indices that its schedules have in `cluster`, which is built without
+/// the patch.
 ///
-/// Returns `None` if a moved schedule may have been renamed, or if leeward did not write the patch.
+/// Returns `None` if the user may have renamed one of these schedules, or if leeward did not write
+/// the patch.
 pub fn rebase_patch(patch: &[u8], incident: &Incident, cluster: &Cluster) -> Option<Vec<u8>> {
-    let document = yaml::parse_documents(std::str::from_utf8(patch).ok()?)
-        .ok()?
-        .pop()?;
+    let text = std::str::from_utf8(patch).ok()?;
+    let document = yaml::parse_documents(text).ok()?.pop()?;
     let prefix = format!("{}/schedule/", cluster.backup_source.json_pointer);
-    let index_of = |operation| split_path(operation, &prefix).map(|(index, _)| index);
-    let field_of = |operation| split_path(operation, &prefix).map_or("", |(_, field)| field);
-    let operations: Vec<&Value> = document.as_array()?.iter().collect();
+    let have_same_index = |left: &Value, right: &Value| {
+        let left = ScheduleOperation::parse(left, &prefix);
+        let right = ScheduleOperation::parse(right, &prefix);
+        left.map(|left| left.index) == right.map(|right| right.index)
+    };
 
     let schedules = &cluster.backup.schedules;
-    // A schedule on a failed storage that the incident does not list may be a listed one, renamed.
-    let may_have_renamed_schedule = schedules.iter().any(|schedule| {
-        incident.affected.storages.contains(&schedule.storage)
-            && !incident
-                .schedules
-                .iter()
-                .any(|moved| moved.original_name == schedule.name)
-    });
-
     let mut rebased = Vec::new();
+    // The incident's record lists the schedules in the same order as the patch.
     let mut recorded_schedules = incident.schedules.iter();
-    // Each group holds the operations on one schedule, or a run of operations on other fields.
-    for group in operations.chunk_by(|left, right| index_of(*left) == index_of(*right)) {
-        if index_of(group[0]).is_none() {
-            rebased.extend(group.iter().copied().cloned());
+    for group in document.as_array()?.chunk_by(have_same_index) {
+        let operations: Vec<ScheduleOperation> = group
+            .iter()
+            .filter_map(|operation| ScheduleOperation::parse(operation, &prefix))
+            .collect();
+        if operations.is_empty() {
+            // This group changes other fields, such as the storages, and has no index to adapt.
+            rebased.extend_from_slice(group);
             continue;
         }
 
-        // The group usually tests the name of its schedule. If it does not, use the incident's
-        // record, which lists the schedules in the same order. Every group consumes one entry of
-        // the record.
-        let tests = || {
-            group
-                .iter()
-                .copied()
-                .filter(|operation| operation["op"] == "test")
-        };
-        let tested_name = tests()
-            .find(|test| field_of(*test) == "name")
-            .and_then(|test| test["value"].as_str());
         let recorded_name = &recorded_schedules.next()?.original_name;
-        let name = tested_name.unwrap_or(recorded_name);
+        let name = find_name_in_test(&operations).unwrap_or(recorded_name);
         let index = match schedules.iter().position(|schedule| schedule.name == name) {
             Some(index) => index,
-            None if may_have_renamed_schedule => return None,
+            None if may_have_renamed_schedule(schedules, incident) => return None,
             // The user deleted the schedule, so drop its operations.
             None => continue,
         };
 
-        // A retention that was edited since wins over that of the overlay.
-        let is_retention = |operation| matches!(field_of(operation), "retention" | "keep");
-        let is_retention_edited = tests().any(|test| {
-            is_retention(test) && schedules[index].value[field_of(test)] != test["value"]
-        });
+        // A retention that the user has edited since wins over that of the patch.
+        let keeps_users_retention = is_retention_edited(&schedules[index], &operations);
 
         rebased.push(json!({"op": "test", "path": format!("{prefix}{index}/name"), "value": name}));
-        for &operation in group {
-            if is_retention_edited && is_retention(operation) {
+        for original in &operations {
+            if keeps_users_retention && original.is_on_retention() {
                 continue;
             }
-            let mut moved = operation.clone();
-            moved["path"] = format!("{prefix}{index}/{}", field_of(operation)).into();
-            rebased.push(moved);
+            let mut reindexed = original.operation.clone();
+            reindexed["path"] = format!("{prefix}{index}/{}", original.field).into();
+            rebased.push(reindexed);
         }
     }
 
     serde_json::to_vec(&rebased).ok()
 }
 
-/// Returns the index and the field of the schedule that an operation applies to.
-fn split_path<'a>(operation: &'a Value, prefix: &str) -> Option<(&'a str, &'a str)> {
-    operation["path"]
-        .as_str()?
-        .strip_prefix(prefix)?
-        .split_once('/')
+/// Returns the name that a `test` operation expects the schedule to have.
+fn find_name_in_test<'a>(operations: &[ScheduleOperation<'a>]) -> Option<&'a str> {
+    let test = operations
+        .iter()
+        .find(|operation| operation.is_test() && operation.field == "name")?;
+    test.operation["value"].as_str()
+}
+
+/// Returns whether a failed storage has a schedule that the incident does not list. That may be a
+/// listed schedule under a new name.
+fn may_have_renamed_schedule(schedules: &[Schedule], incident: &Incident) -> bool {
+    let is_listed = |name: &str| {
+        incident
+            .schedules
+            .iter()
+            .any(|listed| listed.original_name == name)
+    };
+    schedules.iter().any(|schedule| {
+        incident.affected.storages.contains(&schedule.storage) && !is_listed(&schedule.name)
+    })
+}
+
+/// Returns whether the retention of `schedule` differs from the one that `operations` were written
+/// for.
+fn is_retention_edited(schedule: &Schedule, operations: &[ScheduleOperation]) -> bool {
+    operations
+        .iter()
+        .filter(|operation| operation.is_test() && operation.is_on_retention())
+        .any(|test| schedule.value[test.field] != test.operation["value"])
 }

@@ -8,9 +8,9 @@ use serde::Serialize;
 
 use super::template;
 
-/// Limits the incident id in a restore's name, because the operator joins that name and the
-/// cluster's into Job names.
-const MAX_INCIDENT_CHARS: usize = 10;
+/// Keeps a restore's name short, because the operator joins it and the cluster's name into Job
+/// names.
+const MAX_SCOPE_CHARS: usize = 10;
 
 /// A backup to restore.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -24,19 +24,19 @@ pub struct RestoreManifest {
     /// The storage with the binlogs that follow the backup. Empty if none are known.
     #[serde(rename = "binlogs")]
     pub binlog_storage: String,
-    /// Explains in a comment why `binlogs` is empty.
+    /// Explains in a comment why `binlog_storage` is empty.
     pub no_binlogs_reason: String,
 }
 
-/// Returns `restore-LABEL-INCIDENT-CHECKSUM`. The checksum of the Backup's name keeps the names of
-/// restores distinct.
-pub fn restore_name(label: &str, incident: &str, backup: &str) -> String {
-    let short_id: String = incident.chars().take(MAX_INCIDENT_CHARS).collect();
+/// Returns `restore-LABEL-SCOPE-CHECKSUM`. `scope` is an incident id or a cluster name. The
+/// checksum of the Backup's name keeps the names of restores distinct.
+pub fn restore_name(label: &str, scope: &str, backup: &str) -> String {
+    let short_scope: String = scope.chars().take(MAX_SCOPE_CHARS).collect();
     // Keep the top 20 of the 32 bits, which are five hexadecimal digits.
     let checksum = crc32fast::hash(backup.as_bytes()) >> 12;
     format!(
         "restore-{label}-{}-{checksum:05x}",
-        short_id.trim_end_matches('-')
+        short_scope.trim_end_matches('-')
     )
 }
 
@@ -81,15 +81,18 @@ pub fn render_restores(
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_restore_names_binlogs_only_where_they_are_known_to_reach_back() {
-        let restore = |binlogs: &str, reason: &str| RestoreManifest {
+    fn restore(binlog_storage: &str, no_binlogs_reason: &str) -> RestoreManifest {
+        RestoreManifest {
             description: "the newest backup on minio-b: yes".to_owned(),
             name: restore_name("new", "minio-a-1122-with-a-long", "on"),
             backup: "on".to_owned(),
-            binlog_storage: binlogs.to_owned(),
-            no_binlogs_reason: reason.to_owned(),
-        };
+            binlog_storage: binlog_storage.to_owned(),
+            no_binlogs_reason: no_binlogs_reason.to_owned(),
+        }
+    }
+
+    #[test]
+    fn a_restore_names_binlogs_only_where_they_are_known_to_reach_back() {
         let file = render_restores(
             "cluster1",
             "pxc",
@@ -131,18 +134,14 @@ spec:
 ";
 
         assert_eq!(String::from_utf8(file).unwrap(), expected);
+    }
 
-        // A line break in the description would end its comment.
-        assert!(
-            render_restores(
-                "c",
-                "n",
-                &[RestoreManifest {
-                    description: "a\nb".to_owned(),
-                    ..restore("", "")
-                }]
-            )
-            .is_err()
-        );
+    #[test]
+    fn refuses_a_description_that_would_end_its_comment() {
+        let manifest = RestoreManifest {
+            description: "a\nb".to_owned(),
+            ..restore("minio-b-binlogs", "")
+        };
+        assert!(render_restores("cluster1", "pxc", &[manifest]).is_err());
     }
 }

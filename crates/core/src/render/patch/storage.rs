@@ -5,7 +5,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::PatchOperation;
+use super::{OperationKind, PatchOperation};
 use crate::failure::{Failure, refused};
 
 /// The fields of `s3` that the template writes by name.
@@ -22,12 +22,12 @@ pub(super) fn add_operation(path: &str, value: &Value) -> Result<PatchOperation,
     let path = path.to_owned();
     match value.get("type").and_then(Value::as_str) {
         Some("s3") => Ok(PatchOperation {
-            kind: "add-s3",
+            kind: OperationKind::AddS3,
             path,
             value: s3_context(value),
         }),
         Some("filesystem") => volume_context(value).map(|value| PatchOperation {
-            kind: "add-volume",
+            kind: OperationKind::AddVolume,
             path,
             value,
         }),
