@@ -117,9 +117,11 @@ impl Release {
     /// Returns the bare name, such as `pxc-db` for `oci://registry/charts/pxc-db:1.2`.
     fn chart_name(&self) -> Option<&str> {
         let chart = self.chart.as_deref()?;
-        let last_segment = chart.trim_end_matches('/').rsplit('/').next()?;
+        // The query of an address can contain slashes too, as in `?ref=release/1.2`.
+        let without_query = chart.split_once('?').map_or(chart, |(address, _)| address);
+        let last_segment = without_query.trim_end_matches('/').rsplit('/').next()?;
         last_segment
-            .split([':', '@', '?'])
+            .split([':', '@'])
             .next()
             .filter(|name| !name.is_empty())
     }
@@ -219,15 +221,19 @@ impl Release {
         }
     }
 
-    /// Returns the files that set the value at `pointer`, lowest precedence first.
+    /// Returns the files that set the value at `pointer`, lowest precedence first. A file in
+    /// several layers is listed once, with its highest precedence.
     fn files_setting(&self, pointer: &str) -> Vec<RepoPath> {
-        let mut files: Vec<RepoPath> = self
+        let layers = self
             .layers
             .iter()
-            .filter(|layer| layer.values.pointer(pointer).is_some())
-            .flat_map(|layer| layer.files.clone())
-            .collect();
-        files.dedup();
+            .filter(|layer| layer.values.pointer(pointer).is_some());
+
+        let mut files: Vec<RepoPath> = Vec::new();
+        for file in layers.flat_map(|layer| &layer.files) {
+            files.retain(|earlier| earlier != file);
+            files.push(file.clone());
+        }
         files
     }
 
@@ -259,10 +265,13 @@ fn find_origins_in_chart(chart: &LocalChart, values: &Value) -> OriginsByPointer
     }
 
     if let Some(template) = &chart.template {
-        // Assume that the template uses the first backup values that no dependency uses.
+        // Assume that the template uses the first backup values that belong to no dependency, not
+        // even to a disabled one.
+        let dependency_pointers: Vec<String> =
+            chart.pxc_dependencies.iter().map(pointer_of).collect();
         let pointer = find_backup_values(values, TOP_POINTER)
             .into_iter()
-            .find(|pointer| !origins.contains_key(pointer))
+            .find(|pointer| !dependency_pointers.contains(pointer))
             .unwrap_or_else(|| BACKUP_POINTER.to_owned());
         origins.insert(pointer, ClusterOrigin::Template(template.clone()));
     }
@@ -319,4 +328,65 @@ fn find_backup_values(value: &Value, pointer: &str) -> Vec<String> {
         .filter(|(key, _)| key != PERCONA_SERVER_CHART)
         .flat_map(|(key, child)| find_backup_values(child, &child_pointer(pointer, &key)))
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn path(text: &str) -> RepoPath {
+        RepoPath::parse(text).unwrap()
+    }
+
+    /// Returns backup values with one storage, which is in use.
+    fn backup_values(storage: &str) -> Value {
+        json!({"storages": {storage: {"type": "s3"}}, "pitr": {"storageName": storage}})
+    }
+
+    #[test]
+    fn the_query_of_an_address_is_not_part_of_the_chart_name() {
+        let address = "git::https://git.example/helm.git@charts/pxc-db?ref=release/1.2";
+        let release = Release::new(&path("helmfile.yaml"), address);
+        assert_eq!(release.chart_name(), Some("pxc-db"));
+    }
+
+    #[test]
+    fn a_template_does_not_get_the_values_of_a_disabled_dependency() {
+        let template = path("shop/templates/cluster.yaml");
+        let chart = LocalChart {
+            template: Some(template.clone()),
+            // The key sorts before `backup`, so its values are found first.
+            pxc_dependencies: vec![PxcDependency {
+                key: "archive".to_owned(),
+                condition: Some("archive.enabled".to_owned()),
+            }],
+            ..LocalChart::default()
+        };
+        let values = json!({
+            "archive": {"enabled": false, "backup": backup_values("unused")},
+            "backup": backup_values("used"),
+        });
+
+        assert_eq!(
+            find_origins_in_chart(&chart, &values),
+            OriginsByPointer::from([("/backup".to_owned(), ClusterOrigin::Template(template))])
+        );
+    }
+
+    #[test]
+    fn a_file_in_several_layers_is_listed_once() {
+        let values = json!({"backup": backup_values("minio")});
+        let mut release = Release::new(&path("helmfile.yaml"), PXC_CHART);
+        release.add_inline(&values);
+        release.layers.push(ValuesLayer::parse(
+            &path("values.yaml"),
+            &values.to_string(),
+        ));
+        release.add_inline(&values);
+
+        assert_eq!(
+            release.files_setting("/backup"),
+            [path("values.yaml"), path("helmfile.yaml")]
+        );
+    }
 }
