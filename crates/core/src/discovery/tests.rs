@@ -6,6 +6,7 @@ mod build_inputs;
 mod owners;
 mod plain_folders;
 mod roots;
+mod secrets;
 mod sources;
 mod unreadable;
 

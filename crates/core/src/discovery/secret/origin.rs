@@ -1,6 +1,8 @@
 //! Traces a deployed Secret back to the file that holds its S3 credentials. Overlays can rename and
 //! patch a Secret, so the file is recognized by its (usually encrypted) values.
 
+use std::collections::BTreeSet;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
@@ -79,6 +81,7 @@ fn first_file_of_kind(inputs: &[WrittenObject<'_>], kind: &str) -> Option<RepoPa
 
 /// Finds the manifest, or else the generator's env file, with the credentials of `secret`. Falls
 /// back to the kustomization of a generator, which may get them from literals or whole files.
+/// Returns `None` if several files have them.
 fn trace_credentials(
     manifests: &Manifests,
     secret: &Object,
@@ -89,7 +92,10 @@ fn trace_credentials(
         .filter(|input| input.object.id.kind == secret.id.kind)
         .filter(|input| read_credentials(input.object) == read_credentials(secret))
         .collect();
-    if let [manifest] = matching_manifests[..] {
+    if matching_manifests.len() > 1 {
+        return None;
+    }
+    if let Some(manifest) = matching_manifests.first() {
         let definition_count = inputs
             .iter()
             .filter(|input| input.object.id.name == manifest.object.id.name)
@@ -103,7 +109,10 @@ fn trace_credentials(
     }
 
     let matching_env_files = find_env_files(manifests, secret, inputs);
-    if let [file] = &matching_env_files[..] {
+    if matching_env_files.len() > 1 {
+        return None;
+    }
+    if let Some(file) = matching_env_files.first() {
         let is_encrypted = manifests.env_files[file]
             .lines()
             .any(|line| line.starts_with("AWS_SECRET_ACCESS_KEY=ENC["));
@@ -119,7 +128,7 @@ fn find_env_files(
     manifests: &Manifests,
     secret: &Object,
     inputs: &[WrittenObject<'_>],
-) -> Vec<RepoPath> {
+) -> BTreeSet<RepoPath> {
     inputs
         .iter()
         .filter(|input| input.object.id.kind == GENERATOR_KIND)
