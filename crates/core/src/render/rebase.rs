@@ -125,8 +125,84 @@ fn may_have_renamed_schedule(schedules: &[Schedule], incident: &Incident) -> boo
 /// Returns whether the retention of `schedule` differs from the one that `operations` were written
 /// for.
 fn is_retention_edited(schedule: &Schedule, operations: &[ScheduleOperation]) -> bool {
-    operations
+    let is_on_field = |field: &str| operations.iter().any(|operation| operation.field == field);
+    // Writing `retention` always removes `keep`, so a `keep` that the patch leaves alone is new.
+    if is_on_field("retention") && !is_on_field("keep") && !schedule.value["keep"].is_null() {
+        return true;
+    }
+
+    let mut on_retention = operations
         .iter()
-        .filter(|operation| operation.is_test() && operation.is_on_retention())
-        .any(|test| schedule.value[test.field] != test.operation["value"])
+        .filter(|operation| operation.is_on_retention());
+    on_retention.any(
+        |ScheduleOperation {
+             field, operation, ..
+         }| {
+            let current = &schedule.value[*field];
+            match operation["op"].as_str() {
+                Some("test") => *current != operation["value"],
+                // The patch uses `add` only for a field that the schedule did not have.
+                Some("add") => !current.is_null() && *current != operation["value"],
+                _ => false,
+            }
+        },
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the operations that turn `keep: 3` into a `retention`.
+    fn replace_keep() -> [Value; 3] {
+        [
+            json!({"op": "add", "path": "/0/retention", "value": {"count": 3}}),
+            json!({"op": "test", "path": "/0/keep", "value": 3}),
+            json!({"op": "remove", "path": "/0/keep"}),
+        ]
+    }
+
+    /// Returns the operation that gives a retention to a schedule that had none.
+    fn add_retention() -> [Value; 1] {
+        [json!({"op": "add", "path": "/0/retention", "value": {"count": 2}})]
+    }
+
+    /// Returns whether a schedule with the fields `retention_fields` counts as edited.
+    fn is_edited(patch: &[Value], retention_fields: Value) -> bool {
+        let schedule = Schedule {
+            name: "daily".to_owned(),
+            cron: "0 0 * * *".to_owned(),
+            storage: "minio-a".to_owned(),
+            value: retention_fields,
+        };
+        let operations: Vec<_> = patch
+            .iter()
+            .map(|operation| ScheduleOperation::parse(operation, "/").unwrap())
+            .collect();
+        is_retention_edited(&schedule, &operations)
+    }
+
+    #[test]
+    fn the_retention_that_the_patch_was_written_for_is_not_an_edit() {
+        assert!(!is_edited(&replace_keep(), json!({"keep": 3})));
+        assert!(!is_edited(&add_retention(), json!({})));
+    }
+
+    #[test]
+    fn a_changed_retention_is_an_edit() {
+        assert!(is_edited(&replace_keep(), json!({"keep": 30})));
+    }
+
+    #[test]
+    fn an_added_retention_is_an_edit() {
+        assert!(is_edited(
+            &replace_keep(),
+            json!({"keep": 3, "retention": {"count": 30}})
+        ));
+        assert!(is_edited(
+            &add_retention(),
+            json!({"retention": {"count": 30}})
+        ));
+        assert!(is_edited(&add_retention(), json!({"keep": 30})));
+    }
 }
