@@ -25,9 +25,10 @@ pub enum Side {
 }
 
 /// Defines `Cause` and its accessors from rows of the form
-/// `Name: side, remedy, description, advice;`.
+/// `Name: side, remedy, description, advice;`. In a description, `{storage}` is where a report can
+/// name the storage.
 macro_rules! causes {
-    ($($(#[$($doc:tt)*])* $name:ident: $side:ident, $remedy:ident, $claim:literal, $advice:literal;)*) => {
+    ($($(#[$($doc:tt)*])* $name:ident: $side:ident, $remedy:ident, $description:literal, $advice:literal;)*) => {
         /// The reason why backups fail.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
         pub enum Cause {
@@ -54,8 +55,14 @@ macro_rules! causes {
             }
 
             /// Describes the problem in one lower-case sentence.
-            pub fn description(self) -> &'static str {
-                match self { $(Self::$name => $claim),* }
+            pub fn description(self) -> String {
+                self.description_for("the storage")
+            }
+
+            /// Like [`Self::description`], with a phrase that names the failing `storage`.
+            pub fn description_for(self, storage: &str) -> String {
+                let template = match self { $(Self::$name => $description),* };
+                template.replace("{storage}", storage)
             }
 
             /// Returns what to do, in a sentence.
@@ -68,10 +75,10 @@ macro_rules! causes {
 
 causes! {
     /// Nothing answers at the endpoint.
-    EndpointUnreachable: Storage, Failover, "the storage does not answer",
+    EndpointUnreachable: Storage, Failover, "{storage} does not answer",
         "move the backups to another storage, or wait if this one will be back soon";
     /// The host name of the endpoint does not resolve.
-    DnsFailure: Storage, Failover, "the host name of the storage does not resolve",
+    DnsFailure: Storage, Failover, "the host name of {storage} does not resolve",
         "correct the name if it is wrong; move the backups if the site is down";
     /// The certificate is signed by a CA that the client does not trust.
     TlsUnknownCa: Storage, FixWiring, "the storage's certificate is signed by an unknown CA",
@@ -99,7 +106,7 @@ causes! {
     TokenExpired: Storage, Rotate, "the session token is expired or invalid",
         "use a new session token, or a key that needs none";
     /// The clocks of client and server are too far apart.
-    ClockSkew: Storage, FixWiring, "the clocks of the node and the storage differ too much",
+    ClockSkew: Storage, FixWiring, "the clocks of the node and {storage} differ too much",
         "set the clocks of the node and the storage by NTP; a new key does not help";
     /// There is no such bucket.
     BucketMissing: Storage, FixWiring, "the bucket does not exist",
@@ -108,19 +115,19 @@ causes! {
     RegionMismatch: Storage, FixWiring, "the requests are signed for the wrong region",
         "set the storage's `s3.region` to the region of the server";
     /// The server has no space left.
-    StorageFull: Storage, Failover, "the storage is full",
+    StorageFull: Storage, Failover, "{storage} is full",
         "move the backups to a storage with free space, or free some on this one; new keys do not help";
     /// The bucket or the user has used up its quota.
     QuotaExceeded: Storage, FreeSpace, "the quota of the bucket is used up",
         "raise the quota or delete what you no longer need; new keys do not help";
     /// Too few drives of the server are online.
-    QuorumLost: Storage, Failover, "the storage has lost too many drives to read or write",
+    QuorumLost: Storage, Failover, "{storage} has lost too many drives to read or write",
         "move the backups until its drives or nodes are back";
     /// The server is starting.
-    ServerStarting: Storage, Wait, "the storage is starting and not ready yet",
+    ServerStarting: Storage, Wait, "{storage} is starting and not ready yet",
         "check again in a few minutes; if it never gets ready, it has lost its drives";
     /// The server asks for fewer requests.
-    Throttled: Storage, Wait, "the storage rejects requests because it is busy",
+    Throttled: Storage, Wait, "{storage} rejects requests because it is busy",
         "try again later with fewer backups at once; move the backups if it stays busy";
     /// The volume that a backup is written to is full.
     BufferFull: Cluster, FreeSpace, "the volume that the backup is written to is full",
@@ -135,7 +142,7 @@ causes! {
     ClusterWiring: Cluster, FixWiring, "the configuration in the cluster is wrong",
         "correct in Git what the message names";
     /// The server's S3 implementation is incompatible with the backup tools.
-    S3Dialect: Storage, FixWiring, "the storage does not support S3 requests as the backup tools send them",
+    S3Dialect: Storage, FixWiring, "{storage} does not support S3 requests as the backup tools send them",
         "change the setting or the client or server version that makes this request fail; the storage is up";
     /// The database could not produce a backup. The storage is not at fault.
     DatabaseSide: Database, LookAtDatabase, "the database failed to produce a backup; nothing points to the storage",
@@ -271,7 +278,10 @@ mod tests {
         ] {
             assert_ne!(cause.remedy().action(), Some(Action::Rotate), "{cause:?}");
         }
+    }
 
+    #[test]
+    fn every_cause_has_advice_without_a_full_stop() {
         for &cause in Cause::ALL {
             assert!(
                 !cause.advice().is_empty() && !cause.advice().ends_with('.'),

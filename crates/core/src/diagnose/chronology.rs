@@ -15,6 +15,7 @@ use super::meaning::interpret;
 use super::outcome::ends_in_success;
 use super::probe::is_probe;
 use super::signature::LineMeaning;
+use super::uploads::{FirstAndLast, Uploads};
 
 /// How much later an error must be to supersede another. Retries of one backup can log both within
 /// this time.
@@ -33,29 +34,24 @@ pub(super) struct LinePosition {
 impl Log {
     /// Records the latest uploads. If the log starts with its newest line, reverses all line
     /// positions, so that a higher position always means later.
-    ///
-    /// `uploads` holds the first and last upload line for binlogs, then for backup chunks.
-    pub(super) fn order_by_time(&mut self, uploads: [Option<(LinePosition, LinePosition)>; 2]) {
+    pub(super) fn order_by_time(&mut self, uploads: Uploads<LinePosition>) {
         let is_newest_first = self.is_newest_first(&uploads);
         let line_count = self.line_count;
         let reverse = |number: u64| line_count + 1 - number;
 
-        let [last_binlog, last_chunk] = uploads.map(|upload| {
-            let (first, last) = upload?;
-            // In a reversed log, the first upload line is the latest one.
-            Some(if is_newest_first {
+        let latest = |FirstAndLast { first, last }: FirstAndLast<LinePosition>| {
+            if is_newest_first {
                 LinePosition {
                     number: reverse(first.number),
                     ..first
                 }
             } else {
                 last
-            })
-        });
-
-        // Positions start at 1, so 0 means that nothing was uploaded.
-        self.last_binlog_line = last_binlog.map_or(0, |line| line.number);
-        self.last_chunk_line = last_chunk.as_ref().map_or(0, |line| line.number);
+            }
+        };
+        let last_chunk = uploads.chunks.map(latest);
+        self.last_binlog_upload = uploads.binlogs.map(latest).map(|line| line.number);
+        self.last_chunk_upload = last_chunk.as_ref().map(|line| line.number);
         self.uploader_pod = last_chunk.and_then(|line| line.writer_pod);
 
         if is_newest_first {
@@ -70,7 +66,7 @@ impl Log {
     }
 
     /// Returns whether the timestamps go backwards more often than forwards.
-    fn is_newest_first(&self, uploads: &[Option<(LinePosition, LinePosition)>]) -> bool {
+    fn is_newest_first(&self, uploads: &Uploads<LinePosition>) -> bool {
         let mut lines = Vec::new();
         for sighting in &self.sightings {
             lines.extend([
@@ -79,7 +75,7 @@ impl Log {
             ]);
         }
 
-        for (first, last) in uploads.iter().flatten() {
+        for FirstAndLast { first, last } in uploads.binlogs.iter().chain(&uploads.chunks) {
             lines.extend([(first.number, first.at), (last.number, last.at)]);
         }
 
@@ -109,16 +105,16 @@ pub(super) fn mark_outdated<'a>(
     mark_earlier_backups(&mut logs, hosts);
 
     let mut notes = Vec::new();
-    if let Some((success, time)) = last_success(&logs) {
+    if let Some((successful_log, time)) = last_success(&logs) {
         for dated in &mut logs {
-            if dated.log.name == success.name || !ends_before(dated.log, time) {
+            if dated.log.name == successful_log.name || !ends_before(dated.log, time) {
                 continue;
             }
 
             notes.push(format!(
                 "`{}` ends before the successful backup in `{}`{}",
                 dated.log.name,
-                success.name,
+                successful_log.name,
                 time_zone_caveat(time)
             ));
             dated.has_later_success = true;

@@ -97,18 +97,18 @@ fn diagnose_cluster(evidence: &Evidence, observed: &Observed) -> Diagnosis {
     let location = location_to_diagnose(observed, evidence.storage.as_deref());
 
     let mut other_failures = Vec::new();
-    for other in failing_locations(observed) {
-        if Some(&other) == location.as_ref() {
+    for other_location in failing_locations(observed) {
+        if Some(&other_location) == location.as_ref() {
             continue;
         }
 
         // Only use logs from the cluster that are known to belong to that location.
-        let mut logs = logs_for(Some(&other));
+        let mut logs = logs_for(Some(&other_location));
         logs.retain(|dated| {
             dated.log.context.source != LogOrigin::Supplied && dated.log.context.storage.is_some()
         });
         other_failures.push(OtherFailure {
-            storages: storages_at(observed, &other),
+            storages: storages_at(observed, &other_location),
             suspect: judge_logs(&logs, &hosts).leading_suspect,
         });
     }
@@ -135,13 +135,13 @@ fn build_diagnosis(
     evidence: &Evidence,
     logs: &[DatedLog<'_>],
     context: Option<FailureContext>,
-    mut elsewhere: Vec<OtherFailure>,
+    mut other_failures: Vec<OtherFailure>,
 ) -> Diagnosis {
     let hosts = StorageHosts::new(&evidence.endpoints, evidence.observed.as_ref());
     let Judgement {
         leading_suspect: mut leading,
-        other_suspects: others,
-        resolved_suspects: resolved,
+        other_suspects,
+        resolved_suspects,
         mut notes,
     } = judge_logs(logs, &hosts);
     notes.extend(probe_notes(&evidence.logs));
@@ -154,25 +154,29 @@ fn build_diagnosis(
     if let Some(observed) = &evidence.observed {
         downgrade_if_no_backup_is_due(&mut leading, observed);
     }
-    elsewhere.retain(|other| other.suspect.cause != Cause::Healthy);
-    elsewhere.sort_by_key(|other| Reverse(other.suspect.confidence));
+    other_failures.retain(|other| other.suspect.cause != Cause::Healthy);
+    other_failures.sort_by_key(|other| Reverse(other.suspect.confidence));
 
     let probes = summarize_probes(&evidence.logs);
     Diagnosis {
         leading_suspect: leading,
-        other_suspects: others,
-        resolved_suspects: resolved,
+        other_suspects,
+        resolved_suspects,
         contradiction,
         probes,
         notes,
         context,
-        other_failures: elsewhere,
+        other_failures,
     }
 }
 
 /// Weakens a `Healthy` result if the cluster is paused or has no schedule: earlier successes then
 /// do not show that another backup will run.
 fn downgrade_if_no_backup_is_due(leading: &mut Suspect, observed: &Observed) {
+    if leading.cause != Cause::Healthy {
+        return;
+    }
+
     let is_paused = observed
         .cluster
         .as_ref()
@@ -181,10 +185,6 @@ fn downgrade_if_no_backup_is_due(leading: &mut Suspect, observed: &Observed) {
         .backup_spec
         .as_ref()
         .is_some_and(|spec| spec.schedules.is_empty());
-    if leading.cause != Cause::Healthy {
-        return;
-    }
-
     if is_paused || has_no_schedule {
         leading.confidence = Confidence::Possible;
     }
@@ -313,6 +313,7 @@ pub(super) fn failing_locations(observed: &Observed) -> Vec<String> {
         }
     }
 
-    failing.sort_by_key(|(newest, count, _)| Reverse((*newest, *count)));
+    // On a tie, the location with more failing Backups comes first.
+    failing.sort_by_key(|(last_failure, count, _)| Reverse((*last_failure, *count)));
     failing.into_iter().map(|(.., location)| location).collect()
 }

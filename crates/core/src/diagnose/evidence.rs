@@ -1,7 +1,7 @@
 //! The input of a diagnosis: scanned logs and the state of the cluster's Kubernetes objects.
 //!
 //! A [`Log`] keeps only the lines that match a signature (a known message pattern). Secrets are
-//! masked before a line is stored.
+//! redacted before a line is stored.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -138,13 +138,13 @@ pub struct Log {
     /// The size in bytes.
     pub byte_count: u64,
     /// Whether a line was too long to read in full.
-    pub(super) has_long_line: bool,
+    pub(super) has_overlong_line: bool,
     /// The matching lines, grouped by signature, in order of first occurrence.
     pub sightings: Vec<Sighting>,
-    /// The last line that reports an uploaded backup chunk, or 0 if there is none.
-    pub last_chunk_line: u64,
-    /// The last line that reports an uploaded binlog, or 0 if there is none.
-    pub last_binlog_line: u64,
+    /// The position of the latest line that reports an uploaded chunk of a full backup.
+    pub last_chunk_upload: Option<u64>,
+    /// The position of the latest line that reports an uploaded binlog.
+    pub last_binlog_upload: Option<u64>,
     /// The pod that uploaded the last chunk, if the log combines several pods.
     pub(super) uploader_pod: Option<String>,
     /// A probe's summary of its steps. Empty for other logs.
@@ -175,7 +175,7 @@ pub struct Sighting {
     pub(super) first_time: Option<LogTime>,
     /// The timestamp of the latest line, if it has one.
     pub(super) last_time: Option<LogTime>,
-    /// The first few distinct lines, with secrets masked.
+    /// The first few distinct lines, with secrets redacted.
     pub sample_lines: Vec<MatchedLine>,
 }
 
@@ -184,7 +184,7 @@ pub struct Sighting {
 pub struct MatchedLine {
     /// The line number, starting at 1.
     pub number: u64,
-    /// The text, with secrets masked.
+    /// The text, with secrets redacted.
     pub text: String,
 }
 
@@ -208,7 +208,7 @@ impl Log {
             .any(|sighting| sighting.signature.meaning == wanted)
     }
 
-    /// Records that line `number` matches `signature`. `text` must already be masked.
+    /// Records that line `number` matches `signature`. `text` must already be redacted.
     pub(super) fn record_match(
         &mut self,
         signature: &'static Signature,
@@ -219,7 +219,7 @@ impl Log {
         let has_signature = |sighting: &&Sighting| sighting.signature.id == signature.id;
         let is_at_limit =
             self.sightings.iter().filter(has_signature).count() >= MAX_SIGHTINGS_PER_SIGNATURE;
-        let (subject, writer) = if is_at_limit {
+        let (subject, writer_pod) = if is_at_limit {
             (LineSubject::Unknown, None)
         } else {
             (
@@ -236,7 +236,7 @@ impl Log {
                 sighting.is_from_collector,
                 &sighting.writer_pod,
             );
-            has_signature(&sighting) && group == (&subject, is_from_collector, &writer)
+            has_signature(&sighting) && group == (&subject, is_from_collector, &writer_pod)
         };
 
         let index = self
@@ -248,7 +248,7 @@ impl Log {
                     signature,
                     subject,
                     is_from_collector,
-                    writer_pod: writer,
+                    writer_pod,
                     count: 0,
                     first_position: number,
                     last_position: number,

@@ -105,8 +105,8 @@ impl FailureContext {
             && !["storage ", "filesystem:"]
                 .iter()
                 .any(|prefix| history.location.starts_with(prefix));
-        let since = failure_period(observed, &history);
-        let is_failing = since.is_some() && leading.cause != Cause::Healthy;
+        let period = failure_period(observed, &history);
+        let is_failing = period.is_some() && leading.cause != Cause::Healthy;
 
         Self {
             cluster: observed.qualified_name(),
@@ -115,9 +115,9 @@ impl FailureContext {
             last_good_backup: last_good(observed, location),
             pending_deletions: pending_deletions(observed, location, is_failing),
             findings: find_obstacles(observed, &history, leading),
-            ruled_out: ruled_out_components(observed, location, leading, since.as_ref()),
+            ruled_out: ruled_out_components(observed, location, leading, period.as_ref()),
             failed_reads: observed.failed_reads.clone(),
-            failure_period: since,
+            failure_period: period,
             storages,
         }
     }
@@ -129,14 +129,14 @@ fn failure_period(observed: &Observed, history: &LocationHistory<'_>) -> Option<
         .missed_runs
         .iter()
         .filter(|schedule| observed.storage_location(&schedule.storage) == history.location);
-    let missed: Vec<_> = schedules
+    let missed_runs: Vec<_> = schedules
         .filter_map(|schedule| schedule.missed_runs.as_ref())
         .collect();
     let failure_times = history
         .failing_backups
         .iter()
         .filter_map(|backup| backup.meta.created_at);
-    let failed = history
+    let failed_count = history
         .failing_backups
         .iter()
         .filter(|backup| backup.state == BackupState::Failed)
@@ -144,11 +144,11 @@ fn failure_period(observed: &Observed, history: &LocationHistory<'_>) -> Option<
 
     Some(FailurePeriod {
         started_at: failure_times
-            .chain(missed.iter().filter_map(|runs| runs.first_skipped_at))
+            .chain(missed_runs.iter().filter_map(|runs| runs.first_skipped_at))
             .min()?,
-        failed_count: failed,
-        stuck_count: history.failing_backups.len() - failed,
-        missed_count: missed.iter().map(|runs| runs.skipped_count).sum(),
+        failed_count,
+        stuck_count: history.failing_backups.len() - failed_count,
+        missed_count: missed_runs.iter().map(|runs| runs.skipped_count).sum(),
     })
 }
 
@@ -157,15 +157,15 @@ fn last_good(observed: &Observed, location: &str) -> Option<LastGoodBackup> {
     let is_good = |backup: &&BackupObject| {
         backup.state == BackupState::Succeeded && backup.meta.deletion_requested_at.is_none()
     };
-    let good = observed
+    let newest = observed
         .backups_at(location)
         .filter(is_good)
         .max_by_key(|backup| backup.completed_at.or(backup.meta.created_at))?;
-    let schedule = good.schedule.as_deref().map(str::to_owned);
+    let schedule = newest.schedule.as_deref().map(str::to_owned);
 
     Some(LastGoodBackup {
-        name: good.meta.name.clone(),
-        completed_at: good.completed_at.or(good.meta.created_at)?,
+        name: newest.meta.name.clone(),
+        completed_at: newest.completed_at.or(newest.meta.created_at)?,
         schedule,
     })
 }
@@ -178,9 +178,12 @@ fn pending_deletions(
 ) -> Vec<PendingDeletion> {
     // On a failing storage, every deletion counts as stuck. Otherwise, only a slow one does.
     let is_overdue = |backup: &&BackupObject| {
-        backup.meta.deletion_requested_at.is_some_and(|deleted| {
-            is_failing || observed.read_at.duration_since(deleted) > DELETION_GRACE
-        })
+        backup
+            .meta
+            .deletion_requested_at
+            .is_some_and(|requested_at| {
+                is_failing || observed.read_at.duration_since(requested_at) > DELETION_GRACE
+            })
     };
     let to_pending_deletion = |backup: &BackupObject| {
         let index = backup.data_finalizer(None)?;
@@ -221,9 +224,9 @@ fn ruled_out_components(
     }
 
     // Another location works if a backup succeeded there after the failures began here.
-    for other in all_locations(observed) {
-        if other != location
-            && let Some(success) = last_good(observed, &other)
+    for other_location in all_locations(observed) {
+        if other_location != location
+            && let Some(success) = last_good(observed, &other_location)
             && failures.is_some_and(|failures| success.completed_at > failures.started_at)
             && let Some(backup) = observed.backup(&success.name)
         {

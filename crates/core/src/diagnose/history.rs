@@ -2,7 +2,7 @@
 //! success has resolved.
 //!
 //! Backups are grouped by location (the storage's endpoint), because storages that share an
-//! endpoint fail together.
+//! endpoint fail together. The collector is the pod that uploads binlogs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +32,7 @@ pub(super) struct LocationHistory<'a> {
     pub(super) location: String,
     /// The newest successful Backup.
     pub(super) last_good_backup: Option<&'a BackupObject>,
-    /// The failed or stuck Backups created after `last_good`, oldest first.
+    /// The failed or stuck Backups created after `last_good_backup`, oldest first.
     pub(super) failing_backups: Vec<&'a BackupObject>,
 }
 
@@ -120,21 +120,21 @@ pub(super) fn find_overrun(observed: &Observed, backup: &BackupObject) -> Option
     }
     let duration =
         |backup: &BackupObject| Some(backup.completed_at?.duration_since(backup.meta.created_at?));
-    let good = observed
+    let successful = observed
         .backups
         .iter()
         .filter(|backup| backup.state == BackupState::Succeeded);
-    let longest = good.filter_map(duration).max();
+    let longest_success = successful.filter_map(duration).max();
 
     let elapsed = observed.read_at.duration_since(backup.meta.created_at?);
-    let limit = longest.map_or(DEFAULT_RUNTIME_LIMIT, |longest| {
-        longest
+    let limit = longest_success.map_or(DEFAULT_RUNTIME_LIMIT, |longest_success| {
+        longest_success
             .saturating_mul(RUNTIME_LIMIT_FACTOR)
             .max(MIN_RUNTIME_LIMIT)
     });
     (elapsed > limit).then_some(Overrun {
         elapsed,
-        longest_success: longest,
+        longest_success,
     })
 }
 
@@ -211,32 +211,32 @@ impl<'a> LastSuccesses<'a> {
             .backups
             .iter()
             .map(|backup| backup.storage.as_str());
-        let listed = observed
+        let configured = observed
             .backup_spec
             .iter()
             .flat_map(|spec| spec.storages.keys().map(String::as_str));
-        let storages: BTreeSet<&str> = used.chain(listed).collect();
+        let storages: BTreeSet<&str> = used.chain(configured).collect();
         let locations: BTreeMap<&str, String> = storages
             .into_iter()
             .map(|storage| (storage, observed.storage_location(storage)))
             .collect();
 
         // Backups are sorted oldest first, so the last insert for a location is its newest success.
-        let mut newest: BTreeMap<&str, &BackupObject> = BTreeMap::new();
+        let mut newest_by_location: BTreeMap<&str, &BackupObject> = BTreeMap::new();
         for backup in observed
             .backups
             .iter()
             .filter(|backup| backup.state == BackupState::Succeeded)
         {
-            newest.insert(&locations[backup.storage.as_str()], backup);
+            newest_by_location.insert(&locations[backup.storage.as_str()], backup);
         }
 
-        let good = locations
-            .iter()
-            .filter_map(|(storage, location)| Some((*storage, *newest.get(location.as_str())?)));
+        let by_storage = locations.iter().filter_map(|(storage, location)| {
+            Some((*storage, *newest_by_location.get(location.as_str())?))
+        });
         Self {
             observed,
-            by_storage: good.collect(),
+            by_storage: by_storage.collect(),
         }
     }
 
@@ -266,13 +266,19 @@ impl<'a> LastSuccesses<'a> {
             .and_then(|name| self.observed.backup(name));
         match (backup, &context.storage, context.time) {
             (Some(backup), ..) => {
-                let good = self.by_storage.get(backup.storage.as_str());
+                let last_success = self.by_storage.get(backup.storage.as_str());
                 backup.state == BackupState::Succeeded
-                    || good.is_some_and(|good| good.meta.created_at > backup.meta.created_at)
+                    || last_success.is_some_and(|last_success| {
+                        last_success.meta.created_at > backup.meta.created_at
+                    })
             }
             (None, Some(storage), Some(time)) => {
-                let good = self.by_storage.get(storage.as_str());
-                good.is_some_and(|good| good.completed_at.is_some_and(|completed| completed > time))
+                let last_success = self.by_storage.get(storage.as_str());
+                last_success.is_some_and(|last_success| {
+                    last_success
+                        .completed_at
+                        .is_some_and(|completed| completed > time)
+                })
             }
             _ => false,
         }

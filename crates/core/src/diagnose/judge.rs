@@ -33,9 +33,10 @@ pub(super) struct Judgement {
 pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgement {
     let (logs, chronology_notes) = mark_outdated(logs, hosts);
 
-    let mut active = CluesByCause::default();
-    let mut resolved = CluesByCause::default();
-    let mut has_undated_error = false;
+    let mut active_clues = CluesByCause::default();
+    let mut resolved_clues = CluesByCause::default();
+    // Whether an error could have come either before or after a success.
+    let mut has_unordered_error = false;
     for (index, dated) in logs.iter().enumerate() {
         let DatedLog {
             log,
@@ -58,7 +59,7 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
             if status == Resolution::Unknown {
                 // The error may already be resolved. Give it the lowest rank, so that it cannot be
                 // the leading cause.
-                has_undated_error = true;
+                has_unordered_error = true;
                 meaning = Meaning {
                     confidence: Confidence::Possible,
                     relevance: Relevance::Unrelated,
@@ -67,9 +68,9 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
             }
 
             let clues = if status == Resolution::Resolved {
-                &mut resolved
+                &mut resolved_clues
             } else {
-                &mut active
+                &mut active_clues
             };
             clues.add(Clue {
                 log_index: index,
@@ -81,13 +82,13 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
     }
 
     // A cause is only resolved if none of its clues is still active.
-    let mut resolved = resolved.rank().suspects;
-    resolved.retain(|suspect: &Suspect| !active.has(suspect.cause));
+    let mut resolved = resolved_clues.rank().suspects;
+    resolved.retain(|suspect: &Suspect| !active_clues.has(suspect.cause));
     let Ranking {
         mut suspects,
         has_relevant_cause,
         notes: ranking_notes,
-    } = active.rank();
+    } = active_clues.rank();
 
     let current_logs: Vec<&Log> = logs
         .iter()
@@ -105,7 +106,7 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
     let leading = if has_relevant_cause {
         suspects.remove(0)
     } else {
-        healthy_or_unknown(&current_logs, &resolved, has_undated_error)
+        healthy_or_unknown(&current_logs, &resolved, has_unordered_error)
     };
     if leading.cause == Cause::CannotTell {
         notes.extend(investigation_notes(&current_logs));
@@ -163,8 +164,8 @@ fn other_host_notes(logs: &[&Log], hosts: &StorageHosts) -> Vec<String> {
             ),
         };
 
-        let has_numbers = log.context.source != LogOrigin::ObjectStatus;
-        let line = if has_numbers {
+        let has_line_numbers = log.context.source != LogOrigin::ObjectStatus;
+        let line = if has_line_numbers {
             format!(", line {},", sighting.sample_lines[0].number)
         } else {
             String::new()

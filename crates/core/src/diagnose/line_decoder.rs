@@ -13,13 +13,14 @@ use super::paste::restore_pasted;
 const MAX_PASTE_BYTES: usize = 256 << 10;
 /// The longest line that is read whole.
 pub(super) const MAX_LINE_BYTES: usize = 256 << 10;
-/// How much of a longer line is kept. Masking can lengthen a line, and the result must stay below
-/// `LINE_MAX`.
+/// How much of a longer line is kept. Redaction can lengthen a line, and the result must stay below
+/// `MAX_LINE_BYTES`.
 const TRUNCATED_LINE_BYTES: usize = MAX_LINE_BYTES / 2;
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 enum Encoding {
     /// Too few bytes have arrived to detect the encoding.
+    #[default]
     Unknown,
     /// ASCII or a superset, such as UTF-8.
     Bytes,
@@ -28,6 +29,7 @@ enum Encoding {
 }
 
 /// Turns blocks into whole lines.
+#[derive(Default)]
 pub(super) struct LineDecoder {
     encoding: Encoding,
     /// Bytes that are not decoded yet.
@@ -36,18 +38,16 @@ pub(super) struct LineDecoder {
     pending: Vec<u8>,
     /// Whether the input is still being buffered as a possible paste.
     may_be_pasted: bool,
-    /// Whether a line exceeded `LINE_MAX`.
+    /// Whether a buffered line exceeded `MAX_LINE_BYTES`, so that a part of it may be missing.
     pub(super) has_overlong_line: bool,
 }
 
 impl LineDecoder {
-    pub(super) fn new(may_be_pasted: bool) -> Self {
+    /// Creates a decoder that also undoes copy-and-paste damage, if the input is small enough.
+    pub(super) fn with_paste_cleanup() -> Self {
         Self {
-            encoding: Encoding::Unknown,
-            undecoded: Vec::new(),
-            pending: Vec::new(),
-            may_be_pasted,
-            has_overlong_line: false,
+            may_be_pasted: true,
+            ..Self::default()
         }
     }
 
@@ -134,7 +134,7 @@ impl LineDecoder {
 }
 
 /// Truncates an overlong line. The cut is at a space, because a partial secret might not be
-/// recognized and masked.
+/// recognized and redacted.
 pub(super) fn truncate_overlong(line: &[u8]) -> Cow<'_, [u8]> {
     if line.len() <= MAX_LINE_BYTES {
         return Cow::Borrowed(line);
@@ -149,27 +149,27 @@ mod tests {
 
     /// Decodes `bytes`, feeding them in blocks of `size`.
     fn decoded(bytes: &[u8], size: usize) -> Vec<u8> {
-        let mut lines = LineDecoder::new(false);
+        let mut decoder = LineDecoder::default();
         let mut out: Vec<u8> = bytes
             .chunks(size)
-            .flat_map(|block| lines.feed(block))
+            .flat_map(|block| decoder.feed(block))
             .collect();
-        out.extend(lines.finish());
+        out.extend(decoder.finish());
         out
     }
 
     #[test]
     fn decodes_utf_16_for_any_block_size() {
         let text = "error: ä💥\nnext\n";
-        for (mark, bytes) in [
+        for (byte_order_mark, encode_unit) in [
             (
                 0xfeff_u16.to_le_bytes(),
                 u16::to_le_bytes as fn(u16) -> [u8; 2],
             ),
             (0xfeff_u16.to_be_bytes(), u16::to_be_bytes),
         ] {
-            let bare: Vec<u8> = text.encode_utf16().flat_map(bytes).collect();
-            let marked: Vec<u8> = mark.into_iter().chain(bare.clone()).collect();
+            let bare: Vec<u8> = text.encode_utf16().flat_map(encode_unit).collect();
+            let marked: Vec<u8> = byte_order_mark.into_iter().chain(bare.clone()).collect();
             for size in 1..7 {
                 assert_eq!(decoded(&marked, size), text.as_bytes(), "{size}");
                 assert_eq!(decoded(&bare, size), text.as_bytes(), "{size}");

@@ -46,11 +46,13 @@ static DIALLED_ADDRESS: LazyLock<Regex> =
 /// An automaton for the phrases of all services, and the index of the service that each phrase
 /// belongs to.
 static SERVICE_PHRASES: LazyLock<(AhoCorasick, Vec<usize>)> = LazyLock::new(|| {
-    let words = || {
-        SERVICES
-            .iter()
-            .enumerate()
-            .flat_map(|(index, service)| service.phrases.split('|').map(move |word| (index, word)))
+    let phrases = || {
+        SERVICES.iter().enumerate().flat_map(|(index, service)| {
+            service
+                .phrases
+                .split('|')
+                .map(move |phrase| (index, phrase))
+        })
     };
 
     // Only a few lines are searched, so a DFA is not worth building.
@@ -58,10 +60,10 @@ static SERVICE_PHRASES: LazyLock<(AhoCorasick, Vec<usize>)> = LazyLock::new(|| {
     let automaton = AhoCorasick::builder()
         .kind(kind)
         .ascii_case_insensitive(true)
-        .build(words().map(|(_, word)| word));
+        .build(phrases().map(|(_, phrase)| phrase));
     (
         automaton.expect("the table is small"),
-        words().map(|(index, _)| index).collect(),
+        phrases().map(|(index, _)| index).collect(),
     )
 });
 
@@ -84,13 +86,13 @@ pub(super) struct Service {
 /// Defines services from rows of the form `name cause, phrases [at hosts] [called suffixes];`. `|`
 /// separates values.
 macro_rules! services {
-    ($($name:literal $means:expr, $names:literal $(at $hosts:literal)? $(called $endings:literal)?;)*) => {
+    ($($name:literal $cause:expr, $phrases:literal $(at $hosts:literal)? $(called $suffixes:literal)?;)*) => {
         &[$(Service {
             name: $name,
-            cause: $means,
-            phrases: $names,
+            cause: $cause,
+            phrases: $phrases,
             hosts: concat!($($hosts)?),
-            host_label_suffixes: concat!($($endings)?),
+            host_label_suffixes: concat!($($suffixes)?),
         }),*]
     };
 }
@@ -140,7 +142,7 @@ pub(super) enum LineSubject {
     /// Host names, each with its port if known.
     Hosts(Vec<String>),
     /// An IP address and a port. Without a host name, the port can still identify a storage.
-    Address(String, String),
+    Address { ip: String, port: String },
     /// A known service, with any hosts that the line mentions.
     Service(&'static Service, Vec<String>),
 }
@@ -158,35 +160,24 @@ pub(super) enum Relevance {
 
 impl LineSubject {
     pub(super) fn from_line(line: &str) -> Self {
-        let has_host_marker = HOST_MARKERS.iter().any(|text| line.contains(text));
-        let urls: Vec<String> = authorities(line).collect();
-        let mut hosts: Vec<String> = urls.clone();
-        for found in HOST_PATTERN.captures_iter(if has_host_marker { line } else { "" }) {
-            // Only one alternative of the pattern matches. Its groups are the host and maybe a
-            // port.
-            let mut parts = found
-                .iter()
-                .skip(1)
-                .flatten()
-                .map(|part| part.as_str().trim_end_matches('.').to_lowercase());
-            hosts.extend(parts.next().map(|host| {
-                parts
-                    .next()
-                    .map_or(host.clone(), |port| format!("{host}:{port}"))
-            }));
-        }
+        let mut hosts: Vec<String> = authorities(line).collect();
+        let has_url = !hosts.is_empty();
+        hosts.extend(hosts_outside_urls(line));
 
         // Keep the first mention of each host, whatever its port.
-        let mut known = BTreeSet::new();
-        hosts.retain(|host| !host.is_empty() && known.insert(strip_port(host).to_owned()));
+        let mut seen = BTreeSet::new();
+        hosts.retain(|host| !host.is_empty() && seen.insert(strip_port(host).to_owned()));
         hosts.truncate(MAX_HOSTS);
-        match find_service(line, &hosts, !urls.is_empty()) {
+        match find_service(line, &hosts, has_url) {
             Some(service) => Self::Service(service, hosts),
-            None if hosts.is_empty() => DIALLED_ADDRESS
-                .captures(line)
-                .map_or(Self::Unknown, |found| {
-                    Self::Address(found[1].to_owned(), found[2].to_owned())
-                }),
+            None if hosts.is_empty() => {
+                DIALLED_ADDRESS
+                    .captures(line)
+                    .map_or(Self::Unknown, |found| Self::Address {
+                        ip: found[1].to_owned(),
+                        port: found[2].to_owned(),
+                    })
+            }
             None => Self::Hosts(hosts),
         }
     }
@@ -197,10 +188,30 @@ impl LineSubject {
         match self {
             Self::Unknown => None,
             Self::Hosts(hosts) => hosts.first().cloned(),
-            Self::Address(host, port) => Some(format!("{host}:{port}")),
+            Self::Address { ip, port } => Some(format!("{ip}:{port}")),
             Self::Service(_, hosts) => hosts.last().cloned(),
         }
     }
+}
+
+/// Returns the `host` or `host:port` of each match of `HOST_PATTERN`.
+fn hosts_outside_urls(line: &str) -> Vec<String> {
+    if !HOST_MARKERS.iter().any(|marker| line.contains(marker)) {
+        return Vec::new();
+    }
+
+    HOST_PATTERN
+        .captures_iter(line)
+        .map(|captures| {
+            // Only one alternative of the pattern matches. Its groups are the host and maybe a
+            // port.
+            let groups = captures.iter().skip(1).flatten();
+            let parts: Vec<&str> = groups
+                .map(|group| group.as_str().trim_end_matches('.'))
+                .collect();
+            parts.join(":").to_lowercase()
+        })
+        .collect()
 }
 
 /// Identifies a known service by its phrases, or else by its host.
@@ -225,15 +236,15 @@ fn find_service(line: &str, hosts: &[String], has_url: bool) -> Option<&'static 
             .any(|known| hosts.iter().any(|host| strip_port(host) == known))
     };
     let matches_suffix = |service: &Service| {
-        let first = hosts
+        let first_label = hosts
             .first()
             .and_then(|host| strip_port(host).split('.').next())
             .unwrap_or_default();
-        let mut endings = service
+        let mut suffixes = service
             .host_label_suffixes
             .split('|')
-            .filter(|ending| !ending.is_empty());
-        !has_url && endings.any(|ending| first.ends_with(ending))
+            .filter(|suffix| !suffix.is_empty());
+        !has_url && suffixes.any(|suffix| first_label.ends_with(suffix))
     };
 
     by_phrase.map(|index| &SERVICES[index]).or_else(|| {
@@ -295,12 +306,10 @@ impl StorageHosts {
             LineSubject::Unknown | LineSubject::Service(..) => Relevance::Storage,
             _ if self.hosts.is_empty() => Relevance::Storage,
             LineSubject::Hosts(hosts) if is_known(hosts) => Relevance::Storage,
-            LineSubject::Address(host, port)
-                if self.contains(host) || self.ports.contains(port) =>
-            {
+            LineSubject::Address { ip, port } if self.contains(ip) || self.ports.contains(port) => {
                 Relevance::Storage
             }
-            LineSubject::Hosts(_) | LineSubject::Address(..) => Relevance::Unrelated,
+            LineSubject::Hosts(_) | LineSubject::Address { .. } => Relevance::Unrelated,
         }
     }
 
@@ -309,12 +318,7 @@ impl StorageHosts {
     fn contains(&self, host: &str) -> bool {
         let is_amazon = |host: &str| AWS_DOMAINS.iter().any(|end| host.ends_with(end));
         let extends = |long: &str, short: &str| {
-            let ends = long
-                .strip_suffix(short)
-                .is_some_and(|rest| rest.ends_with('.'));
-            ends || long
-                .strip_prefix(short)
-                .is_some_and(|rest| rest.starts_with('.'))
+            long.ends_with(&format!(".{short}")) || long.starts_with(&format!("{short}."))
         };
 
         self.hosts.iter().any(|endpoint| {
@@ -395,17 +399,17 @@ mod tests {
 
     #[test]
     fn ip_address_is_unrelated_if_no_storage_uses_its_port() {
-        let to = |end: &str| {
+        let relevance_of_address = |address: &str| {
             relevance(&format!(
-                "new db connection: dial tcp {end}: connect: connection refused"
+                "new db connection: dial tcp {address}: connect: connection refused"
             ))
         };
         assert_eq!(
-            ["10.0.0.1:9000", "10.0.0.1:443"].map(to),
+            ["10.0.0.1:9000", "10.0.0.1:443"].map(relevance_of_address),
             [Relevance::Storage; 2]
         );
         assert_eq!(
-            ["10.0.0.1:5432", "[fd00::1]:8200"].map(to),
+            ["10.0.0.1:5432", "[fd00::1]:8200"].map(relevance_of_address),
             [Relevance::Unrelated; 2]
         );
     }

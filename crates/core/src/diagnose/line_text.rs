@@ -16,16 +16,14 @@ const MAX_DISPLAY_CHARS: usize = 240;
 static OPERATION: LazyLock<Regex> =
     LazyLock::new(|| regex(r"(?:when calling the |operation error S3: )([A-Za-z0-9]{2,40})\b"));
 /// A URL up to its path.
-static URL: LazyLock<Regex> = LazyLock::new(|| regex(r#"(?i)https?://[^\s"'/\\<>,;)]+"#));
-/// Matches a URL (capturing its scheme) and the host of a DNS lookup.
-static URL_AND_LOOKUP: LazyLock<[Regex; 2]> = LazyLock::new(|| {
-    [
-        regex(r#"(?i)\b((?:https?|s3)://)[^\s"'\\<>,;)]+"#),
-        regex(r"(\blookup )\S+"),
-    ]
-});
+static URL_ORIGIN: LazyLock<Regex> = LazyLock::new(|| regex(r#"(?i)https?://[^\s"'/\\<>,;)]+"#));
+/// A whole HTTP or S3 URL. The group is its scheme.
+static WHOLE_URL: LazyLock<Regex> =
+    LazyLock::new(|| regex(r#"(?i)\b((?:https?|s3)://)[^\s"'\\<>,;)]+"#));
+/// `lookup HOST` in a DNS error of Go. The group is the text before the host.
+static DNS_LOOKUP: LazyLock<Regex> = LazyLock::new(|| regex(r"(\blookup )\S+"));
 /// Maps phrases of Go clients, `mc` and xbcloud to S3 operations.
-const OPERATIONS: [(&str, &str); 7] = [
+const OPERATION_PHRASES: [(&str, &str); 7] = [
     ("failed to upload object", "PutObject"),
     ("put object", "PutObject"),
     ("unable to list", "ListObjectsV2"),
@@ -41,7 +39,7 @@ pub(super) fn unescape_quotes(line: &str) -> String {
     line.replace("\\\"", "\"")
 }
 
-/// Returns the part of a masked line around an offset.
+/// Returns the part of a redacted line around an offset.
 pub(super) fn excerpt_around(line: &str, offset: usize) -> &str {
     let (start, end) = window(line.len(), offset);
     line[line.ceil_char_boundary(start)..line.floor_char_boundary(end)].trim()
@@ -50,8 +48,7 @@ pub(super) fn excerpt_around(line: &str, offset: usize) -> &str {
 /// Replaces URLs and hosts with placeholders, because user-chosen names could match a signature by
 /// accident. Kubernetes API URLs are kept, because they identify the server.
 pub(super) fn without_names(line: &str) -> String {
-    let [url, lookup] = &*URL_AND_LOOKUP;
-    let without_urls = url.replace_all(line, |found: &Captures<'_>| {
+    let without_urls = WHOLE_URL.replace_all(line, |found: &Captures<'_>| {
         let is_kubernetes = ["/api/v1", "/apis/"]
             .iter()
             .any(|path| found[0].contains(path));
@@ -64,13 +61,15 @@ pub(super) fn without_names(line: &str) -> String {
 
     // If a URL was replaced, a DNS error in the same line repeats its host. Replace that too.
     if without_urls.contains("://url") {
-        lookup.replace_all(&without_urls, "${1}host").into_owned()
+        DNS_LOOKUP
+            .replace_all(&without_urls, "${1}host")
+            .into_owned()
     } else {
         without_urls.into_owned()
     }
 }
 
-/// Returns the start and end of a range of at most `WINDOW` bytes around an offset.
+/// Returns the start and end of a range of at most `EXCERPT_BYTES` bytes around an offset.
 fn window(length: usize, offset: usize) -> (usize, usize) {
     if length <= EXCERPT_BYTES {
         return (0, length);
@@ -87,9 +86,9 @@ pub(super) fn operation(line: &str) -> Option<String> {
         return Some(found[1].to_owned());
     }
     let lower = line.to_ascii_lowercase();
-    OPERATIONS
+    OPERATION_PHRASES
         .iter()
-        .find(|(words, _)| lower.contains(words))
+        .find(|(phrase, _)| lower.contains(phrase))
         .map(|(_, operation)| (*operation).to_owned())
 }
 
@@ -102,7 +101,8 @@ pub(super) fn endpoint(line: &str) -> Option<String> {
 
 /// Returns the hosts and ports of the URLs in a line.
 pub(super) fn authorities(line: &str) -> impl Iterator<Item = String> {
-    URL.find_iter(line)
+    URL_ORIGIN
+        .find_iter(line)
         .map(|found| canonical_endpoint(found.as_str().trim_end_matches([':', '.'])))
 }
 
@@ -131,11 +131,14 @@ mod tests {
     use crate::redact::line::decode_log_line;
 
     #[test]
-    fn takes_off_colours_and_the_quoting_of_json() {
+    fn strips_colours_and_json_escapes_and_replaces_invalid_utf_8() {
         let line = decode_log_line(b"\x1b[31merror\x1b[0m: secret \\\"x\\\" not found\r");
         assert_eq!(unescape_quotes(&line), "error: secret \"x\" not found");
         assert_eq!(decode_log_line(b"caf\xe9 \xff"), "caf\u{fffd} \u{fffd}");
+    }
 
+    #[test]
+    fn excerpt_of_a_long_line_contains_the_match() {
         let long = format!(
             "{}AccessDenied{}",
             "\u{e4}".repeat(5_000),

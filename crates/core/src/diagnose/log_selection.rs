@@ -63,12 +63,14 @@ impl Observed {
 
     /// Returns the Backup, storage and time that a container's log belongs to.
     pub fn log_context(&self, log_id: &ContainerLogId) -> LogContext {
-        let find = |pods: &[PodState]| pods.iter().find(|pod| pod.meta.name == log_id.pod).cloned();
+        let find_pod =
+            |pods: &[PodState]| pods.iter().find(|pod| pod.meta.name == log_id.pod).cloned();
         let context = match log_id.role {
-            PodRole::Backup => {
-                find(&self.pods).map(|pod| self.backup_context(&pod.backup, pod.meta.created_at))
+            PodRole::Backup => find_pod(&self.pods)
+                .map(|pod| self.backup_context(&pod.backup, pod.meta.created_at)),
+            PodRole::Collector => {
+                find_pod(&self.collectors).map(|pod| self.collector_context(&pod))
             }
-            PodRole::Collector => find(&self.collectors).map(|pod| self.collector_context(&pod)),
             // The operator may only be repeating an error from the storage or the database.
             PodRole::Operator => Some(LogContext {
                 max_confidence: Some(Confidence::Likely),

@@ -109,11 +109,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reads_the_times_that_programs_write() {
-        let at = |line: &str| {
+    fn parses_timestamps_only_at_the_start_of_a_line() {
+        let parse = |line: &str| {
             LogTime::from_line(line).map(|stamp| (stamp.at.to_string(), stamp.is_zoned))
         };
-        let day = |is_zoned| Some(("2026-11-22T03:00:30Z".to_owned(), is_zoned));
+        let expected = |is_zoned| Some(("2026-11-22T03:00:30Z".to_owned(), is_zoned));
         for (line, is_zoned) in [
             ("2026-11-22T03:00:30Z Could not connect", true),
             ("2026-11-22T04:00:30.123456+01:00 stderr F x", true),
@@ -132,7 +132,7 @@ mod tests {
             (r#"{"level":"error","ts":1795316430.25,"msg":"x"}"#, true),
             (r#"time="2026-11-22T03:00:30.123+00:00" level=error"#, true),
         ] {
-            assert_eq!(at(line), day(is_zoned), "{line}");
+            assert_eq!(parse(line), expected(is_zoned), "{line}");
         }
 
         for line in [
@@ -141,12 +141,12 @@ mod tests {
             "991399 99:99:99 x",
             "",
         ] {
-            assert_eq!(at(line), None, "{line}");
+            assert_eq!(parse(line), None, "{line}");
         }
     }
 
     #[test]
-    fn a_time_without_zone_is_later_only_where_no_zone_could_undo_it() {
+    fn a_time_without_a_zone_is_later_only_if_it_is_later_in_every_zone() {
         let from_line = |line: &str| LogTime::from_line(line).unwrap();
         let zoned = from_line("2026-11-22T03:00:00Z x");
         let bare = from_line("2026-11-22 13:00:00 x");

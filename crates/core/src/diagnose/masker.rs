@@ -1,4 +1,5 @@
-//! Masks the secrets in a log so that it can be saved and diagnosed later.
+//! Masks a log: redacts the secrets in all of its lines, so that it can be saved and diagnosed
+//! later.
 //!
 //! The log is streamed line by line, so memory use does not grow with its size. The output is UTF-8
 //! without terminal colour codes.
@@ -10,46 +11,38 @@ use crate::redact::line::{MultilineRedactor, decode_log_line};
 mod properties;
 
 /// Masks one log.
+#[derive(Default)]
 pub struct Masker {
-    lines: LineDecoder,
+    decoder: LineDecoder,
     /// Remembers earlier lines, because a secret can span several.
     redactor: MultilineRedactor,
-}
-
-impl Default for Masker {
-    fn default() -> Self {
-        Self::new()
-    }
 }
 
 impl Masker {
     /// Creates a masker for a new log.
     pub fn new() -> Self {
-        Self {
-            lines: LineDecoder::new(false),
-            redactor: MultilineRedactor::default(),
-        }
+        Self::default()
     }
 
     /// Also undoes copy-and-paste damage, such as wrapped lines.
     #[must_use]
     pub fn with_paste_cleanup(self) -> Self {
         Self {
-            lines: LineDecoder::new(true),
+            decoder: LineDecoder::with_paste_cleanup(),
             ..self
         }
     }
 
     /// Consumes the next block of the log and returns the lines that it completes, masked.
     pub fn feed(&mut self, block: &[u8]) -> Vec<u8> {
-        let lines = self.lines.feed(block);
+        let lines = self.decoder.feed(block);
         self.mask_lines(&lines)
     }
 
     /// Returns the remaining buffered input, masked.
     pub fn finish(mut self) -> Vec<u8> {
         // `LineDecoder::finish` consumes the decoder, but `self` is still needed.
-        let rest = std::mem::replace(&mut self.lines, LineDecoder::new(false)).finish();
+        let rest = std::mem::take(&mut self.decoder).finish();
         self.mask_lines(&rest)
     }
 

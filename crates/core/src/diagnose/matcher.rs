@@ -1,7 +1,9 @@
 //! Matches log lines against the table of signatures (known message patterns), searching for all
 //! phrases in one pass.
 //!
-//! Each line is matched on its own. The `judge` module combines the results.
+//! A signature needs one of its `any_of` phrases. These are called *triggers*, because a line
+//! without any of them need not be examined. Each line is matched on its own. The `judge`
+//! module combines the results.
 
 use std::sync::LazyLock;
 
@@ -13,11 +15,13 @@ use super::line_text::without_names;
 use super::log_metadata::strip_metadata;
 use super::signature::{LineMeaning, Signature, split_phrases};
 use super::signature_table::SIGNATURES;
+use super::uploads::{FirstAndLast, Uploads};
 
-/// Phrases that report a successful upload: the first for binlogs, the others for backups.
-/// They have their own automaton, because a log may consist almost entirely of them.
+const BINLOG_UPLOAD_PHRASE: &str = "successfully wrote binlog file";
+/// Phrases that report a successful upload of a binlog, or of a chunk of a full backup. They have
+/// their own automaton, because a log may consist almost entirely of them.
 const UPLOAD_PHRASES: [&str; 3] = [
-    "successfully wrote binlog file",
+    BINLOG_UPLOAD_PHRASE,
     "successfully uploaded chunk",
     "upload completed",
 ];
@@ -30,13 +34,13 @@ static MATCHER: LazyLock<Matcher> = LazyLock::new(Matcher::compile);
 
 /// The signature table, compiled into Aho-Corasick automata.
 pub(super) struct Matcher {
-    /// Finds candidate lines: those with an `any` phrase of some signature.
-    triggers: AhoCorasick,
-    /// Finds the `PROGRESS` phrases.
-    upload_phrases: AhoCorasick,
-    /// Finds every phrase. Its pattern ids are indices into `texts`.
-    all_phrases: AhoCorasick,
-    texts: Vec<&'static str>,
+    trigger_finder: AhoCorasick,
+    /// Its pattern ids are indices into `UPLOAD_PHRASES`.
+    upload_finder: AhoCorasick,
+    /// Its pattern ids are indices into `phrases`.
+    phrase_finder: AhoCorasick,
+    /// Every phrase of the signatures and of `SERVICES`.
+    phrases: Vec<&'static str>,
 }
 
 impl Matcher {
@@ -57,65 +61,73 @@ impl Matcher {
         let service_phrases = SERVICES
             .iter()
             .flat_map(|service| service.phrases.split('|'));
-        let mut all: Vec<&str> = signature_phrases.chain(service_phrases).collect();
-        all.sort_unstable();
-        all.dedup();
+        let mut phrases: Vec<&str> = signature_phrases.chain(service_phrases).collect();
+        phrases.sort_unstable();
+        phrases.dedup();
 
-        // Signatures that only suppress other matches do not make a line a candidate.
+        // Signatures that only suppress other matches have no triggers.
         let triggers = SIGNATURES
             .iter()
             .filter(|signature| signature.meaning != LineMeaning::FalseAlarm)
             .flat_map(|signature| split_phrases(signature.any_of));
         Self {
-            triggers: automaton(triggers, AhoCorasickKind::DFA),
-            upload_phrases: automaton(UPLOAD_PHRASES.into_iter(), AhoCorasickKind::DFA),
-            all_phrases: automaton(all.iter().copied(), AhoCorasickKind::ContiguousNFA),
-            texts: all,
+            trigger_finder: automaton(triggers, AhoCorasickKind::DFA),
+            upload_finder: automaton(UPLOAD_PHRASES.into_iter(), AhoCorasickKind::DFA),
+            phrase_finder: automaton(phrases.iter().copied(), AhoCorasickKind::ContiguousNFA),
+            phrases,
         }
     }
 
     /// Returns the offset of the next trigger phrase at or after `from`.
     pub(super) fn find_trigger(&self, block: &[u8], from: usize) -> Option<usize> {
-        self.triggers
+        self.trigger_finder
             .find(Input::new(block).span(from..block.len()))
-            .map(|found| found.start())
+            .map(|hit| hit.start())
     }
 
-    /// Returns the offsets of the first and last upload message, for binlogs and then for backup
-    /// chunks.
-    pub(super) fn find_uploads(&self, block: &[u8]) -> [Option<[usize; 2]>; 2] {
-        let mut found: [Option<[usize; 2]>; 2] = [None; 2];
-        for text in self.upload_phrases.find_iter(block) {
-            // Phrase 0 is for binlogs (slot 0). All others are for backup chunks (slot 1).
-            let seen = &mut found[usize::from(text.pattern().as_usize() > 0)];
-            *seen = Some([seen.map_or(text.start(), |[first, _]| first), text.start()]);
+    /// Returns the byte offsets of the upload messages in `block`.
+    pub(super) fn find_uploads(&self, block: &[u8]) -> Uploads<usize> {
+        let mut uploads = Uploads::<usize>::NONE;
+        for hit in self.upload_finder.find_iter(block) {
+            let offsets = if UPLOAD_PHRASES[hit.pattern().as_usize()] == BINLOG_UPLOAD_PHRASE {
+                &mut uploads.binlogs
+            } else {
+                &mut uploads.chunks
+            };
+            let first = offsets.as_ref().map_or(hit.start(), |known| known.first);
+            *offsets = Some(FirstAndLast {
+                first,
+                last: hit.start(),
+            });
         }
-        found
+        uploads
     }
 
     /// Joins two parts of a line with `separator`, and returns whether a known phrase spans the
     /// join.
-    pub(super) fn has_phrase_across(&self, [left, separator, right]: [&str; 3]) -> bool {
+    pub(super) fn has_phrase_across(&self, left: &str, separator: &str, right: &str) -> bool {
         let line = format!("{left}{separator}{right}");
-        let mut found = self.all_phrases.find_overlapping_iter(&line);
-        found.any(|text| text.start() < left.len() && text.end() > left.len())
+        self.phrase_finder
+            .find_overlapping_iter(&line)
+            .any(|hit| hit.start() < left.len() && hit.end() > left.len())
     }
 
     /// Returns the signatures that a line matches, or none if the line is a known false alarm.
     pub(super) fn matching_signatures(&self, line: &str) -> Vec<&'static Signature> {
-        let found = without_names(&strip_metadata(line));
-        let found_phrases: Vec<&str> = self
-            .all_phrases
-            .find_overlapping_iter(&found)
-            .map(|found| self.texts[found.pattern().as_usize()])
+        let message = without_names(&strip_metadata(line));
+        let phrases_in_line: Vec<&str> = self
+            .phrase_finder
+            .find_overlapping_iter(&message)
+            .map(|hit| self.phrases[hit.pattern().as_usize()])
             .collect();
-        let contains_any = |list| split_phrases(list).any(|text| found_phrases.contains(&text));
+        let contains_any =
+            |list| split_phrases(list).any(|phrase| phrases_in_line.contains(&phrase));
         let is_match = |signature: &&Signature| {
             contains_any(signature.any_of)
                 && (signature.and_any_of.is_empty() || contains_any(signature.and_any_of))
                 && !contains_any(signature.none_of)
         };
-        let matching: Vec<&Signature> = SIGNATURES.iter().filter(is_match).collect();
+        let mut matching: Vec<&Signature> = SIGNATURES.iter().filter(is_match).collect();
 
         if matching
             .iter()
@@ -135,13 +147,14 @@ impl Matcher {
         let names_cause = matching
             .iter()
             .any(|signature| matches!(signature.meaning, LineMeaning::Cause(..)));
-        let kept = matching
-            .into_iter()
-            .filter(|signature| !has_specific_match || !signature.is_general);
+        if has_specific_match {
+            matching.retain(|signature| !signature.is_general);
+        }
 
-        // Fall back to a truncated error code only if no signature gave a cause.
-        kept.chain(match_truncated_code(line).filter(|_| !names_cause))
-            .collect()
+        if !names_cause {
+            matching.extend(match_truncated_code(line));
+        }
+        matching
     }
 }
 
@@ -159,24 +172,25 @@ fn match_truncated_code(line: &str) -> Option<&'static Signature> {
             LineMeaning::Cause(_, Confidence::Certain)
         )
     };
-    let mut candidates = SIGNATURES.iter().filter(is_certain);
-    let mut next_match = || {
-        candidates
-            .find(|signature| split_phrases(signature.any_of).any(|text| text.starts_with(&code)))
+    let completes_code = |signature: &&Signature| {
+        split_phrases(signature.any_of).any(|phrase| phrase.starts_with(&code))
     };
-    // Accept the first match only if there is no second one.
-    next_match().filter(|_| next_match().is_none())
+    let mut fitting = SIGNATURES.iter().filter(is_certain).filter(completes_code);
+    match (fitting.next(), fitting.next()) {
+        (Some(only), None) => Some(only),
+        _ => None,
+    }
 }
 
 /// Builds a case-insensitive automaton. A DFA searches faster and suits whole logs. An NFA builds
-/// faster and suits the few candidate lines.
-fn automaton<'a>(texts: impl Iterator<Item = &'a str>, kind: AhoCorasickKind) -> AhoCorasick {
+/// faster and suits the few lines with a trigger.
+fn automaton<'a>(phrases: impl Iterator<Item = &'a str>, kind: AhoCorasickKind) -> AhoCorasick {
     AhoCorasick::builder()
         .ascii_case_insensitive(true)
         .match_kind(MatchKind::Standard)
         .kind(Some(kind))
-        .build(texts)
-        .expect("the table has no more texts than an automaton can hold")
+        .build(phrases)
+        .expect("the table has no more phrases than an automaton can hold")
 }
 
 #[cfg(test)]
@@ -184,23 +198,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_row_has_texts_in_lower_case_a_name_of_its_own_and_a_source() {
-        let mut names = std::collections::BTreeSet::new();
+    fn every_signature_has_a_unique_id_a_source_and_lower_case_phrases() {
+        let mut ids = std::collections::BTreeSet::new();
         for signature in SIGNATURES {
             assert!(
-                names.insert(signature.id),
+                ids.insert(signature.id),
                 "`{}` is there twice",
                 signature.id
             );
             assert!(!signature.source.is_empty(), "{}", signature.id);
 
-            for text in [signature.any_of, signature.and_any_of, signature.none_of]
+            for phrase in [signature.any_of, signature.and_any_of, signature.none_of]
                 .into_iter()
                 .flat_map(split_phrases)
             {
                 assert!(
-                    !text.is_empty() && text == text.to_lowercase(),
-                    "`{text}` of {}",
+                    !phrase.is_empty() && phrase == phrase.to_lowercase(),
+                    "`{phrase}` of {}",
                     signature.id
                 );
             }
@@ -208,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn knows_a_code_by_its_start_and_guesses_none() {
+    fn a_truncated_code_matches_only_if_it_fits_one_signature() {
         let signature_id = |line: &str| match_truncated_code(line).map(|signature| signature.id);
         assert_eq!(
             signature_id("An error occurred (SignatureDoesN"),
@@ -218,13 +232,16 @@ mod tests {
             signature_id("An error occurred (InvalidAccess…"),
             Some("unknown-key")
         );
+        // Too short.
         assert_eq!(signature_id("An error occurred (Inval"), None);
+        // Ambiguous: `SlowDown` means throttling, but `SlowDownRead` a lost quorum.
         assert_eq!(signature_id("An error occurred (SlowDo"), None);
+        // Not truncated.
         assert_eq!(signature_id("An error occurred (AccessDenied) when"), None);
     }
 
     #[test]
-    fn host_and_bucket_names_do_not_match() {
+    fn names_in_urls_are_ignored_except_for_the_kubernetes_api() {
         let signature_ids = |line: &str| {
             Matcher::get()
                 .matching_signatures(line)
@@ -235,32 +252,32 @@ mod tests {
         let refused = r#"Head "https://mysql-gcomm.example:9000/accessdenied-webhook/": dial tcp 10.0.0.1:9000: connect: connection refused"#;
 
         assert_eq!(signature_ids(refused), ["network-broken"]);
-        let nameless =
+        let unresolved =
             r#"Head "https://wsrep.x/": dial tcp: lookup wsrep.x on 10.96.0.10:53: no such host"#;
-        assert_eq!(signature_ids(nameless), ["no-such-host"]);
+        assert_eq!(signature_ids(unresolved), ["no-such-host"]);
         assert_eq!(
             signature_ids("aws s3 ls s3://accessdenied/slowdown/"),
             ["typed"]
         );
 
         let kubernetes = r#"Get "https://10.96.0.1:443/api/v1/namespaces": dial tcp 10.96.0.1:443: connect: connection refused"#;
-        assert_eq!(signature_ids(kubernetes), [""; 0]);
+        assert_eq!(signature_ids(kubernetes), Vec::<&str>::new());
     }
 
     #[test]
-    fn a_row_can_match_its_own_texts() {
+    fn no_signature_excludes_all_of_its_own_phrases() {
         for signature in SIGNATURES
             .iter()
             .filter(|signature| !signature.any_of.is_empty())
         {
-            let more = split_phrases(signature.and_any_of)
+            let required = split_phrases(signature.and_any_of)
                 .next()
                 .unwrap_or_default();
             let has_no_excluded_phrase = |line: &String| {
-                !split_phrases(signature.none_of).any(|without| line.contains(without))
+                !split_phrases(signature.none_of).any(|excluded| line.contains(excluded))
             };
             let lines = split_phrases(signature.any_of)
-                .map(|text| format!("{text} {more}"))
+                .map(|phrase| format!("{phrase} {required}"))
                 .filter(has_no_excluded_phrase);
             assert!(lines.count() > 0, "no line can match {}", signature.id);
         }

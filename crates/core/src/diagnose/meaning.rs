@@ -64,12 +64,8 @@ pub(super) fn interpret(log: &Log, sighting: &Sighting, hosts: &StorageHosts) ->
     } else {
         max_confidence(log, cause)
     };
-    let limit = log
-        .context
-        .max_confidence
-        .unwrap_or(Confidence::Certain)
-        .min(limit);
-    let confidence = limit.min(confidence);
+    let source_limit = log.context.max_confidence.unwrap_or(Confidence::Certain);
+    let confidence = confidence.min(limit).min(source_limit);
 
     let relevance = relevance(log, sighting, hosts);
     let (cause, confidence) = match relevance {
@@ -85,12 +81,13 @@ pub(super) fn interpret(log: &Log, sighting: &Sighting, hosts: &StorageHosts) ->
     })
 }
 
-/// Returns whether a storage error really concerns a storage, judging by the host that it mentions.
-/// Probes and errors of the cluster or the database always get the highest relevance.
+/// Returns what a storage error really concerns, judging by the host that it mentions. For probes,
+/// and for errors of the cluster or the database, the host does not matter: they get
+/// `Relevance::Storage`, which ranks highest.
 pub(super) fn relevance(log: &Log, sighting: &Sighting, hosts: &StorageHosts) -> Relevance {
     let blames_storage = match sighting.signature.meaning {
         LineMeaning::Cause(cause, _) => cause.side() == Side::Storage,
-        says => says == LineMeaning::ConnectionBroke,
+        meaning => meaning == LineMeaning::ConnectionBroke,
     };
     if blames_storage && !is_probe(&log.name) {
         hosts.relevance(&sighting.subject)
@@ -129,7 +126,9 @@ fn is_from_manual_command(log: &Log, sighting: &Sighting) -> bool {
             .filter(|(position, _)| distance(*position) <= MAX_COMMAND_DISTANCE);
         match nearby.min_by_key(|(position, _)| distance(*position)) {
             // A timestamp suggests a pod's log, even next to a typed command.
-            Some((_, says)) => *says == LineMeaning::ManualCommand && sighting.last_time.is_none(),
+            Some((_, meaning)) => {
+                *meaning == LineMeaning::ManualCommand && sighting.last_time.is_none()
+            }
             None => MANUAL_CLIENT_PHRASES
                 .split('|')
                 .any(|phrase| line.text.contains(phrase)),
@@ -146,8 +145,6 @@ fn adjust_for_log(
     cause: Cause,
     confidence: Confidence,
 ) -> (Cause, Confidence) {
-    // Position 0 means that nothing was uploaded.
-    let is_upload_before_error = |position: u64| (1..=sighting.last_position).contains(&position);
     match cause {
         // A probe writes to no volume, so the full disk is the server's.
         Cause::BufferFull if is_probe(&log.name) => {
@@ -155,19 +152,30 @@ fn adjust_for_log(
         }
         // Chunks were uploaded to S3, so this backup did not use a volume (docs/operator.md 12.23).
         Cause::BufferFull
-            if sighting.signature.id == EMPTY_BACKUP_SIGNATURE && log.last_chunk_line > 0 =>
+            if sighting.signature.id == EMPTY_BACKUP_SIGNATURE
+                && log.last_chunk_upload.is_some() =>
         {
             (Cause::DatabaseSide, Confidence::Possible)
         }
         // The key worked earlier in this log, so a proxy or a clock may be at fault.
         Cause::SecretKeyWrong
-            if is_upload_before_error(log.last_chunk_line)
-                || is_upload_before_error(log.last_binlog_line) =>
+            if is_upload_before(log.last_chunk_upload, sighting)
+                || is_upload_before(log.last_binlog_upload, sighting) =>
         {
             (cause, Confidence::Possible)
         }
         _ => (cause, confidence),
     }
+}
+
+/// Returns whether there is an upload, and it does not come after the last line of `sighting`.
+fn is_upload_before(upload_position: Option<u64>, sighting: &Sighting) -> bool {
+    upload_position.is_some_and(|position| position <= sighting.last_position)
+}
+
+/// Returns whether there is an upload, and it comes after the last line of `sighting`.
+fn is_upload_after(upload_position: Option<u64>, sighting: &Sighting) -> bool {
+    upload_position.is_some_and(|position| position > sighting.last_position)
 }
 
 /// Returns whether xbcloud's connection check failed and no line shows that the endpoint's name
@@ -188,16 +196,18 @@ fn is_endpoint_unresolvable(log: &Log) -> bool {
         _ => false,
     };
 
-    connection_check_failed && log.last_chunk_line == 0 && !log.sightings.iter().any(got_past_dns)
+    connection_check_failed
+        && log.last_chunk_upload.is_none()
+        && !log.sightings.iter().any(got_past_dns)
 }
 
 /// Returns whether the storage accepted parts of an upload before the connection broke, which shows
 /// that it is up.
 fn accepted_earlier_parts(log: &Log, sighting: &Sighting) -> bool {
-    let last_upload_line = if sighting.is_from_collector {
-        log.last_binlog_line
+    let last_upload = if sighting.is_from_collector {
+        log.last_binlog_upload
     } else {
-        log.last_chunk_line
+        log.last_chunk_upload
     };
 
     // S3 numbers parts from 1 (first group), and xbcloud from 0 (second group).
@@ -212,16 +222,16 @@ fn accepted_earlier_parts(log: &Log, sighting: &Sighting) -> bool {
         .iter()
         .flat_map(|sighting| &sighting.sample_lines);
 
-    // Either an upload is logged before the error (0 means none), or a line names a later part.
-    (1..=sighting.last_position).contains(&last_upload_line)
+    // Either an upload is logged before the error, or a line names a later part.
+    is_upload_before(last_upload, sighting)
         || lines.any(|line| UPLOAD_PART.captures(&line.text).is_some_and(is_later_part))
 }
 
 /// Returns whether the binlog collector logged an error after its last upload.
 pub(super) fn collector_fails(log: &Log) -> bool {
-    let is_error = |says: LineMeaning| {
+    let is_error = |meaning: LineMeaning| {
         matches!(
-            says,
+            meaning,
             LineMeaning::Cause(..)
                 | LineMeaning::Failed
                 | LineMeaning::UploadAbandoned
@@ -234,7 +244,10 @@ pub(super) fn collector_fails(log: &Log) -> bool {
         .filter(|sighting| sighting.is_from_collector);
 
     collector_sightings.any(|sighting| {
-        is_error(sighting.signature.meaning) && sighting.last_position > log.last_binlog_line
+        is_error(sighting.signature.meaning)
+            && log
+                .last_binlog_upload
+                .is_none_or(|upload| upload < sighting.last_position)
     })
 }
 
@@ -249,10 +262,10 @@ pub(super) enum Resolution {
 
 /// Checks whether a later success or upload in the log resolves the error.
 pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolution {
-    let sightings_of = |says: LineMeaning| {
+    let sightings_of = |meaning: LineMeaning| {
         log.sightings
             .iter()
-            .filter(move |other| other.signature.meaning == says)
+            .filter(move |other| other.signature.meaning == meaning)
     };
     // One entry for each success. `None` if its order relative to the error is unknown.
     let success_is_later: Vec<Option<bool>> = sightings_of(LineMeaning::Succeeded)
@@ -262,7 +275,7 @@ pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolu
     let is_storage_error = cause.side() == Side::Storage;
 
     if sighting.is_from_collector {
-        let uploads_resumed = log.last_binlog_line > sighting.last_position && is_storage_error;
+        let uploads_resumed = is_upload_after(log.last_binlog_upload, sighting) && is_storage_error;
         // A successful backup shows only that the storage is reachable, not that the collector
         // works.
         let is_resolved = uploads_resumed || (cause.is_connection_failure() && has_succeeded);
@@ -274,12 +287,12 @@ pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolu
     }
 
     // Later chunks do not resolve the error if the client abandoned an upload after it.
-    let gave_up = sightings_of(LineMeaning::UploadAbandoned)
+    let last_abandoned_upload = sightings_of(LineMeaning::UploadAbandoned)
         .map(|other| other.last_position)
         .max();
     let uploads_resumed = is_storage_error
-        && log.last_chunk_line > sighting.last_position
-        && gave_up.is_none_or(|position| position < sighting.last_position);
+        && is_upload_after(log.last_chunk_upload, sighting)
+        && last_abandoned_upload.is_none_or(|position| position < sighting.last_position);
     let is_same_pod = log.uploader_pod == sighting.writer_pod;
     let is_order_unknown = success_is_later.contains(&None) || (uploads_resumed && !is_same_pod);
 

@@ -87,7 +87,7 @@ impl Observed {
     /// A stuck pod is dated now, so that its errors stay current: a later successful backup may
     /// have used another bucket.
     pub(super) fn collector_context(&self, pod: &PodState) -> LogContext {
-        let ended = pod
+        let last_exit = pod
             .containers
             .iter()
             .filter_map(|container| container.terminated_at)
@@ -95,7 +95,7 @@ impl Observed {
         self.binlog_context(if is_stuck(pod, self.read_at) {
             Some(self.read_at)
         } else {
-            ended.or(pod.meta.created_at)
+            last_exit.or(pod.meta.created_at)
         })
     }
 
@@ -145,12 +145,11 @@ impl Observed {
     /// Reports why a pod is stuck or has restarted. The log of a healthy pod is empty.
     fn pod_log(&self, pod: &PodState, context: LogContext) -> Log {
         let mut lines = Vec::new();
-        if is_stuck(pod, self.read_at)
-            || pod
-                .containers
-                .iter()
-                .any(|container| container.restarts > 0)
-        {
+        let has_restarted = pod
+            .containers
+            .iter()
+            .any(|container| container.restarts > 0);
+        if is_stuck(pod, self.read_at) || has_restarted {
             if !pod.scheduling_error.is_empty() {
                 let text = format!("FailedScheduling: {}", pod.scheduling_error);
                 lines.push(StatusLine::Known("unschedulable", text));
@@ -199,13 +198,13 @@ impl Observed {
             None if is_collector => self.binlog_context(event.last_seen),
             None => return None,
         };
-        let times = if event.count > 1 {
+        let repetitions = if event.count > 1 {
             format!(" ({} times)", event.count)
         } else {
             String::new()
         };
         let name = format!("event of {} {}", event.kind, event.name);
-        let line = StatusLine::Message(format!("{}: {}{times}", event.reason, event.message));
+        let line = StatusLine::Message(format!("{}: {}{repetitions}", event.reason, event.message));
 
         Some(build_log(name, context, vec![line]))
     }
@@ -313,6 +312,7 @@ impl Observed {
             .iter()
             .flat_map(|cluster| &cluster.messages)
             .any(mentions_collector);
+        // The operator's pods only repeat the errors of others, so they cannot hide a cause.
         let may_hide_cause =
             |failed_read: &FailedRead| failed_read.label != PodRole::Operator.pods_label();
         let has_failing_backup = all_locations(self).iter().any(|location| {
@@ -333,14 +333,14 @@ impl Observed {
         self.missed_runs.iter().filter_map(|schedule| {
             let runs = schedule.missed_runs.as_ref()?;
             // `missed_runs` only has schedules with at least one such run.
-            let more = runs.skipped_count - 1;
-            let more = if more > 0 {
-                format!(", and for {more} more")
+            let further_count = runs.skipped_count - 1;
+            let further_runs = if further_count > 0 {
+                format!(", and for {further_count} more")
             } else {
                 String::new()
             };
             let line = format!(
-                "no Backup object for the run due {}{more}",
+                "no Backup object for the run due {}{further_runs}",
                 runs.first_skipped_at?
             );
             let storage = Some(schedule.storage.clone());

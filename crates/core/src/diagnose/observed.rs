@@ -187,11 +187,11 @@ impl Observed {
         observed
     }
 
-    /// Computes the data at risk and the time left to act, given the names of the `failed`
+    /// Computes the data at risk and the time left to act, given the names of the failed
     /// storages. Returns `None` if the cluster was unreadable.
-    pub fn risk_clock(&self, failed: &[String]) -> Option<RiskClock> {
+    pub fn risk_clock(&self, failed_storages: &[String]) -> Option<RiskClock> {
         let cluster = self.cluster.as_ref()?;
-        let backup = self.backup_spec.as_ref()?;
+        let backup_spec = self.backup_spec.as_ref()?;
         let backups_unreadable = self.failed_to_read(BACKUPS_LABEL);
         let live = LiveBackupState {
             cluster: &self.name,
@@ -200,16 +200,14 @@ impl Observed {
             is_paused: cluster.is_paused,
         };
 
-        let binlogs = BinlogExpiry::from_cluster(&cluster.value);
-        let facts = ClockFacts {
-            is_paused: cluster.is_paused,
-            ..ClockFacts::from_git(self.read_at, backup, binlogs)
-        };
+        let binlog_expiry = BinlogExpiry::from_cluster(&cluster.value);
+
         Some(clock::compute(&ClockFacts {
-            failed_storages: failed,
+            failed_storages,
             live: (!backups_unreadable).then_some(live),
             read_failed: backups_unreadable,
-            ..facts
+            is_paused: cluster.is_paused,
+            ..ClockFacts::from_git(self.read_at, backup_spec, binlog_expiry)
         }))
     }
 

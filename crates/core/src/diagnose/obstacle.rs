@@ -56,6 +56,7 @@ pub(super) fn find_obstacles(
         .into_iter()
         .flatten()
         .chain(overruns)
+        // The finding and its hint would be much the same for every Backup.
         .chain(deleted_pods.take(1))
         .collect()
 }
@@ -72,8 +73,11 @@ fn check_lease(
         .iter()
         .find(|backup| lease.is_held_by(backup));
     let Some(backup) = holder else {
-        // The holder only counts as gone if there is one and the Backups could be read.
-        if lease.holder.is_empty() || observed.failed_to_read(BACKUPS_LABEL) {
+        if lease.holder.is_empty() {
+            return None;
+        }
+        // The holder may exist among the Backups that could not be read.
+        if observed.failed_to_read(BACKUPS_LABEL) {
             return None;
         }
 
@@ -109,11 +113,7 @@ fn check_lease(
         // Only suggest stopping a Job that is active and stuck. A running pod may still finish. If
         // the Job has ended, the Backup stays `Running` until the cluster is ready, so the cluster
         // has to be fixed first.
-        Some(job)
-            if job.failure.is_none()
-                && !job.is_complete
-                && is_failed_or_stuck(observed, backup) =>
-        {
+        Some(job) if !job.is_finished() && is_failed_or_stuck(observed, backup) => {
             JobState::stop_command(&job.meta.name, &observed.namespace)
         }
         _ => None,
@@ -160,10 +160,10 @@ fn check_collector(observed: &Observed) -> Option<Finding> {
         .map(|container| container.restarts)
         .sum();
 
-    let message = format!(
-        "the binlog collector does not run ({restarts} restarts): the cluster will go to `error`, and then no backup starts on any storage"
-    );
     if may_use_pitr && is_collector_failing(observed) {
+        let message = format!(
+            "the binlog collector does not run ({restarts} restarts): the cluster will go to `error`, and then no backup starts on any storage"
+        );
         return Some(
             Finding::warn("collector-down", message).hint("spec.backup.pitr.enabled: false"),
         );

@@ -21,30 +21,30 @@ const FAILURES: [LineMeaning; 3] = [
 /// Returns `Healthy` or `CannotTell` for logs that show no current cause, with the supporting
 /// lines.
 ///
-/// `has_undated_error` means that it is unknown whether some error came before or after a success.
+/// `has_unordered_error` means that some error could have come either before or after a success.
 pub(super) fn healthy_or_unknown(
     logs: &[&Log],
     resolved: &[Suspect],
-    has_undated_error: bool,
+    has_unordered_error: bool,
 ) -> Suspect {
-    let successful: Vec<&Log> = logs
+    let successful_logs: Vec<&Log> = logs
         .iter()
         .copied()
         .filter(|log| ends_in_success(log))
         .collect();
-    let has_real_backup = successful.iter().any(|log| !is_probe(&log.name));
+    let has_real_backup = successful_logs.iter().any(|log| !is_probe(&log.name));
 
     // Without a real backup, every probe of a storage in use must have succeeded.
     let has_inconclusive_probe = logs
         .iter()
         .any(|log| is_probe(&log.name) && !is_unused_storage_probe(log) && !ends_in_success(log));
-    let is_healthy = !has_undated_error
-        && !successful.is_empty()
+    let is_healthy = !has_unordered_error
+        && !successful_logs.is_empty()
         && !logs.iter().any(|log| ends_in_failure(log))
         && (has_real_backup || !has_inconclusive_probe);
 
     // Reads alone prove little, because they also succeed on a full storage.
-    let has_written = has_real_backup || successful.iter().all(|log| includes_write(log));
+    let has_written = has_real_backup || successful_logs.iter().all(|log| includes_write(log));
     let confidence = if !is_healthy || !has_written {
         Confidence::Possible
     } else if resolved.is_empty() {
@@ -147,7 +147,7 @@ pub(super) fn log_caveats(logs: &[&Log], suspects: &[Suspect]) -> Vec<String> {
 
     let empty = supplied().filter(|log| log.byte_count == 0);
     notes.extend(empty.map(|log| format!("`{}` is empty", log.name)));
-    let truncated = logs.iter().filter(|log| log.has_long_line);
+    let truncated = logs.iter().filter(|log| log.has_overlong_line);
     notes.extend(truncated.map(|log| {
         format!(
             "`{}` has a very long line: only its start was read",

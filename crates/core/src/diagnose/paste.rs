@@ -97,22 +97,22 @@ fn unquote(lines: &mut [&str]) {
 /// they are in order.
 fn strip_numbers(lines: &mut [&str]) {
     // Returns a line's number and the length of that prefix.
-    let number = |line: &str| {
+    let parse_number = |line: &str| {
         let found = LINE_NUMBER.captures(line)?;
         Some((found[1].parse::<u32>().ok()?, found[0].len()))
     };
     let numbers: Vec<u32> = lines
         .iter()
-        .filter_map(|line| number(line))
+        .filter_map(|line| parse_number(line))
         .map(|(number, _)| number)
         .collect();
     let non_empty_count = lines.iter().filter(|line| !line.trim().is_empty()).count();
     let is_monotonic = numbers.is_sorted_by(|a, b| a < b) || numbers.is_sorted_by(|a, b| a > b);
     let is_numbered = match numbers.len() {
         // A single line counts as numbered if the typical start of a log line follows the number.
-        1 if non_empty_count == 1 => lines
-            .iter()
-            .any(|line| number(line).is_some_and(|(_, length)| is_log_line_start(&line[length..]))),
+        1 if non_empty_count == 1 => lines.iter().any(|line| {
+            parse_number(line).is_some_and(|(_, length)| is_log_line_start(&line[length..]))
+        }),
         count => count > 1 && count * 2 >= non_empty_count && is_monotonic,
     };
 
@@ -121,7 +121,7 @@ fn strip_numbers(lines: &mut [&str]) {
     }
 
     for line in lines {
-        if let Some((_, length)) = number(line) {
+        if let Some((_, length)) = parse_number(line) {
             *line = &line[length..];
         }
     }
@@ -142,7 +142,7 @@ enum Wrap {
 fn rejoin_wrapped(lines: &[&str]) -> String {
     let width = lines
         .iter()
-        .map(|line| length(line))
+        .map(|line| column_count(line))
         .max()
         .unwrap_or_default();
     if !WRAP_WIDTHS.contains(&width) {
@@ -160,13 +160,13 @@ fn rejoin_wrapped(lines: &[&str]) -> String {
     let is_word_wrapped = has_irregular_width || count(Wrap::Word) > count(Wrap::Edge);
     let mut text = String::new();
     let mut removed_breaks = 0;
-    for (number, line) in lines.iter().enumerate() {
+    for (index, line) in lines.iter().enumerate() {
         text.push_str(line);
-        let Some(next) = lines.get(number + 1) else {
+        let Some(next) = lines.get(index + 1) else {
             break;
         };
 
-        let Some(wrap) = wraps[number] else {
+        let Some(wrap) = wraps[index] else {
             text.extend(std::iter::repeat_n('\n', removed_breaks + 1));
             removed_breaks = 0;
             continue;
@@ -177,8 +177,8 @@ fn rejoin_wrapped(lines: &[&str]) -> String {
             // Even word wrapping splits a word that is longer than a line.
             Wrap::Edge => {
                 !is_word_wrapped
-                    || length(line.rsplit(' ').next().unwrap_or_default())
-                        + length(first_word(next))
+                    || column_count(line.rsplit(' ').next().unwrap_or_default())
+                        + column_count(first_word(next))
                         > width
             }
             Wrap::Space | Wrap::Word => false,
@@ -203,8 +203,8 @@ fn rejoin_wrapped(lines: &[&str]) -> String {
 fn is_split_word(line: &str, next: &str) -> Option<bool> {
     let line = &line[line.floor_char_boundary(line.len().saturating_sub(BREAK_CONTEXT_BYTES))..];
     let next = &next[..next.ceil_char_boundary(BREAK_CONTEXT_BYTES.min(next.len()))];
-    let [matches_with_space, matches_without_space] =
-        [" ", ""].map(|between| Matcher::get().has_phrase_across([line, between, next]));
+    let matches_with_space = Matcher::get().has_phrase_across(line, " ", next);
+    let matches_without_space = Matcher::get().has_phrase_across(line, "", next);
     // The phrases settle it only if exactly one way of joining completes one.
     (matches_with_space != matches_without_space).then_some(matches_without_space)
 }
@@ -220,10 +220,10 @@ fn detect_wrap(line: &str, next: &str, width: usize) -> Option<Wrap> {
         return None;
     }
 
-    match length(line) {
+    match column_count(line) {
         columns if columns == width => Some(Wrap::Edge),
         columns if columns + 1 == width => Some(Wrap::Space),
-        columns if columns + 1 + length(first_word(next)) > width => Some(Wrap::Word),
+        columns if columns + 1 + column_count(first_word(next)) > width => Some(Wrap::Word),
         _ => None,
     }
 }
@@ -234,7 +234,7 @@ fn is_log_line_start(line: &str) -> bool {
 }
 
 /// Returns how many columns a line takes.
-fn length(line: &str) -> usize {
+fn column_count(line: &str) -> usize {
     line.chars().count()
 }
 
@@ -262,19 +262,19 @@ mod tests {
     #[test]
     fn rejoins_wrapped_lines_and_keeps_line_numbers() {
         let lines: Vec<&str> = LOG.lines().collect();
-        let hard = lines[0]
+        let wrapped_parts = lines[0]
             .as_bytes()
             .chunks(60)
             .map(|part| str::from_utf8(part).unwrap())
             .collect::<Vec<_>>();
-        let text = restore_pasted(&format!("{}\n{}", hard.join("\n"), lines[1]));
+        let text = restore_pasted(&format!("{}\n{}", wrapped_parts.join("\n"), lines[1]));
         assert_eq!(text, format!("{}\n\n\n{}", lines[0], lines[1]));
         assert_eq!(restore_pasted(&text), text);
         assert_eq!(restore_pasted(LOG), LOG);
     }
 
     #[test]
-    fn marks_numbers_and_prompts_are_no_part_of_a_line() {
+    fn undoes_quoting_line_numbers_prompts_and_typographic_characters() {
         let lines: Vec<&str> = LOG.lines().collect();
         for text in [
             format!("> {}\n> {}", lines[0], lines[1]),

@@ -8,7 +8,7 @@ use super::cause::{Cause, Confidence};
 use super::evidence::{Log, LogOrigin};
 use super::line_text::{endpoint, truncate_for_display};
 use super::scanner::Scanner;
-use super::signature::{LineMeaning, Proof};
+use super::signature::{AccessLevel, LineMeaning};
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::redact::line::redact_line;
 
@@ -79,11 +79,11 @@ pub(super) fn probed_storage(name: &str) -> Option<&str> {
         .strip_suffix('`')
 }
 
-/// Returns whether `log` is a probe of a storage other than the `failed` one.
-pub(super) fn is_probe_of_other_storage(log: &Log, failed: Option<&str>) -> bool {
-    failed
+/// Returns whether `log` is a probe of a storage other than the failed one.
+pub(super) fn is_probe_of_other_storage(log: &Log, failed_storage: Option<&str>) -> bool {
+    failed_storage
         .zip(probed_storage(&log.name))
-        .is_some_and(|(failed, storage)| storage != failed)
+        .is_some_and(|(failed_storage, storage)| storage != failed_storage)
 }
 
 /// Returns the highest confidence that `log` can give to `cause`.
@@ -113,23 +113,23 @@ pub(super) fn is_unused_storage_probe(log: &Log) -> bool {
 /// Returns whether a success in `log` includes a write. A probe must have written its test object
 /// for that.
 pub(super) fn includes_write(log: &Log) -> bool {
-    !is_probe(&log.name) || log.has_line_meaning(LineMeaning::Proves(Proof::Write))
+    !is_probe(&log.name) || log.has_line_meaning(LineMeaning::Proves(AccessLevel::Write))
 }
 
 /// Returns whether the logs show errors, several storages were probed, and it is unknown which one
 /// failed. The probes cannot be used as evidence then.
-pub(super) fn is_failed_storage_ambiguous(logs: &[Log], failed: Option<&str>) -> bool {
-    let probes = logs
+pub(super) fn is_failed_storage_ambiguous(logs: &[Log], failed_storage: Option<&str>) -> bool {
+    let probe_count = logs
         .iter()
         .filter(|log| probed_storage(&log.name).is_some())
         .count();
-    failed.is_none() && probes > 1 && logs.iter().any(is_user_log_with_errors)
+    failed_storage.is_none() && probe_count > 1 && logs.iter().any(is_user_log_with_errors)
 }
 
 fn is_user_log_with_errors(log: &Log) -> bool {
-    let is_error = |says: LineMeaning| {
+    let is_error = |meaning: LineMeaning| {
         matches!(
-            says,
+            meaning,
             LineMeaning::Cause(..) | LineMeaning::Failed | LineMeaning::UploadAbandoned
         )
     };
@@ -192,13 +192,13 @@ pub(super) fn probe_notes(logs: &[Log]) -> Vec<String> {
 }
 
 /// Returns the kinds of access that the probe found to work.
-pub(super) fn proven_access(log: &Log) -> Vec<Proof> {
-    let proof = |says: LineMeaning| match says {
-        LineMeaning::Proves(proof) => Some(proof),
+pub(super) fn proven_access(log: &Log) -> Vec<AccessLevel> {
+    let access_level = |meaning: LineMeaning| match meaning {
+        LineMeaning::Proves(level) => Some(level),
         _ => None,
     };
     log.sightings
         .iter()
-        .filter_map(|sighting| proof(sighting.signature.meaning))
+        .filter_map(|sighting| access_level(sighting.signature.meaning))
         .collect()
 }

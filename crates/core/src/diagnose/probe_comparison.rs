@@ -11,7 +11,7 @@ use super::evidence::{DatedLog, Log};
 use super::judge::judge_logs;
 use super::line_subject::StorageHosts;
 use super::probe::{is_probe, probed_storage, proven_access};
-use super::signature::{LineMeaning, Proof};
+use super::signature::{AccessLevel, LineMeaning};
 use super::suspect::Suspect;
 
 /// The result of probing one location.
@@ -115,33 +115,36 @@ pub(super) fn find_contradiction(
         return None;
     }
 
-    let proofs: Vec<Proof> = probes
+    let access_levels: Vec<AccessLevel> = probes
         .iter()
         .flat_map(|dated| proven_access(dated.log))
         .collect();
-    let logs = judge_logs(&logs, hosts).leading_suspect;
-    let probe = judge_logs(&probes, hosts).leading_suspect;
+    let log_suspect = judge_logs(&logs, hosts).leading_suspect;
+    let probe_suspect = judge_logs(&probes, hosts).leading_suspect;
     let shows_failure = |suspect: &Suspect| {
         suspect.cause.side() != Side::None && suspect.confidence > Confidence::Possible
     };
-    let kind = match (shows_failure(&logs), shows_failure(&probe)) {
-        (true, false) if proofs.iter().any(|proof| refutes(*proof, &logs)) => Mismatch::OnlyTheLogs,
-        (false, true) if logs.cause == Cause::Healthy => Mismatch::OnlyTheProbe,
-        (true, true) if logs.cause != probe.cause => Mismatch::Different,
+    let is_refuted_by_probe = access_levels
+        .iter()
+        .any(|access| refutes(*access, &log_suspect));
+    let kind = match (shows_failure(&log_suspect), shows_failure(&probe_suspect)) {
+        (true, false) if is_refuted_by_probe => Mismatch::OnlyTheLogs,
+        (false, true) if log_suspect.cause == Cause::Healthy => Mismatch::OnlyTheProbe,
+        (true, true) if log_suspect.cause != probe_suspect.cause => Mismatch::Different,
         _ => return None,
     };
 
     Some(Contradiction {
         kind,
-        log_cause: logs.cause,
-        probe_cause: probe.cause,
+        log_cause: log_suspect.cause,
+        probe_cause: probe_suspect.cause,
     })
 }
 
 /// Returns whether the access that a probe proved contradicts the cause found in the logs.
 ///
-/// Proofs are ordered: reaching the server, then listing the bucket, then writing to it.
-fn refutes(proof: Proof, suspect: &Suspect) -> bool {
+/// The levels are ordered: reaching the server, then listing the bucket, then writing to it.
+fn refutes(access: AccessLevel, suspect: &Suspect) -> bool {
     let only_reads = || {
         suspect
             .operations
@@ -157,13 +160,13 @@ fn refutes(proof: Proof, suspect: &Suspect) -> bool {
         | Cause::BucketMissing
         | Cause::RegionMismatch
         | Cause::ServerStarting
-        | Cause::QuorumLost => proof >= Proof::List,
+        | Cause::QuorumLost => access >= AccessLevel::List,
         // A listing only refutes a denial if all denied operations are known to be reads.
         Cause::AccessDenied => {
-            proof == Proof::Write
-                || (proof == Proof::List && only_reads() && !suspect.operations.is_empty())
+            access == AccessLevel::Write
+                || (access == AccessLevel::List && only_reads() && !suspect.operations.is_empty())
         }
-        Cause::StorageFull | Cause::QuotaExceeded => proof == Proof::Write,
+        Cause::StorageFull | Cause::QuotaExceeded => access == AccessLevel::Write,
         _ => false,
     }
 }
@@ -237,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn probe_contradicts_logs_only_for_operations_it_tried() {
+    fn reports_a_mismatch_only_for_operations_that_the_probe_tried() {
         let mismatch = |pod: &str, probe: &str| {
             diagnose_logs(None, &[("pod.log", pod), (PROBE_LOG_NAME, probe)])
                 .contradiction

@@ -98,17 +98,17 @@ impl<'a> CluesByCause<'a> {
         let mut notes = Vec::new();
         let mut ranked = Vec::new();
         for (cause, clues) in &self.0 {
-            let later = self.superseding_cause(*cause, clues);
-            if let Some((later, time)) = later {
-                let earlier = cause.name();
-                let later = later.name();
+            let superseding = self.superseding_cause(*cause, clues);
+            if let Some((later_cause, time)) = superseding {
                 notes.push(format!(
-                    "{earlier} appears for the last time long before {later}{}",
+                    "{} appears for the last time long before {}{}",
+                    cause.name(),
+                    later_cause.name(),
                     time_zone_caveat(time)
                 ));
             }
 
-            let is_downgraded = later.is_some() || self.may_be_consequence(*cause, clues);
+            let is_downgraded = superseding.is_some() || self.may_be_consequence(*cause, clues);
             let confidence = if is_downgraded {
                 Confidence::Possible
             } else {
@@ -238,24 +238,23 @@ fn host_priority(clues: &[Clue<'_>]) -> HostPriority {
 
 /// Returns the time of the last clue, or `None` if any clue has no timestamp.
 fn last_time(clues: &[Clue<'_>]) -> Option<LogTime> {
-    let stamps: Option<Vec<LogTime>> = clues.iter().map(|clue| clue.sighting.last_time).collect();
-    stamps?.into_iter().max_by_key(|time| time.at)
+    let times: Option<Vec<LogTime>> = clues.iter().map(|clue| clue.sighting.last_time).collect();
+    times?.into_iter().max_by_key(|time| time.at)
 }
 
 /// Returns the highest confidence of the clues. A cause that both a probe and the pods make likely
 /// is certain.
 fn combined_confidence(clues: &[Clue<'_>]) -> Confidence {
-    let strongest = |from_probe: bool| {
-        clues
-            .iter()
-            .filter(|clue| is_probe(&clue.log.name) == from_probe)
-            .map(|clue| clue.meaning.confidence)
-            .max()
-            .unwrap_or(Confidence::Possible)
-    };
+    let mut from_probes = Confidence::Possible;
+    let mut from_pods = Confidence::Possible;
+    for clue in clues {
+        if is_probe(&clue.log.name) {
+            from_probes = from_probes.max(clue.meaning.confidence);
+        } else {
+            from_pods = from_pods.max(clue.meaning.confidence);
+        }
+    }
 
-    let from_probes = strongest(true);
-    let from_pods = strongest(false);
     if from_probes.min(from_pods) >= Confidence::Likely {
         Confidence::Certain
     } else {
@@ -265,8 +264,8 @@ fn combined_confidence(clues: &[Clue<'_>]) -> Confidence {
 
 /// Builds a suspect that cites the strongest distinct lines.
 fn build_suspect(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Suspect {
-    let mut strongest: Vec<&Clue<'_>> = clues.iter().collect();
-    strongest.sort_by_key(|clue| {
+    let mut strongest_first: Vec<&Clue<'_>> = clues.iter().collect();
+    strongest_first.sort_by_key(|clue| {
         (
             Reverse(clue.meaning.confidence),
             clue.log_index,
@@ -275,7 +274,7 @@ fn build_suspect(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Su
     });
 
     let lines = || {
-        strongest.iter().flat_map(|clue| {
+        strongest_first.iter().flat_map(|clue| {
             clue.sighting
                 .sample_lines
                 .iter()

@@ -1,20 +1,17 @@
 //! Strips secrets from a Kubernetes object so that it can be saved and shared.
 //!
-//! Only an allowlist of fields is kept, and secrets are masked in every remaining string.
+//! Only an allowlist of fields is kept, and secrets are redacted in every remaining string.
 
 use serde_json::{Map, Value};
 
 use crate::redact::{REDACTED, Redactor};
 
 const MYSQL_CONFIG_PATH: &str = "spec/pxc/configuration";
-/// The space-separated field paths to keep for each kind. The entry with an empty kind applies to
-/// all objects.
-const ALLOWED_PATHS: [(&str, &str); 8] = [
-    (
-        "",
-        "apiVersion kind metadata/name metadata/namespace metadata/uid metadata/creationTimestamp \
-         metadata/deletionTimestamp metadata/finalizers metadata/generation metadata/labels metadata/ownerReferences",
-    ),
+/// The space-separated field paths to keep in every object.
+const COMMON_PATHS: &str = "apiVersion kind metadata/name metadata/namespace metadata/uid metadata/creationTimestamp \
+    metadata/deletionTimestamp metadata/finalizers metadata/generation metadata/labels metadata/ownerReferences";
+/// The further paths to keep for each kind.
+const PATHS_BY_KIND: [(&str, &str); 7] = [
     (
         "PerconaXtraDBCluster",
         "spec/crVersion spec/pause spec/unsafeFlags spec/backup spec/pxc/size spec/pxc/image spec/pxc/configuration status",
@@ -37,14 +34,15 @@ const ALLOWED_PATHS: [(&str, &str); 8] = [
     ("Lease", "spec"),
 ];
 
-/// Reduces `object` to the allowed fields and masks the secrets in them.
+/// Reduces `object` to the allowed fields and redacts the secrets in them.
 pub(super) fn redact_object(object: &mut Value) {
     let redactor = Redactor::from_objects([&*object]);
     let mut kept = Value::Object(Map::new());
-    let paths = ALLOWED_PATHS
+    let paths_of_kind = PATHS_BY_KIND
         .iter()
-        .filter(|(kind, _)| kind.is_empty() || object["kind"] == *kind);
-    for path in paths.flat_map(|(_, paths)| paths.split(' ')) {
+        .filter(|(kind, _)| object["kind"] == *kind)
+        .flat_map(|(_, paths)| paths.split(' '));
+    for path in COMMON_PATHS.split(' ').chain(paths_of_kind) {
         let Some(value) = object.pointer(&format!("/{path}")) else {
             continue;
         };
@@ -61,7 +59,7 @@ pub(super) fn redact_object(object: &mut Value) {
         };
     }
 
-    mask_strings(&mut kept, &redactor);
+    redact_strings(&mut kept, &redactor);
     *object = kept;
 }
 
@@ -79,14 +77,14 @@ fn binlog_expiry_settings(configuration: &str) -> String {
         .join("\n")
 }
 
-/// Recursively masks secrets in strings, removes annotations, and hides the values of all
+/// Recursively redacts secrets in strings, removes annotations, and hides the values of all
 /// environment variables.
-fn mask_strings(value: &mut Value, redactor: &Redactor) {
+fn redact_strings(value: &mut Value, redactor: &Redactor) {
     match value {
         Value::String(text) => *text = redactor.redact_external_output(text),
         Value::Array(items) => items
             .iter_mut()
-            .for_each(|item| mask_strings(item, redactor)),
+            .for_each(|item| redact_strings(item, redactor)),
         Value::Object(fields) => {
             fields.remove("annotations");
             for variable in fields
@@ -102,7 +100,7 @@ fn mask_strings(value: &mut Value, redactor: &Redactor) {
 
             fields
                 .values_mut()
-                .for_each(|field| mask_strings(field, redactor));
+                .for_each(|field| redact_strings(field, redactor));
         }
         _ => {}
     }
@@ -115,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn removes_or_masks_every_field_that_may_hold_a_secret() {
+    fn a_pod_loses_its_annotations_and_containers_and_its_status_is_redacted() {
         let mut pod = json!({
             "apiVersion": "v1", "kind": "Pod",
             "metadata": {"name": "p", "annotations": {"kubectl.kubernetes.io/last-applied-configuration": "sesame"},
@@ -128,7 +126,10 @@ mod tests {
             "status": {"message": "line one\ntoken: ***"}});
 
         assert_eq!(pod, expected);
+    }
 
+    #[test]
+    fn a_cluster_keeps_its_storages_without_their_secrets() {
         let env = json!([{"name": "ANY", "value": "sesame"}]);
         let mut cluster = json!({
             "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster", "metadata": {"name": "c"},
@@ -146,11 +147,14 @@ mod tests {
             s3,
             &json!({"endpointUrl": "https://***@minio:9000", "credentialsSecret": "keys"})
         );
+    }
 
-        let mut other = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "m"}, "data": {"a": "b"}});
-        redact_object(&mut other);
+    #[test]
+    fn an_unlisted_kind_keeps_only_the_common_fields() {
+        let mut config_map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "m"}, "data": {"a": "b"}});
+        redact_object(&mut config_map);
         assert_eq!(
-            other,
+            config_map,
             json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "m"}})
         );
     }

@@ -1,7 +1,8 @@
 //! Streams a log and records the lines that match a signature (a known message pattern).
 //!
-//! Memory use does not grow with the size of the log. A candidate line is masked as a whole before
-//! an excerpt is taken from it and matched.
+//! Few lines match, so the scanner first searches for *triggers*: the phrases of which a signature
+//! needs at least one. A line with a trigger is a *candidate*. It is redacted as a whole, and then
+//! an excerpt around the trigger is matched. Memory use does not grow with the size of the log.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -18,6 +19,7 @@ use super::log_time::LogTime;
 use super::matcher::Matcher;
 use super::signature::Signature;
 use super::signature_table::SIGNATURES;
+use super::uploads::Uploads;
 use crate::redact::line::{MultilineRedactor, decode_log_line, redact_line};
 
 /// The maximum number of lines in the match cache.
@@ -35,20 +37,24 @@ static LEADING_TIMESTAMPS: LazyLock<Regex> = LazyLock::new(|| {
         .expect("the pattern is a constant that the tests compile")
 });
 
-/// The signatures that a line matches, and its masked text.
-type LineMatch = (Vec<&'static Signature>, String);
+/// The result of matching a candidate.
+#[derive(Clone, Default)]
+struct LineMatch {
+    signatures: Vec<&'static Signature>,
+    /// The part of the line that was matched, with secrets redacted.
+    excerpt: String,
+}
 
 /// Reads one log.
 pub struct Scanner {
     /// The result so far.
     log: Log,
-    lines: LineDecoder,
-    /// The masking state, for secrets that span several lines.
+    decoder: LineDecoder,
+    /// The redaction state, for secrets that span several lines.
     redactor: MultilineRedactor,
     /// Caches match results by the line without its timestamp.
     match_cache: HashMap<Vec<u8>, LineMatch>,
-    /// The first and last upload line, for binlogs and then for backup chunks.
-    progress: [Option<(LinePosition, LinePosition)>; 2],
+    uploads: Uploads<LinePosition>,
 }
 
 impl Scanner {
@@ -64,15 +70,13 @@ impl Scanner {
             context,
             ..Log::default()
         };
-        let lines = LineDecoder::new(false);
-        let redactor = MultilineRedactor::default();
 
         Self {
             log,
-            lines,
-            redactor,
+            decoder: LineDecoder::default(),
+            redactor: MultilineRedactor::default(),
             match_cache: HashMap::new(),
-            progress: [None, None],
+            uploads: Uploads::NONE,
         }
     }
 
@@ -80,7 +84,7 @@ impl Scanner {
     #[must_use]
     pub fn with_paste_cleanup(self) -> Self {
         Self {
-            lines: LineDecoder::new(true),
+            decoder: LineDecoder::with_paste_cleanup(),
             ..self
         }
     }
@@ -88,7 +92,7 @@ impl Scanner {
     /// Consumes the next block of the log.
     pub fn feed(&mut self, block: &[u8]) {
         self.log.byte_count += block.len() as u64;
-        let lines = self.lines.feed(block);
+        let lines = self.decoder.feed(block);
         self.scan_lines(&lines);
     }
 
@@ -112,12 +116,12 @@ impl Scanner {
 
     /// Scans the remaining buffered input and returns the result.
     pub fn finish(mut self) -> Log {
-        self.log.has_long_line |= self.lines.has_overlong_line;
-        let rest = std::mem::replace(&mut self.lines, LineDecoder::new(false)).finish();
+        self.log.has_overlong_line |= self.decoder.has_overlong_line;
+        let rest = std::mem::take(&mut self.decoder).finish();
         self.scan_lines(&rest);
         // Count a last line that has no line break.
         self.log.line_count += u64::from(!rest.is_empty() && !rest.ends_with(b"\n"));
-        self.log.order_by_time(self.progress);
+        self.log.order_by_time(self.uploads);
         self.log
     }
 
@@ -125,101 +129,109 @@ impl Scanner {
     /// them are only counted and shown to the redactor, because a multiline secret may start there.
     fn scan_lines(&mut self, block: &[u8]) {
         let matcher = Matcher::get();
-        let mut number = self.log.line_count + 1;
-        let mut consumed = 0;
-        let mut from = 0;
-        while let Some(at) = matcher.find_trigger(block, from) {
-            let (start, end) = line_bounds(block, at);
-            number += count_lines(&block[consumed..start]);
-            self.redactor.skip(&block[consumed..start]);
-            consumed = (end + 1).min(block.len());
-            self.scan_candidate(&block[start..end], number);
-            number += 1;
-            from = end;
+        let mut line_number = self.log.line_count + 1;
+        // The start of the first line that has not been counted yet.
+        let mut cursor = 0;
+        while let Some(trigger_offset) = matcher.find_trigger(block, cursor) {
+            let (start, end) = line_bounds(block, trigger_offset);
+            let skipped_lines = &block[cursor..start];
+            line_number += count_lines(skipped_lines);
+            self.redactor.skip(skipped_lines);
+
+            self.scan_candidate(&block[start..end], line_number);
+            line_number += 1;
+            cursor = (end + 1).min(block.len());
         }
+        self.redactor.skip(&block[cursor..]);
 
-        self.redactor.skip(&block[consumed..]);
-
-        // Track the upload messages: keep the first of the whole log, and update the last.
-        for (recorded, found) in self.progress.iter_mut().zip(matcher.find_uploads(block)) {
-            let Some(found) = found else { continue };
-            let [first, last] = found.map(|at| {
-                let (start, end) = line_bounds(block, at);
-                let line = decode_log_line(&block[start..end.min(start + MAX_SHORT_LINE_LENGTH)]);
-                let number = self.log.line_count + 1 + count_lines(&block[..at]);
-                LinePosition {
-                    number,
-                    at: LogTime::from_line(&line),
-                    writer_pod: pod_prefix(&line).map(str::to_owned),
-                }
-            });
-
-            *recorded = Some((recorded.take().map_or(first, |(first, _)| first), last));
-        }
-
+        self.record_uploads(block);
         self.log.line_count += count_lines(block);
     }
 
-    /// Matches a candidate line. Errors tend to repeat, so results are cached, except near a
-    /// multiline secret.
-    fn scan_candidate(&mut self, line: &[u8], number: u64) {
-        self.log.has_long_line |= line.len() > MAX_LINE_BYTES;
-
-        let is_outside_secret = self.redactor.is_idle();
-        let cached = self
-            .match_cache
-            .get(strip_timestamps(line))
-            .filter(|_| is_outside_secret)
-            .cloned();
-        let (signatures, text) = cached.unwrap_or_else(|| {
-            let matched = match_line(
-                self.redactor
-                    .redact_next(&decode_log_line(&truncate_overlong(line))),
-            );
-            if is_outside_secret
-                && self.redactor.is_idle()
-                && line.len() < MAX_SHORT_LINE_LENGTH
-                && self.match_cache.len() < MAX_CACHED_LINES
-            {
-                self.match_cache
-                    .insert(strip_timestamps(line).to_vec(), matched.clone());
+    /// Records the upload messages in a block that `log.line_count` does not include yet.
+    fn record_uploads(&mut self, block: &[u8]) {
+        let first_line_number = self.log.line_count + 1;
+        let uploads = Matcher::get().find_uploads(block).map_positions(|offset| {
+            let (start, end) = line_bounds(block, offset);
+            let line = decode_line_start(&block[start..end]);
+            LinePosition {
+                number: first_line_number + count_lines(&block[..offset]),
+                at: LogTime::from_line(&line),
+                writer_pod: pod_prefix(&line).map(str::to_owned),
             }
-
-            matched
         });
+        self.uploads.append(uploads);
+    }
 
-        let time = LogTime::from_line(&decode_log_line(
-            &line[..line.len().min(MAX_SHORT_LINE_LENGTH)],
-        ));
+    /// Records the signatures that a candidate matches.
+    fn scan_candidate(&mut self, line: &[u8], line_number: u64) {
+        self.log.has_overlong_line |= line.len() > MAX_LINE_BYTES;
+
+        let LineMatch {
+            signatures,
+            excerpt,
+        } = self.match_with_cache(line);
+        let time = LogTime::from_line(&decode_line_start(line));
         for signature in signatures {
-            self.log.record_match(signature, number, &text, time);
+            self.log
+                .record_match(signature, line_number, &excerpt, time);
         }
+    }
+
+    /// Redacts and matches a candidate. Errors tend to repeat, so results are cached. Lines that
+    /// start or continue a multiline secret are not, because the redactor has to see them.
+    fn match_with_cache(&mut self, line: &[u8]) -> LineMatch {
+        let cache_key = strip_timestamps(line);
+        let starts_outside_secret = self.redactor.is_idle();
+        if starts_outside_secret && let Some(cached) = self.match_cache.get(cache_key) {
+            return cached.clone();
+        }
+
+        let text = decode_log_line(&truncate_overlong(line));
+        let line_match = match_line(self.redactor.redact_next(&text));
+
+        let ends_outside_secret = self.redactor.is_idle();
+        let fits_in_cache =
+            line.len() < MAX_SHORT_LINE_LENGTH && self.match_cache.len() < MAX_CACHED_LINES;
+        if starts_outside_secret && ends_outside_secret && fits_in_cache {
+            self.match_cache
+                .insert(cache_key.to_vec(), line_match.clone());
+        }
+        line_match
     }
 }
 
-/// Matches a masked line against the signatures.
+/// Decodes enough of a line to read its timestamp and its pod.
+fn decode_line_start(line: &[u8]) -> String {
+    decode_log_line(&line[..line.len().min(MAX_SHORT_LINE_LENGTH)])
+}
+
+/// Matches a redacted line against the signatures.
 fn match_line(line: String) -> LineMatch {
-    // Unescaping can make another secret recognizable, so mask the line again.
+    // Unescaping can make another secret recognizable, so redact the line again.
     let line = if line.contains('\\') {
         redact_line(&unescape_quotes(&line))
     } else {
         line
     };
     let matcher = Matcher::get();
-    let Some(at) = matcher.find_trigger(line.as_bytes(), 0) else {
+    let Some(trigger_offset) = matcher.find_trigger(line.as_bytes(), 0) else {
         return LineMatch::default();
     };
 
-    let text = excerpt_around(&line, at);
-    (matcher.matching_signatures(text), text.to_owned())
+    let excerpt = excerpt_around(&line, trigger_offset);
+    LineMatch {
+        signatures: matcher.matching_signatures(excerpt),
+        excerpt: excerpt.to_owned(),
+    }
 }
 
-/// Returns the start and end of the line that contains the offset `at`.
-fn line_bounds(block: &[u8], at: usize) -> (usize, usize) {
-    let start = memrchr(b'\n', &block[..at]).map_or(0, |end| end + 1);
+/// Returns the start and end of the line that contains `offset`.
+fn line_bounds(block: &[u8], offset: usize) -> (usize, usize) {
+    let start = memrchr(b'\n', &block[..offset]).map_or(0, |end| end + 1);
     (
         start,
-        memchr(b'\n', &block[at..]).map_or(block.len(), |end| at + end),
+        memchr(b'\n', &block[offset..]).map_or(block.len(), |end| offset + end),
     )
 }
 
@@ -240,9 +252,9 @@ mod tests {
     use super::*;
 
     /// Returns the signature id, count, first line and last line of each sighting.
-    fn scan(text: &[u8], block: usize) -> Vec<(&'static str, u64, u64, u64)> {
+    fn scan(text: &[u8], block_size: usize) -> Vec<(&'static str, u64, u64, u64)> {
         let mut scanner = Scanner::new("x");
-        text.chunks(block).for_each(|part| scanner.feed(part));
+        text.chunks(block_size).for_each(|part| scanner.feed(part));
         let log = scanner.finish();
         log.sightings
             .iter()
@@ -260,18 +272,18 @@ mod tests {
     #[test]
     fn result_does_not_depend_on_block_size() {
         let text = b"a\nb AccessDenied\nc\nfoo NoSuchBucket\nAccess Denied\xff\n\nlast RequestTimeTooSkewed";
-        let want = vec![
+        let expected = vec![
             ("denied", 2, 2, 5),
             ("no-such-bucket", 1, 4, 4),
             ("skewed", 1, 7, 7),
         ];
-        for block in [1, 2, 3, 7, 16, 1000] {
-            assert_eq!(scan(text, block), want, "{block}");
+        for block_size in [1, 2, 3, 7, 16, 1000] {
+            assert_eq!(scan(text, block_size), expected, "{block_size}");
         }
     }
 
     #[test]
-    fn a_line_that_comes_again_has_the_time_of_the_last_one() {
+    fn a_repeated_line_has_the_time_of_its_last_occurrence() {
         let line = |minute: u32| format!("2026-11-22T10:{minute:02}:00Z (AccessDenied)\n");
         let mut scanner = Scanner::new("x");
         scanner.feed((line(1) + &line(2) + &line(9)).as_bytes());
@@ -282,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_comes_again_at_another_time_is_counted_again() {
+    fn repeated_lines_are_all_counted_but_kept_as_one_redacted_sample() {
         let line = |second: u32| {
             format!("2026-11-22T10:00:{second:02}.5Z password=sesame (AccessDenied)\n")
         };
@@ -332,7 +344,7 @@ mod tests {
         assert_eq!(scan(&text, 65_536), [("denied", 1, 1, 1)]);
         let mut scanner = Scanner::new("x");
         scanner.feed(&text);
-        assert!(scanner.finish().has_long_line);
+        assert!(scanner.finish().has_overlong_line);
     }
 
     #[test]
@@ -340,17 +352,17 @@ mod tests {
         let log = format!("a\nAccessDenied {}\nb\n", "x".repeat(MAX_LINE_BYTES));
         let mut scanner = Scanner::new("x");
         scanner.feed(log.as_bytes());
-        assert!(scanner.finish().has_long_line);
+        assert!(scanner.finish().has_overlong_line);
     }
 
     #[test]
-    fn knows_the_last_line_that_was_uploaded() {
+    fn records_the_last_upload_and_ignores_error_codes_in_chunk_names() {
         let mut scanner = Scanner::new("x");
         scanner.feed(b"successfully uploaded chunk: a\nx\nsuccessfully uploaded chunk: AccessDenied.ibd\ny\n");
         let log = scanner.finish();
         assert_eq!(
-            (log.last_chunk_line, log.line_count, log.sightings.len()),
-            (3, 4, 0)
+            (log.last_chunk_upload, log.line_count, log.sightings.len()),
+            (Some(3), 4, 0)
         );
     }
 }

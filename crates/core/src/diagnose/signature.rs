@@ -22,7 +22,7 @@ pub enum LineMeaning {
     /// `bucket.host` does not resolve. xbcloud tries that name first, and MinIO rarely has it.
     UnresolvedBucketHost,
     /// A probe confirmed a level of access.
-    Proves(Proof),
+    Proves(AccessLevel),
     /// A probe used the user's own keys, which may not be those of the storage.
     UsedEnvironmentKeys,
     /// A probe checked a storage that is not in use.
@@ -39,7 +39,7 @@ pub enum LineMeaning {
 
 /// The access that a probe confirmed. Each level includes the previous ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Proof {
+pub enum AccessLevel {
     /// DNS, the connection and the certificate work.
     Reach,
     /// The key can list the bucket, so the region and the clock are also correct.
@@ -87,5 +87,5 @@ impl Signature {
 
 /// Splits `|`-separated strings into single phrases.
 pub(super) fn split_phrases(list: &'static [&'static str]) -> impl Iterator<Item = &'static str> {
-    list.iter().flat_map(|texts| texts.split('|'))
+    list.iter().flat_map(|phrases| phrases.split('|'))
 }

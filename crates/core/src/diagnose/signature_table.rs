@@ -14,7 +14,7 @@ use super::signature::LineMeaning::{
     Cause, ConnectionBroke, Failed, FalseAlarm, ManualCommand, ProbeNote, Proves, ScriptCommand,
     Succeeded, UnresolvedBucketHost, UnusedStorage, UploadAbandoned, UsedEnvironmentKeys,
 };
-use super::signature::{Proof, Signature};
+use super::signature::{AccessLevel, Signature};
 
 /// Source: the table of messages in docs/operator.md 7.
 const SOURCE_OPERATOR_DOCS: &str = "operator.md 7";
@@ -62,11 +62,11 @@ const INTERRUPTED_UPLOAD_ADVICE: &str = "the storage took parts of this upload b
 /// `general true` marks a message that a more specific one in the same line overrides. `look` is
 /// advice on where to investigate. A row without phrases is never matched, only recorded by its id.
 macro_rules! signatures {
-    ($($id:literal $says:expr, $source:ident: [$($any:expr),*] $(with [$($with:expr),*])? $(without [$($without:expr),*])?
+    ($($id:literal $meaning:expr, $source:ident: [$($any:expr),*] $(with [$($with:expr),*])? $(without [$($without:expr),*])?
         $(general $general:literal)? $(look $look:expr)?;)*) => {
         &[$(Signature {
             id: $id,
-            meaning: $says,
+            meaning: $meaning,
             any_of: &[$($any),*],
             source: $source,
             $(and_any_of: &[$($with),*],)?
@@ -427,9 +427,9 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
     "probe-clock" Cause(ClockSkew, Likely), SOURCE_S3_ERRORS: [];
     "setting" Cause(ClusterWiring, Certain), SOURCE_OPERATOR_CODE: [];
     "probe-fine" Succeeded, SOURCE_CLIENT_LIBRARIES: [];
-    "probe-answers" Proves(Proof::Reach), SOURCE_CLIENT_LIBRARIES: [];
-    "probe-rights" Proves(Proof::List), SOURCE_CLIENT_LIBRARIES: [];
-    "probe-wrote" Proves(Proof::Write), SOURCE_CLIENT_LIBRARIES: [];
+    "probe-answers" Proves(AccessLevel::Reach), SOURCE_CLIENT_LIBRARIES: [];
+    "probe-rights" Proves(AccessLevel::List), SOURCE_CLIENT_LIBRARIES: [];
+    "probe-wrote" Proves(AccessLevel::Write), SOURCE_CLIENT_LIBRARIES: [];
     "probe-errors" Failed, SOURCE_CLIENT_LIBRARIES: [];
     "probe-unanswered" Failed, SOURCE_CLIENT_LIBRARIES: [];
     "probe-borrowed" UsedEnvironmentKeys, SOURCE_CLIENT_LIBRARIES: [];

@@ -15,11 +15,16 @@ fn diagnose_logs(logs: &[&str]) -> Diagnosis {
     })
 }
 
-fn leading_cause(logs: &[&str]) -> (Cause, Confidence) {
-    let Suspect {
-        cause, confidence, ..
-    } = diagnose_logs(logs).leading_suspect;
-    (cause, confidence)
+fn leading_suspect(logs: &[&str]) -> Suspect {
+    diagnose_logs(logs).leading_suspect
+}
+
+fn verdict(suspect: &Suspect) -> (Cause, Confidence) {
+    (suspect.cause, suspect.confidence)
+}
+
+fn leading_verdict(logs: &[&str]) -> (Cause, Confidence) {
+    verdict(&leading_suspect(logs))
 }
 
 #[test]
@@ -27,10 +32,7 @@ fn s3_error_code_determines_the_cause() {
     let log = "x\nAn error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: no\nxbcloud: Probe failed. Please check your credentials and endpoint settings.\n";
     let diagnosis = diagnose_logs(&[log]);
     assert_eq!(
-        (
-            diagnosis.leading_suspect.cause,
-            diagnosis.leading_suspect.confidence
-        ),
+        verdict(&diagnosis.leading_suspect),
         (Cause::AccessKeyUnknown, Confidence::Certain)
     );
     assert_eq!(
@@ -52,24 +54,24 @@ fn error_followed_by_success_is_resolved() {
     let log = "xbcloud: S3 error message: SlowDown\nsuccessfully uploaded chunk: a\n2026-11-22 03:00:00 [INFO] Backup was finished successfully\n";
     let diagnosis = diagnose_logs(&[log]);
     assert_eq!(
-        (
-            diagnosis.leading_suspect.cause,
-            diagnosis.leading_suspect.confidence
-        ),
+        verdict(&diagnosis.leading_suspect),
         (Cause::Healthy, Confidence::Likely)
     );
     assert_eq!(diagnosis.resolved_suspects[0].cause, Cause::Throttled);
+}
 
-    // A later upload resolves the throttling, which leaves the database error.
+#[test]
+fn later_upload_resolves_an_error_unless_a_chunk_was_abandoned() {
+    // The upload resolves the throttling, which leaves the database error.
     let log = "xbcloud: S3 error message: SlowDown\nsuccessfully uploaded chunk: a\n[ERROR] Backup was unsuccessful: Donor disappeared\n";
     assert_eq!(
-        leading_cause(&[log]),
+        leading_verdict(&[log]),
         (Cause::DatabaseSide, Confidence::Likely)
     );
 
-    // It does not if the client gave up on a chunk in between.
+    // The client gave up on chunk `a` before it uploaded `b`.
     let log = "xbcloud: S3 error message: SlowDown\nxbcloud: error: failed to upload chunk: a\nsuccessfully uploaded chunk: b\n";
-    assert_eq!(leading_cause(&[log]).0, Cause::Throttled);
+    assert_eq!(leading_suspect(&[log]).cause, Cause::Throttled);
 }
 
 #[test]
@@ -78,14 +80,11 @@ fn database_error_ranks_below_the_storage_error_before_it() {
     let diagnosis = diagnose_logs(&[log]);
     assert_eq!(diagnosis.leading_suspect.cause, Cause::StorageFull);
     assert_eq!(
-        (
-            diagnosis.other_suspects[0].cause,
-            diagnosis.other_suspects[0].confidence
-        ),
+        verdict(&diagnosis.other_suspects[0]),
         (Cause::DatabaseSide, Confidence::Possible)
     );
     assert_eq!(
-        leading_cause(&["[ERROR] Cannot find node for backup\n"]).0,
+        leading_suspect(&["[ERROR] Cannot find node for backup\n"]).cause,
         Cause::DatabaseSide
     );
 }
@@ -94,19 +93,19 @@ fn database_error_ranks_below_the_storage_error_before_it() {
 fn unresolvable_bucket_host_alone_is_not_a_cause() {
     // xbcloud tries `bucket.host` first, which often does not resolve even on a healthy storage.
     let dns_error = "xbcloud: error: http request failed: Couldn't resolve host name\n";
-    assert_eq!(leading_cause(&[dns_error]).0, Cause::CannotTell);
+    assert_eq!(leading_suspect(&[dns_error]).cause, Cause::CannotTell);
 
     // The second attempt, with the plain host, gets past DNS.
     let both = format!(
         "{dns_error}xbcloud: error: http request failed: Couldn't connect to server\nxbcloud: Probe failed.\n"
     );
-    assert_eq!(leading_cause(&[&both]).0, Cause::EndpointUnreachable);
+    assert_eq!(leading_suspect(&[&both]).cause, Cause::EndpointUnreachable);
 
     // Neither name resolves.
     let unresolvable = format!(
         "Could not connect to the endpoint URL: \"https://x/\"\n{dns_error}{dns_error}xbcloud: Probe failed.\n"
     );
-    assert_eq!(leading_cause(&[&unresolvable]).0, Cause::DnsFailure);
+    assert_eq!(leading_suspect(&[&unresolvable]).cause, Cause::DnsFailure);
 }
 
 #[test]
@@ -117,10 +116,7 @@ fn certain_causes_with_different_remedies_become_likely() {
         "(InvalidAccessKeyId)\n",
     ]);
     assert_eq!(
-        (
-            diagnosis.leading_suspect.cause,
-            diagnosis.leading_suspect.confidence
-        ),
+        verdict(&diagnosis.leading_suspect),
         (Cause::AccessKeyUnknown, Confidence::Likely)
     );
     assert_eq!(diagnosis.other_suspects[0].cause, Cause::BucketMissing);
@@ -129,11 +125,11 @@ fn certain_causes_with_different_remedies_become_likely() {
 #[test]
 fn log_without_matches_is_not_healthy() {
     assert_eq!(
-        leading_cause(&[""]),
+        leading_verdict(&[""]),
         (Cause::CannotTell, Confidence::Possible)
     );
     assert_eq!(diagnose_logs(&[""]).notes, ["`log0` is empty"]);
-    assert_eq!(leading_cause(&["all quiet\n"]).0, Cause::CannotTell);
+    assert_eq!(leading_suspect(&["all quiet\n"]).cause, Cause::CannotTell);
 }
 
 #[test]
@@ -174,17 +170,11 @@ fn lost_quorum_outranks_missing_bucket() {
                An error occurred (SlowDownRead) when calling the HeadBucket operation: is unreadable\n";
     let diagnosis = diagnose_logs(&[log]);
     assert_eq!(
-        (
-            diagnosis.leading_suspect.cause,
-            diagnosis.leading_suspect.confidence
-        ),
+        verdict(&diagnosis.leading_suspect),
         (Cause::QuorumLost, Confidence::Certain)
     );
     assert_eq!(
-        (
-            diagnosis.other_suspects[0].cause,
-            diagnosis.other_suspects[0].confidence
-        ),
+        verdict(&diagnosis.other_suspects[0]),
         (Cause::BucketMissing, Confidence::Possible)
     );
 }
@@ -206,17 +196,11 @@ fn error_about_an_unrelated_host_is_noted_but_never_leads() {
     let unrelated_error = "Could not connect to the endpoint URL: \"https://old.example:9000/b\"\n";
     let diagnosis = diagnose_with_known_storage(unrelated_error);
     assert_eq!(
-        (
-            diagnosis.leading_suspect.cause,
-            diagnosis.leading_suspect.confidence
-        ),
+        verdict(&diagnosis.leading_suspect),
         (Cause::CannotTell, Confidence::Possible)
     );
     assert_eq!(
-        (
-            diagnosis.other_suspects[0].cause,
-            diagnosis.other_suspects[0].confidence
-        ),
+        verdict(&diagnosis.other_suspects[0]),
         (Cause::EndpointUnreachable, Confidence::Possible)
     );
 
@@ -229,10 +213,7 @@ fn error_about_an_unrelated_host_is_noted_but_never_leads() {
     );
     let diagnosis = diagnose_with_known_storage(&mixed);
     assert_eq!(
-        (
-            diagnosis.leading_suspect.cause,
-            diagnosis.leading_suspect.confidence
-        ),
+        verdict(&diagnosis.leading_suspect),
         (Cause::AccessDenied, Confidence::Possible)
     );
 
@@ -243,27 +224,21 @@ fn error_about_an_unrelated_host_is_noted_but_never_leads() {
     );
     let diagnosis = diagnose_with_known_storage(&both);
     assert_eq!(
-        (
-            diagnosis.leading_suspect.cause,
-            diagnosis.leading_suspect.confidence
-        ),
+        verdict(&diagnosis.leading_suspect),
         (Cause::EndpointUnreachable, Confidence::Likely)
     );
     assert_eq!(diagnosis.notes, [note]);
+}
 
+#[test]
+fn error_about_a_storage_is_judged_alike_whether_or_not_its_host_is_known() {
     let storage_error =
         "Could not connect to the endpoint URL: \"https://minio.a.example:9000/b\"\n";
     let with_hosts = diagnose_with_known_storage(storage_error);
     let without_hosts = diagnose_logs(&[storage_error]);
     assert_eq!(
-        (
-            with_hosts.leading_suspect.cause,
-            with_hosts.leading_suspect.confidence
-        ),
-        (
-            without_hosts.leading_suspect.cause,
-            without_hosts.leading_suspect.confidence
-        )
+        verdict(&with_hosts.leading_suspect),
+        verdict(&without_hosts.leading_suspect)
     );
     assert_eq!(with_hosts.notes, without_hosts.notes);
 }
@@ -283,42 +258,36 @@ fn errors_of_other_services_are_not_blamed_on_the_storage() {
 
     let vault = "Plugin keyring_vault reported: 'Failed to connect to vault.corp port 8200: Connection refused' http://x\n";
     assert_eq!(
-        leading_cause(&[vault]),
+        leading_verdict(&[vault]),
         (Cause::DatabaseSide, Confidence::Likely)
     );
 
     // A storage error ranks higher.
-    let refused = "An error occurred (403) when calling the HeadBucket operation: Forbidden\n";
+    let forbidden = "An error occurred (403) when calling the HeadBucket operation: Forbidden\n";
     assert_eq!(
-        leading_cause(&[&format!("{refused}{vault}")]),
+        leading_verdict(&[&format!("{forbidden}{vault}")]),
         (Cause::AccessDenied, Confidence::Possible)
     );
 }
 
 #[test]
 fn much_later_failure_outranks_an_earlier_one() {
-    let key = |day: &str| {
+    let key_error_on = |day: &str| {
         format!(
             "{day} 01:00:00 ERROR: The Access Key Id you provided does not exist in our records.\n"
         )
     };
-    let refused = |day: &str| {
+    let timeout_on = |day: &str| {
         format!("{day} 03:00:00 Read timeout on endpoint URL: \"https://minio.a.example:9000/b\"\n")
     };
-    let diagnosis = diagnose_logs(&[&(key("2026-11-21") + &refused("2026-11-22"))]);
+    let diagnosis = diagnose_logs(&[&(key_error_on("2026-11-21") + &timeout_on("2026-11-22"))]);
 
     assert_eq!(
-        (
-            diagnosis.leading_suspect.cause,
-            diagnosis.leading_suspect.confidence
-        ),
+        verdict(&diagnosis.leading_suspect),
         (Cause::EndpointUnreachable, Confidence::Likely)
     );
     assert_eq!(
-        (
-            diagnosis.other_suspects[0].cause,
-            diagnosis.other_suspects[0].confidence
-        ),
+        verdict(&diagnosis.other_suspects[0]),
         (Cause::AccessKeyUnknown, Confidence::Possible)
     );
 
@@ -328,26 +297,28 @@ fn much_later_failure_outranks_an_earlier_one() {
     // Across logs, the timestamps decide and not the order. Without a timestamp, the more certain
     // cause leads.
     assert_eq!(
-        leading_cause(&[&refused("2026-11-22"), &key("2026-11-21")]).0,
+        leading_suspect(&[&timeout_on("2026-11-22"), &key_error_on("2026-11-21")]).cause,
         Cause::EndpointUnreachable
     );
     assert_eq!(
-        leading_cause(&[&refused("2026-11-22"), &key("2026-11-23")]).0,
+        leading_suspect(&[&timeout_on("2026-11-22"), &key_error_on("2026-11-23")]).cause,
         Cause::AccessKeyUnknown
     );
     assert_eq!(
-        leading_cause(&[&key(""), &refused("2026-11-22")]).0,
+        leading_suspect(&[&key_error_on(""), &timeout_on("2026-11-22")]).cause,
         Cause::AccessKeyUnknown
     );
+}
 
-    // A possible consequence of a storage error never outranks it, however late it is.
+#[test]
+fn a_possible_consequence_never_outranks_a_storage_error_however_late_it_is() {
     let full = "2026-11-21 01:00:00 xbcloud: S3 error message: XMinioStorageFull\n";
     assert_eq!(
-        leading_cause(&[
+        leading_suspect(&[
             full,
             "2026-11-22 01:00:00 [ERROR] Cannot find node for backup\n"
         ])
-        .0,
+        .cause,
         Cause::StorageFull
     );
 }
@@ -358,10 +329,7 @@ fn log_that_ends_before_a_successful_log_is_resolved() {
     let success = |start: &str| format!("{start} [INFO] Backup was finished successfully\n");
     let diagnosis = diagnose_logs(&[failed, &success("2026-11-22T03:00:00Z")]);
     assert_eq!(
-        (
-            diagnosis.leading_suspect.cause,
-            diagnosis.leading_suspect.confidence
-        ),
+        verdict(&diagnosis.leading_suspect),
         (Cause::Healthy, Confidence::Likely)
     );
     assert_eq!(
@@ -403,11 +371,11 @@ fn log_that_ends_before_a_successful_log_is_resolved() {
 fn completed_upload_alone_is_not_a_successful_backup() {
     let upload = "xbcloud: successfully uploaded chunk: c.sst_info/sst_info.0, size: 12\nxbcloud: Upload completed.\n";
     assert_eq!(
-        leading_cause(&[upload]),
+        leading_verdict(&[upload]),
         (Cause::CannotTell, Confidence::Possible)
     );
     assert_eq!(
-        leading_cause(&[&format!(
+        leading_verdict(&[&format!(
             "{upload}2026-11-22 03:10:00 [INFO] Backup finished\n"
         )]),
         (Cause::Healthy, Confidence::Certain)
@@ -434,10 +402,7 @@ fn full_disk_in_a_probe_means_the_storage_is_full() {
         ..Evidence::default()
     });
     assert_eq!(
-        (
-            diagnosis.leading_suspect.cause,
-            diagnosis.leading_suspect.confidence
-        ),
+        verdict(&diagnosis.leading_suspect),
         (Cause::StorageFull, Confidence::Likely)
     );
 }
@@ -452,7 +417,7 @@ fn the_message_of_an_error_outranks_the_code_beside_it() {
             .repeat(3),
     ] {
         assert_eq!(
-            leading_cause(&[&log]),
+            leading_verdict(&[&log]),
             (Cause::QuotaExceeded, Confidence::Certain),
             "{log}"
         );
@@ -462,30 +427,30 @@ fn the_message_of_an_error_outranks_the_code_beside_it() {
     let denied = "An error occurred (AccessDenied) when calling the PutObject operation: no\n";
     let bucket = "An error occurred (NoSuchBucket) when calling the ListObjectsV2 operation: no\n";
     assert_eq!(
-        leading_cause(&[&format!("{bucket}{denied}")]),
+        leading_verdict(&[&format!("{bucket}{denied}")]),
         (Cause::AccessDenied, Confidence::Likely)
     );
     assert_eq!(
-        leading_cause(&[&format!("{full}\n\n\n\n\nAccess Denied\n")]).1,
+        leading_suspect(&[&format!("{full}\n\n\n\n\nAccess Denied\n")]).confidence,
         Confidence::Likely
     );
 }
 
 #[test]
 fn signature_error_after_a_successful_upload_is_only_possible() {
-    let refused = "S3 error: SignatureDoesNotMatch: check your key and signing method\n";
+    let signature_error = "S3 error: SignatureDoesNotMatch: check your key and signing method\n";
     for success in [
         "xbcloud: successfully uploaded chunk: a.00000000000000000000\n",
         "Successfully wrote binlog file x\n",
     ] {
         assert_eq!(
-            leading_cause(&[&format!("{success}{refused}")]),
+            leading_verdict(&[&format!("{success}{signature_error}")]),
             (Cause::SecretKeyWrong, Confidence::Possible)
         );
     }
 
     assert_eq!(
-        leading_cause(&[refused]),
+        leading_verdict(&[signature_error]),
         (Cause::SecretKeyWrong, Confidence::Certain)
     );
 }
@@ -499,7 +464,7 @@ fn connection_and_key_errors_of_manual_commands_are_only_possible() {
     for log in [&mc, &typed] {
         let leading = diagnose_logs(&[log]).leading_suspect;
         assert_eq!(
-            (leading.cause, leading.confidence),
+            verdict(&leading),
             (Cause::EndpointUnreachable, Confidence::Possible),
             "{log}"
         );
@@ -510,7 +475,7 @@ fn connection_and_key_errors_of_manual_commands_are_only_possible() {
     // failed.
     let curl =
         "* Failed to connect to minio.a.example port 9000 after 9 ms: Couldn't connect to server\n";
-    assert_eq!(leading_cause(&[curl]).1, Confidence::Possible);
+    assert_eq!(leading_suspect(&[curl]).confidence, Confidence::Possible);
 
     let scripts = [
         format!("+ mc -C /tmp/mc ls dest\n{mc}"),
@@ -520,7 +485,7 @@ fn connection_and_key_errors_of_manual_commands_are_only_possible() {
     for log in scripts {
         let leading = diagnose_logs(&[&log]).leading_suspect;
         assert_eq!(
-            (leading.cause, leading.confidence),
+            verdict(&leading),
             (Cause::EndpointUnreachable, Confidence::Certain),
             "{log}"
         );
@@ -531,11 +496,16 @@ fn connection_and_key_errors_of_manual_commands_are_only_possible() {
         "mc: <ERROR> Unable to list folder. Access Denied.\n",
         "Fatal: unable to open config file: Stat: The Access Key Id you provided does not exist in our records.\n",
     ] {
-        assert_eq!(leading_cause(&[log]).1, Confidence::Possible, "{log}");
+        assert_eq!(
+            leading_suspect(&[log]).confidence,
+            Confidence::Possible,
+            "{log}"
+        );
     }
 
     assert_eq!(
-        leading_cause(&["mc: <ERROR> Unable to list folder. Bucket `pxc` does not exist.\n"]).1,
+        leading_suspect(&["mc: <ERROR> Unable to list folder. Bucket `pxc` does not exist.\n"])
+            .confidence,
         Confidence::Certain
     );
 }
@@ -549,16 +519,16 @@ fn success_of_another_pod_resolves_an_error_only_if_clearly_later() {
     };
     let success =
         "[pod/xb-b/xtrabackup] 2026-11-22 03:10:42 [INFO] Backup was finished successfully\n";
-    let part =
+    let chunk_upload =
         "[pod/xb-b/xtrabackup] xbcloud: successfully uploaded chunk: a.00000000000000000000\n";
-    let mixed = refused("2026-11-22 03:00:01 ") + success;
+    let close_in_time = refused("2026-11-22 03:00:01 ") + success;
 
     // The order is unclear: a timestamp is missing, or the pods may have run in parallel.
     for log in [
         refused("") + success,
         success.to_owned() + &refused(""),
-        refused("") + part,
-        mixed,
+        refused("") + chunk_upload,
+        close_in_time,
     ] {
         let diagnosis = diagnose_logs(&[&log]);
         assert_eq!(
@@ -573,17 +543,17 @@ fn success_of_another_pod_resolves_an_error_only_if_clearly_later() {
 
     // The success is two hours later.
     assert_eq!(
-        leading_cause(&[&(refused("2026-11-22 01:00:01 ") + success)]).0,
+        leading_suspect(&[&(refused("2026-11-22 01:00:01 ") + success)]).cause,
         Cause::Healthy
     );
     // The error is later.
     assert_eq!(
-        leading_cause(&[&(refused("2026-11-22 04:00:01 ") + success)]).0,
+        leading_suspect(&[&(refused("2026-11-22 04:00:01 ") + success)]).cause,
         Cause::EndpointUnreachable
     );
     // Within one pod, the order of the lines is enough.
     assert_eq!(
-        leading_cause(&[&(refused("") + &success.replace("xb-b", "xb-a"))]).0,
+        leading_suspect(&[&(refused("") + &success.replace("xb-b", "xb-a"))]).cause,
         Cause::Healthy
     );
 }

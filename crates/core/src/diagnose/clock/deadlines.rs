@@ -80,11 +80,11 @@ fn earliest_expiry(facts: &ClockFacts<'_>, days: u32, written: Timestamp) -> Opt
         .checked_add((i64::from(days) + 1).days())
         .ok()?;
     let by_rule = day.to_zoned(TimeZone::UTC).ok()?.timestamp();
-    let locked = facts
+    let lock_duration = facts
         .bucket_rules
         .lock_days
         .map(|days| SignedDuration::from_hours(24 * i64::from(days)));
-    let by_lock = locked.and_then(|locked| written.checked_add(locked).ok());
+    let by_lock = lock_duration.and_then(|lock_duration| written.checked_add(lock_duration).ok());
 
     Some(by_lock.map_or(by_rule, |by_lock| by_lock.max(by_rule)))
 }
@@ -92,7 +92,7 @@ fn earliest_expiry(facts: &ClockFacts<'_>, days: u32, written: Timestamp) -> Opt
 /// Returns when binlogs may be purged, or `None` if no binlog storage is configured.
 pub(super) fn binlog_clock(
     facts: &ClockFacts<'_>,
-    restorable: Option<&RestorePoint>,
+    restore_point: Option<&RestorePoint>,
 ) -> Option<BinlogClock> {
     // Without a binlog storage, no binlogs are waiting to be uploaded.
     facts.backup.pitr.storage.as_ref()?;
@@ -102,7 +102,7 @@ pub(super) fn binlog_clock(
         .seconds
         .and_then(|seconds| i64::try_from(seconds).ok())
         .map(SignedDuration::from_secs);
-    let safe_until = match (restorable, retention) {
+    let safe_until = match (restore_point, retention) {
         // A binlog with changes after the restore point was closed after it, so it cannot expire
         // sooner than this.
         (Some(point), Some(retention)) => point.at.checked_add(retention).ok(),

@@ -69,11 +69,11 @@ pub struct LiveBackupState<'a> {
 
 impl<'a> ClockFacts<'a> {
     /// Creates the input from Git alone, without live state.
-    pub fn from_git(now: Timestamp, backup: &'a BackupSpec, binlogs: BinlogExpiry) -> Self {
+    pub fn from_git(now: Timestamp, backup: &'a BackupSpec, binlog_expiry: BinlogExpiry) -> Self {
         Self {
             now,
             backup,
-            binlog_expiry: binlogs,
+            binlog_expiry,
             failed_storages: &[],
             bucket_rules: BucketRules::default(),
             replaced_schedules: Vec::new(),

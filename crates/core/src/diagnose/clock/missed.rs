@@ -77,32 +77,32 @@ pub(super) fn count_missed_runs(
         .checked_sub(BACKUP_CREATION_GRACE)
         .ok()?
         .min(until);
-    let skipped = if live.is_paused {
+    let skipped_runs = if live.is_paused {
         Vec::new()
     } else {
         runs_without_backup(cron, since, until, &backups)
     };
 
-    let mut failed = Vec::new();
-    let mut unfinished = 0;
+    let mut failure_times = Vec::new();
+    let mut unfinished_count = 0;
     for (created, backup) in backups.iter().filter(|(created, _)| *created > since) {
         match backup.state {
-            BackupState::Failed => failed.push(*created),
+            BackupState::Failed => failure_times.push(*created),
             BackupState::Succeeded => {}
-            _ => unfinished += 1,
+            _ => unfinished_count += 1,
         }
     }
 
     let count = |runs: &[Timestamp]| u32::try_from(runs.len()).unwrap_or(u32::MAX);
     Some(MissedRuns {
         since,
-        skipped_count: count(&skipped),
-        first_skipped_at: skipped.first().copied(),
-        last_skipped_at: skipped.last().copied(),
-        failed_count: count(&failed),
-        first_failed_at: failed.first().copied(),
-        last_failed_at: failed.last().copied(),
-        unfinished_count: unfinished,
+        skipped_count: count(&skipped_runs),
+        first_skipped_at: skipped_runs.first().copied(),
+        last_skipped_at: skipped_runs.last().copied(),
+        failed_count: count(&failure_times),
+        first_failed_at: failure_times.first().copied(),
+        last_failed_at: failure_times.last().copied(),
+        unfinished_count,
     })
 }
 
@@ -121,7 +121,7 @@ fn runs_without_backup(
         .skip_while(|created| *created <= since)
         .peekable();
 
-    let mut skipped = Vec::new();
+    let mut skipped_runs = Vec::new();
     for _ in 0..MAX_RUNS {
         let Some(due) = runs.next_if(|due| *due <= until) else {
             break;
@@ -137,11 +137,11 @@ fn runs_without_backup(
         while creation_times.next_if(|created| *created < due).is_some() {}
         let backup_of_run = creation_times.next_if(|created| *created < window_end);
         if backup_of_run.is_none() {
-            skipped.push(due);
+            skipped_runs.push(due);
         }
     }
 
-    skipped
+    skipped_runs
 }
 
 /// Returns when the last successful backup started, or else a time just before the first Backup.

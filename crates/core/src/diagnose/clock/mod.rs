@@ -113,9 +113,10 @@ pub struct ScheduleClock {
 /// Computes the risk clock.
 pub fn compute(facts: &ClockFacts<'_>) -> RiskClock {
     let backups = restore_points::successful_backups(facts);
-    let (restorable, restorable_without_failed) = restore_points::newest_restore_points(facts);
+    let (restore_point, restore_point_on_working_storage) =
+        restore_points::newest_restore_points(facts);
     let lifecycle = deadlines::backup_expiries(facts, &backups);
-    let binlogs = deadlines::binlog_clock(facts, restorable.as_ref());
+    let binlogs = deadlines::binlog_clock(facts, restore_point.as_ref());
     let schedules = facts
         .backup
         .schedules
@@ -144,9 +145,9 @@ pub fn compute(facts: &ClockFacts<'_>) -> RiskClock {
         oldest_backup: backups.first().cloned(),
         newest_on_working_storage: restore_points::newest_on_working_storage(facts, &backups),
         point_in_time: restore_points::pitr_coverage(facts),
-        at_risk_seconds: restorable.as_ref().map(age_in_seconds),
-        restore_point: restorable,
-        restore_point_on_working_storage: restorable_without_failed,
+        at_risk_seconds: restore_point.as_ref().map(age_in_seconds),
+        restore_point,
+        restore_point_on_working_storage,
         schedules: schedules.chain(replaced).collect(),
         being_deleted: facts.terminating_backups(),
         lifecycle,
@@ -164,12 +165,12 @@ fn schedule_clock(
     backups: &[SuccessfulBackup],
 ) -> ScheduleClock {
     let cron = Cron::parse(&schedule.cron);
-    let scheduled: Vec<&SuccessfulBackup> = backups
+    let own_backups: Vec<&SuccessfulBackup> = backups
         .iter()
         .filter(|backup| backup.schedule.as_ref() == Some(&schedule.name))
         .collect();
-    let (keeps, deletes_data) = schedule.retention();
-    let next = match &cron {
+    let (retention_count, deletes_data) = schedule.retention();
+    let next_run_at = match &cron {
         Some(cron) if !facts.is_paused() => cron.runs_after(facts.now).next(),
         _ => None,
     };
@@ -178,14 +179,14 @@ fn schedule_clock(
         name: schedule.name.clone(),
         storage: schedule.storage.clone(),
         cron: schedule.cron.clone(),
-        next_run_at: next,
-        last_success_at: scheduled.last().map(|backup| backup.completed_at),
+        next_run_at,
+        last_success_at: own_backups.last().map(|backup| backup.completed_at),
         missed_runs: cron
             .as_ref()
             .and_then(|cron| missed::count_missed_runs(facts, schedule, cron, facts.now)),
-        retention_count: keeps,
+        retention_count,
         deletes_data,
-        next_pruned_backup: next_evicted(keeps, &scheduled),
+        next_pruned_backup: next_pruned_backup(retention_count, &own_backups),
     }
 }
 
@@ -194,10 +195,13 @@ fn schedule_clock(
 ///
 /// Retention counts only successful backups, so an outage alone deletes nothing (docs/operator.md
 /// 0).
-fn next_evicted(keep_count: Option<u64>, backups: &[&SuccessfulBackup]) -> Option<String> {
+fn next_pruned_backup(
+    retention_count: Option<u64>,
+    backups: &[&SuccessfulBackup],
+) -> Option<String> {
     // Without a count, retention keeps everything.
-    let keep_count = keep_count?;
-    if (backups.len() as u64) < keep_count {
+    let retention_count = retention_count?;
+    if (backups.len() as u64) < retention_count {
         return None;
     }
     backups.first().map(|oldest| oldest.name.clone())

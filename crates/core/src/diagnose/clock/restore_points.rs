@@ -127,10 +127,10 @@ pub(super) fn newest_restore_points(
     };
 
     let newest = points.iter().max_by_key(sort_key).cloned();
-    let needs_failed = newest
+    let needs_failed_storage = newest
         .as_ref()
         .is_some_and(|point| point.required_failed_storage.is_some());
-    if !needs_failed {
+    if !needs_failed_storage {
         return (newest, None);
     }
 
@@ -181,39 +181,39 @@ pub(super) fn pitr_coverage(facts: &ClockFacts<'_>) -> PitrCoverage {
     let newest = usable_backups(facts)
         .max_by_key(|(time, backup)| (*time, &backup.meta.name))
         .map(|(_, newest)| newest);
-    let gap = newest
+    let backup_with_gap = newest
         .filter(|newest| has_binlog_gap(newest))
         .map(|newest| newest.meta.name.clone());
-    let ready = usable_backups(facts)
+    let gapless_backups = usable_backups(facts)
         .map(|(_, backup)| backup)
         .filter(|backup| !has_binlog_gap(backup));
-    let restorable_times = ready.filter_map(|backup| backup.latest_restorable_time);
+    let restorable_times = gapless_backups.filter_map(|backup| backup.latest_restorable_time);
 
-    let mut until = None;
-    let mut backup = None;
+    let mut restorable_until = None;
+    let mut backup_before_gap = None;
     let state = if !facts.backup.pitr.enabled {
         PitrState::Off
     } else if facts.live.is_none() {
         PitrState::On
-    } else if gap.is_some() {
-        backup = gap;
+    } else if backup_with_gap.is_some() {
+        backup_before_gap = backup_with_gap;
         PitrState::Gap
     } else if let Some(latest) = restorable_times.max() {
-        until = Some(latest);
+        restorable_until = Some(latest);
         PitrState::RestorableUntil
     } else {
         PitrState::Unknown
     };
 
-    let failed = facts
+    let failed_storage = facts
         .failed_storages
         .iter()
         .find(|name| facts.backup.active_pitr_storage() == Some(name.as_str()));
     PitrCoverage {
         state,
-        restorable_until: until,
-        backup_before_gap: backup,
-        failed_storage: failed.cloned(),
+        restorable_until,
+        backup_before_gap,
+        failed_storage: failed_storage.cloned(),
     }
 }
 

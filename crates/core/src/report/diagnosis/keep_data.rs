@@ -102,7 +102,10 @@ mod tests {
     fn names_cannot_inject_commands_or_options() {
         let quoted = commands("pxc", &[deleting("a; reboot", 0)]);
         assert!(quoted[0].contains(" 'a; reboot' "), "{quoted:?}");
-        assert_eq!(commands("pxc", &[deleting("--all", 0)]), [""; 0]);
-        assert_eq!(commands("-A", &[deleting("a", 0)]), [""; 0]);
+        assert_eq!(
+            commands("pxc", &[deleting("--all", 0)]),
+            Vec::<String>::new()
+        );
+        assert_eq!(commands("-A", &[deleting("a", 0)]), Vec::<String>::new());
     }
 }

@@ -1,4 +1,7 @@
 //! The report of `leeward diagnose`. `plan` and `propose` read its JSON form with `--diagnosis`.
+//!
+//! A probe is a series of test requests from this machine. A site is the Kubernetes cluster whose
+//! objects were read.
 
 mod keep_data;
 mod text;
@@ -38,12 +41,12 @@ const ADVICE_WRITE_UNTESTED: &str = "no write was tried, and a full storage can 
 pub struct DiagnosisReport {
     /// The most likely cause.
     #[serde(flatten)]
-    pub leading_suspect: SuspectLine,
+    pub leading_suspect: SuspectReport,
     /// The component that is at fault.
     pub side: Side,
     /// The clusters and storages in question, as far as they are known.
     #[serde(default)]
-    pub subject: SubjectLine,
+    pub subject: DiagnosisSubject,
     /// The kind of remedy.
     #[serde(rename = "calls_for")]
     pub remedy: Remedy,
@@ -51,20 +54,20 @@ pub struct DiagnosisReport {
     pub advice: String,
     /// Other possible causes, the likeliest first.
     #[serde(rename = "others")]
-    pub other_suspects: Vec<SuspectLine>,
+    pub other_suspects: Vec<SuspectReport>,
     /// Problems that have ended, as far as the evidence shows.
     #[serde(rename = "over")]
-    pub resolved_suspects: Vec<SuspectLine>,
+    pub resolved_suspects: Vec<SuspectReport>,
     /// A contradiction between the pods' logs and leeward's probe.
     #[serde(default)]
-    pub contradiction: Option<ContradictionLine>,
+    pub contradiction: Option<ExplainedContradiction>,
     /// The results of leeward's probes, which may differ from what the pods see.
     #[serde(default)]
     #[serde(rename = "places")]
     pub probes: Vec<ProbeSummary>,
     /// With `--as-target`, whether backups can move to the probed storage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub target: Option<TargetLine>,
+    pub target: Option<TargetVerdict>,
     /// Remarks on the evidence and its limits.
     pub notes: Vec<String>,
     /// The state of the cluster's objects, if they were read.
@@ -73,13 +76,13 @@ pub struct DiagnosisReport {
     /// Failures of other storages of the cluster, the most certain first.
     #[serde(default)]
     #[serde(rename = "elsewhere")]
-    pub other_failures: Vec<ElsewhereLine>,
+    pub other_failures: Vec<OtherFailureReport>,
     /// How much time is left, for each cluster that was read.
     #[serde(default)]
     pub clock: Vec<ClockReport>,
     /// The logs that were read.
     #[serde(rename = "looked_at")]
-    pub logs_read: Vec<SourceLine>,
+    pub logs_read: Vec<LogSummary>,
     /// The next command, if anything has to be done.
     #[serde(
         flatten,
@@ -92,7 +95,8 @@ pub struct DiagnosisReport {
 
 /// Whether backups can move to a storage.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct TargetLine {
+#[schemars(rename = "TargetLine")]
+pub struct TargetVerdict {
     /// Whether everything that backups, retention and the binlog collector do was allowed and
     /// worked.
     pub works: bool,
@@ -102,7 +106,8 @@ pub struct TargetLine {
 
 /// The clusters and storages that were diagnosed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct SubjectLine {
+#[schemars(rename = "SubjectLine")]
+pub struct DiagnosisSubject {
     /// The clusters: `[ROOT:][NAMESPACE/]NAME`; empty if not known.
     pub clusters: Vec<String>,
     /// The storages on the same endpoint, the failing one first; empty if not known.
@@ -111,7 +116,8 @@ pub struct SubjectLine {
 
 /// A possible cause with its evidence.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct SuspectLine {
+#[schemars(rename = "SuspectLine")]
+pub struct SuspectReport {
     /// The cause.
     pub cause: Cause,
     /// How certain the cause is.
@@ -132,7 +138,8 @@ pub struct SuspectLine {
 
 /// A contradiction between the logs and the probe.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct ContradictionLine {
+#[schemars(rename = "ContradictionLine")]
+pub struct ExplainedContradiction {
     #[serde(flatten)]
     pub contradiction: Contradiction,
     /// The contradiction in a sentence.
@@ -173,12 +180,13 @@ pub struct SiteReport {
     pub ruled_out: Vec<String>,
     /// The objects and logs that could not be read.
     #[serde(rename = "unseen")]
-    pub failed_reads: Vec<UnseenLine>,
+    pub failed_reads: Vec<FailedReadReport>,
 }
 
 /// An object or log that could not be read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct UnseenLine {
+#[schemars(rename = "UnseenLine")]
+pub struct FailedReadReport {
     /// Its description.
     #[serde(rename = "what")]
     pub description: String,
@@ -193,16 +201,18 @@ pub struct UnseenLine {
 
 /// A failure on another endpoint.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct ElsewhereLine {
+#[schemars(rename = "ElsewhereLine")]
+pub struct OtherFailureReport {
     /// The storages on that endpoint.
     pub storages: Vec<String>,
     /// The most likely cause.
-    pub suspect: SuspectLine,
+    pub suspect: SuspectReport,
 }
 
 /// A log that was read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct SourceLine {
+#[schemars(rename = "SourceLine")]
+pub struct LogSummary {
     /// Its name.
     pub name: String,
     /// How many lines it has.
@@ -214,53 +224,29 @@ impl DiagnosisReport {
     pub fn new(diagnosis: &Diagnosis, evidence: &Evidence, next: Option<Hint>) -> Self {
         let leading = &diagnosis.leading_suspect;
         let cause = leading.cause;
-        let only_logs_fail = diagnosis
-            .contradiction
-            .is_some_and(|found| found.kind == Mismatch::OnlyTheLogs);
-        let is_write_untested =
-            cause == Cause::Healthy && leading.confidence == Confidence::Possible;
-        // If the evidence is too weak to act on, advise a further check instead of the usual
-        // remedy.
-        let (remedy, advice) = match cause.remedy() {
-            _ if only_logs_fail => (Remedy::LookFurther, ADVICE_PROBE_SUCCEEDED),
-            Remedy::Failover if leading.is_only_possible_from_here() => {
-                (Remedy::LookFurther, ADVICE_ONLY_PROBE_FAILED)
-            }
-            Remedy::Rotate if leading.may_be_a_proxy() => {
-                (Remedy::LookFurther, ADVICE_POSSIBLE_PROXY)
-            }
-            Remedy::Rotate if leading.is_only_possible_from_here() => {
-                (Remedy::LookFurther, ADVICE_OTHER_KEY)
-            }
-            remedy if is_write_untested => (remedy, ADVICE_WRITE_UNTESTED),
-            remedy => (remedy, cause.advice()),
-        };
+        let (remedy, advice) = choose_remedy(diagnosis);
 
-        let lines = |suspects: &[Suspect]| suspects.iter().map(SuspectLine::new).collect();
-        let mut leading_line = SuspectLine::new(leading);
+        let report_all = |suspects: &[Suspect]| suspects.iter().map(SuspectReport::new).collect();
+        let mut leading_suspect = SuspectReport::new(leading);
         let context = diagnosis.context.as_ref();
         let storage = evidence
             .storage
             .as_ref()
             .or(context.and_then(|context| context.storages.first()));
-        // If the storage is at fault, name it in the generic sentence about the cause.
-        if let (Some(context), Some(storage), Side::Storage) = (context, storage, cause.side()) {
-            let subject = format!("storage `{storage}` of {} ", context.cluster);
-            leading_line.cause_description =
-                leading_line
-                    .cause_description
-                    .replacen("the storage ", &subject, 1);
+        if let (Some(context), Some(storage)) = (context, storage) {
+            leading_suspect.cause_description =
+                cause.description_for(&format!("storage `{storage}` of {}", context.cluster));
         }
 
         Self {
-            leading_suspect: leading_line,
+            leading_suspect,
             side: cause.side(),
-            subject: SubjectLine::default(),
+            subject: DiagnosisSubject::default(),
             remedy,
             advice: advice.to_owned(),
-            other_suspects: lines(&diagnosis.other_suspects),
-            resolved_suspects: lines(&diagnosis.resolved_suspects),
-            contradiction: diagnosis.contradiction.map(|found| ContradictionLine {
+            other_suspects: report_all(&diagnosis.other_suspects),
+            resolved_suspects: report_all(&diagnosis.resolved_suspects),
+            contradiction: diagnosis.contradiction.map(|found| ExplainedContradiction {
                 explanation: found.explanation(),
                 contradiction: found,
             }),
@@ -273,16 +259,16 @@ impl DiagnosisReport {
             other_failures: diagnosis
                 .other_failures
                 .iter()
-                .map(|entry| ElsewhereLine {
+                .map(|entry| OtherFailureReport {
                     storages: entry.storages.clone(),
-                    suspect: SuspectLine::new(&entry.suspect),
+                    suspect: SuspectReport::new(&entry.suspect),
                 })
                 .collect(),
             clock: Vec::new(),
             logs_read: evidence
                 .logs
                 .iter()
-                .map(|log| SourceLine {
+                .map(|log| LogSummary {
                     name: log.name.clone(),
                     line_count: log.line_count,
                 })
@@ -302,7 +288,7 @@ impl DiagnosisReport {
                 .cloned(),
         );
 
-        self.subject = SubjectLine {
+        self.subject = DiagnosisSubject {
             clusters: clusters.to_vec(),
             storages,
         };
@@ -315,7 +301,7 @@ impl DiagnosisReport {
             self.remedy = Remedy::FixWiring;
             "repair this storage, or choose another one".clone_into(&mut self.advice);
         }
-        self.target = Some(TargetLine {
+        self.target = Some(TargetVerdict {
             works: self.leading_suspect.cause == Cause::Healthy,
             region,
         });
@@ -342,7 +328,33 @@ impl DiagnosisReport {
     }
 }
 
-impl SuspectLine {
+/// Returns the remedy and the advice. If the evidence is too weak to act on, advises a further
+/// check instead of the usual remedy.
+fn choose_remedy(diagnosis: &Diagnosis) -> (Remedy, &'static str) {
+    let leading = &diagnosis.leading_suspect;
+    let only_logs_fail = diagnosis
+        .contradiction
+        .is_some_and(|contradiction| contradiction.kind == Mismatch::OnlyTheLogs);
+    if only_logs_fail {
+        return (Remedy::LookFurther, ADVICE_PROBE_SUCCEEDED);
+    }
+
+    let is_write_untested =
+        leading.cause == Cause::Healthy && leading.confidence == Confidence::Possible;
+    match leading.cause.remedy() {
+        Remedy::Failover if leading.is_only_possible_from_here() => {
+            (Remedy::LookFurther, ADVICE_ONLY_PROBE_FAILED)
+        }
+        Remedy::Rotate if leading.may_be_a_proxy() => (Remedy::LookFurther, ADVICE_POSSIBLE_PROXY),
+        Remedy::Rotate if leading.is_only_possible_from_here() => {
+            (Remedy::LookFurther, ADVICE_OTHER_KEY)
+        }
+        remedy if is_write_untested => (remedy, ADVICE_WRITE_UNTESTED),
+        remedy => (remedy, leading.cause.advice()),
+    }
+}
+
+impl SuspectReport {
     fn new(suspect: &Suspect) -> Self {
         let mut evidence: Vec<Citation> = Vec::new();
         for citation in &suspect.citations {
@@ -358,7 +370,7 @@ impl SuspectLine {
         Self {
             cause: suspect.cause,
             confidence: suspect.confidence,
-            cause_description: suspect.cause.description().to_owned(),
+            cause_description: suspect.cause.description(),
             endpoint: suspect.endpoint.clone(),
             operations: suspect.operations.clone(),
             line_count: suspect.line_count.saturating_sub(duplicates as u64),
@@ -381,7 +393,7 @@ impl SiteReport {
 
         let objects = counts
             .map(|(count, noun)| format!("{count} {noun}{}", if count == 1 { "" } else { "s" }));
-        let failed_read_line = |entry: &crate::diagnose::FailedRead| UnseenLine {
+        let report_failed_read = |entry: &crate::diagnose::FailedRead| FailedReadReport {
             description: entry.label.clone(),
             reason: entry.error.reason,
             message: entry.error.message.clone(),
@@ -400,7 +412,11 @@ impl SiteReport {
             keep_data_commands: keep_data::commands(&context.namespace, &context.pending_deletions),
             findings: context.findings.iter().map(FindingLine::new).collect(),
             ruled_out: context.ruled_out.clone(),
-            failed_reads: context.failed_reads.iter().map(failed_read_line).collect(),
+            failed_reads: context
+                .failed_reads
+                .iter()
+                .map(report_failed_read)
+                .collect(),
         }
     }
 }

@@ -1,6 +1,8 @@
 //! The text output of `leeward diagnose`: the cause, its evidence, the data at risk and the remedy.
+//!
+//! A probe is a series of test requests from this machine. Its results have the label `from here`.
 
-use super::{DiagnosisReport, SiteReport, SuspectLine, TargetLine, UnseenLine};
+use super::{DiagnosisReport, FailedReadReport, SiteReport, SuspectReport, TargetVerdict};
 use crate::diagnose::{Cause, ProbeSummary};
 use crate::report::StyledText;
 use crate::report::clock::{self, format_time};
@@ -32,12 +34,12 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
         report.contradiction.iter().map(|found| &found.explanation),
     );
 
-    for line in &report.other_failures {
+    for failure in &report.other_failures {
         writer.rows(
             "elsewhere",
-            [format!("storage {}:", quote_names(&line.storages))],
+            [format!("storage {}:", quote_names(&failure.storages))],
         );
-        writer.rows("elsewhere", describe_other_cause(&line.suspect));
+        writer.rows("elsewhere", describe_other_cause(&failure.suspect));
     }
 
     if with_details {
@@ -173,7 +175,7 @@ fn write_pending_deletions(writer: &mut TextWriter, site: &SiteReport) {
 }
 
 /// Returns a cause in one sentence.
-fn headline(suspect: &SuspectLine) -> String {
+fn headline(suspect: &SuspectReport) -> String {
     let sentence = format!("{}: {}", suspect.cause.name(), suspect.cause_description);
     // An unknown cause has no confidence.
     if suspect.cause == Cause::CannotTell {
@@ -183,7 +185,7 @@ fn headline(suspect: &SuspectLine) -> String {
     }
 }
 
-fn describe_target(target: &TargetLine) -> String {
+fn describe_target(target: &TargetVerdict) -> String {
     if target.works {
         format!(
             "backups can move here; write `region: {}` into the storage",
@@ -208,15 +210,15 @@ fn describe_failure_start(site: &SiteReport) -> Option<String> {
         )
     });
 
-    let Some(since) = &site.failure_period else {
+    let Some(period) = &site.failure_period else {
         return last_success.map(|last_success| format!("nothing fails; {last_success}"));
     };
 
     let counts = [
-        (since.failed_count, "backup failed", "backups failed"),
-        (since.stuck_count, "does not finish", "do not finish"),
+        (period.failed_count, "backup failed", "backups failed"),
+        (period.stuck_count, "does not finish", "do not finish"),
         (
-            since.missed_count as usize,
+            period.missed_count as usize,
             "run did not start",
             "runs did not start",
         ),
@@ -229,7 +231,7 @@ fn describe_failure_start(site: &SiteReport) -> Option<String> {
     let counts = counts.collect::<Vec<_>>().join(", ");
     Some(format!(
         "{}: {counts}; {}",
-        format_time(since.started_at),
+        format_time(period.started_at),
         last_success.unwrap_or_else(|| "no good backup there".to_owned())
     ))
 }
@@ -240,13 +242,13 @@ fn describe_location(report: &DiagnosisReport) -> Option<String> {
         .site
         .as_ref()
         .filter(|site| !site.storages.is_empty());
-    let configured = site.and_then(|site| site.endpoint.as_ref());
+    let configured_endpoint = site.and_then(|site| site.endpoint.as_ref());
     // Mention the endpoint from the logs only if it differs from the configured one.
     let other_endpoint = report
         .leading_suspect
         .endpoint
         .iter()
-        .filter(|endpoint| Some(*endpoint) != configured);
+        .filter(|endpoint| Some(*endpoint) != configured_endpoint);
     let from_logs = other_endpoint
         .chain(&report.leading_suspect.operations)
         .cloned()
@@ -256,46 +258,49 @@ fn describe_location(report: &DiagnosisReport) -> Option<String> {
         return Some(from_logs).filter(|from_logs| !from_logs.is_empty());
     };
 
-    let endpoint = configured
+    let endpoint = configured_endpoint
         .map(|endpoint| format!(": {endpoint}"))
         .unwrap_or_default();
-    let from_logs = if from_logs.is_empty() {
-        from_logs
+    let log_details = if from_logs.is_empty() {
+        String::new()
     } else {
         format!(" ({from_logs})")
     };
 
     Some(format!(
-        "storage {}{endpoint}{from_logs}",
+        "storage {}{endpoint}{log_details}",
         quote_names(&site.storages)
     ))
 }
 
 /// Returns up to `limit` log lines, each preceded by its position in the log.
-fn evidence_lines(suspect: &SuspectLine, limit: usize) -> Vec<String> {
+fn evidence_lines(suspect: &SuspectReport, limit: usize) -> Vec<String> {
     let cited = suspect.evidence.iter().take(limit);
     let mut lines: Vec<String> = cited
-        .flat_map(|cite| {
+        .flat_map(|citation| {
             [
-                cite.position(),
-                format!("  {}", cite.text.replace('\t', " ")),
+                citation.position(),
+                format!("  {}", citation.text.replace('\t', " ")),
             ]
         })
         .collect();
 
-    let more = suspect
+    let omitted_count = suspect
         .line_count
         .saturating_sub(suspect.evidence.len().min(limit) as u64);
-    lines.extend((more > 0).then(|| format!("and {} more", pluralize(more, "line", "lines"))));
+    lines.extend(
+        (omitted_count > 0)
+            .then(|| format!("and {} more", pluralize(omitted_count, "line", "lines"))),
+    );
     lines
 }
 
 /// Describes a secondary cause, with one line of evidence.
-fn describe_other_cause(suspect: &SuspectLine) -> Vec<String> {
-    let first = evidence_lines(suspect, 1)
+fn describe_other_cause(suspect: &SuspectReport) -> Vec<String> {
+    let evidence = evidence_lines(suspect, 1)
         .into_iter()
         .map(|line| format!("  {line}"));
-    std::iter::once(headline(suspect)).chain(first).collect()
+    std::iter::once(headline(suspect)).chain(evidence).collect()
 }
 
 fn describe_probe(probe: &ProbeSummary) -> String {
@@ -323,9 +328,9 @@ fn describe_probe(probe: &ProbeSummary) -> String {
 }
 
 /// Writes the reads that failed. Consecutive reads with the same error share a line.
-fn write_read_errors(writer: &mut TextWriter, errors: &[UnseenLine]) {
+fn write_read_errors(writer: &mut TextWriter, errors: &[FailedReadReport]) {
     for group in errors.chunk_by(|left, right| left.message == right.message) {
-        let sources: Vec<&str> = group.iter().map(|line| line.description.as_str()).collect();
+        let sources: Vec<&str> = group.iter().map(|read| read.description.as_str()).collect();
         writer.rows(
             "unchecked",
             [format!("{}: {}", sources.join(", "), group[0].message)],
