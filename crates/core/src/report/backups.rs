@@ -151,13 +151,13 @@ impl StorageLine {
             ));
         }
 
-        let expiring = self.backup_count - self.kept_indefinitely_count;
-        if expiring > 0 {
+        let expiring_count = self.backup_count - self.kept_indefinitely_count;
+        if expiring_count > 0 {
             let last_day = self
                 .estimated_deletion
                 .map(|time| format!(", the last about {}", format_day(time)))
                 .unwrap_or_default();
-            parts.push(pluralize(expiring, "goes by itself", "go by themselves") + &last_day);
+            parts.push(pluralize(expiring_count, "goes by itself", "go by themselves") + &last_day);
         }
 
         let backups = pluralize(self.backup_count, "backup needs it", "backups need it");
@@ -250,19 +250,20 @@ impl Report for BackupsReport {
             writer.sentence(&storage.describe_remaining_backups());
         }
 
-        let age = |line: &RetainedBackupLine| {
-            line.created
+        let age = |backup: &RetainedBackupLine| {
+            backup
+                .created
                 .map(|time| format_duration(self.read_at.duration_since(time).as_secs()))
         };
         let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
-        let row = |line: &RetainedBackupLine| {
+        let row = |backup: &RetainedBackupLine| {
             vec![
-                line.name.clone(),
-                line.storage.clone(),
-                line.state.clone(),
-                or_dash(age(line)),
-                or_dash(line.bytes.map(format_size)),
-                line.stays_until.clone(),
+                backup.name.clone(),
+                backup.storage.clone(),
+                backup.state.clone(),
+                or_dash(age(backup)),
+                or_dash(backup.bytes.map(format_size)),
+                backup.stays_until.clone(),
             ]
         };
 

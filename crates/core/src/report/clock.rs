@@ -134,18 +134,18 @@ pub(super) fn write_summary<'a>(
     let lacks_backup = |report: &&ClockReport| {
         report.clock.data_source != ClockFrom::Git && report.clock.restore_point.is_none()
     };
-    let unprotected: Vec<&str> = clocks
+    let without_backup: Vec<&str> = clocks
         .iter()
         .copied()
         .filter(lacks_backup)
         .map(|report| report.cluster.as_str())
         .collect();
 
-    let lists_unprotected = clocks.len() > 1 && !unprotected.is_empty();
-    if lists_unprotected {
+    let lists_clusters_without_backup = clocks.len() > 1 && !without_backup.is_empty();
+    if lists_clusters_without_backup {
         writer.rows(
             "at risk",
-            [format!("{}: {NO_BACKUP}", unprotected.join(", "))],
+            [format!("{}: {NO_BACKUP}", without_backup.join(", "))],
         );
     }
 
@@ -163,7 +163,7 @@ pub(super) fn write_summary<'a>(
         } else {
             String::new()
         };
-        let is_already_listed = lists_unprotected && lacks_backup(most_urgent);
+        let is_already_listed = lists_clusters_without_backup && lacks_backup(most_urgent);
         if !is_already_listed && let Some(risk) = describe_risk(&most_urgent.clock) {
             writer.rows("at risk", [format!("{prefix}{risk}")]);
         }
@@ -340,7 +340,7 @@ fn describe_bucket_lifecycle(clock: &RiskClock) -> Option<String> {
 
 fn describe_binlog_expiry(clock: &RiskClock) -> Option<String> {
     let binlogs = clock.binlogs.as_ref()?;
-    let Some(kept) = binlogs
+    let Some(retention) = binlogs
         .expiry
         .seconds
         .and_then(|seconds| i64::try_from(seconds).ok())
@@ -349,12 +349,12 @@ fn describe_binlog_expiry(clock: &RiskClock) -> Option<String> {
         return Some("the nodes never purge them by age".to_owned());
     };
 
-    let safe = binlogs
+    let safe_until = binlogs
         .safe_until
         .map(|time| format!(", the ones that are needed until {}", format_time(time)));
     Some(format!(
-        "the nodes keep them for {kept}{}",
-        safe.unwrap_or_default()
+        "the nodes keep them for {retention}{}",
+        safe_until.unwrap_or_default()
     ))
 }
 

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::phrases::abbreviate_list;
 use super::writer::{INDENT, Label, REFUSED, TextWriter, WARNING};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, Level};
 use crate::suggestion::Hint;
 
 /// A finding.
@@ -64,22 +64,26 @@ impl FindingLine {
             hint,
         }
     }
+
+    /// Returns the parsed `level`, or `None` for a failed read.
+    fn severity(&self) -> Option<Level> {
+        [Level::Refuse, Level::Warn, Level::Note]
+            .into_iter()
+            .find(|level| level.as_str() == self.level)
+    }
+
     fn label(&self) -> Label {
-        match self.level.as_str() {
-            "refuse" => REFUSED,
-            "warn" => WARNING,
-            UNREAD => "unchecked".into(),
-            _ => "note".into(),
+        match self.severity() {
+            Some(Level::Refuse) => REFUSED,
+            Some(Level::Warn) => WARNING,
+            Some(Level::Note) => "note".into(),
+            None => "unchecked".into(),
         }
     }
 
     /// Returns the sort key that puts refusals first and warnings second.
-    fn rank(&self) -> u8 {
-        match self.level.as_str() {
-            "refuse" => 0,
-            "warn" => 1,
-            _ => 2,
-        }
+    fn rank(&self) -> Level {
+        self.severity().unwrap_or(Level::Note)
     }
 }
 
@@ -133,14 +137,14 @@ impl TextWriter {
         let mut merged = BTreeMap::new();
         for (subject, finding) in findings
             .into_iter()
-            .filter(|(_, finding)| finding.level != "note")
+            .filter(|(_, finding)| finding.severity() != Some(Level::Note))
         {
             let key = (finding.rank(), finding.id.clone(), finding.message.clone());
             let shared = merged.entry(key).or_insert(SharedFinding {
                 finding,
                 subjects: Vec::new(),
             });
-            if !subject.is_empty() {
+            if subject != WHOLE_RUN {
                 shared.subjects.push(subject);
             }
         }
@@ -149,7 +153,7 @@ impl TextWriter {
         for same_id in merged.chunk_by(|left, right| left.finding.id == right.finding.id) {
             let first = &same_id[0].finding;
             let is_sampled = same_id.len() > MAX_WARNINGS_PER_ID
-                && first.level != "refuse"
+                && first.severity() != Some(Level::Refuse)
                 && !ALWAYS_LISTED.contains(&first.id.as_str());
             let (listed, omitted) = same_id.split_at(if is_sampled {
                 SAMPLE_SIZE

@@ -135,49 +135,49 @@ impl KeyReport {
         let Self {
             storage,
             file,
-            folders: places,
+            folders,
             ..
         } = self;
-        let calls = places
+        let calls = folders
             .iter()
             .flat_map(|folder| folder.calls.iter().map(|call| (call, folder.path.as_str())));
         // Report the first call that explains the verdict. If there is none, the key works.
-        let deciding_answer = if self.works.is_none() {
+        let deciding_result = if self.works.is_none() {
             CallResult::Unknown
         } else {
             CallResult::Refused
         };
-        let grouped = group_by_key(calls);
+        let folders_by_call = group_by_key(calls);
 
-        let Some((call, failing_folders)) = grouped
+        let Some((call, failing_folders)) = folders_by_call
             .iter()
-            .find(|(call, _)| call.result == deciding_answer)
+            .find(|(call, _)| call.result == deciding_result)
         else {
-            let folders = pluralize(places.len(), "folder", "folders");
+            let folder_count = pluralize(folders.len(), "folder", "folders");
             return match self.operation {
                 KeyOperation::Created => format!(
-                    "Made a key and wrote it to {file}. It works on {storage}, in {folders}"
+                    "Made a key and wrote it to {file}. It works on {storage}, in {folder_count}"
                 ),
-                _ => format!("The key in {file} works on {storage}, in {folders}"),
+                _ => format!("The key in {file} works on {storage}, in {folder_count}"),
             };
         };
 
-        let folders = if failing_folders.len() == places.len() && places.len() > 1 {
+        let folder_names = if failing_folders.len() == folders.len() && folders.len() > 1 {
             "every folder"
         } else {
             &abbreviate_list(failing_folders)
         };
         let operation = call.operation;
-        let why = call.reason.as_deref().unwrap_or_default();
+        let reason = call.reason.as_deref().unwrap_or_default();
 
         match self.works {
             None => {
                 format!(
-                    "Cannot tell if the key in {file} works on {storage}: {operation} in {folders} failed: {why}"
+                    "Cannot tell if the key in {file} works on {storage}: {operation} in {folder_names} failed: {reason}"
                 )
             }
             _ => format!(
-                "The key in {file} does not work on {storage}: {operation} is refused in {folders} ({why})"
+                "The key in {file} does not work on {storage}: {operation} is refused in {folder_names} ({reason})"
             ),
         }
     }
@@ -235,7 +235,7 @@ impl KeyReport {
             .deliveries
             .iter()
             .any(|delivery| delivery.file.is_some());
-        let commit = if is_in_git {
+        let git_instruction = if is_in_git {
             ", in the top folder of the repository, and commit the files"
         } else {
             ""
@@ -245,7 +245,9 @@ impl KeyReport {
         } else {
             "Put"
         };
-        writer.sentence(&format!("{instruction} it into its Secrets{commit}:"));
+        writer.sentence(&format!(
+            "{instruction} it into its Secrets{git_instruction}:"
+        ));
         let (listed, omitted) = self.deliveries.split_at(if with_details {
             self.deliveries.len()
         } else {
@@ -337,7 +339,7 @@ mod tests {
     use super::*;
 
     /// Returns the output for folders with these results of `ListObjects` and `PutObject`.
-    fn output(answers: &[[Permission; 2]]) -> String {
+    fn output(results: &[[Permission; 2]]) -> String {
         let folder = |(number, [list, put]): (usize, &[Permission; 2])| KeyFolder {
             path: format!("b/c{number}"),
             calls: vec![
@@ -348,7 +350,7 @@ mod tests {
             leftover_object: None,
         };
 
-        let folders: Vec<KeyFolder> = answers.iter().enumerate().map(folder).collect();
+        let folders: Vec<KeyFolder> = results.iter().enumerate().map(folder).collect();
         let report = KeyReport {
             operation: KeyOperation::Tested,
             storage: "minio-a".to_owned(),

@@ -1,4 +1,4 @@
-//! The title and the body of a pull request.
+//! The title and the body of the pull request for a plan.
 
 mod follow_up;
 
@@ -54,24 +54,24 @@ pub fn pull_body(
         preview
     });
 
-    let text = |report: &PlanReport, with_details: bool| {
+    let render = |report: &PlanReport, with_details: bool| {
         let live = preview
             .as_ref()
             .map(|preview| format!("\nlive cluster: {}", preview.text(with_details)));
         report.text(with_details) + &live.unwrap_or_default()
     };
-    let short = text(&report, false);
+    let short = render(&report, false);
     let closing_sections = follow_up.to_markdown(&report);
     let max_bytes = max_bytes.saturating_sub(closing_sections.len());
 
-    if short.len() + text(&report, true).len() + markdown::MARKUP_BYTES > max_bytes {
+    if short.len() + render(&report, true).len() + markdown::MARKUP_BYTES > max_bytes {
         report
             .clusters
             .iter_mut()
             .for_each(|cluster| cluster.diff.clear());
     }
 
-    markdown::page(&report.heading(), &short, &text(&report, true), max_bytes) + &closing_sections
+    markdown::page(&report.heading(), &short, &render(&report, true), max_bytes) + &closing_sections
 }
 
 #[cfg(test)]

@@ -1,4 +1,5 @@
-//! The report of `leeward withdraw`.
+//! The report of `leeward withdraw`, which takes back a proposal: the branch and the pull request
+//! for one stage of an incident.
 
 use serde::Serialize;
 
@@ -33,10 +34,12 @@ pub struct WithdrawalReport {
     pub next: Option<Hint>,
 }
 
-/// A branch at a remote.
+/// What happened to the branch at a remote.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct RemoteLine {
+    /// The name of the remote, such as `origin`.
     pub name: String,
+    /// The result of deleting the branch there.
     pub branch: Removal,
 }
 
@@ -77,8 +80,8 @@ impl Report for WithdrawalReport {
         // Report a pull request only if this run closed it: directly, or by deleting its branch,
         // after which many Git hosting services close it themselves.
         let was_branch_removed = self.commit.is_some();
-        let closed = self.pull_request.as_ref().filter(|pull| {
-            pull.state == "closed" && (was_branch_removed || pull.operation == "closed")
+        let closed_pull = self.pull_request.as_ref().filter(|pull| {
+            pull.is_closed() && (was_branch_removed || pull.was_closed_by_this_run())
         });
         match &self.commit {
             Some(commit) => {
@@ -89,7 +92,7 @@ impl Report for WithdrawalReport {
                     abbreviate_commit(commit)
                 ));
             }
-            None if closed.is_none() => {
+            None if closed_pull.is_none() => {
                 let locations = locations_with(Removal::Absent).join(" or ");
                 writer.line(&format!(
                     "nothing to withdraw: no open proposal on {} {locations}",
@@ -102,7 +105,7 @@ impl Report for WithdrawalReport {
             None => {}
         }
 
-        if let Some(pull) = closed {
+        if let Some(pull) = closed_pull {
             writer.line(&format!("closed    {}", pull.url));
         }
 
@@ -136,13 +139,13 @@ mod tests {
         };
 
         let text = |report: WithdrawalReport| report.text(false);
-        let id = Some("1234567890");
+        let commit = Some("1234567890");
         assert_eq!(
-            text(report(id, Removal::Removed, remote(Removal::Removed))),
+            text(report(commit, Removal::Removed, remote(Removal::Removed))),
             "removed   leeward/a-1122/protect here and on origin, was 1234567\n"
         );
         assert_eq!(
-            text(report(id, Removal::Removed, remote(Removal::Failed))),
+            text(report(commit, Removal::Removed, remote(Removal::Failed))),
             "removed   leeward/a-1122/protect here, was 1234567\n"
         );
         assert_eq!(

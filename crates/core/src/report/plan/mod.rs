@@ -93,6 +93,27 @@ pub struct PullRequestResult {
     pub merged_as: Option<String>,
 }
 
+impl PullRequestResult {
+    /// Returns whether the pull request is closed without having been merged.
+    pub(super) fn is_closed(&self) -> bool {
+        self.state == "closed"
+    }
+
+    pub(super) fn was_closed_by_this_run(&self) -> bool {
+        self.operation == "closed"
+    }
+
+    /// Returns, in one word, what this run did to the pull request, or else why it did nothing.
+    fn outcome(&self) -> &str {
+        match (self.operation.as_str(), self.state.as_str()) {
+            ("created", _) => "opened",
+            ("none", "open" | "draft") => "unchanged",
+            ("none", state) => state,
+            (operation, _) => operation,
+        }
+    }
+}
+
 /// The result of building the changed files and comparing the build with the plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]

@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use super::{BuildProof, ClusterReport, PlanReport, ProposalLine, change};
 use crate::lifecycle::StageNumber;
-use crate::model::finding::Level;
+use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Stage};
 use crate::model::shell::comment;
 use crate::plan::BackupChange;
@@ -93,11 +93,19 @@ fn write_summary(writer: &mut TextWriter, report: &PlanReport) {
     );
     clock::write_summary(writer, &report.clock);
 
-    // Notes are only counted, except those about the size of backup volumes and about skipped
-    // checks.
+    write_notes_summary(writer, report, findings.iter().map(|(_, finding)| *finding));
+}
+
+/// Writes the notes about the size of backup volumes and about skipped checks, then a last line
+/// that counts the files and all notes.
+fn write_notes_summary<'a>(
+    writer: &mut TextWriter,
+    report: &PlanReport,
+    findings: impl Iterator<Item = &'a Finding>,
+) {
     let mut capacities = BTreeSet::new();
     let mut notes = BTreeSet::new();
-    for (_, finding) in findings {
+    for finding in findings {
         if finding.id == "buffer-capacity" {
             capacities.insert(format!("{} for each cluster", finding.message));
         }
@@ -118,15 +126,15 @@ fn write_summary(writer: &mut TextWriter, report: &PlanReport) {
         writer.rows("unchecked", [unchecked.join(", ")]);
     }
 
-    let files = if report.files.is_empty() {
-        String::new()
-    } else {
-        pluralize(report.files.len(), "file, ", "files, ")
-    };
-    let notes = pluralize(notes.len(), "note", "notes");
+    let mut counts = Vec::new();
+    if !report.files.is_empty() {
+        counts.push(pluralize(report.files.len(), "file", "files"));
+    }
+    counts.push(pluralize(notes.len(), "note", "notes"));
     writer.line(&format!(
-        "{} {files}{notes}: --details",
-        describe_proof(report)
+        "{} {}: --details",
+        describe_proof(report),
+        counts.join(", ")
     ));
 }
 
@@ -139,11 +147,11 @@ fn render_direct_script(report: &PlanReport) -> String {
     let warnings: BTreeSet<String> = warnings
         .map(|finding| comment(&format!("warning: {}", finding.message)))
         .collect();
-    let first = comment(&format!(
+    let title = comment(&format!(
         "{}, without Git. Read this script, then run it with sh.",
         headline(report)
     ));
-    let lines = [first]
+    let lines = [title]
         .into_iter()
         .chain(warnings)
         .chain(report.direct_script.iter().cloned());
@@ -153,38 +161,42 @@ fn render_direct_script(report: &PlanReport) -> String {
         .collect()
 }
 
+fn write_cluster_details(writer: &mut TextWriter, cluster: &ClusterReport) {
+    writer.line("");
+    writer.line(&format!(
+        "{}{}",
+        cluster.cluster,
+        if cluster.is_refused { ": refused" } else { "" }
+    ));
+    let unchanged = cluster
+        .unchanged_schedules
+        .iter()
+        .map(|name| format!("schedule  {name} unchanged"));
+    writer.unwrapped_rows(
+        "changes",
+        cluster
+            .changes
+            .iter()
+            .flat_map(change::lines)
+            .chain(unchanged),
+    );
+
+    writer.unwrapped_rows("active by", &cluster.activation);
+    writer.findings(cluster.findings.iter().map(FindingLine::new));
+    for line in cluster.diff.lines() {
+        let style = match line.chars().next() {
+            Some('+') => Style::Added,
+            Some('-') => Style::Removed,
+            _ => Style::Plain,
+        };
+        writer.styled_row("diff", style, &format!("  {line}"));
+    }
+}
+
 /// Writes everything about each cluster, then about the run.
 fn write_details(writer: &mut TextWriter, report: &PlanReport) {
     for cluster in &report.clusters {
-        writer.line("");
-        writer.line(&format!(
-            "{}{}",
-            cluster.cluster,
-            if cluster.is_refused { ": refused" } else { "" }
-        ));
-        let unchanged = cluster
-            .unchanged_schedules
-            .iter()
-            .map(|name| format!("schedule  {name} unchanged"));
-        writer.unwrapped_rows(
-            "changes",
-            cluster
-                .changes
-                .iter()
-                .flat_map(change::lines)
-                .chain(unchanged),
-        );
-
-        writer.unwrapped_rows("active by", &cluster.activation);
-        writer.findings(cluster.findings.iter().map(FindingLine::new));
-        for line in cluster.diff.lines() {
-            let style = match line.chars().next() {
-                Some('+') => Style::Added,
-                Some('-') => Style::Removed,
-                _ => Style::Plain,
-            };
-            writer.styled_row("diff", style, &format!("  {line}"));
-        }
+        write_cluster_details(writer, cluster);
     }
 
     writer.line("");
@@ -285,16 +297,16 @@ fn headline(report: &PlanReport) -> String {
 
 /// Returns, for example, `daily, weekly → minio-b; no point-in-time recovery until step 2`.
 fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
-    let mut moved_names: Vec<&str> = Vec::new();
-    let mut others: Vec<String> = Vec::new();
+    let mut redirected_names: Vec<&str> = Vec::new();
+    let mut other_changes: Vec<String> = Vec::new();
     for change in &cluster.changes {
         match change {
             BackupChange::MoveSchedule { was, now } => {
-                moved_names.push(&was.name);
+                redirected_names.push(&was.name);
                 let before = change::retention(&was.value);
                 let after = change::retention(&now.value);
                 if before != after {
-                    others.push(format!("{} keeps {after} backups, not {before}", was.name));
+                    other_changes.push(format!("{} keeps {after} backups, not {before}", was.name));
                 }
             }
             BackupChange::SetPitr {
@@ -309,28 +321,29 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
                     }
                     (false, _) => "no point-in-time recovery",
                 };
-                others.push(state.to_owned());
+                other_changes.push(state.to_owned());
             }
+            // The annotations are leeward's own bookkeeping, which only the details show.
             BackupChange::SetStorageField {
                 storage,
                 field,
                 now: Value::String(now),
                 ..
             } if field[0] != "annotations" => {
-                others.push(format!("{storage}: {} → {now}", field.join(".")));
+                other_changes.push(format!("{storage}: {} → {now}", field.join(".")));
             }
             BackupChange::SetPitr { field, .. }
                 if field == "storageName" && report.action == Action::Move =>
             {
-                moved_names.push("binlogs");
+                redirected_names.push("binlogs");
             }
             BackupChange::AddStorage { name, .. }
                 if (report.stage, report.action) == (Stage::Protect, Action::Move) =>
             {
-                others.push(format!("new storage {name}"));
+                other_changes.push(format!("new storage {name}"));
             }
             BackupChange::RemoveStorage { name } => {
-                others.push(format!("{name} goes: nothing needs it any more"));
+                other_changes.push(format!("{name} goes: nothing needs it any more"));
             }
             BackupChange::SetStorageField { .. }
             | BackupChange::SetPitr { .. }
@@ -338,16 +351,16 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
         }
     }
 
-    let to = if report.stage == Stage::Failback {
+    let destination = if report.stage == Stage::Failback {
         original_storages(report, slice::from_ref(cluster))
     } else {
         report.target.clone()
     };
     let mut parts = Vec::new();
-    if !moved_names.is_empty() {
-        parts.push(format!("{} → {to}", moved_names.join(", ")));
+    if !redirected_names.is_empty() {
+        parts.push(format!("{} → {destination}", redirected_names.join(", ")));
     }
-    parts.extend(others);
+    parts.extend(other_changes);
     parts.join("; ")
 }
 
@@ -368,6 +381,7 @@ fn original_storages(report: &PlanReport, clusters: &[ClusterReport]) -> String 
     }
 }
 
+/// Describes the result of building the changed files and comparing the build with the plan.
 fn describe_proof(report: &PlanReport) -> &'static str {
     match report.proof {
         BuildProof::NotTried => "Nothing was built.",
@@ -391,12 +405,7 @@ fn write_proposal(writer: &mut TextWriter, proposal: &ProposalLine) {
     }
 
     if let Some(pull) = &proposal.pull_request {
-        let outcome = match (pull.operation.as_str(), pull.state.as_str()) {
-            ("created", _) => "opened",
-            ("none", "open" | "draft") => "unchanged",
-            ("none", state) => state,
-            (operation, _) => operation,
-        };
+        let outcome = pull.outcome();
         let merge_note = pull
             .merged_as
             .as_deref()

@@ -59,15 +59,15 @@ impl Report for PreviewReport {
     const KIND: &'static str = "Preview";
 
     fn heading(&self) -> String {
-        let refused = self
+        let refused_count = self
             .roots
             .iter()
             .filter(|root| root.is_build_refused())
             .count();
-        if refused > 0 {
+        if refused_count > 0 {
             return format!(
                 "Flux would refuse to build {} after the merge",
-                pluralize(refused, "folder", "folders")
+                pluralize(refused_count, "folder", "folders")
             );
         }
 

@@ -78,13 +78,13 @@ fn root(path: &str, objects: Vec<ObjectPreview>) -> RootPreview {
 }
 
 fn report(roots: Vec<RootPreview>) -> PreviewReport {
-    let line = |name: &str, commit: &str| RevisionLine {
+    let revision = |name: &str, commit: &str| RevisionLine {
         name: name.to_owned(),
         commit: commit.repeat(5),
     };
     PreviewReport {
-        base: line("main", "9d02f11a"),
-        head: line("leeward/minio-a-1122/protect", "4be1c70b"),
+        base: revision("main", "9d02f11a"),
+        head: revision("leeward/minio-a-1122/protect", "4be1c70b"),
         live_source: "context prod-a (https://10.0.0.1:6443)".to_owned(),
         request_count: Some(9),
         builder: "leeward".to_owned(),
@@ -459,7 +459,10 @@ fn says_no_difference_only_where_everything_was_read() {
             "{text}"
         );
     }
+}
 
+#[test]
+fn says_that_nothing_was_compared_if_no_root_changes() {
     assert!(
         report(Vec::new())
             .text(true)

@@ -98,17 +98,18 @@ fn summarize_effect(object: &ObjectPreview) -> Option<String> {
 
 /// Writes the diffs of each object, then the revisions and the cluster that were compared.
 fn write_details(writer: &mut TextWriter, report: &PreviewReport) {
+    let has_several_roots = report.roots.len() > 1;
     for root in report.roots.iter().filter(|root| !is_quiet_root(root)) {
-        write_root(writer, root, report.roots.len() > 1);
+        write_root(writer, root, has_several_roots);
     }
 
-    let quiet = report
+    let quiet_roots = report
         .roots
         .iter()
         .filter(|root| is_quiet_root(root))
         .map(|root| root.path.to_string());
-    if report.roots.len() > 1 {
-        write_unchanged(writer, &quiet.collect::<Vec<_>>(), "root");
+    if has_several_roots {
+        write_unchanged(writer, &quiet_roots.collect::<Vec<_>>(), "root");
     }
 
     writer.line("");
@@ -135,11 +136,14 @@ fn write_details(writer: &mut TextWriter, report: &PreviewReport) {
     );
     let base = &report.base;
     let head = &report.head;
-    let from = revision::abbreviate_commit(&base.commit);
-    let to = revision::abbreviate_commit(&head.commit);
+    let base_commit = revision::abbreviate_commit(&base.commit);
+    let head_commit = revision::abbreviate_commit(&head.commit);
     writer.rows(
         "git",
-        [format!("{} {from} → {} {to}", base.name, head.name)],
+        [format!(
+            "{} {base_commit} → {} {head_commit}",
+            base.name, head.name
+        )],
     );
 
     writer.rows(
@@ -171,12 +175,12 @@ fn write_root(writer: &mut TextWriter, root: &RootPreview, with_heading: bool) {
         write_object(writer, object);
     }
 
-    let quiet = root
+    let quiet_objects = root
         .objects
         .iter()
         .filter(|object| is_quiet(object))
         .map(|object| object.id.to_string());
-    write_unchanged(writer, &quiet.collect::<Vec<_>>(), "object");
+    write_unchanged(writer, &quiet_objects.collect::<Vec<_>>(), "object");
 }
 
 /// Writes the failed read of a root, unless one of its findings already quotes the error.

@@ -48,12 +48,12 @@ impl FollowUp {
 
         // The clusters share the action and the stage. They differ only in whether they use
         // point-in-time recovery.
-        let (paused, others): (Vec<_>, Vec<_>) = self
+        let (with_paused_pitr, others): (Vec<_>, Vec<_>) = self
             .clusters
             .iter()
             .partition(|cluster| cluster.state.is_pitr_paused);
         blocks.push("### How to verify".to_owned());
-        blocks.extend(describe_verification(&paused));
+        blocks.extend(describe_verification(&with_paused_pitr));
         blocks.extend(describe_verification(&others));
 
         blocks.push("### How to go back".to_owned());

@@ -236,11 +236,9 @@ impl IncidentLine {
     /// Returns, for example, `minio-a +1 → minio-b`, where `+1` counts the other storages on the
     /// same endpoint.
     fn describe_route(&self) -> String {
-        let more = self.failed_storages.len().saturating_sub(1);
-        let more = if more == 0 {
-            String::new()
-        } else {
-            format!(" +{more}")
+        let more = match self.failed_storages.len() {
+            0 | 1 => String::new(),
+            count => format!(" +{}", count - 1),
         };
         let from = format!(
             "{}{more}",

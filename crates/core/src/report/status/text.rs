@@ -1,4 +1,6 @@
 //! The text output of `leeward status`: a table of incidents, their problems and the next commands.
+//!
+//! The report has one entry for each incident and cluster.
 
 use super::{IncidentGitState, IncidentLine, LiveLine, StatusReport};
 use crate::report::StyledText;
@@ -31,8 +33,8 @@ pub(super) fn render(report: &StatusReport, with_details: bool) -> StyledText {
         let commit = abbreviate_commit(&report.commit);
         writer.line(&match report.hidden_incident_count {
             0 => format!("No open incident in {base} {commit} or on a branch of leeward."),
-            more => format!(
-                "No such open incident in {base} {commit} or on a branch of leeward. Others: {more}"
+            hidden_count => format!(
+                "No such open incident in {base} {commit} or on a branch of leeward. Others: {hidden_count}"
             ),
         });
     } else {
@@ -43,7 +45,7 @@ pub(super) fn render(report: &StatusReport, with_details: bool) -> StyledText {
         report
             .incidents
             .iter()
-            .for_each(|line| write_details(&mut writer, line));
+            .for_each(|entry| write_details(&mut writer, entry));
         writer.findings(report.findings.iter().cloned());
     } else {
         write_summary(&mut writer, report);
@@ -53,14 +55,15 @@ pub(super) fn render(report: &StatusReport, with_details: bool) -> StyledText {
 }
 
 fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
-    let name = |line: &IncidentLine| {
-        line.cluster
+    let name = |entry: &IncidentLine| {
+        entry
+            .cluster
             .clone()
-            .unwrap_or_else(|| line.incident.clone())
+            .unwrap_or_else(|| entry.incident.clone())
     };
-    let has_problem = |line: &&IncidentLine| {
+    let has_problem = |entry: &&IncidentLine| {
         !matches!(
-            line.git_state,
+            entry.git_state,
             IncidentGitState::Proposed | IncidentGitState::InBase
         )
     };
@@ -70,26 +73,26 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
             .incidents
             .iter()
             .filter(has_problem)
-            .map(|line| (name(line), line.state_description.clone())),
+            .map(|entry| (name(entry), entry.state_description.clone())),
     );
-    let ahead = report
+    let ahead_of_git = report
         .incidents
         .iter()
-        .filter(|line| line.live.as_ref().is_some_and(|live| live.is_ahead_of_git));
-    writer.grouped_messages(ahead.map(|line| (name(line), AHEAD_OF_GIT.to_owned())));
+        .filter(|entry| entry.live.as_ref().is_some_and(|live| live.is_ahead_of_git));
+    writer.grouped_messages(ahead_of_git.map(|entry| (name(entry), AHEAD_OF_GIT.to_owned())));
     clock::write_summary(
         writer,
         report
             .incidents
             .iter()
-            .filter_map(|line| line.clock.as_ref()),
+            .filter_map(|entry| entry.clock.as_ref()),
     );
 
-    let read_errors = report.incidents.iter().flat_map(|line| {
-        let errors = line.live.iter().flat_map(|live| &live.read_errors);
+    let read_errors = report.incidents.iter().flat_map(|entry| {
+        let errors = entry.live.iter().flat_map(|live| &live.read_errors);
         errors.map(|message| {
             (
-                line.cluster.as_deref().unwrap_or(WHOLE_RUN),
+                entry.cluster.as_deref().unwrap_or(WHOLE_RUN),
                 FindingLine::read_error(message, None),
             )
         })
@@ -104,54 +107,54 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
             .chain(read_errors),
     );
 
-    let old = report
+    let old_backup_rows = report
         .incidents
         .iter()
-        .filter_map(|line| describe_old_backups(line.live.as_ref()?));
-    writer.unwrapped_rows("old", old.take(MAX_COMMANDS));
+        .filter_map(|entry| describe_old_backups(entry.live.as_ref()?));
+    writer.unwrapped_rows("old", old_backup_rows.take(MAX_COMMANDS));
 
     // Clusters of one incident often have the same command.
     let mut next: Vec<_> = report
         .incidents
         .iter()
-        .filter_map(|line| line.next.as_ref())
+        .filter_map(|entry| entry.next.as_ref())
         .collect();
     next.dedup();
-    let more = next.len().saturating_sub(MAX_COMMANDS);
+    let omitted_count = next.len().saturating_sub(MAX_COMMANDS);
     writer.next_commands(next.into_iter().take(MAX_COMMANDS));
 
-    if more > 0 {
-        writer.line(&format!("  … and {more} more: --details"));
+    if omitted_count > 0 {
+        writer.line(&format!("  … and {omitted_count} more: --details"));
     }
 }
 
 /// Writes the table. Clusters of one incident that differ in nothing else are one row.
-fn write_table(writer: &mut TextWriter, lines: &[IncidentLine]) {
+fn write_table(writer: &mut TextWriter, entries: &[IncidentLine]) {
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
-    let shared_cells = |line: &IncidentLine| {
-        let age = line.age_seconds.map(|seconds| {
+    let shared_cells = |entry: &IncidentLine| {
+        let age = entry.age_seconds.map(|seconds| {
             if seconds < 60 {
                 "0 min".to_owned()
             } else {
                 format_duration(seconds)
             }
         });
-        let pull = line
+        let pull = entry
             .latest_pull_request()
             .map(|pull| format!("#{} {}", pull.number, pull.state));
 
         vec![
-            line.incident.clone(),
-            line.describe_route(),
-            line.describe_stage(),
+            entry.incident.clone(),
+            entry.describe_route(),
+            entry.describe_stage(),
             or_dash(age),
             or_dash(pull),
         ]
     };
     let clusters_by_cells = group_by_key(
-        lines
+        entries
             .iter()
-            .map(|line| (shared_cells(line), or_dash(line.cluster.clone()))),
+            .map(|entry| (shared_cells(entry), or_dash(entry.cluster.clone()))),
     );
 
     let mut rows = Vec::new();
@@ -166,29 +169,35 @@ fn write_table(writer: &mut TextWriter, lines: &[IncidentLine]) {
     writer.table(&HEADERS, rows);
 }
 
-fn write_details(writer: &mut TextWriter, line: &IncidentLine) {
-    let cluster_suffix = line
+fn write_details(writer: &mut TextWriter, entry: &IncidentLine) {
+    let cluster_suffix = entry
         .cluster
         .as_ref()
         .map(|cluster| format!(" of {cluster}"))
         .unwrap_or_default();
     writer.line("");
-    writer.line(&format!("{}{cluster_suffix}", line.incident));
-    writer.rows("state", [&line.state_description]);
-    writer.rows("cause", Some(&line.cause).filter(|cause| !cause.is_empty()));
-    let compare = line
+    writer.line(&format!("{}{cluster_suffix}", entry.incident));
+    writer.rows("state", [&entry.state_description]);
+    writer.rows(
+        "cause",
+        Some(&entry.cause).filter(|cause| !cause.is_empty()),
+    );
+    let compare_url = entry
         .proposed
         .as_ref()
         .and_then(|proposed| proposed.compare_url.as_ref());
     writer.unwrapped_rows(
         "page",
-        line.latest_pull_request().map(|pull| &pull.url).or(compare),
+        entry
+            .latest_pull_request()
+            .map(|pull| &pull.url)
+            .or(compare_url),
     );
-    writer.rows("live", line.live.iter().flat_map(describe_live_state));
-    writer.unwrapped_rows("old", line.live.as_ref().and_then(describe_old_backups));
-    writer.rows("clock", line.clock.iter().flat_map(clock::detail_lines));
+    writer.rows("live", entry.live.iter().flat_map(describe_live_state));
+    writer.unwrapped_rows("old", entry.live.as_ref().and_then(describe_old_backups));
+    writer.rows("clock", entry.clock.iter().flat_map(clock::detail_lines));
 
-    writer.unwrapped_rows("next", line.next.as_ref().map(ToString::to_string));
+    writer.unwrapped_rows("next", entry.next.as_ref().map(ToString::to_string));
 }
 
 /// Lists the backups on the storages that an incident left, with the command that shows their
@@ -202,7 +211,7 @@ fn describe_old_backups(live: &LiveLine) -> Option<String> {
 }
 
 fn describe_live_state(live: &LiveLine) -> Vec<String> {
-    let observed = if live.is_observed {
+    let reconciliation_note = if live.is_observed {
         ""
     } else {
         ", not reconciled yet"
@@ -210,7 +219,7 @@ fn describe_live_state(live: &LiveLine) -> Vec<String> {
     let state = live
         .state
         .as_ref()
-        .map(|state| format!("cluster {state}{observed}"));
+        .map(|state| format!("cluster {state}{reconciliation_note}"));
     let backup = |backup: &super::LiveBackup| {
         let created = backup.created.map(clock::format_time).unwrap_or_default();
         format!(
@@ -223,10 +232,10 @@ fn describe_live_state(live: &LiveLine) -> Vec<String> {
         .read_errors
         .iter()
         .map(|error| format!("not read: {error}"));
-    let ahead = live.is_ahead_of_git.then(|| AHEAD_OF_GIT.to_owned());
+    let ahead_of_git = live.is_ahead_of_git.then(|| AHEAD_OF_GIT.to_owned());
     state
         .into_iter()
-        .chain(ahead)
+        .chain(ahead_of_git)
         .chain(live.backups.iter().map(backup))
         .chain(errors)
         .collect()

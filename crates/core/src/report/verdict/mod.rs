@@ -1,5 +1,5 @@
-//! The report of `leeward verify`. `propose --verdict FILE` reads its JSON form as the proof for
-//! the next stage.
+//! The report of `leeward verify`. `propose --verdict FILE` reads its JSON form as evidence that
+//! backups work, which the next stage of the incident requires.
 
 mod text;
 
@@ -153,14 +153,12 @@ pub fn parse_verdict(text: &str) -> Result<VerdictReport, Failure> {
     }
 
     let VerdictReport {
-        backup,
-        read_at: at,
-        ..
+        backup, read_at, ..
     } = &saved.report;
-    if at.parse::<Timestamp>().is_err() {
+    if read_at.parse::<Timestamp>().is_err() {
         return Err(refused(format!(
             "`at` `{}` is not an RFC 3339 time",
-            at.escape_debug()
+            read_at.escape_debug()
         ))
         .hint(hint));
     }

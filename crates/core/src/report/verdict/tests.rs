@@ -82,6 +82,10 @@ Next: leeward verify --incident minio-a-1122
 ";
 
     assert_eq!(report().text(true), expected);
+}
+
+#[test]
+fn the_short_form_leaves_out_passed_checks() {
     let short = report().text(false);
     assert!(
         short.starts_with(
@@ -89,15 +93,15 @@ Next: leeward verify --incident minio-a-1122
         ),
         "{short}"
     );
+}
 
+#[test]
+fn a_passed_verdict_shows_the_time_since_the_incident_was_opened() {
     let passed = VerdictReport {
         verdict: Outcome::Passed,
+        checks: report().checks[..1].to_vec(),
         next: None,
         ..report()
-    };
-    let passed = VerdictReport {
-        checks: passed.checks[..1].to_vec(),
-        ..passed
     };
     let expected = "1 of 1 check passed; 38 min after the incident was opened\n\
                 passed       merged     4be1c70 is in main (merge 77aa0e3)\n";
@@ -140,20 +144,25 @@ fn parses_a_saved_verdict_and_refuses_invalid_ones() {
     );
     assert!(parse_error("{}").starts_with("it is no verdict: "));
 
-    let name = parse_error(&json.replace(
+    let name_error = parse_error(&json.replace(
         "\"name\": \"leeward-minio-a-1122-1\"",
         "\"name\": \"Not A Name\\n\"",
     ));
     assert_eq!(
-        name,
+        name_error,
         "`backup/name` `Not A Name\\n` is not a name Kubernetes accepts"
     );
     assert_eq!(
         parse_error(&json.replace("2026-11-22T10:38:00Z", "soon")),
         "`at` `soon` is not an RFC 3339 time"
     );
+}
 
-    let older = json.replace("  \"change\": \"0a1b2c3d4e5f6071\",\n", "");
+#[test]
+fn parses_an_older_verdict_without_a_change_digest() {
+    let older = report()
+        .json()
+        .replace("  \"change\": \"0a1b2c3d4e5f6071\",\n", "");
     assert_eq!(
         parse_verdict(&older).map(|read| read.change_digest),
         Ok(None)
