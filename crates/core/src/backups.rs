@@ -182,8 +182,8 @@ fn classify(
         return (RetentionReason::NoLimit, None);
     };
 
-    let is_selected = |backup: &BackupObject| prunes_legacy || !backup.has_legacy_labels;
-    if !is_selected(backup) {
+    let is_seen_by_retention = |backup: &BackupObject| prunes_legacy || !backup.has_legacy_labels;
+    if !is_seen_by_retention(backup) {
         return (RetentionReason::LegacyLabels, None);
     }
 
@@ -194,7 +194,7 @@ fn classify(
         .filter(|other| {
             other.schedule == backup.schedule
                 && other.state == BackupState::Succeeded
-                && is_selected(other)
+                && is_seen_by_retention(other)
         })
         .skip_while(|other| other.meta.name != backup.meta.name)
         .skip(1)
@@ -216,14 +216,9 @@ fn time_after_runs(runs: u64, cron: Option<&Cron>, now: Timestamp) -> Option<Tim
 
 /// Returns the Secrets in a Backup's status, or those of its storage if it has not started yet.
 fn required_secrets(backup: &BackupObject, spec: &BackupSpec) -> Vec<String> {
-    let storage = spec
-        .storages
-        .get(&backup.storage)
-        .map(|storage| &storage.value["s3"]);
-    let s3 = if backup.s3.is_null() {
-        storage.unwrap_or(&backup.s3)
-    } else {
-        &backup.s3
+    let s3 = match spec.storages.get(&backup.storage) {
+        Some(storage) if backup.s3.is_null() => &storage.value["s3"],
+        _ => &backup.s3,
     };
     let names = [&s3["credentialsSecret"], &s3["caBundle"]["name"]]
         .into_iter()
@@ -419,9 +414,12 @@ mod tests {
         let mut starting = backup("new", 21, None);
         starting["status"] = json!({});
         starting["metadata"]["finalizers"] = json!([]);
-        let mut others = backup("other", 21, None);
-        others["spec"]["pxcCluster"] = json!("c2");
-        let retained = retained_in(&cluster(), &[backup("old", 20, None), starting, others]);
+        let mut of_other_cluster = backup("other", 21, None);
+        of_other_cluster["spec"]["pxcCluster"] = json!("c2");
+        let retained = retained_in(
+            &cluster(),
+            &[backup("old", 20, None), starting, of_other_cluster],
+        );
 
         assert_eq!(
             retained

@@ -194,24 +194,28 @@ impl DeliveryRequest<'_> {
         }
     }
 
+    /// Returns how to update a Secret that Git defines. `written` is its manifest as the file holds
+    /// it, before the build.
     fn update_source(&self, source: &SecretSource) -> Delivery {
         let id = &source.object.id;
-        let (kept_by, steps) = match &source.form {
+        let (managed_by, steps) = match &source.form {
             SecretForm::Manifest {
-                written, is_shared, ..
+                written,
+                is_shared: file_has_other_objects,
+                ..
             } if id.kind == "SealedSecret" => (
                 SecretManagement::SealedSecrets,
-                sealed::update(self, source, written, *is_shared),
+                sealed::update(self, source, written, *file_has_other_objects),
             ),
             SecretForm::Manifest {
                 written,
-                is_shared,
-                is_merged,
+                is_shared: file_has_other_objects,
+                is_merged: is_merged_in_build,
             } if sops::is_encrypted(written) => {
-                let steps = if *is_shared {
+                let steps = if *file_has_other_objects {
                     Ok(sops::edit(&source.file, "the file holds other objects too"))
                 } else {
-                    sops::update_manifest(self, &source.file, written, *is_merged)
+                    sops::update_manifest(self, &source.file, written, *is_merged_in_build)
                 };
                 (SecretManagement::Sops, steps)
             }
@@ -240,27 +244,27 @@ impl DeliveryRequest<'_> {
             ),
         };
 
-        self.to_delivery(kept_by, Some(&source.file), steps)
+        self.to_delivery(managed_by, Some(&source.file), steps)
     }
 
     /// Returns how to add an encrypted file for the Secret, if the cluster has one for another
-    /// Secret.
+    /// Secret (`model_source`).
     fn create_file(&self) -> Option<Delivery> {
-        let model = self.model_source?;
-        let SecretForm::Manifest { written, .. } = &model.form else {
+        let other_secret = self.model_source?;
+        let SecretForm::Manifest { written, .. } = &other_secret.form else {
             return None;
         };
 
         // Put the file next to the other Secret, unless that is outside this cluster's folder,
         // where other sites may include it too.
-        let folder = if model.file.is_in(self.root) {
-            model.file.parent()
+        let folder = if other_secret.file.is_in(self.root) {
+            other_secret.file.parent()
         } else {
             self.root.clone()
         };
         let file = folder.join(&format!("{}.yaml", self.secret)).ok()?;
 
-        let (kept_by, steps) = match written.id.kind.as_str() {
+        let (managed_by, steps) = match written.id.kind.as_str() {
             "SealedSecret" => (SecretManagement::SealedSecrets, sealed::create(self, &file)),
             _ if sops::is_encrypted(written) => {
                 (SecretManagement::Sops, sops::create(self, &file, written))
@@ -270,7 +274,7 @@ impl DeliveryRequest<'_> {
 
         if (self.file_exists)(&file) {
             return Some(self.to_delivery(
-                kept_by,
+                managed_by,
                 None,
                 Err(format!("`{file}` exists: add the Secret in another file")),
             ));
@@ -278,7 +282,7 @@ impl DeliveryRequest<'_> {
 
         let steps = steps
             .map(|steps| steps.with_note("add the file to the `resources` of its kustomization"));
-        Some(self.to_delivery(kept_by, Some(&file), steps))
+        Some(self.to_delivery(managed_by, Some(&file), steps))
     }
 
     fn apply_to_cluster(&self) -> Result<DeliverySteps, String> {
@@ -291,7 +295,7 @@ impl DeliveryRequest<'_> {
 
     fn to_delivery(
         &self,
-        kept_by: SecretManagement,
+        managed_by: SecretManagement,
         file: Option<&RepoPath>,
         steps: Result<DeliverySteps, String>,
     ) -> Delivery {
@@ -308,7 +312,7 @@ impl DeliveryRequest<'_> {
             } else {
                 None
             },
-            managed_by: kept_by,
+            managed_by,
             file: file.map(RepoPath::to_string),
             commands: steps.commands,
             note: steps.note,

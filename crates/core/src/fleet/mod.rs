@@ -173,14 +173,14 @@ impl Fleet {
         self.check_context(id, facts.context)?;
 
         // If the cluster's own root does not build, nothing is known about it.
-        let unbuilt = ClusterFingerprint::default();
-        let fingerprint = self.fingerprint(id).unwrap_or(&unbuilt);
+        let empty_fingerprint = ClusterFingerprint::default();
+        let fingerprint = self.fingerprint(id).unwrap_or(&empty_fingerprint);
         let evidence = IdentityEvidence::new(facts);
-        let is_configured_here =
+        let is_assigned_to_this_context =
             |id| facts.context.is_some() && self.config.context(id) == facts.context;
-        let is_configured = is_configured_here(id);
+        let is_assigned_here = is_assigned_to_this_context(id);
 
-        let mut ambiguous = None;
+        let mut ambiguous_with = None;
         for (other_id, other) in self.clusters_with_same_name(id) {
             match evidence.compare(fingerprint, other) {
                 BetterMatch::First => continue,
@@ -191,30 +191,30 @@ impl Fleet {
             }
 
             // The live object could be either, so the contexts in `leeward.yaml` have to decide.
-            let is_other_configured = is_configured_here(other_id);
-            if is_other_configured && !is_configured {
+            let is_other_assigned_here = is_assigned_to_this_context(other_id);
+            if is_other_assigned_here && !is_assigned_here {
                 return Err(IdentityMismatch::OtherCluster(other_id.clone()));
             }
 
-            let is_other_elsewhere = self.check_context(other_id, facts.context).is_err();
-            let is_other_ruled_out = if is_configured {
-                !is_other_configured
+            let is_other_assigned_elsewhere = self.check_context(other_id, facts.context).is_err();
+            let is_other_ruled_out = if is_assigned_here {
+                !is_other_assigned_here
             } else {
-                is_other_elsewhere
+                is_other_assigned_elsewhere
             };
             if !is_other_ruled_out {
                 // Keep looking, because a later cluster may be a definite match.
-                ambiguous.get_or_insert(other_id);
+                ambiguous_with.get_or_insert(other_id);
             }
         }
 
-        if let Some(other) = ambiguous {
+        if let Some(other) = ambiguous_with {
             return Err(IdentityMismatch::Ambiguous(other.clone()));
         }
 
         // A root that does not build may hide another cluster of this name. Ruling out the known
         // ones is then not enough.
-        let is_confirmed = is_configured
+        let is_confirmed = is_assigned_here
             || evidence.has_all_locations(fingerprint)
             || evidence.is_applied_from(fingerprint);
         if self.is_incomplete && !is_confirmed {

@@ -198,11 +198,8 @@ mod tests {
     fn expiry(configuration: &str) -> (Option<u64>, ExpiryFrom) {
         let image = "percona/percona-xtradb-cluster:8.0.42-33.1";
         let object = json!({"spec": {"pxc": {"image": image, "configuration": configuration}}});
-        let BinlogExpiry {
-            seconds,
-            source: from,
-        } = BinlogExpiry::from_cluster(&object);
-        (seconds, from)
+        let BinlogExpiry { seconds, source } = BinlogExpiry::from_cluster(&object);
+        (seconds, source)
     }
 
     #[test]
@@ -234,7 +231,10 @@ mod tests {
             expiry("[mysqld]\nexpire_logs_days=3\nbinlog_expire_logs_seconds=0"),
             configured(259_200)
         );
+    }
 
+    #[test]
+    fn uses_the_default_without_a_valid_value_in_a_server_group() {
         let unset = (Some(2_592_000), ExpiryFrom::Default8);
         assert_eq!(
             expiry(
@@ -250,8 +250,8 @@ mod tests {
         assert_eq!(
             BinlogExpiry::from_cluster(&json!({})),
             BinlogExpiry {
-                seconds: unset.0,
-                source: unset.1
+                seconds: Some(2_592_000),
+                source: ExpiryFrom::Default8
             }
         );
     }

@@ -114,7 +114,7 @@ impl Cluster {
         object: &Object,
         default_namespace: Option<&str>,
     ) -> Result<Self, Failure> {
-        let block = "/spec/backup";
+        let backup_pointer = "/spec/backup";
         let text = |pointer| {
             object
                 .string_at(pointer)
@@ -136,7 +136,7 @@ impl Cluster {
             },
             backup_source: BackupSource {
                 object: object.id.clone(),
-                json_pointer: block.to_owned(),
+                json_pointer: backup_pointer.to_owned(),
             },
             cr_version: text("/spec/crVersion"),
             init_image: text("/spec/initContainer/image").or_else(|| text("/spec/initImage")),
@@ -145,7 +145,9 @@ impl Cluster {
             is_mysql_57: object
                 .string_at("/spec/pxc/image")
                 .is_some_and(is_mysql_57_image),
-            backup: BackupSpec::from_value(object.value.pointer(block).unwrap_or(&Value::Null))?,
+            backup: BackupSpec::from_value(
+                object.value.pointer(backup_pointer).unwrap_or(&Value::Null),
+            )?,
         })
     }
 }

@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_merge_keys_and_names_invisible_characters() {
+    fn reads_merge_keys() {
         let merged = "version: 1\ntargets:\n  b: &b {type: s3, endpoint: 'https://b', bucket: d, credentialsSecret: k}\n  c: \
                       {<<: *b, bucket: other}\n";
         assert_eq!(
@@ -278,7 +278,10 @@ mod tests {
                 .as_deref(),
             Some("other")
         );
+    }
 
+    #[test]
+    fn a_syntax_error_names_an_invisible_character() {
         for (text, expected) in [
             (
                 "version:\u{a0}1\ntargets: {}\n",

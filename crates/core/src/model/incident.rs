@@ -4,6 +4,9 @@
 //! leeward changes a cluster through an overlay: a folder with a kustomize patch, which is added to
 //! the cluster's root (its deployed kustomization). Each overlay has one `incident.yaml`. The file
 //! is written from a template, and only leeward reads it.
+//!
+//! A *target* is the new destination of backups. A *move* ([`Action::Move`]) is the planned action,
+//! but schedules and binlogs are said to move in a failover or a buffer too.
 
 mod parse;
 
@@ -298,11 +301,10 @@ impl Incident {
 
     /// Returns whether this incident affects a storage that `earlier` sent backups or binlogs to.
     pub fn affects_target_of(&self, earlier: &Self) -> bool {
-        let to = &earlier.destination;
-        self.affected
-            .storages
-            .iter()
-            .any(|storage| to.storages.contains(storage) || to.binlog_storage == *storage)
+        let destination = &earlier.destination;
+        self.affected.storages.iter().any(|storage| {
+            destination.storages.contains(storage) || destination.binlog_storage == *storage
+        })
     }
 
     /// Returns whether binlogs go to a new location.

@@ -16,6 +16,9 @@ pub const INCIDENT_ID_MAX: usize = 24;
 /// 12.31).
 pub const SCHEDULE_NAME_MAX: usize = 57;
 
+const MAX_DNS_LABEL_LENGTH: usize = 63;
+const MAX_DNS_SUBDOMAIN_LENGTH: usize = 253;
+
 /// The Jaro-Winkler similarity above which a name is suggested as a correction.
 const MIN_SIMILARITY: f64 = 0.8;
 
@@ -24,7 +27,7 @@ const MIN_SIMILARITY: f64 = 0.8;
 pub fn is_dns_label(text: &str) -> bool {
     let is_alphanumeric =
         |c: Option<char>| c.is_some_and(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
-    text.len() <= 63
+    text.len() <= MAX_DNS_LABEL_LENGTH
         && is_alphanumeric(text.chars().next())
         && is_alphanumeric(text.chars().last())
         && text
@@ -114,7 +117,7 @@ pub fn parse_dns_label(description: &str, text: &str) -> Result<String, Failure>
 /// Validates the name of a Kubernetes object, which is a DNS subdomain. `description` names the
 /// value in the error.
 pub fn parse_object_name(description: &str, text: &str) -> Result<String, Failure> {
-    if text.len() <= 253 && text.split('.').all(is_dns_label) {
+    if text.len() <= MAX_DNS_SUBDOMAIN_LENGTH && text.split('.').all(is_dns_label) {
         return Ok(text.to_owned());
     }
     Err(refused(format!(

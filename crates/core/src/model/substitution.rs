@@ -66,7 +66,7 @@ impl Substitution {
             .and_then(Value::as_object)
             .into_iter()
             .flatten();
-        let from = post_build
+        let source_entries = post_build
             .get("substituteFrom")
             .and_then(Value::as_array)
             .into_iter()
@@ -83,7 +83,7 @@ impl Substitution {
             variables: inline
                 .filter_map(|(name, value)| Some((name.clone(), remove_newlines(value.as_str()?))))
                 .collect(),
-            sources: from
+            sources: source_entries
                 .map(|entry| format!("{}/{}", text(entry, "kind"), text(entry, "name")))
                 .collect(),
         };

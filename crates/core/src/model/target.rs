@@ -1,6 +1,6 @@
 //! A validated target: the new destination for backups that `--to` selects.
 //!
-//! A target refers to Secrets by name and never contains a key.
+//! A target refers to Secrets by name and never contains S3 credentials.
 
 use serde::Serialize;
 use serde_json::{Map, Value, json};
@@ -13,6 +13,10 @@ use crate::suggestion::{Hint, placeholder};
 
 /// The region of most servers that are not Amazon's.
 pub const DEFAULT_REGION: &str = "us-east-1";
+/// The limit for old Amazon S3 buckets. New ones have at most 63 characters.
+const MAX_BUCKET_LENGTH: usize = 255;
+/// Kubernetes' limit for a key in the `data` of a Secret.
+const MAX_DATA_KEY_LENGTH: usize = 253;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum Target {
@@ -37,7 +41,7 @@ pub struct S3Target {
     pub region: Option<String>,
     /// The Secret with the access keys. By naming it, the user declares that it exists.
     pub credentials_secret: String,
-    /// The Secret and key with the CA certificate.
+    /// The Secret, and the entry in it, with the CA certificate.
     pub ca: Option<SecretKeyRef>,
     /// Whether certificates are verified. If not, an attacker on the network can read and change
     /// backups.
@@ -123,7 +127,7 @@ pub fn parse_bucket(text: &str) -> Result<String, Failure> {
         ));
     }
 
-    if text.len() <= 255 && has_only_name_characters(text) {
+    if text.len() <= MAX_BUCKET_LENGTH && has_only_name_characters(text) {
         return Ok(text.to_owned());
     }
 
@@ -171,7 +175,7 @@ pub fn parse_region(text: &str) -> Result<String, Failure> {
 impl SecretKeyRef {
     /// Fails if Kubernetes would reject the name or the key.
     pub fn new(secret: &str, key: &str) -> Result<Self, Failure> {
-        if key.is_empty() || key.len() > 253 || !has_only_name_characters(key) {
+        if key.is_empty() || key.len() > MAX_DATA_KEY_LENGTH || !has_only_name_characters(key) {
             return Err(refused(format!(
                 "key `{}` is not a key of a Secret",
                 key.escape_debug()

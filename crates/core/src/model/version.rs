@@ -232,8 +232,8 @@ impl VersionRules {
     pub fn new(operator: Option<Version>, cr: Option<Version>) -> Result<Self, Failure> {
         // Each version is the fallback for the other.
         let (given_operator, given_cr) = (operator, cr);
-        let (operator, operator_from) = resolve_version(given_operator, given_cr);
-        let (cr, cr_from) = resolve_version(given_cr, given_operator);
+        let (operator, operator_source) = resolve_version(given_operator, given_cr);
+        let (cr, cr_version_source) = resolve_version(given_cr, given_operator);
 
         let is_supported = |version: Version| {
             version >= OLDEST_SUPPORTED && version.major == OLDEST_SUPPORTED.major
@@ -241,7 +241,7 @@ impl VersionRules {
         let unsupported =
             format!("is not supported: leeward knows {OLDEST_SUPPORTED} to {NEWEST_KNOWN}");
         // Check `crVersion` first, because `--operator-version` cannot fix it.
-        if cr_from == VersionSource::Given && !is_supported(cr) {
+        if cr_version_source == VersionSource::Given && !is_supported(cr) {
             let failure = refused(format!("`crVersion` {cr} {unsupported}"));
             let raise = format!("raise `spec.crVersion` to {OLDEST_SUPPORTED} or newer");
             return Err(if cr < OLDEST_SUPPORTED {
@@ -258,9 +258,9 @@ impl VersionRules {
 
         Ok(Self {
             operator,
-            operator_source: operator_from,
+            operator_source,
             cr_version: cr,
-            cr_version_source: cr_from,
+            cr_version_source,
         })
     }
 
@@ -271,14 +271,15 @@ impl VersionRules {
     /// Returns whether the CRD has a field. An unknown field is either dropped or makes the whole
     /// apply fail.
     pub fn crd_has_field(&self, field: &str) -> bool {
-        find_newer_field(field).is_none_or(|since| self.operator.minor >= since.min_operator_minor)
+        find_newer_field(field)
+            .is_none_or(|newer_field| self.operator.minor >= newer_field.min_operator_minor)
     }
 
     /// Returns whether a field has an effect.
     pub fn honours_field(&self, field: &str) -> bool {
         self.crd_has_field(field)
             && find_newer_field(field)
-                .is_none_or(|since| self.cr_version.minor >= since.min_cr_minor)
+                .is_none_or(|newer_field| self.cr_version.minor >= newer_field.min_cr_minor)
     }
 
     /// Returns whether these versions have a quirk. The numbers are minor versions: 13 is 1.13.

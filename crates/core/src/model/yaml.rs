@@ -1,8 +1,8 @@
 //! Parses YAML into JSON values, with limits on size, alias expansion and nesting for untrusted
 //! input.
 //!
-//! This is the only module that uses `serde_yaml`, and only for reading. Its serializer omits
-//! quotes around strings that other parsers would read as numbers or booleans.
+//! `serde_yaml` must not write files for Git: its serializer omits quotes around strings that other
+//! parsers would read as numbers or booleans.
 
 mod limits;
 
@@ -157,9 +157,9 @@ fn check_limits(text: &str, max_bytes: usize) -> Result<(), Failure> {
 
     // The measuring parser may reject syntax that `serde_yaml` accepts. In that case, assume that
     // each `*` is an alias for the whole text. `serde_yaml` has its own limit for nested aliases.
-    let is_measured = limits::check(text)?;
+    let measurement = limits::check(text)?;
     let worst_case = || text.matches('*').count().saturating_mul(text.len());
-    if !is_measured && worst_case() > MAX_ESTIMATED_EXPANSION {
+    if measurement == limits::Measurement::Incomplete && worst_case() > MAX_ESTIMATED_EXPANSION {
         return Err(refused("its aliases may expand too far").hint("write out what `*` names"));
     }
 

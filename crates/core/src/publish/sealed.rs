@@ -1,4 +1,4 @@
-//! Generates the `kubeseal` commands that store a key in a `SealedSecret`.
+//! Generates the `kubeseal` commands that store an S3 key in a `SealedSecret`.
 //!
 //! Each site (Kubernetes cluster) has its own sealing certificate. Sealing with the wrong one gives
 //! no error, so the commands never rely on the current kubeconfig context.
@@ -35,8 +35,11 @@ pub(super) fn update(
     }
 
     let annotations = &deployed.value["metadata"]["annotations"];
-    let is_set = |scope: &&str| annotations[format!("sealedsecrets.bitnami.com/{scope}")] == "true";
-    let scope = ["cluster-wide", "namespace-wide"].into_iter().find(is_set);
+    let has_scope =
+        |scope: &&str| annotations[format!("sealedsecrets.bitnami.com/{scope}")] == "true";
+    let scope = ["cluster-wide", "namespace-wide"]
+        .into_iter()
+        .find(has_scope);
     let scope_flag = scope
         .map(|scope| format!(" --scope {scope}"))
         .unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Generates the `sops` commands that store a key in an encrypted file.
+//! Generates the `sops` commands that store an S3 key in an encrypted file.
 //!
 //! Recipients and rules come from the file's own metadata, because `.sops.yaml` may be missing or
 //! differ.
@@ -14,6 +14,8 @@ use crate::suggestion::quoted;
 
 /// The sections of a Secret with values. The first one overrides the second.
 const SECTIONS: [&str; 2] = ["stringData", "data"];
+/// `kubectl` only formats the Secret here, so it does not matter which cluster it is set up for.
+const NO_CONNECTION_FLAGS: &str = "";
 /// The metadata that `sops encrypt` reproduces from the flags of [`encrypt_command`].
 const REPRODUCIBLE_METADATA: [&str; 6] = [
     "age",
@@ -47,8 +49,11 @@ pub(super) fn update_manifest(
         && holds_only_key(&secret.value)
         && let Some(encrypt) = encrypt_command(file, secret)
     {
-        let manifest =
-            request.print_manifest(&secret.id.name, secret.id.namespace.as_deref(), "")?;
+        let manifest = request.print_manifest(
+            &secret.id.name,
+            secret.id.namespace.as_deref(),
+            NO_CONNECTION_FLAGS,
+        )?;
         return Ok(DeliverySteps::single(format!("{manifest} | {encrypt}")));
     }
 
@@ -62,23 +67,24 @@ pub(super) fn update_env_file(
     set_values(request, &source.file, &source.object, SopsFormat::Dotenv)
 }
 
-/// Writes a new file with the recipients and rules of the Secret `model`.
+/// Writes a new file with the recipients and rules of `other_secret`.
 pub(super) fn create(
     request: &DeliveryRequest<'_>,
     file: &RepoPath,
-    model: &Object,
+    other_secret: &Object,
 ) -> Result<DeliverySteps, String> {
-    let encrypt = encrypt_command(file, model).ok_or_else(|| {
+    let encrypt = encrypt_command(file, other_secret).ok_or_else(|| {
         format!(
             "create the file, and encrypt it like the Secret `{}`",
-            model.id.name
+            other_secret.id.name
         )
     })?;
-    let manifest = request.print_manifest(request.secret, request.namespace, "")?;
+    let manifest =
+        request.print_manifest(request.secret, request.namespace, NO_CONNECTION_FLAGS)?;
     Ok(DeliverySteps::single(format!("{manifest} | {encrypt}")))
 }
 
-/// Opens the file in an editor.
+/// Returns the command that opens the file in an editor, for the given `reason`.
 pub(super) fn edit(file: &RepoPath, reason: &str) -> DeliverySteps {
     DeliverySteps::single(format!("sops edit {}", quote_path(file)))
         .with_note(&format!("{reason}: enter the key yourself"))
@@ -209,21 +215,20 @@ fn holds_only_key(secret: &Value) -> bool {
             .all(|(name, _)| allowed.contains(&name.as_str()))
     };
 
-    has_only(
-        secret,
-        &[
-            "apiVersion",
-            "kind",
-            "metadata",
-            "type",
-            "data",
-            "stringData",
-            "sops",
-        ],
-    ) && has_only(
-        &secret["metadata"],
-        &["name", "namespace", "creationTimestamp"],
-    ) && secret.get("type").is_none_or(|kind| kind == "Opaque")
+    let top_level_fields = [
+        "apiVersion",
+        "kind",
+        "metadata",
+        "type",
+        "data",
+        "stringData",
+        "sops",
+    ];
+    let metadata_fields = ["name", "namespace", "creationTimestamp"];
+
+    has_only(secret, &top_level_fields)
+        && has_only(&secret["metadata"], &metadata_fields)
+        && secret.get("type").is_none_or(|kind| kind == "Opaque")
         && SECTIONS
             .iter()
             .all(|section| has_only(&secret[section], &KEY_FIELDS))

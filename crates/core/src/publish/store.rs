@@ -11,6 +11,7 @@ use crate::model::location::Endpoint;
 /// A value in a store, as an `ExternalSecret` refers to it.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct RemoteRef<'a> {
+    /// The name or path of the entry in the store.
     pub(super) key: &'a str,
     /// Empty if the whole entry is the value.
     pub(super) property: &'a str,

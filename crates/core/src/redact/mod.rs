@@ -66,15 +66,14 @@ impl Redactor {
     /// Creates a redactor for the response to a request that sent `object`.
     /// It also knows the individual words of each secret, because an error may quote only a part.
     pub fn for_request(object: &Value) -> Self {
-        let mut found = secret_values(object);
-        // Take the words below sensitive keys, and for a Secret every word of its data.
-        secrets::collect_words(object, false, &mut found);
+        let mut values = secret_values(object);
+        secrets::collect_sensitive_words(object, &mut values);
         if is_secret(object) {
             for field in ["data", "stringData"] {
-                secrets::collect_words(&object[field], true, &mut found);
+                secrets::collect_all_words(&object[field], &mut values);
             }
         }
-        Self::new(found)
+        Self::new(values)
     }
 
     /// Redacts a message that leeward wrote, or a single value.

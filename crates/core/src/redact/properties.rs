@@ -8,16 +8,22 @@ use serde_json::json;
 use super::*;
 use crate::model::percent;
 
-/// Encodings in which a server, a log or a file can contain a secret.
-const ENCODINGS: [fn(&str) -> String; 11] = [
+type Encoding = fn(&str) -> String;
+
+/// Encodings in which a server, a log or a file can contain a secret. Every method of `Redactor`
+/// finds these.
+const COMMON_ENCODINGS: [Encoding; 7] = [
     str::to_owned,
     percent::encode_segment,
-    |secret| percent::encode_segment(&percent::encode_segment(secret)),
     |secret| STANDARD.encode(secret),
     |secret| STANDARD.encode(secret).trim_end_matches('=').to_owned(),
     |secret| Value::from(secret).to_string(),
     |secret| format!("{secret:?}"),
     |secret| format!("'{}'", secret.replace('\'', "''")),
+];
+/// Further encodings that `redact_external_message` has to find.
+const EXTERNAL_MESSAGE_ENCODINGS: [Encoding; 4] = [
+    |secret| percent::encode_segment(&percent::encode_segment(secret)),
     |secret| Value::from(secret).to_string().replace('/', "\\/"),
     |secret| {
         secret
@@ -28,24 +34,39 @@ const ENCODINGS: [fn(&str) -> String; 11] = [
     |secret| format!("https://user:{secret}@minio:9000/b"),
 ];
 
+fn all_encodings() -> Vec<Encoding> {
+    [&COMMON_ENCODINGS[..], &EXTERNAL_MESSAGE_ENCODINGS[..]].concat()
+}
+
 proptest! {
     #[test]
-    fn redacts_known_secrets_in_every_encoding(
-        secret in "[!-~]{8,24}", before in "[a-z :]{0,12}", after in "[a-z :]{0,12}", encoding in 0..ENCODINGS.len(),
+    fn redacts_known_secrets_in_an_external_message_in_every_encoding(
+        secret in "[!-~]{8,24}",
+        before in "[a-z :]{0,12}",
+        after in "[a-z :]{0,12}",
+        encode in prop::sample::select(all_encodings()),
     ) {
-        let redactor = Redactor::new([&secret]);
-        let encoded = ENCODINGS[encoding](&secret);
-        let text = format!("{before} {encoded} {after}");
-        let message = redactor.redact_external_message(&text, 400);
-        for form in ENCODINGS.iter().map(|encoding| encoding(&secret)).chain([secret.clone()]) {
+        let text = format!("{before} {} {after}", encode(&secret));
+        let message = Redactor::new([&secret]).redact_external_message(&text, 400);
+        for form in all_encodings().iter().map(|encode| encode(&secret)) {
             prop_assert!(!message.contains(&form), "{form} in {message}");
         }
-        // Only `external_message` handles double URL encoding (index 2) and the encodings from
-        // index 8 on.
-        if encoding != 2 && encoding < 8 {
-            let value = redactor.redact_json(&json!({"a": [text.as_str(), 1], text.as_str(): null}));
-            prop_assert!(!redactor.redact(&text).contains(&secret) && !value.to_string().contains(&encoded));
-        }
+    }
+
+    #[test]
+    fn redacts_known_secrets_in_text_and_json_in_the_common_encodings(
+        secret in "[!-~]{8,24}",
+        before in "[a-z :]{0,12}",
+        after in "[a-z :]{0,12}",
+        encode in prop::sample::select(COMMON_ENCODINGS.to_vec()),
+    ) {
+        let redactor = Redactor::new([&secret]);
+        let encoded = encode(&secret);
+        let text = format!("{before} {encoded} {after}");
+        prop_assert!(!redactor.redact(&text).contains(&secret));
+
+        let value = redactor.redact_json(&json!({"a": [text.as_str(), 1], text.as_str(): null}));
+        prop_assert!(!value.to_string().contains(&encoded));
     }
 
     #[test]

@@ -58,46 +58,66 @@ pub fn is_sensitive_key(key: &str) -> bool {
 /// headers, credentials in endpoint URLs, and the values of variables, options and fields with a
 /// sensitive name.
 pub fn secret_values(value: &Value) -> Vec<String> {
-    let mut found = Vec::new();
-    collect_from_value(value, &mut found);
-    found
+    let mut secrets = Vec::new();
+    collect_from_value(value, &mut secrets);
+    secrets
 }
 
-/// Collects the words of the strings below sensitive keys, or of all strings if `is_sensitive` is
-/// set.
-pub(super) fn collect_words(value: &Value, is_sensitive: bool, found: &mut Vec<String>) {
+/// Collects the words of the strings below sensitive keys.
+pub(super) fn collect_sensitive_words(value: &Value, secrets: &mut Vec<String>) {
     match value {
-        Value::String(text) if is_sensitive => {
-            found.extend(
-                text.split_whitespace()
-                    .filter(|word| word.len() >= MIN_SECRET_LENGTH)
-                    .map(str::to_owned),
-            );
+        Value::Array(items) => {
+            for item in items {
+                collect_sensitive_words(item, secrets);
+            }
         }
-        Value::Array(items) => items
-            .iter()
-            .for_each(|item| collect_words(item, is_sensitive, found)),
         Value::Object(fields) => {
-            fields.iter().for_each(|(key, field)| {
-                collect_words(field, is_sensitive || is_sensitive_key(key), found);
-            });
+            for (key, field) in fields {
+                if is_sensitive_key(key) {
+                    collect_all_words(field, secrets);
+                } else {
+                    collect_sensitive_words(field, secrets);
+                }
+            }
         }
         _ => {}
     }
 }
 
-fn collect_from_value(value: &Value, found: &mut Vec<String>) {
+/// Collects the words of all strings in `value`.
+pub(super) fn collect_all_words(value: &Value, secrets: &mut Vec<String>) {
+    match value {
+        Value::String(text) => secrets.extend(
+            text.split_whitespace()
+                .filter(|word| word.len() >= MIN_SECRET_LENGTH)
+                .map(str::to_owned),
+        ),
+        Value::Array(items) => {
+            for item in items {
+                collect_all_words(item, secrets);
+            }
+        }
+        Value::Object(fields) => {
+            for field in fields.values() {
+                collect_all_words(field, secrets);
+            }
+        }
+        _ => {}
+    }
+}
+
+fn collect_from_value(value: &Value, secrets: &mut Vec<String>) {
     match value {
         Value::Object(fields) => {
-            found.extend(secret_data(value));
+            secrets.extend(secret_data(value));
             let text = |field: &str| fields.get(field).and_then(Value::as_str);
             if let (Some(name), Some(secret)) = (text("name"), text("value")) {
-                found.extend(variable_secret(name, secret));
+                secrets.extend(variable_secret(name, secret));
             }
-            found.extend(text("endpointUrl").into_iter().flat_map(url_secrets));
+            secrets.extend(text("endpointUrl").into_iter().flat_map(url_secrets));
             for (key, value) in fields {
-                found.extend(field_secret(key, value));
-                collect_from_value(value, found);
+                secrets.extend(field_secret(key, value));
+                collect_from_value(value, secrets);
             }
         }
         Value::Array(items) => {
@@ -105,12 +125,12 @@ fn collect_from_value(value: &Value, found: &mut Vec<String>) {
                 .iter()
                 .map(|item| item.as_str().unwrap_or_default())
                 .collect();
-            collect_from_arguments(&texts, found);
+            collect_from_arguments(&texts, secrets);
             for item in items {
-                collect_from_value(item, found);
+                collect_from_value(item, secrets);
             }
         }
-        Value::String(text) => collect_from_text(text, found),
+        Value::String(text) => collect_from_text(text, secrets),
         _ => {}
     }
 }
@@ -124,42 +144,42 @@ fn secret_data(object: &Value) -> Vec<String> {
             .filter_map(|(_, value)| value.as_str().map(str::to_owned))
             .collect()
     };
-    let mut found = texts(&object["stringData"]);
+    let mut secrets = texts(&object["stringData"]);
     let fields = object.as_object().into_iter().flatten();
     let templates = fields.filter(|(key, _)| key.to_lowercase().ends_with("template"));
-    found.extend(templates.flat_map(|(_, template)| texts(&template["data"])));
+    secrets.extend(templates.flat_map(|(_, template)| texts(&template["data"])));
     if !is_secret(object) {
-        found.retain(|text| !text.contains("{{"));
-        return found;
+        secrets.retain(|text| !text.contains("{{"));
+        return secrets;
     }
 
     for text in texts(&object["data"]) {
         // The `base64` command wraps its output, and Kubernetes accepts that.
         let encoded: String = text.split_whitespace().collect();
-        found.extend(
+        secrets.extend(
             STANDARD
                 .decode(encoded)
                 .ok()
                 .and_then(|bytes| String::from_utf8(bytes).ok()),
         );
-        found.push(text);
+        secrets.push(text);
     }
 
-    found
+    secrets
 }
 
 /// Collects secrets from words of a command line: `--name=value`, `name=value`, and `--name value`
 /// in one item or two.
-fn collect_from_arguments(items: &[&str], found: &mut Vec<String>) {
+fn collect_from_arguments(items: &[&str], secrets: &mut Vec<String>) {
     for (index, item) in items.iter().enumerate() {
         let ends_name = |c: char| c == '=' || (item.starts_with('-') && c.is_whitespace());
         if let Some((name, value)) = item.split_once(ends_name) {
-            found.extend(option_secrets(name, value.trim()));
+            secrets.extend(option_secrets(name, value.trim()));
         } else if item.starts_with('-')
             && let Some(value) = items.get(index + 1)
             && !value.starts_with("--")
         {
-            found.extend(option_secrets(item, value));
+            secrets.extend(option_secrets(item, value));
         }
     }
 }
@@ -184,11 +204,11 @@ fn option_secrets(name: &str, value: &str) -> Vec<String> {
 
 /// Collects secrets inside a string: embedded JSON, bearer tokens, and options or settings in a
 /// script.
-fn collect_from_text(text: &str, found: &mut Vec<String>) {
+fn collect_from_text(text: &str, secrets: &mut Vec<String>) {
     if text.starts_with(['{', '['])
         && let Ok(value) = serde_json::from_str::<Value>(text)
     {
-        collect_from_value(&value, found);
+        collect_from_value(&value, secrets);
     }
 
     let trimmed = |word: &str| word.trim_matches(['"', '\'', '`', ',', ';']).to_owned();
@@ -224,7 +244,7 @@ fn collect_from_text(text: &str, found: &mut Vec<String>) {
             collect_from_arguments(&[line.trim()], &mut candidates);
         }
 
-        found.extend(
+        secrets.extend(
             candidates
                 .into_iter()
                 .filter(|part| part.len() >= MIN_SECRET_LENGTH),
@@ -242,7 +262,7 @@ fn field_secret(key: &str, value: &Value) -> Option<String> {
         .iter()
         .any(|end| normalized.ends_with(end))
         && !normalized.ends_with("CLIENTSECRET");
-    let is_secret_key = is_secret_annotation || (!is_reference && has_field_keyword(&normalized));
+    let holds_secret = is_secret_annotation || (!is_reference && has_field_keyword(&normalized));
     let text = match value {
         Value::String(text) => text.clone(),
         Value::Number(number) => {
@@ -251,7 +271,7 @@ fn field_secret(key: &str, value: &Value) -> Option<String> {
         _ => return None,
     };
 
-    (is_secret_key && may_be_secret(&text)).then_some(text)
+    (holds_secret && may_be_secret(&text)).then_some(text)
 }
 
 /// Returns a key without its punctuation, in upper case.

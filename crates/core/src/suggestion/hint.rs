@@ -48,7 +48,7 @@ impl Hint {
         }
     }
 
-    /// Returns the free text and the argument values of the hint, for masking them in place.
+    /// Returns the free text and the argument values of the hint, for redacting them in place.
     pub fn texts_mut(&mut self) -> Vec<&mut String> {
         match self {
             Self::Command(command) => command

@@ -128,7 +128,10 @@ fn days_of_month_and_week_are_either_or_unless_one_is_a_star() {
         days("0 0 */10 * 5"),
         "2026-11-06 2026-11-11 2026-11-13 2026-11-20"
     );
+}
 
+#[test]
+fn a_valid_expression_may_run_rarely_or_never() {
     // 31 February never comes, and 29 February only in leap years.
     assert_eq!(first_runs("0 0 31 2 *", "2026-11-01T00:00:00Z", 1), NO_RUNS);
     assert_eq!(

@@ -98,7 +98,7 @@ impl JobState {
 
     pub fn from_value(object: &Value) -> Self {
         let status = &object["status"];
-        let failed = find_condition(status, "Failed");
+        let failed_condition = find_condition(status, "Failed");
         Self {
             meta: Meta::from_object(object),
             backup: owning_backup(object),
@@ -106,7 +106,8 @@ impl JobState {
             backoff_limit: object["spec"]["backoffLimit"]
                 .as_u64()
                 .and_then(|limit| u32::try_from(limit).ok()),
-            failure: (failed["status"] == "True").then(|| string_or_empty(&failed["reason"])),
+            failure: (failed_condition["status"] == "True")
+                .then(|| string_or_empty(&failed_condition["reason"])),
             is_complete: find_condition(status, "Complete")["status"] == "True",
         }
     }
@@ -115,7 +116,7 @@ impl JobState {
 impl PodState {
     pub fn from_value(object: &Value) -> Self {
         let status = &object["status"];
-        let scheduled = find_condition(status, "PodScheduled");
+        let scheduled_condition = find_condition(status, "PodScheduled");
         let container_statuses = ["initContainerStatuses", "containerStatuses"]
             .into_iter()
             .filter_map(|field| status[field].as_array())
@@ -124,8 +125,8 @@ impl PodState {
             meta: Meta::from_object(object),
             backup: owning_backup(object),
             phase: string_or_empty(&status["phase"]),
-            scheduling_error: if scheduled["status"] == "False" {
-                string_or_empty(&scheduled["message"])
+            scheduling_error: if scheduled_condition["status"] == "False" {
+                string_or_empty(&scheduled_condition["message"])
             } else {
                 String::new()
             },

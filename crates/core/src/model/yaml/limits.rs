@@ -84,15 +84,20 @@ impl ExpansionCounter {
     }
 }
 
+/// The result of a [`check`] that found no limit exceeded.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Measurement {
+    WithinLimits,
+    /// A syntax error ended the scan, so the rest of the text may exceed the limits.
+    Incomplete,
+}
+
 /// Rejects excessive alias expansion and nesting.
-///
-/// Returns `Ok(true)` if the text is within the limits, and `Ok(false)` if that is unknown because
-/// of a syntax error.
-pub(super) fn check(text: &str) -> Result<bool, Failure> {
+pub(super) fn check(text: &str) -> Result<Measurement, Failure> {
     let may_be_deep = max_bracket_depth(text) > MAX_DEPTH;
     let may_have_aliases = text.contains('&') && text.contains('*');
     if !may_be_deep && !may_have_aliases {
-        return Ok(true);
+        return Ok(Measurement::WithinLimits);
     }
 
     let mut counter = ExpansionCounter::default();
@@ -107,7 +112,7 @@ pub(super) fn check(text: &str) -> Result<bool, Failure> {
                     error.info()
                 )));
             }
-            Err(_) => return Ok(false),
+            Err(_) => return Ok(Measurement::Incomplete),
         };
 
         if counter.open.len() > MAX_DEPTH {
@@ -120,7 +125,7 @@ pub(super) fn check(text: &str) -> Result<bool, Failure> {
         counter.record(&event, span.start.line())?;
     }
 
-    Ok(true)
+    Ok(Measurement::WithinLimits)
 }
 
 /// Estimates the nesting depth without parsing. Brackets in strings and comments count too.
@@ -154,7 +159,10 @@ mod tests {
 
     #[test]
     fn limits_alias_expansion() {
-        assert_eq!(check(&aliased_list(100, 100)), Ok(true));
+        assert_eq!(
+            check(&aliased_list(100, 100)),
+            Ok(Measurement::WithinLimits)
+        );
         assert_eq!(
             check(&aliased_list(2_000, 2_000)).unwrap_err().message,
             "line 2: aliases make it grow by more than 1 MiB"
@@ -193,12 +201,15 @@ mod tests {
             assert!(check(&deep).is_err(), "{}", &deep[..8]);
         }
         let text = format!("script: |\n  {}\n", "[".repeat(1_000));
-        assert_eq!(check(&text), Ok(true));
+        assert_eq!(check(&text), Ok(Measurement::WithinLimits));
     }
 
     #[test]
     fn leaves_syntax_errors_to_the_main_parser() {
-        assert_eq!(check("a & b * c: [\n"), Ok(false));
-        assert_eq!(check("schedule: 0 0 * * *\n"), Ok(true));
+        assert_eq!(check("a & b * c: [\n"), Ok(Measurement::Incomplete));
+        assert_eq!(
+            check("schedule: 0 0 * * *\n"),
+            Ok(Measurement::WithinLimits)
+        );
     }
 }

@@ -33,6 +33,13 @@ const MIN_CLIENT_PASSWORD_BYTES: usize = 3;
 /// A word with fewer bytes for each slash is taken for a path. Random base64 averages 64.
 const MIN_KEY_BYTES_PER_SLASH: usize = 12;
 
+/// A word of this length with upper and lower case letters looks generated.
+const MIN_GENERATED_MIXED_CASE_BYTES: usize = 32;
+/// A word of this length with a digit looks generated.
+const MIN_GENERATED_WITH_DIGIT_BYTES: usize = 6;
+/// Base64 ends with at most this many `=`.
+const MAX_BASE64_PADDING: usize = 2;
+
 /// The cache size of the combined automaton. With a smaller one, it keeps rebuilding its states.
 const DFA_CACHE_BYTES: usize = 32 << 20;
 
@@ -98,16 +105,16 @@ pub fn decode_log_line(line: &[u8]) -> String {
 
 /// Redacts the `user:password` part of every URL.
 pub(super) fn redact_userinfo(text: &str) -> String {
-    let mut found = Vec::new();
-    userinfo::find_userinfo(text, &mut found);
-    replace_ranges(text, &found)
+    let mut ranges = Vec::new();
+    userinfo::find_userinfo(text, &mut ranges);
+    replace_ranges(text, &ranges)
 }
 
 /// Returns the byte ranges of possible secrets, sorted and without overlaps.
 fn find_secret_ranges(line: &str) -> Vec<Range<usize>> {
-    let mut found: Vec<Range<usize>> = Vec::new();
+    let mut ranges: Vec<Range<usize>> = Vec::new();
     if looks_like_encoded_key(line.trim()) {
-        found.push(line.len() - line.trim_start().len()..line.trim_end().len());
+        ranges.push(line.len() - line.trim_start().len()..line.trim_end().len());
     }
 
     for index in RULE_SET.matches(line.as_bytes()) {
@@ -116,15 +123,15 @@ fn find_secret_ranges(line: &str) -> Vec<Range<usize>> {
             .get_or_init(|| compile_rule(pattern))
             .captures_iter(line.as_bytes())
         {
-            add_secret_range(line, &captures, *extent, &mut found);
+            add_secret_range(line, &captures, *extent, &mut ranges);
         }
     }
 
-    userinfo::find_userinfo(line, &mut found);
-    found.retain(|range| !range.is_empty());
-    found.sort_by_key(|range| (range.start, range.end));
+    userinfo::find_userinfo(line, &mut ranges);
+    ranges.retain(|range| !range.is_empty());
+    ranges.sort_by_key(|range| (range.start, range.end));
     // Merge overlapping ranges: extend the earlier one, and let `dedup_by` drop the later one.
-    found.dedup_by(|next, last| {
+    ranges.dedup_by(|next, last| {
         let overlaps = next.start < last.end;
         if overlaps {
             last.end = last.end.max(next.end);
@@ -132,7 +139,7 @@ fn find_secret_ranges(line: &str) -> Vec<Range<usize>> {
         overlaps
     });
 
-    found
+    ranges
 }
 
 /// Replaces each range with the placeholder.
@@ -151,7 +158,7 @@ fn add_secret_range(
     line: &str,
     captures: &bytes::Captures<'_>,
     extent: SecretExtent,
-    found: &mut Vec<Range<usize>>,
+    ranges: &mut Vec<Range<usize>>,
 ) {
     let matched = captures.get_match().range();
     let range = match extent {
@@ -175,11 +182,11 @@ fn add_secret_range(
         SecretExtent::Group => captures
             .get(1)
             .map_or(matched.end..matched.end, |group| group.range()),
-        SecretExtent::TwoArguments => return add_two_arguments(line, &matched, found),
+        SecretExtent::TwoArguments => return add_two_arguments(line, &matched, ranges),
     };
 
     if !is_false_positive(line, &matched, &range, extent) {
-        found.push(range);
+        ranges.push(range);
     }
 }
 
@@ -191,7 +198,7 @@ fn element_end(line: &str, from: usize) -> usize {
 }
 
 /// Adds the two arguments after a match, stopping at an option or at the end of the command.
-fn add_two_arguments(line: &str, matched: &Range<usize>, found: &mut Vec<Range<usize>>) {
+fn add_two_arguments(line: &str, matched: &Range<usize>, ranges: &mut Vec<Range<usize>>) {
     let mut from = matched.end;
     for _ in 0..2 {
         let text = &line[from..];
@@ -205,7 +212,7 @@ fn add_two_arguments(line: &str, matched: &Range<usize>, found: &mut Vec<Range<u
             return;
         }
         if !word.starts_with(REDACTED) {
-            found.push(start..end);
+            ranges.push(start..end);
         }
 
         // In a JSON list, skip the closing quote so that it does not open the next argument.
@@ -290,7 +297,10 @@ fn looks_like_encoded_key(word: &str) -> bool {
     let is_base64 = body
         .bytes()
         .all(|byte| byte.is_ascii_alphanumeric() || b"+/".contains(&byte));
-    if !ENCODED_KEY_LENGTHS.contains(&body.len()) || word.len() > body.len() + 2 || !is_base64 {
+    if !ENCODED_KEY_LENGTHS.contains(&body.len())
+        || word.len() - body.len() > MAX_BASE64_PADDING
+        || !is_base64
+    {
         return false;
     }
 
@@ -306,9 +316,11 @@ fn looks_like_encoded_key(word: &str) -> bool {
 fn is_generated(value: &str) -> bool {
     let value = value.trim_end_matches(['.', ',', ';', ':', ')', '"', '\'']);
     let has = |predicate: fn(&char) -> bool| value.chars().any(|c| predicate(&c));
-    let is_long_mixed_case =
-        value.len() >= 32 && has(char::is_ascii_lowercase) && has(char::is_ascii_uppercase);
-    let is_word_with_digit = value.len() >= 6 && has(char::is_ascii_digit);
+    let is_long_mixed_case = value.len() >= MIN_GENERATED_MIXED_CASE_BYTES
+        && has(char::is_ascii_lowercase)
+        && has(char::is_ascii_uppercase);
+    let is_word_with_digit =
+        value.len() >= MIN_GENERATED_WITH_DIGIT_BYTES && has(char::is_ascii_digit);
     // `AWS4-HMAC-SHA256` has digits, but only names the signing algorithm.
     !value.starts_with("AWS4-") && (is_long_mixed_case || is_word_with_digit)
 }

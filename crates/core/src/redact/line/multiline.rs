@@ -14,13 +14,13 @@ use super::rule::VARIABLE_KEYWORDS;
 use super::{REDACTED, compile, decode_log_line, find_secret_ranges, redact_line};
 
 /// A private key without an end marker is assumed to end after this many lines.
-const MAX_KEY_LINES: usize = 400;
+const MAX_PRIVATE_KEY_LINES: usize = 400;
 
 /// The first line of a private key.
-static KEY_START: LazyLock<Regex> =
+static PRIVATE_KEY_START: LazyLock<Regex> =
     LazyLock::new(|| compile("-----BEGIN [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----"));
 /// The last line of a private key.
-static KEY_END: LazyLock<Regex> =
+static PRIVATE_KEY_END: LazyLock<Regex> =
     LazyLock::new(|| compile("-----END [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----"));
 /// A line such as `- name: DB_PASSWORD`, whose value follows on the next line.
 static VARIABLE_NAME: LazyLock<Regex> = LazyLock::new(|| {
@@ -31,7 +31,7 @@ static VARIABLE_NAME: LazyLock<Regex> = LazyLock::new(|| {
 /// The start of a `value:` line.
 static VALUE: LazyLock<Regex> =
     LazyLock::new(|| compile(r#"(?i)^\s*\\*["']?value\\*["']?\s*:\s*"#));
-/// A sensitive key that starts a block scalar, such as `password: |`.
+/// A sensitive YAML key that starts a block scalar, such as `password: |`.
 static BLOCK: LazyLock<Regex> = LazyLock::new(|| {
     compile(&format!(
         r#"(?i)^\s*(?:-\s+)?["']?[\w.-]*(?:{VARIABLE_KEYWORDS})[\w.-]*["']?\s*:[ ]{{0,2}}[|>][-+\d]*\s*$"#
@@ -55,10 +55,10 @@ enum OpenConstruct {
     #[default]
     Nothing,
     /// A private key, with the number of lines since its start.
-    Key(usize),
+    PrivateKey(usize),
     /// A sensitive variable whose value is expected next.
     Variable,
-    /// A block scalar, with the indentation of its key.
+    /// A block scalar, with the indentation of its YAML key.
     Block(usize),
     /// A quoted value, with its quote character.
     Quote(char),
@@ -77,7 +77,7 @@ impl MultilineRedactor {
         self.advance(line);
         let indent = line.len() - line.trim_start().len();
         match previous_state {
-            OpenConstruct::Key(_) if !KEY_END.is_match(line) => REDACTED.to_owned(),
+            OpenConstruct::PrivateKey(_) if !PRIVATE_KEY_END.is_match(line) => REDACTED.to_owned(),
             OpenConstruct::Block(key_indent) if indent > key_indent => {
                 format!("{}{REDACTED}", &line[..indent])
             }
@@ -105,16 +105,19 @@ impl MultilineRedactor {
         let mut offset = 0;
         let mut processed_to = 0;
         while offset < lines.len() {
-            // Inside a key or a block, any line can end it. Elsewhere, jump to the next line that
-            // may open one.
-            if !matches!(self.state, OpenConstruct::Key(_) | OpenConstruct::Block(_)) {
-                let Some(found) = OPENERS.find(&lines[offset..]) else {
+            // Inside a private key or a block, any line can end it. Elsewhere, jump to the next
+            // line that may open one.
+            if !matches!(
+                self.state,
+                OpenConstruct::PrivateKey(_) | OpenConstruct::Block(_)
+            ) {
+                let Some(opener) = OPENERS.find(&lines[offset..]) else {
                     break;
                 };
 
-                let found = offset + found.start();
-                let start =
-                    memrchr(b'\n', &lines[offset..found]).map_or(offset, |end| offset + end + 1);
+                let opener_offset = offset + opener.start();
+                let start = memrchr(b'\n', &lines[offset..opener_offset])
+                    .map_or(offset, |end| offset + end + 1);
 
                 // The previous line may hold the name for a `value: |`.
                 if start > offset {
@@ -141,14 +144,18 @@ impl MultilineRedactor {
     fn advance(&mut self, line: &str) {
         let indent = line.len() - line.trim_start().len();
         self.state = match self.state {
-            OpenConstruct::Key(lines) if lines < MAX_KEY_LINES && !KEY_END.is_match(line) => {
-                OpenConstruct::Key(lines + 1)
+            OpenConstruct::PrivateKey(lines)
+                if lines < MAX_PRIVATE_KEY_LINES && !PRIVATE_KEY_END.is_match(line) =>
+            {
+                OpenConstruct::PrivateKey(lines + 1)
             }
             OpenConstruct::Block(key_indent) if indent > key_indent || line.trim().is_empty() => {
                 OpenConstruct::Block(key_indent)
             }
             OpenConstruct::Variable if VALUE_BLOCK.is_match(line) => OpenConstruct::Block(indent),
-            _ if KEY_START.is_match(line) && !KEY_END.is_match(line) => OpenConstruct::Key(0),
+            _ if PRIVATE_KEY_START.is_match(line) && !PRIVATE_KEY_END.is_match(line) => {
+                OpenConstruct::PrivateKey(0)
+            }
             _ if BLOCK.is_match(line) => OpenConstruct::Block(indent),
             _ if VARIABLE_NAME.is_match(line) => OpenConstruct::Variable,
             _ => unclosed_quote(line).map_or(OpenConstruct::Nothing, OpenConstruct::Quote),
@@ -167,10 +174,10 @@ fn unclosed_quote(line: &str) -> Option<char> {
     if !line.contains("='") && !line.contains("=$'") && !line.contains("=\"") {
         return None;
     }
-    let last = find_secret_ranges(line)
+    let last_secret = find_secret_ranges(line)
         .pop()
-        .filter(|last| last.end == line.len())?;
-    let value = line[last].trim_start_matches('$');
+        .filter(|last_secret| last_secret.end == line.len())?;
+    let value = line[last_secret].trim_start_matches('$');
     let quote = value.chars().next().filter(|c| "\"'".contains(*c))?;
     let is_closed = value.len() > 1 && value.ends_with(quote);
     if is_closed { None } else { Some(quote) }
@@ -223,11 +230,7 @@ mod tests {
             ),
         ] {
             assert_eq!(redact_all(lines), expected);
-            assert_eq!(
-                redact_all(expected),
-                expected,
-                "masking twice is masking once"
-            );
+            assert_eq!(redact_all(expected), expected, "redaction is idempotent");
         }
     }
 

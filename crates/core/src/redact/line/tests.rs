@@ -40,14 +40,10 @@ const LINES_WITH_SECRETS: [&str; 28] = [
 #[test]
 fn hides_secrets_in_every_form() {
     for line in LINES_WITH_SECRETS {
-        let masked = redact_line(line);
-        assert!(!masked.contains("sesame"), "{masked}");
-        assert!(masked.contains("***"), "{masked}");
-        assert_eq!(
-            redact_line(&masked),
-            masked,
-            "masking twice is masking once"
-        );
+        let redacted = redact_line(line);
+        assert!(!redacted.contains("sesame"), "{redacted}");
+        assert!(redacted.contains("***"), "{redacted}");
+        assert_eq!(redact_line(&redacted), redacted, "redaction is idempotent");
     }
 }
 
@@ -87,9 +83,9 @@ proptest! {
         before in prop::sample::select(&["MYSQL_PWD=", "--password=", "xtrabackup_password = ", "root_password: ", "password='"][..]),
     ) {
         let after = if before.ends_with('\'') { "'" } else { "" };
-        let masked = redact_line(&format!("+ x {before}{password}{after} y"));
+        let redacted = redact_line(&format!("+ x {before}{password}{after} y"));
         // A value that looks like an unclosed list is redacted to the end of the line.
         let is_list = password.starts_with(['[', '{', '(']);
-        prop_assert!(!masked.contains(&password) && (is_list || masked.ends_with(" y")), "{}", masked);
+        prop_assert!(!redacted.contains(&password) && (is_list || redacted.ends_with(" y")), "{}", redacted);
     }
 }

@@ -8,7 +8,7 @@ use std::ops::Range;
 use crate::redact::REDACTED;
 
 /// Adds the byte range of the userinfo of each URL in a line.
-pub(super) fn find_userinfo(line: &str, found: &mut Vec<Range<usize>>) {
+pub(super) fn find_userinfo(line: &str, ranges: &mut Vec<Range<usize>>) {
     let mut from = 0;
     while let Some(offset) = line[from..].find("://") {
         let start = from + offset + "://".len();
@@ -16,7 +16,7 @@ pub(super) fn find_userinfo(line: &str, found: &mut Vec<Range<usize>>) {
         if let Some(end) = userinfo_end(&line[start..])
             && &line[start..start + end] != REDACTED
         {
-            found.push(start..start + end);
+            ranges.push(start..start + end);
             from = start + end;
         }
     }
