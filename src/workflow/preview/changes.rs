@@ -77,8 +77,9 @@ impl<'a> DiscoveredChanges<'a> {
                 (Ok(old), Ok(new)) => (old.union(new).cloned().collect(), None),
                 (Err(error), _) | (_, Err(error)) => (BTreeSet::from([path.clone()]), Some(error)),
             };
-            let has_other_definition = base.roots.get(path) != head.roots.get(path);
-            if is_touched(&inputs, &changed_files) || has_other_definition {
+            // The root is new or gone, or its owners or list of manifests differ.
+            let has_changed_definition = base.roots.get(path) != head.roots.get(path);
+            if is_touched(&inputs, &changed_files) || has_changed_definition {
                 changed_roots.push(path.clone());
             } else if let Some(error) = error {
                 findings.push(unknown_inputs_warning(path, error));
@@ -103,6 +104,9 @@ impl<'a> DiscoveredChanges<'a> {
 
     /// Returns the reads that can start before the roots are built: their Flux or Argo CD objects,
     /// and the operator's schemas if a root may contain a database cluster.
+    ///
+    /// Unless the run `previews_all_roots`, only the builds show which roots are selected, so no
+    /// objects are read early.
     pub(super) fn prefetch(&self, previews_all_roots: bool) -> Prefetch {
         let mut prefetch = Prefetch::default();
         if previews_all_roots {
@@ -129,15 +133,12 @@ impl<'a> DiscoveredChanges<'a> {
             }
         }
 
-        if self.head.mentions_cluster_kind(
-            self.repository,
-            &self.revisions.head,
-            &self.changed_roots,
-        ) || self.base.mentions_cluster_kind(
-            self.repository,
-            &self.revisions.base,
-            &self.changed_roots,
-        ) {
+        let mentions_cluster = |roots: &RevisionRoots, revision: &Base| {
+            roots.mentions_cluster_kind(self.repository, revision, &self.changed_roots)
+        };
+        if mentions_cluster(&self.head, &self.revisions.head)
+            || mentions_cluster(&self.base, &self.revisions.base)
+        {
             prefetch.api_versions.push(format!("{PXC_GROUP}/v1"));
         }
 
@@ -155,6 +156,7 @@ impl<'a> DiscoveredChanges<'a> {
             ..
         } = &self;
 
+        // Each thread needs its own builder. The notes of both are merged afterwards.
         let base_builder = builder.fork();
         let ((base_builder, base_results), head_results) = run_in_parallel(
             repository,
@@ -295,10 +297,10 @@ fn update_branch_hint(repository: &Repository, head: &Base, tip: &Base) -> Hint 
     }
 
     let merge = SuggestedCommand::git("merge").operand(&tip.name);
-    if repository
+    let is_head_checked_out = repository
         .head(None)
-        .is_ok_and(|checked_out| checked_out.commit == head.commit)
-    {
+        .is_ok_and(|checked_out| checked_out.commit == head.commit);
+    if is_head_checked_out {
         return merge.into();
     }
 

@@ -52,16 +52,16 @@ impl LiveFiles {
     }
 
     pub(super) fn get(&self, id: &ObjectId) -> ReadResult {
-        let Some(found) = self.objects.get(&id.owned_key()) else {
+        let Some(object) = self.objects.get(&id.owned_key()) else {
             return ReadResult::Unread(not_in_files_error(id));
         };
-        let mut found = found.clone();
+        let mut object = object.clone();
         // All API versions of the operator's kinds are equivalent, and `kubectl` prints the
         // preferred one.
         if id.group == PXC_GROUP {
-            found["apiVersion"] = id.api_version().into();
+            object["apiVersion"] = id.api_version().into();
         }
-        ReadResult::Found(found)
+        ReadResult::Found(object)
     }
 
     fn add_path(&mut self, path: &Path) -> anyhow::Result<()> {
@@ -143,9 +143,11 @@ impl LiveFiles {
         }
 
         let key = id.owned_key();
-        if self.objects.get(&key).is_some_and(|other| {
-            without_resource_version(other) != without_resource_version(&value)
-        }) {
+        // Two exports of the same object may differ in nothing but their `resourceVersion`.
+        let conflicts_with_earlier_copy = self.objects.get(&key).is_some_and(|earlier| {
+            without_resource_version(earlier) != without_resource_version(&value)
+        });
+        if conflicts_with_earlier_copy {
             return Err(refused(format!("`{id}` is there twice, with differences"))
                 .hint(live_flag_hint())
                 .into());

@@ -33,6 +33,7 @@ pub(super) struct LiveReader {
     options: LiveOptions,
     /// The objects that have been read so far.
     live: LiveData,
+    /// The schemas that have been read so far.
     documents: SchemaDocuments,
 }
 
@@ -111,13 +112,13 @@ impl LiveReader {
             live.dry_runs = self.dry_runs(&changed, &controllers, &live);
         }
 
-        let applied: Vec<(&RootChange, &RootController)> = changed
+        let roots_with_controllers: Vec<(&RootChange, &RootController)> = changed
             .iter()
             .map(|change| &change.built)
             .zip(&controllers)
             .collect();
-        let shared = SharedPreviewData::new(&applied, &live, &options);
-        let roots = parallel_map(&applied, |(built, controller)| {
+        let shared = SharedPreviewData::new(&roots_with_controllers, &live, &options);
+        let roots = parallel_map(&roots_with_controllers, |(built, controller)| {
             preview_among(built, controller, &live, &options, &shared)
         });
 
@@ -169,7 +170,7 @@ impl LiveReader {
     /// Reads objects and schemas that were not read before.
     fn read_missing(&mut self, mut wanted: BTreeSet<ObjectId>, api_versions: &[String]) {
         wanted.retain(|id| !self.live.objects.contains_key(id));
-        let (allowed, skipped): (BTreeSet<_>, BTreeSet<_>) = wanted
+        let (allowed, skipped_secrets): (BTreeSet<_>, BTreeSet<_>) = wanted
             .into_iter()
             .partition(|id| may_read(id, &self.options));
         let api_versions: Vec<String> = api_versions
@@ -183,7 +184,7 @@ impl LiveReader {
                 .read(&allowed, |id| read_detail(id, &self.options), &api_versions);
         self.live.objects.extend(objects);
         self.live.objects.extend(
-            skipped
+            skipped_secrets
                 .into_iter()
                 .map(|id| (id, ReadResult::Unread(secret_not_requested()))),
         );
@@ -286,7 +287,8 @@ fn group_version_kind(id: &ObjectId) -> (&str, &str, &str) {
     (&id.group, &id.version, &id.kind)
 }
 
-/// Returns the API versions of the kinds that have no built-in schema.
+/// Returns the API versions whose schemas to read: those outside the core group that have a kind
+/// without an embedded schema.
 fn api_versions_to_read(changed: &[ChangedRoot]) -> Vec<String> {
     let ids = changed
         .iter()
@@ -295,10 +297,13 @@ fn api_versions_to_read(changed: &[ChangedRoot]) -> Vec<String> {
     let one_id_per_kind: BTreeMap<_, &ObjectId> =
         ids.map(|id| (group_version_kind(id), id)).collect();
 
-    let unknown = one_id_per_kind
+    // Without an operator version, the operator's kinds have no embedded schema, so they are read.
+    let operator_version = None;
+    let versions: BTreeSet<String> = one_id_per_kind
         .into_values()
-        .filter(|id| !id.group.is_empty() && KindSchema::embedded(id, None).is_none());
-    let versions: BTreeSet<String> = unknown.map(ObjectId::api_version).collect();
+        .filter(|id| !id.group.is_empty() && KindSchema::embedded(id, operator_version).is_none())
+        .map(ObjectId::api_version)
+        .collect();
     versions.into_iter().collect()
 }
 
@@ -335,18 +340,19 @@ fn root_controller(
         .owners()
         .map(|owner| owner.manifest.clone())
         .collect();
-    let before = if changed.was_deployed {
+    let owner_in_base = if changed.was_deployed {
         changed.owner_before.as_ref()
     } else {
         None
     };
-    let after = if changed.is_deployed {
+    let owner_in_head = if changed.is_deployed {
         owner_manifest(changed)
     } else {
         None
     };
 
-    preview::find_controller(&owners, live, &changed.built, forced).with_git_owners(before, after)
+    preview::find_controller(&owners, live, &changed.built, forced)
+        .with_git_owners(owner_in_base, owner_in_head)
 }
 
 fn may_read(id: &ObjectId, options: &LiveOptions) -> bool {

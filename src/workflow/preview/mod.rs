@@ -59,12 +59,13 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     let builder = request.build.create_builder();
     let discovered = DiscoveredChanges::discover(repository, &revisions, request.restrictor)?;
 
-    // Contexts come from the base branch, so that a pull request cannot redirect its own preview.
-    // An invalid `leeward.yaml` must not block the pull request that repairs it.
+    // `leeward.yaml` can assign a kubeconfig context to each cluster. It is read from the base
+    // branch, so that a pull request cannot redirect its own preview. If it is invalid, that is
+    // only a warning, which does not block the pull request that repairs it.
     let base_tip = revisions.newer_base.as_ref().unwrap_or(&revisions.base);
     let base_tree = repository.tree(&base_tip.commit)?;
-    let reads_server = request.live.files.is_empty();
-    let (config, config_warning) = if reads_server {
+    let reads_api_server = request.live.files.is_empty();
+    let (config, config_warning) = if reads_api_server {
         config_or_warning(&base_tree)
     } else {
         (Config::default(), None)
@@ -80,7 +81,7 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     let BuiltChanges {
         mut changed,
         mut findings,
-        failure,
+        failure: build_failure,
     } = discovered.build(&builder)?;
     findings.extend(reverted::find_harmful_reverts(
         repository, &revisions, &changed,
@@ -92,7 +93,7 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     // The fleet lists all clusters in Git, which takes more builds. It is needed to find the site
     // of a root by its context, or by its clusters if no Flux or Argo CD object owns the root.
     let has_unowned_root = changed.iter().any(|change| change.root.owner.is_none());
-    let needs_fleet = config.has_contexts() || (reads_server && has_unowned_root);
+    let needs_fleet = config.has_contexts() || (reads_api_server && has_unowned_root);
     let fleet = if needs_fleet {
         load_fleet(&base_tree, &builder, config)?
     } else {
@@ -122,7 +123,7 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
         None => previewer.preview_configured_sites(&request.live, changed)?,
     };
 
-    let failure = previews.failure.or(failure);
+    let failure = previews.failure.or(build_failure);
     findings.extend(previews.findings);
     for finding in &mut findings {
         finding.hint = finding

@@ -1,7 +1,8 @@
 //! Warns if a change reverts a stage of an incident by hand and so breaks backups.
 //!
-//! A revert shows as an `incident.yaml` that is deleted or goes back to an earlier stage. leeward's
-//! own proposals are skipped, because they describe their effects themselves.
+//! leeward commits a recovery in stages, and records the current one in an `incident.yaml`. A
+//! revert shows as such a file that is deleted or goes back to an earlier stage. leeward's own
+//! commits are skipped, because they describe their effects themselves.
 
 use super::revisions::Revisions;
 use crate::git::{Base, Repository};

@@ -1,4 +1,5 @@
-//! The roots (deployed folders) of one revision, and the files that each of them reads.
+//! The roots (deployed folders) of one revision, and their *inputs*: the files that each of them
+//! reads. A preview compares two revisions, so each is aligned with the other.
 //!
 //! A root is "plain" if it has no kustomization. Its owners are the Flux or Argo CD objects that
 //! deploy it.
@@ -118,8 +119,8 @@ impl RevisionRoots {
         }
     }
 
-    /// Adds the plain folders without a known controller that only the other revision takes for
-    /// roots.
+    /// Adds the plain folders without a known controller that are roots only in the other
+    /// revision, if they contain a database cluster.
     fn add_unowned_plain_roots(&mut self, other: &Self, tree: &Tree<'_>) -> anyhow::Result<()> {
         let is_missing = |root: &&Root| {
             root.owner.is_none()
@@ -133,11 +134,11 @@ impl RevisionRoots {
         }
 
         let paths = tree.walk()?;
-        let scanned = IndexedTree::read(tree, &paths, &tree.remote_addresses()?)?;
+        let indexed_tree = IndexedTree::read(tree, &paths, &tree.remote_addresses()?)?;
         for counterpart in missing {
             let root = Root {
                 restrictor: counterpart.restrictor,
-                ..scanned.list_plain_root(&counterpart.path)?
+                ..indexed_tree.list_plain_root(&counterpart.path)?
             };
             if !root.cluster_manifests.is_empty() {
                 self.inputs

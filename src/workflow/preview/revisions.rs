@@ -14,6 +14,8 @@ pub(super) struct Revisions {
     pub(super) newer_base: Option<Base>,
 }
 
+/// Resolves the head revision and its merge base with the base branch.
+///
 /// # Errors
 /// Fails if a revision is missing. Without an explicit base, also fails if there is nothing to
 /// merge.
@@ -22,8 +24,9 @@ pub(super) fn resolve_revisions(
     request: &PreviewRequest,
 ) -> anyhow::Result<Revisions> {
     let head = repository.head(request.head.as_deref())?;
-    let tip = repository.base(request.repository.base.as_deref())?;
-    let merge_base = repository.merge_base(&tip.commit, &head.commit)?;
+    let base_tip = repository.base(request.repository.base.as_deref())?;
+    let merge_base = repository.merge_base(&base_tip.commit, &head.commit)?;
+    // The histories are unrelated, or the base already contains the head.
     let has_nothing_to_merge = merge_base
         .as_ref()
         .is_none_or(|commit| *commit == head.commit);
@@ -31,7 +34,7 @@ pub(super) fn resolve_revisions(
         // Nothing can be merged into the base that the user chose, so compare the revisions
         // directly.
         return Ok(Revisions {
-            base: tip,
+            base: base_tip,
             head,
             newer_base: None,
         });
@@ -40,7 +43,7 @@ pub(super) fn resolve_revisions(
     let merge_base = merge_base.ok_or_else(|| {
         let message = format!(
             "`{}` and `{}` have no commit in common",
-            tip.name, head.name
+            base_tip.name, head.name
         );
         if repository.is_shallow() {
             return refused(format!("{message} in this shallow clone"))
@@ -49,25 +52,26 @@ pub(super) fn resolve_revisions(
         refused(message).hint(Hint::flag("--base", placeholder("REV")))
     })?;
 
-    if merge_base == head.commit && tip.name == head.name && repository.remotes()?.is_empty() {
+    // Without a remote, the base defaults to the checked-out branch, as does the head.
+    if merge_base == head.commit && base_tip.name == head.name && repository.remotes()?.is_empty() {
         return Err(same_branch_error(repository, &head.name).into());
     }
 
     if merge_base == head.commit {
         let message = format!(
             "`{}` has no changes that `{}` does not have",
-            head.name, tip.name
+            head.name, base_tip.name
         );
         return Err(refused(message)
             .hint(Hint::flag("--head", placeholder("BRANCH")))
             .into());
     }
 
-    let newer_base = (tip.commit != merge_base).then(|| tip.clone());
+    let newer_base = (base_tip.commit != merge_base).then(|| base_tip.clone());
     Ok(Revisions {
         base: Base {
             commit: merge_base,
-            name: tip.name,
+            name: base_tip.name,
         },
         head,
         newer_base,

@@ -30,22 +30,23 @@ pub(super) struct SitePreviews {
 }
 
 pub(super) struct SitePreviewer<'a> {
+    /// All database clusters in Git, with their configured contexts.
     fleet: &'a Fleet,
-    clusters: BTreeMap<&'a RepoPath, Vec<&'a ClusterId>>,
+    clusters_by_root: BTreeMap<&'a RepoPath, Vec<&'a ClusterId>>,
     merge_target: MergeTarget,
     previews: SitePreviews,
 }
 
 impl<'a> SitePreviewer<'a> {
     pub(super) fn new(fleet: &'a Fleet, merge_target: MergeTarget) -> Self {
-        let mut clusters: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        let mut clusters_by_root: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for id in fleet.clusters() {
-            clusters.entry(&id.root).or_default().push(id);
+            clusters_by_root.entry(&id.root).or_default().push(id);
         }
 
         Self {
             fleet,
-            clusters,
+            clusters_by_root,
             merge_target,
             previews: SitePreviews::default(),
         }
@@ -61,7 +62,8 @@ impl<'a> SitePreviewer<'a> {
         Ok(self.previews)
     }
 
-    /// Previews each root in its configured context, or else in the current one.
+    /// Previews each root in its kubeconfig context from `leeward.yaml`, or else in the current
+    /// one.
     pub(super) fn preview_configured_sites(
         mut self,
         options: &LiveOptions,
@@ -128,7 +130,8 @@ impl<'a> SitePreviewer<'a> {
         Ok(())
     }
 
-    /// Removes the roots whose clusters run elsewhere.
+    /// Removes the roots whose clusters certainly run on another site. In doubt, it keeps a root
+    /// and warns.
     ///
     /// # Errors
     /// Fails if that removes every root.
@@ -138,7 +141,7 @@ impl<'a> SitePreviewer<'a> {
         changed: Vec<ChangedRoot>,
     ) -> Result<Vec<ChangedRoot>, Failure> {
         let mut kept = Vec::new();
-        let mut first_removed = None;
+        let mut first_removal_error = None;
         for root in changed {
             let Some((id, mismatch)) = self.find_mismatch(source, &root) else {
                 kept.push(root);
@@ -148,7 +151,7 @@ impl<'a> SitePreviewer<'a> {
             let Failure { message, hint, .. } = mismatch.to_failure(id, &source.describe());
             let finding = if mismatch.is_certain() {
                 let message = format!("`{}` is not previewed: {message}", id.root);
-                first_removed.get_or_insert_with(|| Failure {
+                first_removal_error.get_or_insert_with(|| Failure {
                     hint: hint.clone(),
                     ..external(&message)
                 });
@@ -161,7 +164,7 @@ impl<'a> SitePreviewer<'a> {
             self.previews.findings.push(Finding { hint, ..finding });
         }
 
-        match first_removed {
+        match first_removal_error {
             Some(failure) if kept.is_empty() => Err(failure),
             _ => Ok(kept),
         }
@@ -196,7 +199,7 @@ impl<'a> SitePreviewer<'a> {
     }
 
     fn clusters_in(&self, root: &ChangedRoot) -> impl Iterator<Item = &'a ClusterId> {
-        self.clusters
+        self.clusters_by_root
             .get(&root.built.path)
             .into_iter()
             .flatten()

@@ -1,4 +1,4 @@
-//! The data that the previews of all objects in one root share.
+//! The data that the previews of all objects in one root (deployed folder) share.
 
 use super::controller::RootController;
 use super::shared::SharedPreviewData;
@@ -13,7 +13,7 @@ pub(crate) struct RootContext<'a> {
     pub(crate) live: &'a LiveData,
     pub(crate) options: &'a PreviewOptions,
     pub(crate) shared: &'a SharedPreviewData<'a>,
-    /// The objects of the root at the head commit.
+    /// The objects of the root after the change.
     pub(crate) head_object_ids: &'a [ObjectId],
 }
 

@@ -44,7 +44,7 @@ pub(crate) fn owner(method: ApplyMethod) -> Value {
 pub(crate) fn fields_v1(value: &Value) -> Value {
     match value {
         Value::Object(map) if !map.is_empty() => {
-            let skip = |key: &str| {
+            let is_unmanaged = |key: &str| {
                 [
                     "apiVersion",
                     "kind",
@@ -56,14 +56,14 @@ pub(crate) fn fields_v1(value: &Value) -> Value {
                 .contains(&key)
             };
 
-            let mut all: serde_json::Map<String, Value> = map
+            let mut fields: serde_json::Map<String, Value> = map
                 .iter()
-                .filter(|(key, _)| !skip(key))
+                .filter(|(key, _)| !is_unmanaged(key))
                 .map(|(key, value)| (format!("f:{key}"), fields_v1(value)))
                 .collect();
-            all.insert(".".into(), json!({}));
+            fields.insert(".".into(), json!({}));
 
-            Value::Object(all)
+            Value::Object(fields)
         }
         _ => json!({}),
     }
@@ -78,10 +78,10 @@ pub(crate) fn applied(manifest: &Value, method: ApplyMethod) -> Value {
         let labels = json!({"kustomize.toolkit.fluxcd.io/name": "pxc", "kustomize.toolkit.fluxcd.io/namespace": "flux-system"});
         metadata.insert("labels".into(), labels);
     } else {
-        let text = format!("pxc:{}/{}:pxc/{}", id.group, id.kind, id.name);
+        let tracking_id = format!("pxc:{}/{}:pxc/{}", id.group, id.kind, id.name);
         metadata.insert(
             "annotations".into(),
-            json!({"argocd.argoproj.io/tracking-id": text}),
+            json!({"argocd.argoproj.io/tracking-id": tracking_id}),
         );
     }
 
@@ -91,7 +91,7 @@ pub(crate) fn applied(manifest: &Value, method: ApplyMethod) -> Value {
         ApplyMethod::ArgoCd => ("argocd-controller", "Update"),
         ApplyMethod::ArgoCdSsa => ("argocd-controller", "Apply"),
     };
-    if method == ApplyMethod::ArgoCd {
+    if !method.is_server_side() {
         let key = "kubectl.kubernetes.io/last-applied-configuration";
         live["metadata"]["annotations"][key] = sent.to_string().into();
     }
@@ -159,16 +159,17 @@ pub(crate) const METHODS: [ApplyMethod; 3] = [
 /// Returns whether any object is created, changed or deleted, or has drifted.
 pub(crate) fn has_differences(preview: &RootPreview) -> bool {
     preview.objects.iter().any(|object| {
-        let acts = matches!(
+        let has_action = matches!(
             object.action,
             ObjectAction::Create | ObjectAction::Change | ObjectAction::Delete
         );
-        acts || [
-            &object.intended_changes,
-            &object.effective_changes,
-            &object.drift,
-        ]
-        .iter()
-        .any(|changes| !changes.is_empty())
+        has_action
+            || [
+                &object.intended_changes,
+                &object.effective_changes,
+                &object.drift,
+            ]
+            .iter()
+            .any(|changes| !changes.is_empty())
     })
 }

@@ -1,4 +1,5 @@
-//! Matches objects across the base commit, the head commit and the cluster.
+//! Matches objects across the base commit (before the change), the head commit (after it) and the
+//! cluster.
 //!
 //! An object is identified by group, kind, namespace and name. Its API version may change.
 
@@ -69,7 +70,7 @@ pub(crate) fn find_read_result<'a>(live: &'a LiveData, id: &ObjectId) -> Option<
         live.objects
             .iter()
             .find(|(other, _)| is_same(other, id))
-            .map(|(_, reading)| reading)
+            .map(|(_, result)| result)
     };
 
     // If Git leaves the namespace to the controller, the result may be stored under an ID without
@@ -82,18 +83,18 @@ pub(crate) fn find_read_result<'a>(live: &'a LiveData, id: &ObjectId) -> Option<
         live.objects
             .iter()
             .find(|(other, _)| is_same(other, &id_without_namespace))
-            .map(|(_, found)| found)
+            .map(|(_, result)| result)
     };
 
     live.objects
         .get(id)
         .or_else(in_other_api_version)
-        .or_else(|| without_namespace().filter(|found| matches_namespace(found, id)))
+        .or_else(|| without_namespace().filter(|result| matches_namespace(result, id)))
 }
 
 /// Returns whether a result that is stored without a namespace can belong to `id`.
-fn matches_namespace(reading: &ReadResult, id: &ObjectId) -> bool {
-    match reading {
+fn matches_namespace(result: &ReadResult, id: &ObjectId) -> bool {
+    match result {
         ReadResult::Found(value) => {
             let namespace = value.pointer("/metadata/namespace").and_then(Value::as_str);
             namespace.is_none() || namespace == id.namespace.as_deref()

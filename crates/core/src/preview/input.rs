@@ -27,6 +27,16 @@ impl ApplyMethod {
         self == Self::Flux
     }
 
+    pub fn is_argo_cd(self) -> bool {
+        matches!(self, Self::ArgoCd | Self::ArgoCdSsa)
+    }
+
+    /// Returns whether the API server merges the manifest into the live object. In a client-side
+    /// apply, the controller computes the patch itself.
+    pub fn is_server_side(self) -> bool {
+        matches!(self, Self::Flux | Self::ArgoCdSsa)
+    }
+
     /// Returns the controller's name in `metadata.managedFields`.
     pub const fn field_manager(self) -> &'static str {
         match self {
@@ -36,7 +46,7 @@ impl ApplyMethod {
     }
 }
 
-/// The built objects of a root, before and after the proposed change.
+/// The built objects of a root (a deployed folder), before and after the change.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RootChange {
     pub path: RepoPath,

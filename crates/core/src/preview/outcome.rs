@@ -42,10 +42,10 @@ pub struct FieldChange {
     pub pointer: String,
     /// The path for display, such as `spec.backup.storages.minio-b`.
     pub path: String,
-    /// The value before; `None` where there was none. Masked where it could be a secret.
+    /// The value before; `None` where there was none. Redacted where it could be a secret.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub before: Option<Value>,
-    /// The value after; `None` where there is none. Masked where it could be a secret.
+    /// The value after; `None` where there is none. Redacted where it could be a secret.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub after: Option<Value>,
     /// For drift: who wrote the live value and when, from `managedFields`:
@@ -66,7 +66,7 @@ pub struct UnsureField {
     pub reason: String,
 }
 
-/// The preview of one object.
+/// The preview of one object. The base commit is Git before the change, the head commit after it.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ObjectPreview {
     /// The object's ID, with its namespace resolved.

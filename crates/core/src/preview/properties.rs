@@ -1,5 +1,6 @@
 //! Property tests of the preview's guarantees: no change gives an empty preview, unread objects are
-//! never reported as unchanged, and no secret appears in the result.
+//! never reported as unchanged, and no secret appears in the result. A few example-based tests of
+//! the same guarantees follow the properties.
 //!
 //! Most tests run once for each apply method of Flux and Argo CD. `owner(method)` is the
 //! Kustomization or Application, and `applied` turns a manifest into the live object that it
@@ -118,7 +119,7 @@ fn record_apply(method: ApplyMethod, manifest: &Value, mut after: Value) -> Valu
         .collect();
     remaining.push(fresh["metadata"]["managedFields"][0].clone());
     after["metadata"]["managedFields"] = remaining.into();
-    if method == ApplyMethod::ArgoCd {
+    if !method.is_server_side() {
         after["metadata"]["annotations"][normalize::LAST_APPLIED] =
             fresh["metadata"]["annotations"][normalize::LAST_APPLIED].clone();
     }
@@ -314,23 +315,23 @@ proptest! {
             live.objects.insert(Object::new(owner(method)).id, unread());
             live.objects.insert(argocd_cm(), unread());
 
-            let kept = preview_change(&[&before], &[&after], &live, method);
+            let updated = preview_change(&[&before], &[&after], &live, method);
             let removed = preview_change(&[&before], &[], &live, method);
-            for preview in [&kept, &removed] {
+            for preview in [&updated, &removed] {
                 prop_assert_eq!(preview.read_error.as_ref().map(|error| error.reason), Some(reason));
                 prop_assert_eq!(preview.has_failure(), is_failed);
                 prop_assert!(has_finding(preview, "owner-not-read"));
             }
             // Only a removal depends on the owner's unread prune setting.
             prop_assert_eq!(removed.objects[0].action, ObjectAction::CannotTell);
-            prop_assert!(kept.objects[0].action != ObjectAction::CannotTell);
+            prop_assert!(updated.objects[0].action != ObjectAction::CannotTell);
 
             // Argo CD's tracking method is inferred from a live object. Without one, it is assumed.
             let absent = ReadResult::Absent(Absence::Object);
             live.objects.insert(Object::new(before.clone()).id, absent);
             let created = preview_change(&[], &[&after], &live, method);
-            prop_assert!(!has_finding(&kept, "tracking-assumed"));
-            prop_assert_eq!(has_finding(&created, "tracking-assumed"), !method.is_flux());
+            prop_assert!(!has_finding(&updated, "tracking-assumed"));
+            prop_assert_eq!(has_finding(&created, "tracking-assumed"), method.is_argo_cd());
         }
     }
 
@@ -459,9 +460,9 @@ fn secret_that_is_a_common_word_does_not_garble_messages() {
     let after = schemaless_object(&json!({"a": {"happen": "change"}}));
     let mut owner = kustomization();
     owner["spec"]["ignore"] = json!([{"paths": ["/spec/a/happen"]}]);
-    let mut reading = live_state(&[applied(&before, ApplyMethod::Flux)], owner.clone());
+    let mut live = live_state(&[applied(&before, ApplyMethod::Flux)], owner.clone());
     let id = Object::new(secret("x")).id;
-    reading.objects.insert(
+    live.objects.insert(
         id,
         ReadResult::Unread(RequestError::new(ErrorReason::NotRequested, "no")),
     );
@@ -469,8 +470,8 @@ fn secret_that_is_a_common_word_does_not_garble_messages() {
 
     for word in &words {
         let root_change = changed_root(&[&before, word], &[&after, word]);
-        let controller = find_controller(&[owner.clone()], &reading, &root_change, None);
-        let preview = preview(&root_change, &controller, &reading, &default_options());
+        let controller = find_controller(&[owner.clone()], &live, &root_change, None);
+        let preview = preview(&root_change, &controller, &live, &default_options());
         let message = &preview.objects[0].findings[0].message;
         assert!(message.contains("` will not change: "), "{message}");
         let value = word["stringData"]["key"].as_str().unwrap();
@@ -507,6 +508,7 @@ fn a_changed_secret_shows_as_changed() {
             .all(|change| change.before.is_some() && change.before != change.after)
     );
 
+    // Without digests, the Secret is not read. Labels still tell the two sides in Git apart.
     let preview = run_preview(
         &changed_root(&[before], &[after]),
         &live,

@@ -17,7 +17,7 @@ use crate::redact::{REDACTED, Redactor};
 pub(crate) struct PreviewRedactor {
     redactor: Redactor,
     /// The HMAC key of this run, if secret values are shown as digests.
-    key: Option<Vec<u8>>,
+    digest_key: Option<Vec<u8>>,
 }
 
 impl PreviewRedactor {
@@ -26,14 +26,14 @@ impl PreviewRedactor {
         objects: impl Iterator<Item = &'a Value>,
         secrets: &SecretReading,
     ) -> Self {
-        let key = if let SecretReading::KeyedDigest(key) = secrets {
+        let digest_key = if let SecretReading::KeyedDigest(key) = secrets {
             Some(key.clone())
         } else {
             None
         };
         Self {
             redactor: Redactor::from_objects(objects),
-            key,
+            digest_key,
         }
     }
 
@@ -99,9 +99,9 @@ impl PreviewRedactor {
         }
     }
 
-    /// Returns `***`, followed by a short digest of `text` if there is a key.
+    /// Returns `***`, followed by a short digest of `text` if digests are enabled.
     fn placeholder(&self, text: &str) -> String {
-        let Some(key) = &self.key else {
+        let Some(key) = &self.digest_key else {
             return REDACTED.to_owned();
         };
 
@@ -133,8 +133,12 @@ fn label_redacted(value: &mut Option<Value>, side: &str) {
 /// Returns whether a field holds the data of a Secret, or of a template for one.
 fn is_secret_field(id: &ObjectId, pointer: &str) -> bool {
     let is_within_any = |paths: &[&str]| paths.iter().any(|path| is_within(pointer, path));
+    if id.is_secret() {
+        let is_whole_object = pointer.is_empty();
+        return is_whole_object || is_within_any(&["/data", "/stringData"]);
+    }
+
     match (id.group.as_str(), id.kind.as_str()) {
-        _ if id.is_secret() => pointer.is_empty() || is_within_any(&["/data", "/stringData"]),
         // A change above the template, such as a whole new `spec`, also holds ordinary settings.
         // It is only searched for known secrets.
         ("external-secrets.io", _) => {

@@ -18,7 +18,7 @@ use super::{
     ApplyMethod, ObjectAction, ObjectPreview, PreviewOptions, RootChange, RootPreview, argocd, flux,
 };
 use crate::model::finding::Finding;
-use crate::model::live::{LiveData, ReadResult};
+use crate::model::live::{LiveData, ReadResult, RequestError};
 use crate::model::object::{Object, ObjectId};
 use crate::suggestion::SuggestedCommand;
 
@@ -74,13 +74,13 @@ pub fn preview_among(
     let source = check_source(controller, &root_change.path, live, &options.merge_target);
     source_check::discard_unreached_effects(&source, &mut objects);
 
-    let mut findings = root_findings(controller, &objects, root_change.after.is_empty());
+    let mut findings = root_findings(root_change, controller, &objects);
     // A failed read of a related object, such as the `GitRepository` or `AppProject`, only matters
     // if the merge reaches the controller.
-    let mut related_error = None;
+    let mut related_failure = None;
     match source {
         SourceCheck::NoMismatch { caveat } => {
-            related_error = related::find_read_failure(controller, live);
+            related_failure = related::find_read_failure(controller, live);
             findings.extend(caveat);
             findings.extend(project::findings(controller, live));
             findings.extend(api_refusal_warning);
@@ -100,19 +100,13 @@ pub fn preview_among(
             ));
         }
         SourceCheck::OtherRevision(finding) | SourceCheck::OtherRepository(finding) => {
+            // This comes first, because it makes the other findings moot.
             findings.insert(0, finding);
         }
     }
 
     shared.redactor.redact_findings(&mut findings);
-    // Report one error. The owner's comes first, unless it is no failure (for example, the read
-    // was not requested) while the read of a related object did fail.
-    let mut read_error = match &controller.read_error {
-        Some(owner_error) if owner_error.reason.is_failure() || related_error.is_none() => {
-            Some(owner_error.clone())
-        }
-        _ => related_error,
-    };
+    let mut read_error = most_relevant_error(controller.read_error.clone(), related_failure);
     if let Some(error) = &mut read_error {
         shared.redactor.redact_messages(error.texts_mut());
     }
@@ -125,6 +119,18 @@ pub fn preview_among(
         read_error,
         findings,
         objects,
+    }
+}
+
+/// Picks the one read error to report. A failed read matters more than one that was not requested.
+/// Otherwise, the owner matters more than a related object.
+fn most_relevant_error(
+    owner_error: Option<RequestError>,
+    related_failure: Option<RequestError>,
+) -> Option<RequestError> {
+    match owner_error {
+        Some(error) if error.reason.is_failure() => Some(error),
+        _ => related_failure.or(owner_error),
     }
 }
 
@@ -202,18 +208,18 @@ pub fn objects_to_dry_run(
 
 /// Returns findings about the controller's settings and the number of deletions.
 fn root_findings(
+    root_change: &RootChange,
     controller: &RootController,
     objects: &[ObjectPreview],
-    is_emptied: bool,
 ) -> Vec<Finding> {
     let mut findings = controller.findings.clone();
-    findings.extend(paused_finding(controller, is_emptied));
+    findings.extend(paused_finding(root_change, controller));
     findings.extend(unmodelled::findings(controller));
+
     let count = objects
         .iter()
         .filter(|object| object.action == ObjectAction::Delete)
         .count();
-
     if count > 0 {
         let noun = if count == 1 { "object" } else { "objects" };
         findings.push(Finding::warn(
@@ -225,13 +231,9 @@ fn root_findings(
     findings
 }
 
-/// Warns if the controller will not apply the merge automatically. `is_emptied` means that the root
-/// has no objects left.
-fn paused_finding(controller: &RootController, is_emptied: bool) -> Option<Finding> {
-    let owner = controller
-        .owner
-        .as_deref()
-        .unwrap_or("the controller's object");
+/// Warns if the controller will not apply the merge automatically.
+fn paused_finding(root_change: &RootChange, controller: &RootController) -> Option<Finding> {
+    let owner = controller.describe_owner();
     // If the live owner was not read, its settings come from Git.
     let caveat = if controller.read_error.is_some() {
         "as Git has it, "
@@ -253,7 +255,7 @@ fn paused_finding(controller: &RootController, is_emptied: bool) -> Option<Findi
         ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => {
             let why = match &controller.argo.pause_reason {
                 Some(reason) => reason.as_str(),
-                None if is_emptied && controller.argo.forbids_empty => {
+                None if root_change.after.is_empty() && controller.argo.forbids_empty => {
                     "nothing is left in Git, and `spec.syncPolicy.automated.allowEmpty` is off"
                 }
                 None => return None,

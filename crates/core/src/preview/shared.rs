@@ -1,4 +1,5 @@
-//! Data that is computed once for all roots of a preview: schemas, and the secrets to redact.
+//! Data that is computed once for all roots (deployed folders) of a preview: schemas, and the
+//! secrets to redact.
 
 use std::collections::BTreeMap;
 

@@ -29,6 +29,7 @@ pub(crate) struct BuiltinTables {
     pub(crate) component_managers: Vec<String>,
     /// Fields that comparisons ignore, keyed by the JSON pointer of their parent.
     pub(crate) generated: FieldLists,
+    /// Fields that can never change.
     pub(crate) immutable: FieldLists,
     /// Exceptions inside the `immutable` fields.
     pub(crate) mutable: FieldLists,
@@ -57,6 +58,7 @@ pub(crate) static TABLES: LazyLock<BuiltinTables> = LazyLock::new(|| {
 pub(crate) fn apply_defaults(id: &ObjectId, schema: &KindSchema, value: &mut Value) {
     schema.apply_defaults(value);
     insert_from_table(&TABLES.defaults, id, value);
+    // These defaults depend on another field, which the table cannot express.
     match (id.group.as_str(), id.kind.as_str()) {
         ("apps", "Deployment") if value["spec"]["strategy"]["type"] == "RollingUpdate" => {
             let rolling = json!({"rollingUpdate": {"maxSurge": "25%", "maxUnavailable": "25%"}});
@@ -174,10 +176,10 @@ mod tests {
                 "spec": {"minReplicas": 1, "behavior": behavior}})
         };
         let pods = json!({"type": "Pods", "value": 4, "periodSeconds": 15});
-        let all = json!({"type": "Percent", "value": 100, "periodSeconds": 15});
-        let up = json!({"policies": [pods, all], "selectPolicy": "Max", "stabilizationWindowSeconds": 0});
+        let percent = json!({"type": "Percent", "value": 100, "periodSeconds": 15});
+        let up = json!({"policies": [pods, percent], "selectPolicy": "Max", "stabilizationWindowSeconds": 0});
         let down =
-            json!({"policies": [all], "selectPolicy": "Max", "stabilizationWindowSeconds": 60});
+            json!({"policies": [percent], "selectPolicy": "Max", "stabilizationWindowSeconds": 60});
         let given = object(json!({"scaleDown": {"stabilizationWindowSeconds": 60}}));
 
         assert_eq!(

@@ -15,10 +15,10 @@ use crate::preview::schema::{ListMerge, SchemaNode};
 
 /// Returns the object after applying `sent`.
 ///
-/// `last` is the last applied manifest, or null if unknown. `node` is the schema, given for
+/// `last_sent` is the last applied manifest, or null if unknown. `node` is the schema, given for
 /// built-in kinds only.
 pub(crate) fn three_way_merge(
-    last: &Value,
+    last_sent: &Value,
     sent: &Value,
     live: &Value,
     node: Option<&SchemaNode>,
@@ -29,16 +29,16 @@ pub(crate) fn three_way_merge(
             merged.retain(|key, _| {
                 let is_removed = match sent.get(key) {
                     Some(value) => value.is_null(),
-                    None => last.get(key).is_some(),
+                    None => last_sent.get(key).is_some(),
                 };
                 !is_removed
             });
             for (key, value) in sent.iter().filter(|(_, value)| !value.is_null()) {
-                let last = last.get(key).unwrap_or(&Value::Null);
+                let last_sent = last_sent.get(key).unwrap_or(&Value::Null);
                 let child = node.map(|node| node.child_or_any(key));
                 let new = live.get(key).map_or_else(
                     || value.clone(),
-                    |live| three_way_merge(last, value, live, child),
+                    |live| three_way_merge(last_sent, value, live, child),
                 );
                 merged.insert(key.clone(), new);
             }
@@ -48,21 +48,21 @@ pub(crate) fn three_way_merge(
         (Value::Array(sent), Value::Array(live), Some(node))
             if node.client_merge != ListMerge::Atomic =>
         {
-            Value::Array(merge_items(last, sent, live, node))
+            Value::Array(merge_items(last_sent, sent, live, node))
         }
         _ => sent.clone(),
     }
 }
 
 /// Merges lists by key, and removes the items that were sent last time but not now.
-fn merge_items(last: &Value, sent: &[Value], live: &[Value], node: &SchemaNode) -> Vec<Value> {
+fn merge_items(last_sent: &Value, sent: &[Value], live: &[Value], node: &SchemaNode) -> Vec<Value> {
     let merge = &node.client_merge;
-    let last = last.as_array().map(Vec::as_slice).unwrap_or_default();
-    let in_last = index_by_key(last, merge);
+    let last_sent = last_sent.as_array().map(Vec::as_slice).unwrap_or_default();
+    let in_last_sent = index_by_key(last_sent, merge);
     let in_sent = index_by_key(sent, merge);
     let is_dropped = |item: &Value| {
         let key = item_key(item, merge);
-        in_last.contains_key(&key) && !in_sent.contains_key(&key)
+        in_last_sent.contains_key(&key) && !in_sent.contains_key(&key)
     };
     let remaining: Vec<Value> = live
         .iter()
@@ -71,11 +71,11 @@ fn merge_items(last: &Value, sent: &[Value], live: &[Value], node: &SchemaNode) 
         .collect();
 
     merge_lists(&remaining, sent, merge, |live, sent| {
-        let last = in_last
+        let last_sent = in_last_sent
             .get(&item_key(sent, merge))
             .copied()
             .unwrap_or(&Value::Null);
-        three_way_merge(last, sent, live, Some(node.item_or_any()))
+        three_way_merge(last_sent, sent, live, Some(node.item_or_any()))
     })
 }
 

@@ -1,9 +1,9 @@
 //! Checks a prediction against the API server's response to a dry run. Where they differ, the
 //! response wins and a finding reports the difference.
 //!
-//! A controller first takes over the fields of some other managers, such as kubectl. A dry run does
-//! not, so its response is compared with `Prediction::dry_run`, which is computed without that
-//! step.
+//! leeward's dry run is always a server-side apply, whichever method the controller uses. And
+//! unlike a controller, it does not first take over the fields of managers such as kubectl. So its
+//! response is compared with `Prediction::dry_run`, which is computed without that step.
 
 use serde_json::Value;
 
@@ -17,7 +17,7 @@ use crate::preview::diff::normalize::normalized;
 use crate::preview::identity::is_same;
 use crate::preview::object::prediction::{ApplyInput, Prediction};
 use crate::preview::schema::KindSchema;
-use crate::preview::{ApplyMethod, Basis, FieldChange, ObjectPreview};
+use crate::preview::{Basis, FieldChange, ObjectPreview};
 
 const MAX_LISTED_PATHS: usize = 5;
 
@@ -28,7 +28,7 @@ pub(crate) fn correct_update(
     prediction: &mut Prediction,
     preview: &mut ObjectPreview,
 ) {
-    let Some(response) = find_response(input.id, live, preview) else {
+    let Some(response) = response_or_record_error(input.id, live, preview) else {
         return;
     };
 
@@ -36,18 +36,19 @@ pub(crate) fn correct_update(
     if prediction.skip_reason.is_some() {
         return;
     }
+    // Nor is it comparable if the controller replaces the object instead of applying it.
     let Some(expected) = &prediction.dry_run else {
         return;
     };
 
     preview.basis = Basis::ServerVerified;
-    let differing = differences(
+    let mispredictions = differences(
         &normalized(expected),
         &normalized(response),
         &input.schema.root,
     );
 
-    correct_prediction(differing, &mut prediction.value, preview);
+    correct_prediction(mispredictions, &mut prediction.value, preview);
 }
 
 /// Corrects the predicted `value` of a new object, if a dry run was made.
@@ -58,17 +59,17 @@ pub(crate) fn correct_creation(
     live: &LiveData,
     preview: &mut ObjectPreview,
 ) {
-    let Some(response) = find_response(id, live, preview) else {
+    let Some(response) = response_or_record_error(id, live, preview) else {
         return;
     };
     preview.basis = Basis::ServerVerified;
-    let differing = differences(&normalized(value), &normalized(response), &schema.root);
-    correct_prediction(differing, value, preview);
+    let mispredictions = differences(&normalized(value), &normalized(response), &schema.root);
+    correct_prediction(mispredictions, value, preview);
 }
 
 /// Returns the response to the object's dry run. If the dry run failed, records the error in
 /// `preview`.
-fn find_response<'a>(
+fn response_or_record_error<'a>(
     id: &ObjectId,
     live: &'a LiveData,
     preview: &mut ObjectPreview,
@@ -91,56 +92,71 @@ fn find_response<'a>(
 
 /// Returns whether the dry run produces the same object as the controller's request.
 ///
-/// A dry run is a server-side apply. A client-side apply can remove more, such as the old entry of
-/// a renumbered port, and so succeed where the dry run fails.
+/// A client-side apply can remove more than the dry run, such as the old entry of a renumbered
+/// port, and so succeed where the dry run fails.
 pub(crate) fn is_representative(input: &ApplyInput<'_>, prediction: &Prediction) -> bool {
-    let matches_prediction = |expected: &Value| {
+    if input.controller.method.is_server_side() {
+        return true;
+    }
+
+    prediction.dry_run.as_ref().is_some_and(|dry_run_result| {
         differences(
-            &normalized(expected),
+            &normalized(dry_run_result),
             &normalized(&prediction.value),
             &input.schema.root,
         )
         .is_empty()
-    };
-    let is_server_side = input.controller.method != ApplyMethod::ArgoCd;
-    is_server_side || prediction.dry_run.as_ref().is_some_and(matches_prediction)
+    })
 }
 
-/// Returns the message of a rejected dry run, if the real apply will be rejected too.
-pub(crate) fn rejection_message(
+/// Returns why the API server refused the dry run, if it will refuse the real apply too.
+pub(crate) fn refusal_message(
     id: &ObjectId,
     preview: &ObjectPreview,
     context: &RootContext<'_>,
 ) -> Option<String> {
+    // `Rejected` is status 400 or 422. Other errors, such as a timeout, are not about the object.
     let error = preview
         .error
         .as_ref()
         .filter(|error| error.reason == ErrorReason::Rejected)?;
 
-    // Both phrases are the API server's. It has no status reason for either case.
-    let is_dry_run_only = error.message.contains("does not support dry run");
-    let is_server_side_only = context.controller.method == ApplyMethod::ArgoCd
-        && error.message.contains("not declared in schema");
-    // The dry run may also have lacked a namespace or CRD that the real apply creates first.
-    if is_dry_run_only || is_server_side_only || context.creates_prerequisite(id) {
+    // The API server has no status reasons for the next two cases, so match its messages.
+    // An admission webhook with side effects refuses every dry run, but may accept the real apply.
+    if error.message.contains("does not support dry run") {
         return None;
     }
+    // An undeclared field fails a server-side apply, but not necessarily a client-side one.
+    if error.message.contains("not declared in schema")
+        && !context.controller.method.is_server_side()
+    {
+        return None;
+    }
+    // The dry run may have lacked a namespace or CRD that the real apply creates first.
+    if context.creates_prerequisite(id) {
+        return None;
+    }
+
     Some(error.message.clone())
 }
 
 /// Writes the server's values into the predicted `value`, and warns about the difference.
-fn correct_prediction(differing: Vec<FieldChange>, value: &mut Value, preview: &mut ObjectPreview) {
-    if differing.is_empty() {
+fn correct_prediction(
+    mispredictions: Vec<FieldChange>,
+    value: &mut Value,
+    preview: &mut ObjectPreview,
+) {
+    if mispredictions.is_empty() {
         return;
     }
 
-    let mut paths: Vec<String> = differing
+    let mut paths: Vec<String> = mispredictions
         .iter()
         .take(MAX_LISTED_PATHS)
         .map(|change| format!("`{}`", change.path))
         .collect();
-    if differing.len() > MAX_LISTED_PATHS {
-        paths.push(format!("{} more", differing.len() - MAX_LISTED_PATHS));
+    if mispredictions.len() > MAX_LISTED_PATHS {
+        paths.push(format!("{} more", mispredictions.len() - MAX_LISTED_PATHS));
     }
 
     let message = format!(
@@ -150,7 +166,7 @@ fn correct_prediction(differing: Vec<FieldChange>, value: &mut Value, preview: &
     preview
         .findings
         .push(Finding::warn("prediction-differs", message));
-    for change in differing {
+    for change in mispredictions {
         let path = FieldPath::parse(&change.pointer);
         match change.after {
             Some(new) => path.set(value, new),
@@ -177,38 +193,34 @@ mod tests {
         finding_ids: Vec<&'static str>,
     }
 
-    /// Previews `after[0]`, whose dry run the server rejects with the message `why`. The object is
-    /// new if `before` is `None`. The other objects in `after` are always new.
-    fn preview_rejected(
+    /// Previews the change of one object from `before` to `after`, whose dry run the API server
+    /// refuses with `message`. The same root also creates `other_new_objects`.
+    fn preview_refused(
         method: ApplyMethod,
         before: Option<&Value>,
-        after: &[&Value],
-        why: &str,
+        after: &Value,
+        other_new_objects: &[&Value],
+        message: &str,
     ) -> Outcome {
-        let mut live = live_state(
-            &before
-                .map(|before| applied(before, method))
-                .into_iter()
-                .collect::<Vec<_>>(),
-            owner(method),
-        );
-        let id = Object::new(after[0].clone()).id;
-        if before.is_none() {
+        let in_base: Vec<&Value> = before.into_iter().collect();
+        let in_head = [&[after][..], other_new_objects].concat();
+
+        let live_objects: Vec<Value> = in_base
+            .iter()
+            .map(|manifest| applied(manifest, method))
+            .collect();
+        let mut live = live_state(&live_objects, owner(method));
+        for manifest in &in_head {
             live.objects
-                .insert(id.clone(), ReadResult::Absent(Absence::Object));
+                .entry(Object::new((*manifest).clone()).id)
+                .or_insert(ReadResult::Absent(Absence::Object));
         }
 
-        for other in &after[1..] {
-            live.objects.insert(
-                Object::new((*other).clone()).id,
-                ReadResult::Absent(Absence::Object),
-            );
-        }
-
+        let id = Object::new(after.clone()).id;
         live.dry_runs
-            .insert(id, Err(RequestError::new(ErrorReason::Rejected, why)));
+            .insert(id, Err(RequestError::new(ErrorReason::Rejected, message)));
         let preview = run_preview(
-            &changed_root(&before.into_iter().collect::<Vec<_>>(), after),
+            &changed_root(&in_base, &in_head),
             &live,
             method,
             &default_options(),
@@ -226,13 +238,13 @@ mod tests {
     fn a_refused_dry_run_shows_no_change() {
         let before = cluster(3, &json!({}));
         let after = cluster(5, &json!({}));
-        let why = "a webhook rejects the object: size";
-        let changed = Outcome {
+        let message = "a webhook rejects the object: size";
+        let refused_update = Outcome {
             action: ObjectAction::Unchanged,
             effective_changes: 0,
             finding_ids: vec!["dry-run-refused", "intended-vanishes"],
         };
-        let created = Outcome {
+        let refused_creation = Outcome {
             action: ObjectAction::Unchanged,
             effective_changes: 0,
             finding_ids: vec!["dry-run-refused"],
@@ -240,54 +252,54 @@ mod tests {
 
         for method in METHODS {
             assert_eq!(
-                preview_rejected(method, Some(&before), &[&after], why),
-                changed,
+                preview_refused(method, Some(&before), &after, &[], message),
+                refused_update,
                 "{method:?}"
             );
             assert_eq!(
-                preview_rejected(method, None, &[&after], why),
-                created,
+                preview_refused(method, None, &after, &[], message),
+                refused_creation,
                 "{method:?}"
             );
         }
     }
 
     #[test]
-    fn client_side_apply_ignores_a_rejection_specific_to_server_side_apply() {
+    fn client_side_apply_ignores_a_refusal_specific_to_server_side_apply() {
         let service = |port: u16| {
             json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "front", "namespace": "pxc"},
                 "spec": {"ports": [{"name": "mysql", "port": port, "protocol": "TCP", "targetPort": 3306}]}})
         };
         let before = service(3306);
         let after = service(3307);
-        let why = "`Service` is invalid: spec.ports[1].name: Duplicate value";
+        let message = "`Service` is invalid: spec.ports[1].name: Duplicate value";
 
         assert_eq!(
-            preview_rejected(ApplyMethod::ArgoCd, Some(&before), &[&after], why).action,
+            preview_refused(ApplyMethod::ArgoCd, Some(&before), &after, &[], message).action,
             ObjectAction::Change
         );
         assert_eq!(
-            preview_rejected(ApplyMethod::Flux, Some(&before), &[&after], why).action,
+            preview_refused(ApplyMethod::Flux, Some(&before), &after, &[], message).action,
             ObjectAction::Unchanged
         );
     }
 
     #[test]
-    fn ignores_rejections_that_only_affect_the_dry_run() {
+    fn ignores_refusals_that_only_affect_the_dry_run() {
         let namespace =
             json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "pxc"}});
         let after = cluster(5, &json!({}));
-        let why = "namespace `pxc` does not exist";
+        let message = "namespace `pxc` does not exist";
         for method in METHODS {
             assert_eq!(
-                preview_rejected(method, None, &[&after, &namespace], why).action,
+                preview_refused(method, None, &after, &[&namespace], message).action,
                 ObjectAction::Create,
                 "{method:?}"
             );
 
             let unsupported = "a webhook rejects the object: webhook does not support dry run";
             assert_eq!(
-                preview_rejected(method, None, &[&after], unsupported).action,
+                preview_refused(method, None, &after, &[], unsupported).action,
                 ObjectAction::Create,
                 "{method:?}"
             );

@@ -6,6 +6,7 @@ use serde_json::Value;
 use super::builtin;
 use super::builtin::{FieldLists, TABLES};
 use crate::model::object::ObjectId;
+use crate::model::quantity::Quantity;
 use crate::preview::FieldChange;
 use crate::preview::diff::differences;
 use crate::preview::diff::field_path::is_within;
@@ -53,19 +54,18 @@ fn is_refused(id: &ObjectId, live: &Value, change: &FieldChange) -> bool {
 /// attributes class, and a claim without a storage class may get one.
 fn is_claim_change_refused(live: &Value, change: &FieldChange) -> bool {
     let is_bound = live.pointer("/status/phase").and_then(Value::as_str) == Some("Bound");
-    let is_size = is_within(&change.pointer, "/spec/resources/requests");
     // If this older annotation names a class, the field can only be set to the same one.
-    let annotation = "/metadata/annotations/volume.beta.kubernetes.io~1storage-class";
-    let sets_first_class = change.pointer == "/spec/storageClassName"
+    let class_annotation = "/metadata/annotations/volume.beta.kubernetes.io~1storage-class";
+    let sets_missing_storage_class = change.pointer == "/spec/storageClassName"
         && change.before.is_none()
         && live
-            .pointer(annotation)
+            .pointer(class_annotation)
             .is_none_or(|class| Some(class) == change.after.as_ref());
-    if sets_first_class {
+    if sets_missing_storage_class {
         return false;
     }
 
-    let grows = is_size && !shrinks(change);
+    let grows = is_within(&change.pointer, "/spec/resources/requests") && !shrinks(change);
     let is_attributes_class = is_within(&change.pointer, "/spec/volumeAttributesClassName");
     let is_allowed = is_bound && (grows || is_attributes_class);
     is_within(&change.pointer, "/spec") && !is_allowed
@@ -75,11 +75,12 @@ fn is_claim_change_refused(live: &Value, change: &FieldChange) -> bool {
 fn shrinks(change: &FieldChange) -> bool {
     let bytes = |value: &Option<Value>| {
         let text = value.as_ref()?.as_str()?;
-        crate::model::quantity::Quantity::parse(text)
-            .ok()
-            .map(|quantity| quantity.bytes())
+        Quantity::parse(text).ok().map(|quantity| quantity.bytes())
     };
-    matches!((bytes(&change.before), bytes(&change.after)), (Some(before), Some(after)) if after < before)
+    match (bytes(&change.before), bytes(&change.after)) {
+        (Some(before), Some(after)) => after < before,
+        _ => false,
+    }
 }
 
 #[cfg(test)]
@@ -88,20 +89,22 @@ mod tests {
     use crate::model::object::Object;
     use serde_json::json;
 
+    const NO_FIELDS: [&str; 0] = [];
+
     fn claim(size: &str, class: &str, phase: &str) -> Value {
         json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "b"}, "status": {"phase": phase},
             "spec": {"storageClassName": class, "resources": {"requests": {"storage": size}}}})
     }
 
     #[test]
-    fn a_bound_claim_may_grow_and_nothing_else() {
+    fn a_claim_may_only_grow_while_bound_or_get_its_first_storage_class() {
         let live = claim("1Gi", "fast", "Bound");
         let id = Object::new(live.clone()).id;
         let refused_fields =
             |live: &Value, new: &Value| changed_fields(&id, live, new, &KindSchema::unknown());
         assert_eq!(
             refused_fields(&live, &claim("2Gi", "fast", "Bound")),
-            [""; 0]
+            NO_FIELDS
         );
         assert_eq!(
             refused_fields(&live, &claim("500Mi", "fast", "Bound")),
@@ -117,7 +120,7 @@ mod tests {
             .as_object_mut()
             .unwrap()
             .remove("storageClassName");
-        assert_eq!(refused_fields(&without_class, &live), [""; 0]);
+        assert_eq!(refused_fields(&without_class, &live), NO_FIELDS);
 
         let pending = claim("1Gi", "fast", "Pending");
         assert_eq!(

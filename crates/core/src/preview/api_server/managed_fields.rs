@@ -107,8 +107,10 @@ impl FieldSet {
         }
     }
 
-    /// Returns whether a direct child is in the set. A field that the schema declares also counts
-    /// if a descendant is.
+    /// Returns whether a direct child is in the set.
+    ///
+    /// `is_declared` means that the child is a named field of the schema, not a map entry or list
+    /// item. Like the API server, this counts such a field if only a descendant is in the set.
     pub(crate) fn has_child(&self, step: &PathElement, is_declared: bool) -> bool {
         self.children
             .get(step)
@@ -263,10 +265,9 @@ mod tests {
         let list = &set.children[&PathElement::Field("spec".into())].children
             [&PathElement::Field("list".into())];
         let merge = ListMerge::Map(vec!["name".into(), "a".into()]);
-        assert!(list.has_child(
-            &item_key(&json!({"a": 1, "name": "x", "c": 2}), &merge).unwrap(),
-            false
-        ));
+        let item = item_key(&json!({"a": 1, "name": "x", "c": 2}), &merge).unwrap();
+        let is_declared = false;
+        assert!(list.has_child(&item, is_declared));
     }
 
     #[test]

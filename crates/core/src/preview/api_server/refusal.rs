@@ -22,9 +22,9 @@ pub(crate) struct ApplyRefusal {
     /// The ID of the finding that reports it.
     id: &'static str,
     reason: String,
-    /// Whether the object fails validation. Controllers recreate such objects, but not those that
-    /// admission denies.
-    is_invalid: bool,
+    /// A force option only recreates objects that fail validation, not those that are refused for
+    /// another reason, such as an admission webhook.
+    fails_validation: bool,
 }
 
 /// Everything that may make the API server refuse an apply. The slices hold field paths.
@@ -44,7 +44,7 @@ impl RefusalCauses<'_> {
             return Some(ApplyRefusal {
                 id: UNDECLARED_ID,
                 reason: format!("{fields} is not declared in the schema of its kind"),
-                is_invalid: false,
+                fails_validation: false,
             });
         }
         if !self.immutable_fields.is_empty() {
@@ -52,7 +52,7 @@ impl RefusalCauses<'_> {
             return Some(ApplyRefusal {
                 id: IMMUTABLE_ID,
                 reason: format!("{fields} cannot be changed"),
-                is_invalid: true,
+                fails_validation: true,
             });
         }
         if !self.null_fields.is_empty() {
@@ -60,17 +60,17 @@ impl RefusalCauses<'_> {
             return Some(ApplyRefusal {
                 id: NULL_ID,
                 reason: format!("{fields} becomes null, which the API server rejects"),
-                is_invalid: true,
+                fails_validation: true,
             });
         }
 
         let reason = self.dry_run_error?;
         // Both phrases come from the API server's validation errors.
-        let is_invalid = reason.contains("immutable") || reason.contains("is invalid");
+        let fails_validation = reason.contains("immutable") || reason.contains("is invalid");
         Some(ApplyRefusal {
             id: DRY_RUN_ID,
             reason,
-            is_invalid,
+            fails_validation,
         })
     }
 }
@@ -93,16 +93,16 @@ pub(crate) fn adjust_update(
     let Some(ApplyRefusal {
         id,
         reason,
-        is_invalid,
+        fails_validation,
     }) = refusal
     else {
         return prediction;
     };
 
-    if is_forced(input) && is_invalid {
+    if is_forced(input) && fails_validation {
         let message = format!("{reason}: the object is deleted and recreated (force)");
         preview.findings.push(Finding::warn(RECREATES_ID, message));
-        // The warning for a Secret is about broken references, which recreating it repairs.
+        // Deleting a Secret only breaks the references to it, and recreating it repairs them.
         if !input.id.is_secret() {
             preview.findings.extend(data_loss_warning(input.id));
         }
@@ -153,7 +153,7 @@ pub(crate) fn quote_paths(paths: &[String]) -> String {
     format!("`{}`", paths.join("`, `"))
 }
 
-/// Returns whether the controller deletes and recreates an object whose update is invalid.
+/// Returns whether the controller deletes and recreates an object whose update fails validation.
 fn is_forced(input: &ApplyInput<'_>) -> bool {
     match input.controller.method {
         ApplyMethod::Flux => {
@@ -182,7 +182,7 @@ mod tests {
             ..RefusalCauses::default()
         };
 
-        assert!(!undeclared.into_refusal().unwrap().is_invalid);
-        assert!(immutable.into_refusal().unwrap().is_invalid);
+        assert!(!undeclared.into_refusal().unwrap().fails_validation);
+        assert!(immutable.into_refusal().unwrap().fails_validation);
     }
 }

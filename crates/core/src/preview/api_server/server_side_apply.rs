@@ -111,12 +111,12 @@ pub(crate) fn merge_lists(
             cursor += 1;
         }
 
-        let found = in_live.get(key).copied();
-        merged.push(match found {
+        let live_index = in_live.get(key).copied();
+        merged.push(match live_index {
             Some(position) => merge_item(&live[position], &sent[index]),
             None => sent[index].clone(),
         });
-        if found == Some(cursor) {
+        if live_index == Some(cursor) {
             cursor += 1;
         }
     }
@@ -145,6 +145,7 @@ fn first_indexes(steps: &[PathElement]) -> BTreeMap<&PathElement, usize> {
 fn remove_released(value: &Value, owned: &FieldSet, kept: &FieldSet, node: &SchemaNode) -> Value {
     let empty = FieldSet::default();
     // Returns what remains of a map entry or list item, or `None` if all of it is removed.
+    // `is_declared` is true for a field that the schema names.
     let remainder = |child: &Value, step: &PathElement, is_declared: bool, node: &SchemaNode| {
         if owned.has_child(step, is_declared) && !kept.has_child(step, is_declared) {
             return None;
@@ -177,7 +178,10 @@ fn remove_released(value: &Value, owned: &FieldSet, kept: &FieldSet, node: &Sche
                 items
                     .iter()
                     .filter_map(|item| match item_key(item, &node.server_merge) {
-                        Some(step) => remainder(item, &step, false, node.item_or_any()),
+                        Some(step) => {
+                            let is_declared = false;
+                            remainder(item, &step, is_declared, node.item_or_any())
+                        }
                         None => Some(item.clone()),
                     });
             Value::Array(remaining.collect())

@@ -2,8 +2,7 @@
 //!
 //! Such fields make a server-side apply fail. The outcome is unknown in two cases:
 //!
-//! - The apply is client-side. That is Argo CD's default, [`ApplyMethod::ArgoCd`]. The other
-//!   methods are server-side.
+//! - The apply is client-side, which is Argo CD's default.
 //! - The schema is *embedded*: it is a copy that ships with leeward, so the API server's own schema
 //!   may still declare the field.
 //!
@@ -18,7 +17,7 @@ use crate::preview::argocd::apply_method_for;
 use crate::preview::context::RootContext;
 use crate::preview::controller::RootController;
 use crate::preview::schema::KindSchema;
-use crate::preview::{ApplyMethod, Basis, ObjectAction, ObjectPreview};
+use crate::preview::{Basis, ObjectAction, ObjectPreview};
 use crate::suggestion::{SuggestedCommand, placeholder};
 
 /// Returns the undeclared fields of `sent`, the manifest that the controller sends to the API
@@ -36,13 +35,10 @@ fn undeclared_fields(sent: &Value, live: Option<&Value>, schema: &KindSchema) ->
 
 /// Returns whether an undeclared field is certain to make the apply fail.
 fn is_refusal_certain(sent: &Value, schema: &KindSchema, controller: &RootController) -> bool {
-    let client_side_apply = ApplyMethod::ArgoCd;
-    let is_server_side = apply_method_for(sent, controller.method) != client_side_apply;
-    is_server_side && !schema.is_embedded()
+    apply_method_for(sent, controller.method).is_server_side() && !schema.is_embedded()
 }
 
-/// Returns the undeclared fields that make the apply fail. There are none if a dry run succeeded,
-/// or if the root itself provides the object's CRD or namespace.
+/// Returns the undeclared fields that are certain to make the apply fail.
 pub(crate) fn refused_fields(
     id: &ObjectId,
     sent: &Value,
@@ -51,12 +47,20 @@ pub(crate) fn refused_fields(
     context: &RootContext<'_>,
     preview: &ObjectPreview,
 ) -> Vec<String> {
-    let is_exempt = preview.basis == Basis::ServerVerified || context.creates_prerequisite(id);
-    if is_exempt || !is_refusal_certain(sent, schema, context.controller) {
-        Vec::new()
-    } else {
-        undeclared_fields(sent, live, schema)
+    // A dry run has shown that the API server accepts the manifest.
+    if preview.basis == Basis::ServerVerified {
+        return Vec::new();
     }
+    // If the same folder in Git has the object's CRD, the schema may be about to change. Objects
+    // whose namespace it creates are exempt too, as they are from a refused dry run.
+    if context.creates_prerequisite(id) {
+        return Vec::new();
+    }
+    if !is_refusal_certain(sent, schema, context.controller) {
+        return Vec::new();
+    }
+
+    undeclared_fields(sent, live, schema)
 }
 
 /// Marks the outcome as unknown if the object has undeclared fields that the API server may either
@@ -68,12 +72,17 @@ pub(crate) fn mark_unknown_outcome(
     controller: &RootController,
     preview: &mut ObjectPreview,
 ) {
-    let client_side_apply = ApplyMethod::ArgoCd;
-    let is_server_side = apply_method_for(sent, controller.method) != client_side_apply;
-    // The dry run is server-side, so its success proves nothing about a client-side apply.
-    let is_verified = preview.basis == Basis::ServerVerified && is_server_side;
-    let is_applied = matches!(preview.action, ObjectAction::Create | ObjectAction::Change);
-    if !is_applied || is_verified || is_refusal_certain(sent, schema, controller) {
+    if !matches!(preview.action, ObjectAction::Create | ObjectAction::Change) {
+        return;
+    }
+    // The dry run is server-side, so its success settles the outcome only for such an apply.
+    if preview.basis == Basis::ServerVerified
+        && apply_method_for(sent, controller.method).is_server_side()
+    {
+        return;
+    }
+    // `refused_fields` covers this case.
+    if is_refusal_certain(sent, schema, controller) {
         return;
     }
 

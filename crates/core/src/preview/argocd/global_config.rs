@@ -24,7 +24,7 @@ pub(crate) fn config_map_id(namespace: Option<&str>) -> ObjectId {
 }
 
 /// Infers the tracking method from live objects, and returns findings about the settings that
-/// remain unknown.
+/// remain unknown. `error` is why `argocd-cm` was not read.
 pub(crate) fn infer_global_settings<'a>(
     argo: &mut ArgoSettings,
     error: &RequestError,
@@ -43,9 +43,7 @@ pub(crate) fn infer_global_settings<'a>(
 }
 
 fn unknown_ignore_rules_finding(argo: &ArgoSettings, error: &RequestError) -> Finding {
-    let is_failure = error.reason.is_failure();
-    let is_respected = argo.keeps_ignored_fields_on_sync();
-    let consequence = if is_respected {
+    let consequence = if argo.keeps_ignored_fields_on_sync() {
         "the sync leaves those fields alone"
     } else {
         "the sync resets those fields all the same"
@@ -54,8 +52,8 @@ fn unknown_ignore_rules_finding(argo: &ArgoSettings, error: &RequestError) -> Fi
         "`argocd-cm` was not read ({}), so the differences that it ignores for all Applications are not known; {consequence}",
         error.message
     );
-    // The unknown rules can only change the outcome if the sync respects them.
-    let finding = if is_failure && is_respected {
+    // The unknown rules can only change the outcome if the sync keeps ignored fields.
+    let finding = if error.reason.is_failure() && argo.keeps_ignored_fields_on_sync() {
         Finding::warn
     } else {
         Finding::note

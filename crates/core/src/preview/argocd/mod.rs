@@ -31,6 +31,7 @@ const KUBECTL: &str = "kubectl-client-side-apply";
 
 /// Returns the type of an Argo CD or Helm hook, or `None` for an ordinary object.
 pub(crate) fn hook_type(value: &Value) -> Option<&str> {
+    // Argo CD applies the objects of Helm 2's `crd-install` hook like ordinary ones.
     let helm_hook = || annotation(value, "helm.sh/hook").filter(|hook| *hook != "crd-install");
     annotation(value, "argocd.argoproj.io/hook").or_else(helm_hook)
 }
@@ -57,13 +58,13 @@ fn is_replaced(input: &ApplyInput<'_>) -> bool {
 
 /// Returns whether the sync deletes and recreates an object that it cannot update.
 ///
-/// A server-side apply never does, nor does the replacement of a kind whose deletion cascades to
-/// other objects. `Force` only has an effect on the object, not on the Application.
+/// That takes `Force=true` in the object's annotation; on the Application, it has no effect. A
+/// server-side apply ignores it, and so does the replacement of a kind whose deletion cascades.
 pub(crate) fn is_forced(input: &ApplyInput<'_>) -> bool {
     let supports_force = if is_replaced(input) {
         !["CustomResourceDefinition", "Namespace"].contains(&input.id.kind.as_str())
     } else {
-        apply_method_for(input.sent, input.controller.method) == ApplyMethod::ArgoCd
+        !apply_method_for(input.sent, input.controller.method).is_server_side()
     };
     supports_force && has_object_option(input, "Force=true")
 }
@@ -72,11 +73,11 @@ pub(crate) fn is_forced(input: &ApplyInput<'_>) -> bool {
 /// Application.
 pub(crate) fn apply_method_for(sent: &Value, method: ApplyMethod) -> ApplyMethod {
     let options = annotation(sent, SYNC_OPTIONS).unwrap_or_default();
-    let value = options
+    let server_side_option = options
         .split(',')
         .map(str::trim)
         .find_map(|option| option.strip_prefix("ServerSideApply="));
-    match (method, value) {
+    match (method, server_side_option) {
         (ApplyMethod::Flux, _) => ApplyMethod::Flux,
         (_, Some("true")) => ApplyMethod::ArgoCdSsa,
         (_, Some("false")) => ApplyMethod::ArgoCd,
@@ -97,7 +98,7 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
     } = apply_ignore_rules(input);
     let mut prediction = if is_replaced(input) {
         predict_replacement(input, &sent)
-    } else if apply_method_for(input.sent, input.controller.method) == ApplyMethod::ArgoCdSsa {
+    } else if apply_method_for(input.sent, input.controller.method).is_server_side() {
         predict_server_side(input, &sent)
     } else {
         predict_client_side(input, &sent)
@@ -163,10 +164,10 @@ fn predict_server_side(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
 ///
 /// It takes over from the manager of the last client-side apply, and from kubectl unless migration
 /// is off.
-fn is_migrated(manager: &FieldManager, is_kubectl_migrated: bool) -> bool {
-    let path = ["metadata", "annotations", LAST_APPLIED].map(str::to_owned);
-    let is_client_side_manager =
-        manager.fields.contains(&path) || (is_kubectl_migrated && manager.name == KUBECTL);
+fn is_migrated(manager: &FieldManager, migrates_kubectl: bool) -> bool {
+    let last_applied_path = ["metadata", "annotations", LAST_APPLIED].map(str::to_owned);
+    let is_client_side_manager = manager.fields.contains(&last_applied_path)
+        || (migrates_kubectl && manager.name == KUBECTL);
     !manager.is_apply && manager.endpoint == Endpoint::MainResource && is_client_side_manager
 }
 
@@ -222,7 +223,8 @@ mod tests {
 
     use crate::preview::controller::find_controller;
     use crate::preview::fixtures::{
-        application, applied, changed_root, cluster, default_options, live_state, run_preview,
+        application, applied, changed_root, cluster, default_options, live_state, owner,
+        run_preview,
     };
     use crate::preview::{ApplyMethod, ObjectAction, preview};
 
@@ -279,12 +281,7 @@ mod tests {
         let action = |method: ApplyMethod, has_other_change: bool| {
             let before = deployment(&json!(2), false);
             let after = deployment(&Value::Null, has_other_change);
-            let sync_options: &[&str] = if method == ApplyMethod::ArgoCd {
-                &[]
-            } else {
-                &["ServerSideApply=true"]
-            };
-            let live = live_state(&[applied(&before, method)], application(sync_options));
+            let live = live_state(&[applied(&before, method)], owner(method));
 
             run_preview(
                 &changed_root(&[&before], &[&after]),

@@ -24,7 +24,7 @@ pub(crate) fn findings(controller: &RootController, live: &LiveData) -> Vec<Find
     };
 
     let id = controller.argo.project_id();
-    let unread = |why: &str| {
+    let unread_message = |why: &str| {
         format!("whether a sync window blocks the sync is not known: `{id}` was not read ({why})")
     };
     let project = match find_live_object(live, &id) {
@@ -32,13 +32,13 @@ pub(crate) fn findings(controller: &RootController, live: &LiveData) -> Vec<Find
         Ok(None) => {
             return vec![Finding::note(
                 "windows-not-read",
-                unread("it does not exist"),
+                unread_message("it does not exist"),
             )];
         }
         Err(error) => {
             return vec![read_error_finding(
                 "windows-not-read",
-                unread(&error.message),
+                unread_message(&error.message),
                 &error,
             )];
         }
@@ -57,13 +57,16 @@ pub(crate) fn findings(controller: &RootController, live: &LiveData) -> Vec<Find
         "sync windows of `{id}` apply to `{owner}`: {}; merging changes nothing while they block its sync",
         descriptions.join(", ")
     );
-    let windows = (!descriptions.is_empty()).then(|| Finding::warn("sync-windows", message));
-    let signatures = signature_requirement(project).map(|field| {
+    let window_warning = (!descriptions.is_empty()).then(|| Finding::warn("sync-windows", message));
+    let signature_warning = signature_requirement(project).map(|field| {
         let message = format!("`{id}` asks for signed commits (`{field}`): `{owner}` syncs neither an unsigned commit nor an unsigned merge");
         Finding::warn("signature-required", message)
     });
 
-    windows.into_iter().chain(signatures).collect()
+    window_warning
+        .into_iter()
+        .chain(signature_warning)
+        .collect()
 }
 
 /// Returns whether a window selects the Application: by any of its non-empty lists, or by all with
@@ -153,6 +156,7 @@ mod tests {
         let root_change = changed_root(&[&before], &[&after]);
         let controller = find_controller(&[owner], &live, &root_change, None);
         let findings = preview(&root_change, &controller, &live, &default_options()).findings;
+        // The fixture has no `argocd-cm`, which causes a note of its own.
         let is_relevant = |finding: &&Finding| finding.id != "ignored-not-read";
         findings
             .iter()
@@ -172,7 +176,7 @@ mod tests {
             window
         };
 
-        let descriptions = findings_for_project(Some(json!({"syncWindows": [
+        let findings = findings_for_project(Some(json!({"syncWindows": [
             window("deny", json!({"applications": ["p?c"], "timeZone": "Europe/Berlin"})),
             window("allow", json!({"namespaces": ["p*"]})),
             window("deny", json!({"applications": ["other"]})),
@@ -180,7 +184,7 @@ mod tests {
         ]})));
         let message = "sync windows of `AppProject argocd/default` apply to `Application argocd/pxc`: denied for `1h` from `0 22 * * *` (Europe/Berlin), allowed for `1h` from `0 22 * * *` (UTC); merging changes nothing while they block its sync";
 
-        assert_eq!(descriptions, [("sync-windows", message.to_owned())]);
+        assert_eq!(findings, [("sync-windows", message.to_owned())]);
         assert_eq!(findings_for_project(Some(json!({}))), []);
     }
 

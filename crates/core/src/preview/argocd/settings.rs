@@ -61,7 +61,7 @@ pub(crate) struct ArgoSettings {
     /// Why the Application does not sync automatically, for display.
     pub(crate) pause_reason: Option<String>,
     pub(crate) sources: Vec<ApplicationSource>,
-    pub(crate) staging: Option<HydratorBranches>,
+    pub(crate) hydrator_branches: Option<HydratorBranches>,
     /// `spec.project`.
     pub(crate) project: String,
     /// `spec.destination.name` and `spec.destination.server`.
@@ -99,14 +99,14 @@ impl ArgoSettings {
         let global_rules = global_ignore_rules(config_map);
         let application_rules = application_ignore_rules(spec);
         let options = string_list(spec.pointer("/syncPolicy/syncOptions"));
-        let is_respected = options
+        let keeps_ignored_fields = options
             .iter()
             .any(|option| option == "RespectIgnoreDifferences=true");
         let ignore_rules = [global_rules, application_rules].concat();
-        let mut not_modelled = unmodelled_settings(spec);
-        // Unless the sync respects them, ignore rules only affect the diff that Argo CD shows.
-        if is_respected {
-            not_modelled.extend(ignore_rules.iter().filter_map(IgnoreRule::not_modelled));
+        let mut unmodelled = unmodelled_settings(spec);
+        // Without that option, ignore rules only affect the diff that Argo CD shows.
+        if keeps_ignored_fields {
+            unmodelled.extend(ignore_rules.iter().filter_map(IgnoreRule::as_unmodelled));
         }
 
         Self {
@@ -127,7 +127,7 @@ impl ArgoSettings {
                 .into_iter()
                 .filter_map(|(_, source)| parse_source(source))
                 .collect(),
-            staging: hydrator_branches(spec).map(|(staging, synced)| HydratorBranches {
+            hydrator_branches: hydrator_branches(spec).map(|(staging, synced)| HydratorBranches {
                 staging: staging.to_owned(),
                 synced: synced.to_owned(),
             }),
@@ -141,7 +141,7 @@ impl ArgoSettings {
             sync_options: options,
             ignore_rules,
             tracking: Tracking::from_config_map(config_map),
-            unmodelled_settings: not_modelled,
+            unmodelled_settings: unmodelled,
         }
     }
 
@@ -152,7 +152,7 @@ impl ArgoSettings {
             .map(|application| application.name.as_str())
     }
 
-    /// Returns the source whose folder is `root`, or else the only source.
+    /// Returns the only source, or among several, the one whose folder is `root`.
     pub(crate) fn source_for(&self, root: &RepoPath) -> Option<FollowedSource> {
         let source = match self.sources.as_slice() {
             [only] => only,
@@ -185,7 +185,8 @@ impl ArgoSettings {
 
     /// Returns whether the Application sets a sync option, such as `Replace=true`.
     pub(crate) fn has_option(&self, option: &str) -> bool {
-        self.has_option_for(&Value::Null, option)
+        let object_without_options = Value::Null;
+        self.has_option_for(&object_without_options, option)
     }
 
     /// Returns whether a sync option is in effect for `object`, whose annotation overrides the
@@ -276,17 +277,22 @@ fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
     settings
 }
 
-/// Returns the unmodelled settings in the field `name` of `source.kustomize`.
+/// Returns the unmodelled settings in the field `name` of `source.kustomize`, whose own location is
+/// `prefix`.
 fn unmodelled_kustomize_settings(
     prefix: &str,
     name: &str,
     value: &Value,
 ) -> Vec<UnmodelledSetting> {
+    if is_empty(value) || BUILD_ONLY_FIELDS.contains(&name) {
+        return Vec::new();
+    }
+    // Fields such as `forceCommonLabels` only modify another option, which is reported itself.
+    if name.starts_with("force") {
+        return Vec::new();
+    }
+
     match (name, value.as_array()) {
-        // Fields such as `forceCommonLabels` only modify another option, which is reported itself.
-        _ if is_empty(value) || BUILD_ONLY_FIELDS.contains(&name) || name.starts_with("force") => {
-            Vec::new()
-        }
         ("patches", Some(entries)) => {
             let patch_setting = |(index, entry)| {
                 let field = format!("{prefix}.patches[{index}]");

@@ -54,19 +54,18 @@ impl Tracking {
     pub(crate) fn infer(live: &Value, name: &str) -> Option<Self> {
         let by_annotation = annotation(live, TRACKING_ID)
             .is_some_and(|tracking_id| names_application(tracking_id, name));
-        let by_label =
+        let label_key =
             (label(live, INSTANCE_LABEL) == Some(name)).then(|| INSTANCE_LABEL.to_owned());
-        (by_annotation || by_label.is_some()).then_some(Self {
+        (by_annotation || label_key.is_some()).then_some(Self {
             by_annotation,
-            label_key: by_label,
+            label_key,
         })
     }
 }
 
 /// Returns whether a tracking ID starts with `<name>:` or `<namespace>_<name>:`.
 pub(crate) fn names_application(tracking_id: &str, name: &str) -> bool {
-    tracking_id
-        .split(':')
-        .next()
-        .is_some_and(|app| app == name || app.split_once('_').is_some_and(|(_, app)| app == name))
+    let prefix = tracking_id.split(':').next().unwrap_or_default();
+    let without_namespace = prefix.split_once('_').map(|(_namespace, rest)| rest);
+    prefix == name || without_namespace == Some(name)
 }

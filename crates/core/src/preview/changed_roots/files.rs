@@ -1,5 +1,5 @@
-//! Matches the files that a change modifies with the *inputs* of roots: the files and folders that
-//! their builds read.
+//! Matches the files that a change modifies with the *inputs* of roots (deployed folders): the
+//! files and folders that their builds read.
 
 use std::collections::BTreeSet;
 

@@ -17,7 +17,8 @@ use serde_json::Value;
 use crate::discovery::Root;
 use crate::preview::RootChange;
 
-/// A root that differs between the base and head revisions, with at most one owner.
+/// A root that differs between the base revision (before the change) and the head revision (after
+/// it), with at most one owner.
 pub struct ChangedRoot {
     /// The root in the head revision, or in the base if the change removes it.
     pub root: Root,
@@ -42,11 +43,11 @@ impl ChangedRoot {
         let Some(root) = in_head.or(in_base) else {
             return Vec::new();
         };
-        let previous_owner = in_base.and_then(|root| root.owner.as_ref());
+        let first_base_owner = in_base.and_then(|root| root.owner.as_ref());
 
         let mut changed = Vec::new();
         for owner in root.owners() {
-            let same_owner =
+            let same_owner_in_base =
                 in_base.and_then(|root| root.owners().find(|other| other.is_same(owner)));
             changed.push(Self {
                 root: Root {
@@ -55,9 +56,9 @@ impl ChangedRoot {
                     ..root.clone()
                 },
                 built: built.clone(),
-                was_deployed: same_owner.is_some(),
-                owner_before: same_owner
-                    .or(previous_owner)
+                was_deployed: same_owner_in_base.is_some(),
+                owner_before: same_owner_in_base
+                    .or(first_base_owner)
                     .map(|owner| owner.manifest.clone()),
                 is_deployed: in_head.is_some(),
             });
@@ -69,7 +70,7 @@ impl ChangedRoot {
                 root: root.clone(),
                 built: built.clone(),
                 was_deployed: in_base.is_some(),
-                owner_before: previous_owner.map(|owner| owner.manifest.clone()),
+                owner_before: first_base_owner.map(|owner| owner.manifest.clone()),
                 is_deployed: in_head.is_some(),
             });
         }

@@ -61,12 +61,13 @@ pub fn remove_roots_of_other_clusters(
 fn is_applied_to_other_cluster(changed: &ChangedRoot, owner: &Owner, live: &LiveData) -> bool {
     let owner_in_base = changed.owner_before.as_ref().unwrap_or(&owner.manifest);
     match live.objects.get(&Object::new(owner.manifest.clone()).id) {
-        Some(ReadResult::Found(found)) => {
-            is_different_owner(owner_in_base, found) || has_remote_destination(changed, owner, live)
+        Some(ReadResult::Found(live_owner)) => {
+            is_different_owner(owner_in_base, live_owner)
+                || has_remote_destination(changed, owner, live)
         }
         Some(ReadResult::Absent(_)) => match owner.controller {
             // Without `spec.kubeConfig`, a Kustomization applies to the cluster that it is stored
-            // in.
+            // in. It is absent here, so that is another cluster.
             Controller::Flux => owner
                 .manifest
                 .pointer("/spec/kubeConfig")
@@ -97,16 +98,16 @@ fn has_remote_destination(changed: &ChangedRoot, owner: &Owner, live: &LiveData)
 /// Application.
 fn has_no_live_objects(changed: &ChangedRoot, owner: &Owner, live: &LiveData) -> bool {
     let before = &changed.built.before;
-    let is_absent = |object: &Object| match live.objects.get(&object.id) {
+    let is_absent_or_foreign = |object: &Object| match live.objects.get(&object.id) {
         Some(ReadResult::Absent(_)) => true,
-        Some(ReadResult::Found(found)) => is_tracked_by_other_application(found, owner),
+        Some(ReadResult::Found(live_object)) => is_tracked_by_other_application(live_object, owner),
         Some(ReadResult::Unread(_)) | None => false,
     };
-    !before.is_empty() && before.iter().all(is_absent)
+    !before.is_empty() && before.iter().all(is_absent_or_foreign)
 }
 
-fn is_tracked_by_other_application(found: &Value, owner: &Owner) -> bool {
-    let tracking_id = found
+fn is_tracked_by_other_application(live_object: &Value, owner: &Owner) -> bool {
+    let tracking_id = live_object
         .pointer("/metadata/annotations/argocd.argoproj.io~1tracking-id")
         .and_then(Value::as_str);
     let name = owner
@@ -167,7 +168,8 @@ mod tests {
         }
     }
 
-    /// Runs the check with these read results for the owner and the `ConfigMap`.
+    /// Runs the check with these read results for the owner and the `ConfigMap`. This is the only
+    /// root, so its removal is an error.
     fn finding_ids(
         change: ChangedRoot,
         owner: ReadResult,

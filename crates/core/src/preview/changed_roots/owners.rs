@@ -1,4 +1,5 @@
-//! Warns about changes to the Flux Kustomization or Argo CD Application that owns a root.
+//! Warns about changes to the Flux Kustomization or Argo CD Application that owns a root, a
+//! deployed folder.
 //!
 //! Deleting an owner can delete everything it applied, and editing it changes how the root is
 //! applied. Neither effect shows in the root's own objects.
@@ -15,8 +16,8 @@ type RootsByPath = BTreeMap<RepoPath, Root>;
 
 /// Compares the owners of the root at `path` in the base and head revisions.
 pub fn compare_owners(path: &RepoPath, base: &RootsByPath, head: &RootsByPath) -> Vec<Finding> {
-    let old: Vec<&Owner> = base.get(path).into_iter().flat_map(Root::owners).collect();
-    let new: Vec<&Owner> = head.get(path).into_iter().flat_map(Root::owners).collect();
+    let base_owners: Vec<&Owner> = base.get(path).into_iter().flat_map(Root::owners).collect();
+    let head_owners: Vec<&Owner> = head.get(path).into_iter().flat_map(Root::owners).collect();
     // An owner has moved to another root only if that root gains it. If that root already had an
     // owner of the same name in the base, the two are different objects on different clusters.
     let gains_owner = |root: &Root, owner: &Owner| {
@@ -27,8 +28,8 @@ pub fn compare_owners(path: &RepoPath, base: &RootsByPath, head: &RootsByPath) -
     };
 
     let mut findings = Vec::new();
-    for owner in &old {
-        if let Some(new_version) = new.iter().find(|other| other.is_same(owner)) {
+    for owner in &base_owners {
+        if let Some(new_version) = head_owners.iter().find(|other| other.is_same(owner)) {
             findings.extend(changed_spec_warning(path, owner, new_version));
         } else if let Some(new_root) = head.values().find(|root| gains_owner(root, owner)) {
             findings.push(moved_owner_warning(path, owner, &new_root.path));
@@ -37,8 +38,8 @@ pub fn compare_owners(path: &RepoPath, base: &RootsByPath, head: &RootsByPath) -
         }
     }
 
-    if new.len() > 1 {
-        let names: Vec<String> = new
+    if head_owners.len() > 1 {
+        let names: Vec<String> = head_owners
             .iter()
             .map(|owner| format!("`{}`", owner.display_name))
             .collect();
@@ -56,9 +57,9 @@ fn is_owned_by(root: &Root, owner: &Owner) -> bool {
     root.owners().any(|other| other.is_same(owner))
 }
 
-fn moved_owner_warning(path: &RepoPath, owner: &Owner, other: &RepoPath) -> Finding {
+fn moved_owner_warning(path: &RepoPath, owner: &Owner, new_path: &RepoPath) -> Finding {
     let message = format!(
-        "`{}` will apply `{other}` instead of `{path}`: objects that only `{path}` has are removed",
+        "`{}` will apply `{new_path}` instead of `{path}`: objects that only `{path}` has are removed",
         owner.display_name
     );
     Finding::warn("owner-moves", message)
@@ -67,7 +68,8 @@ fn moved_owner_warning(path: &RepoPath, owner: &Owner, other: &RepoPath) -> Find
 fn removed_owner_warning(path: &RepoPath, owner: &Owner) -> Finding {
     let field = |pointer: &str| owner.manifest.pointer(pointer);
     let finalizers = field("/metadata/finalizers").and_then(Value::as_array);
-    let cascades = finalizers
+    // With this finalizer, deleting an Application deletes its objects.
+    let has_resources_finalizer = finalizers
         .into_iter()
         .flatten()
         .filter_map(Value::as_str)
@@ -76,7 +78,7 @@ fn removed_owner_warning(path: &RepoPath, owner: &Owner) -> Finding {
         Controller::Flux if field("/spec/prune") == Some(&Value::Bool(true)) => {
             "once it is deleted, Flux deletes everything it applied (`spec.prune: true`)"
         }
-        Controller::ArgoCd if cascades => {
+        Controller::ArgoCd if has_resources_finalizer => {
             "once it is deleted, Argo CD deletes everything it applied (because of its finalizer)"
         }
         _ => {
@@ -103,12 +105,12 @@ fn changed_spec_warning(path: &RepoPath, before: &Owner, after: &Owner) -> Optio
 
     let old = fields(before);
     let new = fields(after);
-    let names: BTreeSet<&String> = old
+    let changed_fields: BTreeSet<&String> = old
         .keys()
         .chain(new.keys())
         .filter(|name| old.get(*name) != new.get(*name))
         .collect();
-    let names: Vec<String> = names
+    let names: Vec<String> = changed_fields
         .into_iter()
         .map(|name| format!("`spec.{name}`"))
         .collect();

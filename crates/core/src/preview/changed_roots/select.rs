@@ -1,7 +1,7 @@
 //! Narrows a preview to the database clusters that the user selected.
 //!
-//! If an object moves between two roots, both are previewed. One alone would show a deletion that
-//! does not happen, or hide one that does.
+//! If an object moves between two roots (deployed folders), both are previewed. One alone would
+//! show a deletion that does not happen, or hide one that does.
 
 use std::collections::BTreeSet;
 
@@ -135,9 +135,9 @@ fn object_keys(objects: &[Object]) -> BTreeSet<MoveKey<'_>> {
 }
 
 fn unknown_cluster_error(name: &str, clusters: &[ClusterId]) -> Failure {
-    let names: BTreeSet<String> = clusters.iter().map(ToString::to_string).collect();
-    let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    let Some(nearest) = closest_cluster_name(name, &names) else {
+    let full_ids: BTreeSet<String> = clusters.iter().map(ToString::to_string).collect();
+    let full_ids: Vec<&str> = full_ids.iter().map(String::as_str).collect();
+    let Some(nearest) = closest_cluster_name(name, &full_ids) else {
         return refused("no root with a cluster changes").hint("leave out --cluster");
     };
 

@@ -21,8 +21,8 @@ fn flux_stage(id: &ObjectId) -> u8 {
     }
 }
 
-/// Marks the objects that the first refused apply blocks as unchanged, and returns a warning for
-/// the root. `pairs` and `objects` are in the same order.
+/// Finds the first refused apply, marks the objects that it blocks as unchanged, and returns a
+/// warning about it. `pairs` and `objects` are in the same order.
 pub(crate) fn stop_after_refusal(
     controller: &RootController,
     pairs: &[ManifestPair<'_>],

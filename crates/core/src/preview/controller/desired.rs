@@ -31,6 +31,7 @@ pub(crate) fn desired_object(
     live: Option<&Value>,
 ) -> DesiredObject {
     let mut value = value.clone();
+    // Fields that the API server writes are dropped. Only a CRD keeps the `status` from Git.
     if id.kind != "CustomResourceDefinition"
         && let Some(fields) = value.as_object_mut()
     {
@@ -68,20 +69,20 @@ fn prepare_for_flux(
         .as_ref()
         .map(|substitution| substitution.apply(value))
         .unwrap_or_default();
-    let unsure = unresolved.into_iter().map(|field| {
-        let path = FieldPath::parse(&field.pointer).dotted();
-        UnsureField {
+    let unsure = unresolved
+        .into_iter()
+        .map(|field| UnsureField {
+            path: FieldPath::parse(&field.pointer).dotted(),
             pointer: field.pointer,
-            path,
             reason: field.reason,
-        }
-    });
+        })
+        .collect();
 
-    let unsure = unsure.collect();
+    // Flux normalizes built-in kinds before it sends them.
     fold_string_data(value);
     builtin::add_empty_structs(id, value);
-    if builtin::pod_template_pointer(id).is_some() || (id.group.is_empty() && id.kind == "Service")
-    {
+    let is_service = id.group.is_empty() && id.kind == "Service";
+    if is_service || builtin::pod_template_pointer(id).is_some() {
         default_port_protocols(value);
     }
 
@@ -157,6 +158,7 @@ fn prepare_for_argo(
 
     let tracking = &controller.argo.tracking;
     let Some(name) = controller.argo.name() else {
+        // The Application is unknown, so keep the live tracking ID.
         if let Some(text) = live.and_then(|live| annotation(live, TRACKING_ID)) {
             set_metadata(value, "annotations", TRACKING_ID, text);
         }
@@ -169,14 +171,19 @@ fn prepare_for_argo(
             .as_deref()
             .or(controller.argo.namespace.as_deref())
             .unwrap_or_default();
-        let text = format!("{name}:{}/{}:{namespace}/{}", id.group, id.kind, id.name);
+        let new_id = format!("{name}:{}/{}:{namespace}/{}", id.group, id.kind, id.name);
 
         // If the live object already has a tracking ID of this Application, Argo CD wrote it, so
         // keep it.
         let live_id = live
             .and_then(|live| annotation(live, TRACKING_ID))
             .filter(|live_id| names_application(live_id, name));
-        set_metadata(value, "annotations", TRACKING_ID, live_id.unwrap_or(&text));
+        set_metadata(
+            value,
+            "annotations",
+            TRACKING_ID,
+            live_id.unwrap_or(&new_id),
+        );
     }
 
     if let Some(key) = &tracking.label_key {

@@ -1,4 +1,4 @@
-//! The Git source of a root, in a form common to Flux and Argo CD.
+//! The Git source of a deployed folder, in a form common to Flux and Argo CD.
 
 pub(crate) use crate::model::revision::Revision;
 

@@ -17,7 +17,7 @@ use crate::preview::object::prediction::ApplyInput;
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct IgnoreRule {
     /// The location of the rule, such as `spec.ignoreDifferences[0]`.
-    pub(crate) field: String,
+    pub(crate) location: String,
     target: TargetSelector,
     pub(crate) paths: Vec<FieldPath>,
     /// Field managers whose fields are all ignored.
@@ -31,9 +31,9 @@ pub(crate) struct IgnoreRule {
 impl IgnoreRule {
     /// Parses a rule. Flux and Argo CD list the JSON pointers under different keys, hence
     /// `paths_key`.
-    fn parse(field: String, target: TargetSelector, entry: &Value, paths_key: &str) -> Self {
+    fn parse(location: String, target: TargetSelector, entry: &Value, paths_key: &str) -> Self {
         Self {
-            field,
+            location,
             target,
             paths: string_list(entry.get(paths_key))
                 .iter()
@@ -50,19 +50,19 @@ impl IgnoreRule {
     }
 
     /// Returns the rule as an unmodelled setting if leeward cannot fully evaluate it.
-    pub(crate) fn not_modelled(&self) -> Option<UnmodelledSetting> {
+    pub(crate) fn as_unmodelled(&self) -> Option<UnmodelledSetting> {
         let is_modelled =
             !self.has_expressions && !self.is_malformed && self.target != TargetSelector::Unsure;
         if is_modelled {
             return None;
         }
 
-        let field = if self.has_expressions {
-            format!("{}.jqPathExpressions", self.field)
+        let location = if self.has_expressions {
+            format!("{}.jqPathExpressions", self.location)
         } else {
-            self.field.clone()
+            self.location.clone()
         };
-        Some(UnmodelledSetting::new(field, self.target.clone()))
+        Some(UnmodelledSetting::new(location, self.target.clone()))
     }
 }
 
@@ -116,7 +116,7 @@ pub(crate) fn global_ignore_rules(config_map: Option<&Value>) -> Vec<IgnoreRule>
         // Invalid or empty YAML becomes null, which marks the rule as malformed.
         let entry = parse_documents(text.as_str()?)
             .ok()
-            .and_then(|mut all| all.pop())
+            .and_then(|mut documents| documents.pop())
             .unwrap_or(Value::Null);
         Some(IgnoreRule::parse(
             format!("argocd-cm: {key}"),
@@ -147,17 +147,17 @@ pub(crate) fn apply_ignore_rules(input: &ApplyInput<'_>) -> FilteredManifest {
     let is_flux = input.controller.method.is_flux();
     let argo = &input.controller.argo;
     let live_managers = field_managers(input.live).unwrap_or_default();
-    let ignored = if is_flux {
+    let rules = if is_flux {
         &input.controller.flux.ignore_rules
     } else {
         &argo.ignore_rules
     };
 
-    for rule in ignored.iter().filter(|rule| rule.may_apply_to(input.id)) {
+    for rule in rules.iter().filter(|rule| rule.may_apply_to(input.id)) {
         if rule.has_expressions {
             let message = format!(
                 "leeward does not evaluate `{}.jqPathExpressions`",
-                rule.field
+                rule.location
             );
             findings.push(Finding::warn("not-modelled", message));
         }
@@ -167,22 +167,26 @@ pub(crate) fn apply_ignore_rules(input: &ApplyInput<'_>) -> FilteredManifest {
             continue;
         }
 
-        let ignored_fields = live_managers
+        let fields_of_ignored_managers = live_managers
             .iter()
             .filter(|manager| rule.managers.contains(&manager.name))
             .flat_map(|manager| manager.fields.leaves(&FieldPath::default()));
-        for path in rule.paths.iter().cloned().chain(ignored_fields) {
+        for path in rule.paths.iter().cloned().chain(fields_of_ignored_managers) {
             match path.get(input.live) {
                 Some(value) => path.set(&mut sent, value.clone()),
                 None => path.remove(&mut sent),
             }
-            skip_reason = Some(format!("`{}` leaves `{}` alone", rule.field, path.dotted()));
+            skip_reason = Some(format!(
+                "`{}` leaves `{}` alone",
+                rule.location,
+                path.dotted()
+            ));
         }
 
         if is_flux && rule.target.matches(input.id) == SelectorMatch::Unsure {
             let message = format!(
                 "whether `{}` applies to this object is not known: assuming that it does",
-                rule.field
+                rule.location
             );
             findings.push(Finding::warn("not-modelled", message));
         }
@@ -216,7 +220,7 @@ mod tests {
             settings
                 .unmodelled_settings
                 .into_iter()
-                .map(|rule| rule.field)
+                .map(|setting| setting.field)
                 .collect::<Vec<_>>()
         };
 
@@ -275,7 +279,7 @@ mod tests {
         let fields: Vec<&str> = settings
             .unmodelled_settings
             .iter()
-            .map(|rule| rule.field.as_str())
+            .map(|setting| setting.field.as_str())
             .collect();
         assert_eq!(
             fields,

@@ -1,5 +1,5 @@
-//! Finds the GitOps controller that applies a root, and its settings. This is the first step of a
-//! preview.
+//! Finds the GitOps controller that applies a root (a deployed folder), and its settings. This is
+//! the first step of a preview.
 //!
 //! The *owner* of a root is the Flux `Kustomization` or Argo CD `Application` that deploys it.
 //! Settings come from the live owner if possible. If they come from Git instead, a finding says so.
@@ -62,6 +62,11 @@ impl RootController {
     pub fn with_git_owners(mut self, before: Option<&Value>, after: Option<&Value>) -> Self {
         self.target.set_folders(before, after);
         self
+    }
+
+    /// Returns the owner for a message, or a general phrase if it is unknown.
+    pub(crate) fn describe_owner(&self) -> &str {
+        self.owner.as_deref().unwrap_or("the controller's object")
     }
 
     /// Returns the JSON pointers of the labels and annotations with which the controller tracks its
@@ -145,11 +150,11 @@ pub fn find_controller(
     root_change: &RootChange,
     forced: Option<ApplyMethod>,
 ) -> RootController {
-    let owner = git_owners
+    let git_owner = git_owners
         .iter()
         .map(|owner| Object::new(owner.clone()))
         .find(|owner| is_candidate_owner(&owner.id, forced));
-    let tracked = find_tracked_owner(root_change, owner.as_ref(), live);
+    let tracked = find_tracked_owner(root_change, git_owner.as_ref(), live);
     let tracked_id = tracked
         .as_ref()
         .map(|tracked| tracked.id.clone())
@@ -157,7 +162,7 @@ pub fn find_controller(
 
     // Prefer the owner in Git, unless the live objects show that the other kind of controller
     // applied them.
-    let id = match (&owner, tracked_id) {
+    let id = match (&git_owner, tracked_id) {
         (Some(owner), Some(tracked)) if owner.id.group != tracked.group => Some(tracked),
         (Some(owner), _) => Some(owner.id.clone()),
         (None, tracked) => tracked,
@@ -166,8 +171,8 @@ pub fn find_controller(
         return controller_without_owner(root_change, live, forced);
     };
 
-    let in_git = owner.filter(|owner| is_same_owner(&owner.id, &id));
-    let owner_object = ResolvedOwner::resolve(live, &id, in_git.as_ref().map(|owner| &owner.value));
+    let in_git = git_owner.filter(|owner| is_same_owner(&owner.id, &id));
+    let resolved = ResolvedOwner::resolve(live, &id, in_git.as_ref().map(|owner| &owner.value));
     let evidence = match (&in_git, &tracked) {
         (_, Some(tracked)) if is_same_owner(&tracked.id, &id) => {
             format!("{} of the live objects", tracked.evidence)
@@ -176,12 +181,8 @@ pub fn find_controller(
         _ => "the live objects".to_owned(),
     };
 
-    let detection_reason = format!(
-        "`{id}`, found by {evidence}; settings {}",
-        owner_object.source
-    );
-    let mut controller =
-        controller_from_owner(owner_object, &id, detection_reason, root_change, live);
+    let detection_reason = format!("`{id}`, found by {evidence}; settings {}", resolved.source);
+    let mut controller = controller_from_owner(resolved, &id, detection_reason, root_change, live);
     if let Some(method) = forced.filter(|method| *method != controller.method) {
         controller.method = method;
         controller.detection_reason = format!("asked for; {}", controller.detection_reason);
@@ -194,28 +195,28 @@ pub fn find_controller(
 fn is_candidate_owner(id: &ObjectId, forced: Option<ApplyMethod>) -> bool {
     match id.group.as_str() {
         FLUX_GROUP => forced.is_none_or(ApplyMethod::is_flux),
-        ARGO_GROUP => forced.is_none_or(|method| !method.is_flux()),
+        ARGO_GROUP => forced.is_none_or(ApplyMethod::is_argo_cd),
         _ => false,
     }
 }
 
 fn controller_from_owner(
-    owner_object: ResolvedOwner,
+    resolved: ResolvedOwner,
     id: &ObjectId,
     detection_reason: String,
     root_change: &RootChange,
     live: &LiveData,
 ) -> RootController {
     // An owner that neither the cluster nor Git provided has only a name and a namespace.
-    let has_spec = owner_object.manifest.get("spec").is_some();
+    let has_spec = resolved.manifest.get("spec").is_some();
     let mut flux = FluxSettings::default();
     let mut argo = ArgoSettings::default();
-    let mut findings: Vec<Finding> = owner_object.finding.into_iter().collect();
+    let mut findings: Vec<Finding> = resolved.finding.into_iter().collect();
 
     // An unread live owner may differ from Git, so whether it prunes stays unknown.
-    let is_prune_known = owner_object.read_error.is_none() && has_spec;
+    let is_prune_known = resolved.read_error.is_none() && has_spec;
     let method = if id.group == FLUX_GROUP {
-        flux = FluxSettings::from_kustomization(&owner_object.manifest);
+        flux = FluxSettings::from_kustomization(&resolved.manifest);
         if !is_prune_known {
             flux.prune = Pruning::Unknown;
         }
@@ -223,13 +224,14 @@ fn controller_from_owner(
     } else {
         let global_config = find_live_object(live, &config_map_id(id.namespace.as_deref()));
         argo = ArgoSettings::from_application(
-            &owner_object.manifest,
+            &resolved.manifest,
             global_config.as_ref().ok().copied().flatten(),
         );
         if !is_prune_known {
             argo.prune = Pruning::Unknown;
         }
 
+        // Without a spec, automated sync is unknown rather than off.
         if !has_spec {
             argo.automated = None;
             argo.pause_reason = None;
@@ -250,8 +252,7 @@ fn controller_from_owner(
             ));
         }
 
-        let is_server_side = argo.has_option("ServerSideApply=true");
-        if is_server_side {
+        if argo.has_option("ServerSideApply=true") {
             ApplyMethod::ArgoCdSsa
         } else {
             ApplyMethod::ArgoCd
@@ -259,13 +260,13 @@ fn controller_from_owner(
     };
 
     let owner = Some(id.to_string());
-    let target = DeployTarget::from_owner(&owner_object.manifest);
+    let target = DeployTarget::from_owner(&resolved.manifest);
     RootController {
         method,
         detection_reason,
         owner,
         findings,
-        read_error: owner_object.read_error,
+        read_error: resolved.read_error,
         flux,
         argo,
         target,
@@ -319,14 +320,10 @@ fn method_from_managers(value: &Value) -> Option<ApplyMethod> {
         ApplyMethod::ArgoCd,
     ];
     methods.into_iter().find(|method| {
-        let mut entries = managers
-            .iter()
-            .filter(|manager| manager.name == method.field_manager());
-        match method {
-            ApplyMethod::Flux | ApplyMethod::ArgoCdSsa => entries.any(|entry| entry.is_apply),
-            // The API server records a client-side apply as an `Update`.
-            ApplyMethod::ArgoCd => entries.any(|entry| !entry.is_apply),
-        }
+        // The API server records a server-side apply as `Apply`, a client-side one as `Update`.
+        managers.iter().any(|manager| {
+            manager.name == method.field_manager() && manager.is_apply == method.is_server_side()
+        })
     })
 }
 
@@ -340,7 +337,7 @@ fn live_objects<'a>(
     live: &'a LiveData,
 ) -> impl Iterator<Item = &'a Value> {
     let ids: BTreeSet<&ObjectId> = manifests.map(|object| &object.id).collect();
-    let within = |id: &ObjectId| {
+    let namespace_search = |id: &ObjectId| {
         if id.namespace.is_some() {
             NamespaceSearch::Exact
         } else {
@@ -348,11 +345,11 @@ fn live_objects<'a>(
         }
     };
 
-    let readings: BTreeMap<&ObjectId, &ReadResult> = ids
+    let read_results: BTreeMap<&ObjectId, &ReadResult> = ids
         .into_iter()
-        .flat_map(|id| live.find_in_any_version(id, within(id)))
+        .flat_map(|id| live.find_in_any_version(id, namespace_search(id)))
         .collect();
-    readings.into_values().filter_map(ReadResult::found)
+    read_results.into_values().filter_map(ReadResult::found)
 }
 
 /// Returns the owner that tracks the live objects of the base commit.

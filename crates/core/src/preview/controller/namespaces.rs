@@ -18,7 +18,7 @@ pub fn resolve_namespaces(
     owner: Option<&Value>,
     scope: &dyn Fn(&ObjectId) -> Option<ResourceScope>,
 ) -> Vec<Object> {
-    let text = |pointer: &str| {
+    let owner_field = |pointer: &str| {
         owner?
             .pointer(pointer)?
             .as_str()
@@ -26,8 +26,8 @@ pub fn resolve_namespaces(
     };
     let substitution =
         owner.and_then(|owner| Substitution::from_post_build(owner.pointer("/spec/postBuild")?));
-    let forced_namespace = text("/spec/targetNamespace");
-    let default_namespace = text("/spec/destination/namespace");
+    let forced_namespace = owner_field("/spec/targetNamespace");
+    let default_namespace = owner_field("/spec/destination/namespace");
     let resolve_namespace = |object: Object| match scope(&object.id) {
         Some(ResourceScope::Cluster) => with_namespace(object, None),
         Some(ResourceScope::Namespaced) => {
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn flux_fills_in_names() {
+    fn flux_substitutes_known_variables_in_names() {
         let object = json!({"kind": "A", "metadata": {"name": "${APP}-db", "namespace": "${NS}"}});
         let owner = json!({"spec": {"postBuild": {"substitute": {"APP": "wiki"}}}});
         let placed = resolve_namespaces(vec![Object::new(object)], Some(&owner), &|_| {

@@ -1,5 +1,5 @@
-//! Looks up the owner of a root (its Kustomization or Application) in the cluster, and falls back
-//! to Git.
+//! Looks up the *owner* of a deployed folder (its Flux Kustomization or Argo CD Application) in the
+//! cluster, and falls back to Git.
 //!
 //! An owner that could not be read is reported differently from one that does not exist.
 
@@ -134,14 +134,14 @@ pub(crate) fn find_live_object<'a>(
         None => live.find_in_any_version(id, NamespaceSearch::Any),
     };
 
-    let readings = || candidates.iter().map(|(_, reading)| *reading);
-    let found = readings().find_map(ReadResult::found);
-    let unread = readings().find_map(|reading| match reading {
+    let read_results = || candidates.iter().map(|(_, result)| *result);
+    let found = read_results().find_map(ReadResult::found);
+    let read_error = read_results().find_map(|result| match result {
         ReadResult::Unread(error) => Some(error.clone()),
         ReadResult::Found(_) | ReadResult::Absent(_) => None,
     });
 
-    match (found, unread) {
+    match (found, read_error) {
         (Some(found), _) => Ok(Some(found)),
         (None, Some(error)) => Err(error),
         // Every read found the object absent.

@@ -70,7 +70,7 @@ fn unknown_pruning_error(controller: &RootController) -> RequestError {
     .hint("grant `get` on the controller's objects")
 }
 
-/// Returns why Flux does not delete an object.
+/// Returns why Flux keeps an object even if pruning is on.
 fn kept_by_flux(id: &ObjectId, live: &Value, controller: &RootController) -> Option<String> {
     for name in ["prune", "reconcile"] {
         if has_policy(live, name, "disabled") {
@@ -105,9 +105,10 @@ fn kept_by_flux(id: &ObjectId, live: &Value, controller: &RootController) -> Opt
     Some("Flux did not apply it: it is not in Flux's inventory".into())
 }
 
-/// Returns why Argo CD does not delete an object.
+/// Returns why Argo CD keeps an object even if pruning is on.
 fn kept_by_argo(live: &Value, controller: &RootController) -> Option<String> {
     let settings = &controller.argo;
+    // Argo CD leaves an object with an owner reference to Kubernetes' garbage collector.
     if let Some(owner) = live.pointer("/metadata/ownerReferences/0") {
         let text = |name: &str| owner.get(name).and_then(Value::as_str).unwrap_or_default();
         return Some(format!(
@@ -136,6 +137,7 @@ fn kept_by_argo(live: &Value, controller: &RootController) -> Option<String> {
         }
     }
 
+    // If the Application is unknown, assume that it tracks the object.
     let name = settings.name()?;
     let by_annotation = annotation(live, TRACKING_ID)
         .is_some_and(|tracking_id| names_application(tracking_id, name));

@@ -23,10 +23,10 @@ pub(crate) fn find_read_failure(
     controller: &RootController,
     live: &LiveData,
 ) -> Option<RequestError> {
-    let is_argo = !controller.method.is_flux() && controller.owner.is_some();
+    let has_application = controller.method.is_argo_cd() && controller.owner.is_some();
     let mut required: Vec<ObjectId> = related_object_to_read(controller).into_iter().collect();
     // The ignore rules in `argocd-cm` affect a sync only with `RespectIgnoreDifferences=true`.
-    if is_argo && controller.argo.keeps_ignored_fields_on_sync() {
+    if has_application && controller.argo.keeps_ignored_fields_on_sync() {
         let namespace = controller
             .argo
             .identity

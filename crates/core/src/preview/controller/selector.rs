@@ -205,9 +205,13 @@ fn match_field(FieldPattern { field, pattern }: &FieldPattern, id: &ObjectId) ->
 
 /// Matches the whole of `text` against a regular expression.
 pub(crate) fn match_regex(pattern: &str, text: &str) -> SelectorMatch {
+    // A literal name matches itself, even if it has characters that are special in a pattern.
+    if pattern == text {
+        return SelectorMatch::Yes;
+    }
+
     match regex::Regex::new(&format!("^(?:{pattern})$")) {
-        _ if pattern == text => SelectorMatch::Yes,
-        Ok(pattern) if pattern.is_match(text) => SelectorMatch::Yes,
+        Ok(regex) if regex.is_match(text) => SelectorMatch::Yes,
         Ok(_) => SelectorMatch::No,
         Err(_) => SelectorMatch::Unsure,
     }

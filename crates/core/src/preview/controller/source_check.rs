@@ -16,7 +16,7 @@ use crate::model::path::RepoPath;
 use crate::model::shell::is_safe_operand;
 use crate::model::url::without_user;
 use crate::preview::argocd::settings::HydratorBranches;
-use crate::preview::{ApplyMethod, Basis, MergeTarget, ObjectAction, ObjectPreview};
+use crate::preview::{Basis, MergeTarget, ObjectAction, ObjectPreview};
 use crate::suggestion::SuggestedCommand;
 
 /// How the controller's Git source relates to the target of the merge.
@@ -39,46 +39,37 @@ pub(crate) fn check_source(
     live: &LiveData,
     merge_target: &MergeTarget,
 ) -> SourceCheck {
-    let (followed, obstacle) = match controller.method {
-        ApplyMethod::Flux => match controller
-            .flux
-            .source
-            .as_ref()
-            .map(|source| read_flux_source(source, live))
-        {
-            Some(Ok((followed, obstacle))) => (Some(followed), obstacle),
+    let (followed, caveat) = if controller.method.is_flux() {
+        let Some(source) = &controller.flux.source else {
+            return SourceCheck::NoMismatch { caveat: None };
+        };
+        match read_flux_source(source, live) {
+            Ok(followed_and_caveat) => followed_and_caveat,
             // There is nothing to compare, and the finding says why.
-            Some(Err(finding)) => {
+            Err(finding) => {
                 return SourceCheck::NoMismatch {
                     caveat: Some(finding),
                 };
             }
-            None => (None, None),
-        },
-        ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => (
-            controller.argo.source_for(root),
-            controller.argo.staging.as_ref().map(staging_finding),
-        ),
+        }
+    } else {
+        let Some(followed) = controller.argo.source_for(root) else {
+            return SourceCheck::NoMismatch { caveat: None };
+        };
+        let hydrator_branches = controller.argo.hydrator_branches.as_ref();
+        (followed, hydrator_branches.map(second_merge_finding))
     };
 
-    let Some(followed) = followed else {
-        return SourceCheck::NoMismatch { caveat: None };
-    };
-
-    let owner = controller
-        .owner
-        .as_deref()
-        .unwrap_or("the controller's object");
+    let owner = controller.describe_owner();
     if let Some(address) = followed
         .address
         .as_ref()
         .filter(|address| is_other_repository(address, &merge_target.remote_urls))
     {
-        let message = format!(
-            "`{owner}` applies `{}`, which is not a remote of this repository: unless both are the same, merging changes nothing there",
-            without_user(address)
-        );
         let url = without_user(address);
+        let message = format!(
+            "`{owner}` applies `{url}`, which is not a remote of this repository: unless both are the same, merging changes nothing there"
+        );
         let hint = is_safe_operand(&url).then(|| {
             SuggestedCommand::git("remote")
                 .operand("add")
@@ -94,7 +85,7 @@ pub(crate) fn check_source(
         .revision
         .differs_from(merge_target.branch.as_deref(), merge_target.is_default)
     {
-        return SourceCheck::NoMismatch { caveat: obstacle };
+        return SourceCheck::NoMismatch { caveat };
     }
 
     let revision = followed.revision.describe();
@@ -111,7 +102,7 @@ pub(crate) fn check_source(
 }
 
 /// Warns that the output of Argo CD's source hydrator needs a second merge.
-fn staging_finding(branches: &HydratorBranches) -> Finding {
+fn second_merge_finding(branches: &HydratorBranches) -> Finding {
     let HydratorBranches { staging, synced } = branches;
     let message = format!(
         "Argo CD writes the manifests to the branch `{staging}`: merging changes nothing until somebody merges that into `{synced}`"
@@ -141,7 +132,7 @@ fn read_flux_source(
         return Err(Finding::note("source-not-git", message));
     }
 
-    let unread = |why: &str| {
+    let unread_message = |why: &str| {
         format!("the revision that it follows is not known: `{source}` was not read ({why})")
     };
     match live.objects.get(source) {
@@ -161,7 +152,7 @@ fn read_flux_source(
         }
         Some(ReadResult::Absent(Absence::Kind)) => Err(Finding::note(
             "source-not-read",
-            unread("the API server does not know this kind"),
+            unread_message("the API server does not know this kind"),
         )),
         Some(ReadResult::Absent(_)) => {
             let message =
@@ -170,20 +161,23 @@ fn read_flux_source(
         }
         Some(ReadResult::Unread(error)) => Err(read_error_finding(
             "source-not-read",
-            unread(&error.message),
+            unread_message(&error.message),
             error,
         )),
-        None => Err(Finding::note("source-not-read", unread("not requested"))),
+        None => Err(Finding::note(
+            "source-not-read",
+            unread_message("not requested"),
+        )),
     }
 }
 
-/// Returns whether `address` differs from all `known` remotes, judging by the repository paths.
+/// Returns whether `address` differs from all `remote_urls`, judging by the repository paths.
 /// Returns `false` if there is nothing to compare, as with local paths.
-fn is_other_repository(address: &str, known: &[String]) -> bool {
+fn is_other_repository(address: &str, remote_urls: &[String]) -> bool {
     let Some(address) = GitAddress::parse(address) else {
         return false;
     };
-    let remotes: Vec<GitAddress> = known
+    let remotes: Vec<GitAddress> = remote_urls
         .iter()
         .filter_map(|url| GitAddress::parse(url))
         .collect();

@@ -24,9 +24,9 @@ type ClusterSettings = BTreeMap<&'static str, Value>;
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct DeployTarget {
     cluster: ClusterSettings,
-    /// The folders at the base commit. Empty if unknown.
+    /// The folders before the change. Empty if unknown.
     base_folders: Vec<String>,
-    /// The folders at the head commit.
+    /// The folders after the change.
     head_folders: Vec<String>,
 }
 
@@ -39,14 +39,14 @@ impl DeployTarget {
         }
     }
 
-    /// Reads the folders from the owner's manifests at the base and head commits.
+    /// Reads the folders from the owner's manifests before and after the change.
     pub(crate) fn set_folders(&mut self, before: Option<&Value>, after: Option<&Value>) {
         self.base_folders = before.map(source_folders).unwrap_or_default();
         self.head_folders = after.map(source_folders).unwrap_or_default();
     }
 
-    /// Returns whether two owners certainly deploy to different clusters. Names are unique within a
-    /// cluster, so the same name with different folders also implies two clusters.
+    /// Returns whether two owners certainly deploy to different clusters. An owner's name is unique
+    /// within a cluster, so the same name with different folders also implies two clusters.
     pub(crate) fn is_other_cluster(&self, other: &Self, same_owner_name: bool) -> bool {
         let folders_differ = are_disjoint(&self.base_folders, &other.base_folders)
             || are_disjoint(&self.head_folders, &other.head_folders);
@@ -97,13 +97,11 @@ fn target_cluster(owner: &Value) -> ClusterSettings {
 
     match Object::new(owner.clone()).id.group.as_str() {
         // Without `kubeConfig`, Flux applies to the cluster that it runs in. Null stands for that
-        // cluster.
-        FLUX_GROUP if owner.get("spec").is_some() => [(
-            "kubeConfig",
-            setting("/spec/kubeConfig").unwrap_or_default(),
-        )]
-        .into_iter()
-        .collect(),
+        // cluster. Without a `spec`, only the owner's name is known.
+        FLUX_GROUP if owner.get("spec").is_some() => {
+            let kube_config = setting("/spec/kubeConfig").unwrap_or(Value::Null);
+            ClusterSettings::from([("kubeConfig", kube_config)])
+        }
         ARGO_GROUP => {
             let mut destination = ClusterSettings::new();
             for (field, local) in LOCAL_DESTINATION {

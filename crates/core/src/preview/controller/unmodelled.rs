@@ -28,13 +28,13 @@ pub(crate) fn settings_affecting(
     value: &Value,
     controller: &RootController,
 ) -> Option<String> {
-    let touches = |setting: &&UnmodelledSetting| {
+    let may_change_object = |setting: &&UnmodelledSetting| {
         setting.target.matches(id) != SelectorMatch::No
             && (!setting.only_images || has_containers(value))
     };
     let mut fields: Vec<String> = settings(controller)
         .iter()
-        .filter(touches)
+        .filter(may_change_object)
         .map(|setting| format!("`{}`", setting.field))
         .collect();
 
@@ -59,9 +59,10 @@ pub(crate) fn possible_sync_failure(
     controller: &RootController,
     node: &SchemaNode,
 ) -> Option<String> {
-    let is_respected =
-        !controller.method.is_flux() && controller.argo.keeps_ignored_fields_on_sync();
-    let is_affected = is_respected && !is_built_in(id) && holds_map_of_objects(value, node);
+    let respects_ignore_rules =
+        controller.method.is_argo_cd() && controller.argo.keeps_ignored_fields_on_sync();
+    let is_affected =
+        respects_ignore_rules && !is_built_in(id) && holds_map_of_objects(value, node);
     let why = "`RespectIgnoreDifferences=true` and a custom resource with a map of objects: Argo CD may fail the whole sync \
                (`expected kind, but got map`)";
     is_affected.then(|| why.to_owned())

@@ -28,58 +28,60 @@ pub(crate) struct Crosscheck<'a> {
     /// Why the controller skips the object or some of its fields.
     pub(crate) skip_reason: Option<&'a str>,
     pub(crate) redactor: &'a PreviewRedactor,
-    /// JSON pointers of the controller's tracking labels and annotations.
+    /// JSON pointers of the labels and annotations with which the controller tracks its objects.
     pub(crate) tracking_pointers: Vec<String>,
 }
 
 impl Crosscheck<'_> {
     pub(crate) fn findings(&self) -> Vec<Finding> {
-        let ineffective = self
-            .preview
+        let mut findings = self.ineffective_change_warnings();
+        findings.extend(self.unintended_change_warnings());
+        findings.extend(self.missing_tracking_finding());
+        findings
+    }
+
+    fn ineffective_change_warnings(&self) -> Vec<Finding> {
+        // Unless the controller skips a field, only shared ownership can keep it from changing.
+        let why = self.skip_reason.unwrap_or("another field manager owns it");
+        self.preview
             .intended_changes
             .iter()
-            .filter(|change| !self.takes_effect(change));
-        let why = self.skip_reason.unwrap_or("another field manager owns it");
-        let finding = |change: &FieldChange| {
-            Finding::warn(
-                "intended-vanishes",
-                format!("`{}` will not change: {why}", change.path),
-            )
-        };
-
-        ineffective
-            .map(finding)
-            .chain(self.unintended_changes())
-            .chain(self.missing_tracking_finding())
+            .filter(|change| !self.takes_effect(change))
+            .map(|change| {
+                let message = format!("`{}` will not change: {why}", change.path);
+                Finding::warn("intended-vanishes", message)
+            })
             .collect()
     }
 
     /// Returns whether the predicted object reflects an intended change.
     fn takes_effect(&self, change: &FieldChange) -> bool {
         let path = FieldPath::parse(&change.pointer);
-        let found = path.get(&self.predicted).filter(|value| !value.is_null());
+        let predicted = path.get(&self.predicted).filter(|value| !value.is_null());
         let mut sent = normalized(self.input.sent);
         builtin::apply_defaults(self.input.id, self.input.schema, &mut sent);
-        let wanted = path.get(&sent).filter(|value| !value.is_null());
-        match (wanted, found) {
+        let in_git = path.get(&sent).filter(|value| !value.is_null());
+        match (in_git, predicted) {
             (None, None) => true,
             // Git sets the field. The prediction must have that value, and none of the list items
             // that Git removed.
-            (Some(wanted), Some(found)) => {
+            (Some(in_git), Some(predicted)) => {
                 let node = self.input.schema.root.descendant(path.steps());
-                let dropped = change
+                let removed = change
                     .before
                     .as_ref()
-                    .map(|before| removed_items(before, wanted, node))
+                    .map(|before| removed_items(before, in_git, node))
                     .unwrap_or_default();
-                is_subset(wanted, found, node)
-                    && !dropped.iter().any(|item| contains_item(found, item, node))
+                is_subset(in_git, predicted, node)
+                    && !removed
+                        .iter()
+                        .any(|item| contains_item(predicted, item, node))
             }
             (Some(_), None) => false,
             // Git removes the field, but it still exists. That is fine if it only holds entries
             // that others added.
-            (None, Some(found)) => match &change.before {
-                Some(before) => !any_part_remains(before, found),
+            (None, Some(predicted)) => match &change.before {
+                Some(before) => !any_part_remains(before, predicted),
                 None => true,
             },
         }
@@ -88,12 +90,9 @@ impl Crosscheck<'_> {
     /// Returns whether a manual change is still there after the apply.
     fn survives(&self, drift: &FieldChange) -> bool {
         let path = FieldPath::parse(&drift.pointer);
+        let node = self.input.schema.root.descendant(path.steps());
         match (&drift.after, path.get(&self.predicted)) {
-            (Some(edited), Some(found)) => is_subset(
-                edited,
-                found,
-                self.input.schema.root.descendant(path.steps()),
-            ),
+            (Some(edited), Some(predicted)) => is_subset(edited, predicted, node),
             // A field that was removed by hand stays removed.
             (None, None) => true,
             _ => false,
@@ -101,14 +100,14 @@ impl Crosscheck<'_> {
     }
 
     /// Warns about effective changes that revert drift or have no counterpart in Git.
-    fn unintended_changes(&self) -> Vec<Finding> {
+    fn unintended_change_warnings(&self) -> Vec<Finding> {
         let ObjectPreview {
             intended_changes: intended,
             drift,
             effective_changes: effective,
             ..
         } = self.preview;
-        let reverted: Vec<&FieldChange> =
+        let reverted_drift: Vec<&FieldChange> =
             drift.iter().filter(|drift| !self.survives(drift)).collect();
         let mut findings = Vec::new();
 
@@ -116,22 +115,22 @@ impl Crosscheck<'_> {
             .iter()
             .filter(|change| !is_tracking_only(change, &self.tracking_pointers))
         {
-            let drifted = reverted
+            let reverted_change = reverted_drift
                 .iter()
                 .find(|drift| pointers_overlap(&drift.pointer, &change.pointer));
             let is_intended = intended
                 .iter()
                 .any(|intended| pointers_overlap(&intended.pointer, &change.pointer));
-            let mut masked = change.clone();
-            self.redactor.redact_change(self.input.id, &mut masked);
+            let mut redacted = change.clone();
+            self.redactor.redact_change(self.input.id, &mut redacted);
             let description = format!(
                 "{} {} → {}",
                 change.path,
-                format_value(masked.before.as_ref()),
-                format_value(masked.after.as_ref())
+                format_value(redacted.before.as_ref()),
+                format_value(redacted.after.as_ref())
             );
 
-            let message = match drifted {
+            let message = match reverted_change {
                 Some(manual_change) => {
                     let message =
                         format!("merging this also reverts a manual change: {description}");
@@ -157,14 +156,13 @@ impl Crosscheck<'_> {
         let is_missing = |change: &&FieldChange| {
             is_tracking_only(change, &self.tracking_pointers) && change.before.is_none()
         };
-        let missing = self
+        let missing: Vec<String> = self
             .preview
             .effective_changes
             .iter()
             .filter(is_missing)
-            .map(|change| format!("`{}`", change.path));
-
-        let missing: Vec<String> = missing.collect();
+            .map(|change| format!("`{}`", change.path))
+            .collect();
         if missing.is_empty() {
             return None;
         }
@@ -177,41 +175,41 @@ impl Crosscheck<'_> {
     }
 }
 
-/// Returns whether part of a removed value is still in `found`. Additional map keys belong to other
-/// managers.
-fn any_part_remains(before: &Value, found: &Value) -> bool {
-    match (before, found) {
-        (Value::Object(before), Value::Object(found)) => before.iter().any(|(key, value)| {
-            found
+/// Returns whether part of a removed value is still in `actual`. Additional map keys belong to
+/// other managers.
+fn any_part_remains(before: &Value, actual: &Value) -> bool {
+    match (before, actual) {
+        (Value::Object(before), Value::Object(actual)) => before.iter().any(|(key, value)| {
+            actual
                 .get(key)
-                .is_some_and(|found| any_part_remains(value, found))
+                .is_some_and(|actual| any_part_remains(value, actual))
         }),
         _ => true,
     }
 }
 
-/// Returns whether `found` contains all of `wanted`. Maps and non-atomic lists may have additional
-/// entries.
-pub(crate) fn is_subset(wanted: &Value, found: &Value, node: &SchemaNode) -> bool {
-    match (wanted, found) {
-        (Value::Object(wanted), Value::Object(fields)) => wanted.iter().all(|(key, value)| {
+/// Returns whether `actual` contains all of `expected`. Maps and non-atomic lists may have
+/// additional entries.
+pub(crate) fn is_subset(expected: &Value, actual: &Value, node: &SchemaNode) -> bool {
+    match (expected, actual) {
+        (Value::Object(expected), Value::Object(fields)) => expected.iter().all(|(key, value)| {
             value.is_null()
                 || fields
                     .get(key)
-                    .is_some_and(|found| is_subset(value, found, node.child_or_any(key)))
+                    .is_some_and(|actual| is_subset(value, actual, node.child_or_any(key)))
         }),
-        (Value::Array(wanted), Value::Array(_)) if node.server_merge != ListMerge::Atomic => {
-            wanted.iter().all(|item| {
-                find_item(found, item, node)
-                    .is_some_and(|found| is_subset(item, found, node.item_or_any()))
+        (Value::Array(expected), Value::Array(_)) if node.server_merge != ListMerge::Atomic => {
+            expected.iter().all(|item| {
+                find_item(actual, item, node)
+                    .is_some_and(|actual| is_subset(item, actual, node.item_or_any()))
             })
         }
-        _ => node.are_equivalent(wanted, found),
+        _ => node.are_equivalent(expected, actual),
     }
 }
 
-/// Returns the items of a non-atomic list that are in `before` but not in `wanted`.
-fn removed_items(before: &Value, wanted: &Value, node: &SchemaNode) -> Vec<Value> {
+/// Returns the items of a non-atomic list that are in `before` but not in `expected`.
+fn removed_items(before: &Value, expected: &Value, node: &SchemaNode) -> Vec<Value> {
     if node.server_merge == ListMerge::Atomic {
         return Vec::new();
     }
@@ -219,7 +217,7 @@ fn removed_items(before: &Value, wanted: &Value, node: &SchemaNode) -> Vec<Value
         .as_array()
         .into_iter()
         .flatten()
-        .filter(|item| !contains_item(wanted, item, node))
+        .filter(|item| !contains_item(expected, item, node))
         .cloned()
         .collect()
 }

@@ -1,4 +1,5 @@
-//! Detects drift: differences between the base commit and the live object, typically manual edits.
+//! Detects drift: differences between Git before the change (the base commit) and the live object,
+//! typically manual edits.
 //!
 //! Defaults are not drift. Neither are fields added by the GitOps controller, an operator or
 //! Kubernetes itself.
@@ -46,7 +47,7 @@ pub(crate) fn detect_drift(
 ) -> Drift {
     let mut expected = before.clone();
     builtin::apply_defaults(id, schema, &mut expected);
-    let found = differences(&normalized(&expected), &normalized(live), &schema.root);
+    let all_differences = differences(&normalized(&expected), &normalized(live), &schema.root);
     let managers = field_managers(live);
     let attribution = Attribution {
         managers: managers.as_deref().unwrap_or_default(),
@@ -55,7 +56,7 @@ pub(crate) fn detect_drift(
     let are_managers_known = managers.is_some();
     let mut drift = Drift::default();
 
-    for difference in found {
+    for difference in all_differences {
         let path = FieldPath::parse(&difference.pointer);
         match &difference.before {
             // Only the live object has the field.
@@ -64,7 +65,8 @@ pub(crate) fn detect_drift(
                 attribution.collect_additions(&path, &value, &mut drift.changes);
             }
             None => classify_without_managers(difference, live, schema, &mut drift),
-            // Additional fields in list items are defaults, unless the list was edited manually.
+            // A live list has everything from Git, and more. The rest is defaults or automation,
+            // unless the list was edited manually.
             Some(in_git)
                 if are_managers_known
                     && in_git.is_array()
@@ -188,14 +190,12 @@ fn classify_without_managers(
     schema: &KindSchema,
     drift: &mut Drift,
 ) {
-    let last = last_applied(live);
     let path = FieldPath::parse(&difference.pointer);
-    let is_sent = last.as_ref().is_some_and(|last| path.get(last).is_some());
 
-    // The last-applied annotation lists the controller's fields, and the schema the defaults. The
-    // rest is drift.
-    match last {
-        Some(_) if is_sent => {}
+    match last_applied(live) {
+        // The controller itself sent the field.
+        Some(last_sent) if path.get(&last_sent).is_some() => {}
+        // The controller did not send it, and the schema would have explained a default.
         Some(_) if schema.source != SchemaSource::Unknown => drift.changes.push(difference),
         _ => drift.unsure_fields.push(UnsureField {
             pointer: difference.pointer,
@@ -230,14 +230,14 @@ mod tests {
             {"manager": "manager", "operation": "Update", "subresource": "status", "fieldsV1": {"f:status": {}}},
         ]}});
 
-        let found = detect_drift(
+        let drift = detect_drift(
             &id(),
             &before,
             &live,
             &KindSchema::unknown(),
             ApplyMethod::Flux,
         );
-        let summary: Vec<(&str, Option<&str>)> = found
+        let summary: Vec<(&str, Option<&str>)> = drift
             .changes
             .iter()
             .map(|difference| (difference.path.as_str(), difference.changed_by.as_deref()))
@@ -245,7 +245,7 @@ mod tests {
         let by = Some("kubectl-edit, 2026-11-20");
 
         assert_eq!(summary, [("spec.size", by), ("spec.storages.b", by)]);
-        assert_eq!(found.unsure_fields, []);
+        assert_eq!(drift.unsure_fields, []);
     }
 
     #[test]
@@ -314,7 +314,7 @@ mod tests {
     fn without_managers_an_added_field_is_unsure_and_a_changed_one_is_drift() {
         let before = json!({"spec": {"a": 1}});
         let live = json!({"spec": {"a": 2, "b": 3}});
-        let found = detect_drift(
+        let drift = detect_drift(
             &id(),
             &before,
             &live,
@@ -323,7 +323,7 @@ mod tests {
         );
 
         assert_eq!(
-            found
+            drift
                 .changes
                 .iter()
                 .map(|difference| difference.path.as_str())
@@ -331,7 +331,7 @@ mod tests {
             ["spec.a"]
         );
         assert_eq!(
-            found
+            drift
                 .unsure_fields
                 .iter()
                 .map(|difference| difference.path.as_str())

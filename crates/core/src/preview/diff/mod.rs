@@ -128,23 +128,25 @@ mod tests {
         let before = json!({"spec": {"a": 1, "list": [1], "gone": {"x": 1}}});
         let after = json!({"spec": {"a": 1, "list": [1, 2], "new": {"y": {"z": 1}}, "none": null}});
         let changes = differences(&before, &after, &KindSchema::unknown().root);
-        let summary: Vec<(&str, bool, bool)> = changes
+        let summary: Vec<(&str, &str)> = changes
             .iter()
             .map(|change| {
-                (
-                    change.path.as_str(),
-                    change.before.is_some(),
-                    change.after.is_some(),
-                )
+                let kind = match (&change.before, &change.after) {
+                    (Some(_), Some(_)) => "changed",
+                    (Some(_), None) => "removed",
+                    (None, Some(_)) => "added",
+                    (None, None) => "empty",
+                };
+                (change.path.as_str(), kind)
             })
             .collect();
 
         assert_eq!(
             summary,
             [
-                ("spec.gone", true, false),
-                ("spec.list", true, true),
-                ("spec.new", false, true)
+                ("spec.gone", "removed"),
+                ("spec.list", "changed"),
+                ("spec.new", "added")
             ]
         );
     }

@@ -2,6 +2,7 @@
 //! Kustomization.
 //!
 //! Flux can prune an object in its inventory even if neither of the compared commits contains it.
+//! A *root* is the folder that is previewed, and `in_git` lists its objects in both commits.
 
 use std::collections::HashSet;
 
@@ -77,10 +78,7 @@ pub(crate) fn omitted_objects_finding(
         1 => "1 object".to_owned(),
         count => format!("{count} objects"),
     };
-    let owner = controller
-        .owner
-        .as_deref()
-        .unwrap_or("the controller's object");
+    let owner = controller.describe_owner();
     let message = format!(
         "the inventory of `{owner}` has {objects} outside of this root, and leeward cannot tell whether they will be deleted: {why}"
     );
@@ -155,11 +153,11 @@ mod tests {
         let malformed =
             |owner: &mut Value| owner["status"]["inventory"]["entries"][1]["id"] = "odd".into();
         let why = "it has entries in an unknown format";
-        let messages = format!(
+        let message = format!(
             "{start} objects outside of this root, and leeward cannot tell whether they will be deleted: {why}"
         );
 
-        assert_eq!(preview_with(&malformed), (1, vec![messages]));
+        assert_eq!(preview_with(&malformed), (1, vec![message]));
         let (_, without_pruning) = preview_with(&|owner| owner["spec"]["prune"] = false.into());
         assert_eq!(without_pruning, Vec::<String>::new());
     }

@@ -49,14 +49,15 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
         skip_reason,
         findings,
     } = apply_ignore_rules(input);
-    // The `Merge` policy turns off both cleanups: removing annotations and taking over fields.
-    let is_merge = has_policy(input.sent, "ssa", "Merge") || has_policy(input.live, "ssa", "Merge");
+    // Before the apply, Flux cleans up: it removes old annotations and takes over kubectl's fields.
+    // The `Merge` policy turns both off.
+    let cleans_up =
+        !has_policy(input.sent, "ssa", "Merge") && !has_policy(input.live, "ssa", "Merge");
     let mut live = input.live.clone();
-    let removed_annotations = if is_merge {
-        false
-    } else {
-        remove_annotations(&mut live)
-    };
+    let mut has_removed_annotations = false;
+    if cleans_up {
+        has_removed_annotations = remove_annotations(&mut live);
+    }
     let input = &ApplyInput {
         live: &live,
         ..*input
@@ -71,13 +72,9 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
     };
 
     // leeward's dry run takes nothing over, so its result is predicted separately.
-    let dry_run_ownership = FieldOwnership::from_managers(&managers, |manager| {
-        manager.is_apply && manager.name == MANAGER
-    });
-    let is_controller = |manager: &FieldManager| {
-        (manager.is_apply && manager.name == MANAGER) || (!is_merge && is_taken_over(manager))
-    };
-    let takes_over = !is_merge && managers.iter().any(is_taken_over);
+    let dry_run_ownership = FieldOwnership::from_managers(&managers, is_own_apply);
+    let is_controller =
+        |manager: &FieldManager| is_own_apply(manager) || (cleans_up && is_taken_over(manager));
     let value = simulate_server_side_apply(
         input,
         &sent,
@@ -91,12 +88,16 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
     predicted.skip_reason = skip_reason;
     predicted.findings = findings;
 
-    let is_applied = removed_annotations || takes_over || detects_change(input, &predicted.value);
+    // Flux applies the manifest only if its cleanup or its own comparison found a change.
+    let takes_over_fields = cleans_up && managers.iter().any(is_taken_over);
+    let is_applied =
+        has_removed_annotations || takes_over_fields || detects_change(input, &predicted.value);
     if !is_applied {
-        let why = "Flux finds nothing to apply, because it ignores most of `metadata`";
         predicted.value = input.live.clone();
+        // If an ignore rule dropped a change, keep that rule as the reason.
         let has_ignored_change = sent != *input.sent;
         if !has_ignored_change {
+            let why = "Flux finds nothing to apply, because it ignores most of `metadata`";
             predicted.skip_reason = Some(why.to_owned());
         }
     }
@@ -126,13 +127,18 @@ fn exclusion_reason(input: &ApplyInput<'_>) -> Option<String> {
     })
 }
 
+/// Returns whether `manager` is Flux's own server-side apply.
+fn is_own_apply(manager: &FieldManager) -> bool {
+    manager.is_apply && manager.name == MANAGER
+}
+
 /// Returns whether Flux takes over the fields of `manager`.
 fn is_taken_over(manager: &FieldManager) -> bool {
     // The API server assigns fields without a recorded owner to `before-first-apply`.
-    let is_updater = !manager.is_apply
+    let is_leftover_update = !manager.is_apply
         && (manager.name.starts_with("before-first-apply") || manager.name.starts_with(MANAGER));
     manager.endpoint == Endpoint::MainResource
-        && (manager.name.starts_with("kubectl") || is_updater)
+        && (manager.name.starts_with("kubectl") || is_leftover_update)
 }
 
 /// Removes [`REMOVED_ANNOTATIONS`], and returns whether the object had any.

@@ -208,6 +208,7 @@ fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
         }
     }
 
+    // The objects go to another cluster than the one that holds the Kustomization.
     if spec.get("kubeConfig").is_some_and(Value::is_object) {
         settings.push(UnmodelledSetting::new(
             "spec.kubeConfig".to_owned(),

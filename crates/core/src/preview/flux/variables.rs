@@ -1,7 +1,10 @@
 //! Flux variables that cannot be substituted, and their effect on a preview.
 //!
 //! Flux substitutes variables in all objects before it applies any, so one error blocks the whole
-//! root.
+//! root (deployed folder).
+//!
+//! A variable is *unset* if it is known to have no value. It is *unknown* if leeward cannot
+//! evaluate it.
 
 use crate::model::finding::Finding;
 use crate::model::live::{ErrorReason, RequestError};
@@ -23,7 +26,7 @@ impl RootPreview {
 }
 
 /// Returns warnings about variables that fail the build or may fail it, and marks the affected
-/// objects as unknown.
+/// objects as `CannotTell` if they would otherwise count as unchanged.
 ///
 /// Predicted changes and deletions stay visible: Flux before 2.9 applies them despite an unset
 /// variable.

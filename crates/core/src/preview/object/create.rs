@@ -24,6 +24,7 @@ pub(crate) fn preview_creation(
 ) {
     preview.basis = Basis::Predicted;
     let Some(after) = pair.after else {
+        // The object was removed from Git and is already gone from the cluster.
         preview.action = ObjectAction::Unchanged;
         return;
     };
@@ -62,14 +63,14 @@ pub(crate) fn preview_creation(
     let undeclared = undeclared::refused_fields(pair.id, after, None, schema, context, preview);
     let causes = RefusalCauses {
         undeclared_fields: &undeclared,
-        dry_run_error: dry_run::rejection_message(pair.id, preview, context),
+        dry_run_error: dry_run::refusal_message(pair.id, preview, context),
         ..RefusalCauses::default()
     };
     refusal::adjust_creation(causes.into_refusal(), preview);
 }
 
-/// Reports a missing namespace or kind: as a note if the root creates it, and otherwise as a
-/// warning.
+/// Reports a missing namespace or kind: as a note if the same deployed folder (root) creates it,
+/// and otherwise as a warning.
 fn check_prerequisites(
     id: &ObjectId,
     absence: Absence,

@@ -58,8 +58,8 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
         context,
     };
 
-    let mut preview = previewer.empty_preview();
-    preview.intended_changes = previewer.intended();
+    let mut preview = previewer.unknown_preview();
+    preview.intended_changes = previewer.intended_changes();
     match previewer.read_result() {
         Err(error) => preview.error = Some(error),
         Ok(ReadResult::Unread(error)) => preview.error = Some(error.clone()),
@@ -69,6 +69,7 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
         Ok(ReadResult::Found(live)) => previewer.preview_existing(live, &mut preview),
     }
 
+    // Settings that leeward does not evaluate can change a manifest. A deletion sends none.
     if preview.action != ObjectAction::Delete
         && let Some(message) = previewer.unmodelled_reason()
     {
@@ -96,7 +97,8 @@ pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) 
 }
 
 impl ObjectPreviewer<'_> {
-    fn empty_preview(&self) -> ObjectPreview {
+    /// Returns the starting point: no differences, and `CannotTell` until a later step decides.
+    fn unknown_preview(&self) -> ObjectPreview {
         ObjectPreview {
             id: self.pair.id.clone(),
             action: ObjectAction::CannotTell,
@@ -127,7 +129,7 @@ impl ObjectPreviewer<'_> {
     }
 
     /// Returns the differences between the base and head commits.
-    fn intended(&self) -> Vec<FieldChange> {
+    fn intended_changes(&self) -> Vec<FieldChange> {
         let node = &self.schema.root;
         let before = self.pair.before.map(normalized);
         let after = self.pair.after.map(normalized);
@@ -190,6 +192,7 @@ impl ObjectPreviewer<'_> {
             .old_root
             .map(|old_root| moved::predict_handover(id, live, old_root, self.current_root()));
         match (after, &handover) {
+            // The action stays `CannotTell`.
             (Some(_), Some(PruneOutcome::Unsure(error))) => preview.error = Some(error.clone()),
             (Some(after), Some(PruneOutcome::Deleted)) if let Some(old_root) = self.old_root => {
                 moved::preview_recreation(

@@ -54,15 +54,19 @@ pub(crate) fn find_old_root<'a>(
     pair: ManifestPair<'_>,
     context: &RootContext<'a>,
 ) -> Option<(ControlledRoot<'a>, &'a Value)> {
-    if pair.before.is_some() || pair.after.is_none() {
+    let is_new_in_this_root = pair.before.is_none() && pair.after.is_some();
+    if !is_new_in_this_root {
         return None;
     }
+
+    // The old root had the object before the change, and no longer has it afterwards.
     other_roots(context)
         .filter(|other| find_object(&other.root.after, pair.id).is_none())
         .find_map(|other| Some((other, &find_object(&other.root.before, pair.id)?.value)))
 }
 
 /// Predicts whether a live object is pruned during its move from the `old` root to the `new` one.
+/// The owner of a root is its Flux Kustomization or Argo CD Application.
 pub(crate) fn predict_handover(
     id: &ObjectId,
     live: &Value,
@@ -88,6 +92,7 @@ pub(crate) fn predict_handover(
             PruneOutcome::Kept(format!("{old_owner} does not delete it: {why}"))
         }
         PruneOutcome::Unsure(error) => PruneOutcome::Unsure(error),
+        // Two different owners may have a fixed order.
         PruneOutcome::Deleted
             if !is_same_owner
                 && let Some(order) = handover_order(old.controller, new.controller) =>
@@ -175,7 +180,7 @@ pub(crate) fn preview_recreation(
     preview: &mut ObjectPreview,
 ) {
     // Flux may delete the object after Argo CD has synced. Only self-heal would then restore it.
-    let is_flux_to_argo = old.controller.method.is_flux() && !new.controller.method.is_flux();
+    let is_flux_to_argo = old.controller.method.is_flux() && new.controller.method.is_argo_cd();
     if is_flux_to_argo && !new.controller.argo.self_heal {
         let message = "it is deleted there. Argo CD creates it again only if it syncs later, \
                        since self-heal is off";

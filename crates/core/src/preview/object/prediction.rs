@@ -20,9 +20,9 @@ use crate::preview::{FieldChange, UnsureField, argocd, flux};
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ApplyInput<'a> {
     pub(crate) id: &'a ObjectId,
-    /// The manifest that the controller sent for the base commit.
+    /// The manifest that the controller sent before the change (for the base commit).
     pub(crate) before: Option<&'a Value>,
-    /// The manifest that the controller will send for the head commit.
+    /// The manifest that the controller will send after the change.
     pub(crate) sent: &'a Value,
     pub(crate) live: &'a Value,
     pub(crate) schema: &'a KindSchema,
@@ -34,9 +34,9 @@ pub(crate) struct ApplyInput<'a> {
 pub(crate) struct Prediction {
     /// The object after the apply.
     pub(crate) value: Value,
-    /// The expected response to a server-side dry run, which takes over no field managers and so
-    /// can differ from `value`. `None` if a dry run is not comparable with the controller's
-    /// request.
+    /// The expected response to leeward's server-side dry run. It can differ from `value`, because
+    /// a controller first takes over the fields of managers such as kubectl, and a dry run does
+    /// not. `None` if a dry run is not comparable with the controller's request.
     pub(crate) dry_run: Option<Value>,
     /// Fields whose outcome is unknown.
     pub(crate) unsure_fields: Vec<UnsureField>,
@@ -59,7 +59,8 @@ impl Prediction {
 
     /// Completes the results of a simulated apply and dry run with the API server's defaults.
     pub(crate) fn with_defaults(input: &ApplyInput<'_>, value: Value, dry_run: Value) -> Self {
-        let nulls = if is_built_in(input.id) {
+        // Built-in kinds are decoded into Go types, where a null is the same as a missing field.
+        let null_fields = if is_built_in(input.id) {
             Vec::new()
         } else {
             nulls::refused_fields(&value, &input.schema.root)
@@ -72,7 +73,7 @@ impl Prediction {
         Self {
             value: add_defaults(value),
             dry_run: Some(add_defaults(dry_run)),
-            null_fields: nulls,
+            null_fields,
             ..Self::default()
         }
     }

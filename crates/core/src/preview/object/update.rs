@@ -55,11 +55,11 @@ fn record_changes(
     let refusal = find_refusal(input, &prediction, context, preview);
     let prediction = refusal::adjust_update(input, prediction, refusal, preview);
 
-    let value = normalized(&prediction.value);
+    let predicted = normalized(&prediction.value);
     preview.effective_changes = stored_differences(
         input.id,
         &normalized(input.live),
-        &value,
+        &predicted,
         &input.schema.root,
     );
     if is_built_in(input.id) {
@@ -85,19 +85,32 @@ fn record_changes(
         ObjectAction::Unchanged
     };
 
+    compare_with_intended(input, &prediction, predicted, context, preview);
+}
+
+/// Warns where the effective changes differ from the intended ones. `predicted` is the normalized
+/// `prediction.value`.
+fn compare_with_intended(
+    input: &ApplyInput<'_>,
+    prediction: &Prediction,
+    predicted: Value,
+    context: &RootContext<'_>,
+    preview: &mut ObjectPreview,
+) {
     let redactor = &context.shared.redactor;
     let skip_reason = prediction.skip_reason.as_deref();
     let findings = Crosscheck {
         input,
         preview,
-        predicted: value,
+        predicted,
         skip_reason,
         redactor,
         tracking_pointers: input.controller.tracking_pointers(),
     }
     .findings();
-
     preview.findings.extend(findings);
+
+    // A refusal already has its own finding.
     let has_no_effect = preview.effective_changes.is_empty()
         && !preview.intended_changes.is_empty()
         && !refusal::is_refused(preview);
@@ -115,20 +128,20 @@ fn find_refusal(
     context: &RootContext<'_>,
     preview: &ObjectPreview,
 ) -> Option<ApplyRefusal> {
-    let immutable =
+    let immutable_fields =
         immutable::changed_fields(input.id, input.live, &prediction.value, input.schema);
     if prediction.skip_reason.is_some() {
         // The schema check and the dry run cover the whole manifest, but the controller does not
-        // send all of it.
+        // send all of it. So only the causes that follow from the prediction count.
         return RefusalCauses {
-            immutable_fields: &immutable,
+            immutable_fields: &immutable_fields,
             null_fields: &prediction.null_fields,
             ..RefusalCauses::default()
         }
         .into_refusal();
     }
 
-    let undeclared = undeclared::refused_fields(
+    let undeclared_fields = undeclared::refused_fields(
         input.id,
         input.sent,
         Some(input.live),
@@ -138,13 +151,13 @@ fn find_refusal(
     );
 
     let dry_run_error = if dry_run::is_representative(input, prediction) {
-        dry_run::rejection_message(input.id, preview, context)
+        dry_run::refusal_message(input.id, preview, context)
     } else {
         None
     };
     RefusalCauses {
-        undeclared_fields: &undeclared,
-        immutable_fields: &immutable,
+        undeclared_fields: &undeclared_fields,
+        immutable_fields: &immutable_fields,
         null_fields: &prediction.null_fields,
         dry_run_error,
     }

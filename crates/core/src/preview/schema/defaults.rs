@@ -50,7 +50,7 @@ pub(super) fn collect_undeclared(
     value: &Value,
     node: &SchemaNode,
     path: &str,
-    found: &mut Vec<String>,
+    undeclared: &mut Vec<String>,
 ) {
     match value {
         Value::Object(map) => {
@@ -64,9 +64,11 @@ pub(super) fn collect_undeclared(
                     format!("{path}.{name}")
                 };
                 match node.child(name) {
-                    Some(field) => collect_undeclared(value, field, &path, found),
-                    None if node.shape.preserves_unknown_fields || found.contains(&path) => {}
-                    None => found.push(path),
+                    Some(field) => collect_undeclared(value, field, &path, undeclared),
+                    None if node.shape.preserves_unknown_fields => {}
+                    // The items of a list share one path.
+                    None if undeclared.contains(&path) => {}
+                    None => undeclared.push(path),
                 }
             }
         }
@@ -75,7 +77,7 @@ pub(super) fn collect_undeclared(
                 return;
             };
             for item in list {
-                collect_undeclared(item, item_schema, &format!("{path}[]"), found);
+                collect_undeclared(item, item_schema, &format!("{path}[]"), undeclared);
             }
         }
         _ => {}

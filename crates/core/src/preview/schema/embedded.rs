@@ -69,19 +69,15 @@ fn parse(text: &str) -> Value {
 /// Returns the schema of an object's kind and the title of its document, such as `operator 1.20.0`.
 pub(super) fn find_schema(
     id: &ObjectId,
-    operator: Option<&str>,
+    operator_version: Option<&str>,
 ) -> Option<(SchemaNode, &'static str)> {
-    let is_operator_kind = id.group == PXC_GROUP;
-    let document = if is_operator_kind {
-        operator_document(operator?)?
+    let (document, root) = if id.group == PXC_GROUP {
+        let document = operator_document(operator_version?)?;
+        let root = openapi::parse_document(document, id)?;
+        // The operator's documents come from CRDs, which do not describe `metadata`.
+        (document, openapi::with_metadata(root))
     } else {
-        &*KUBERNETES
-    };
-    let root = openapi::parse_document(document, id)?;
-    let root = if is_operator_kind {
-        openapi::with_metadata(root)
-    } else {
-        root
+        (&*KUBERNETES, openapi::parse_document(&KUBERNETES, id)?)
     };
 
     Some((root, document["info"]["title"].as_str().unwrap_or_default()))

@@ -27,7 +27,7 @@ pub enum ValueType {
     List,
 }
 
-/// How a server-side apply merges a list.
+/// How an apply merges a list.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum ListMerge {
     /// The list is replaced as a whole.

@@ -73,6 +73,7 @@ pub(super) fn with_metadata(mut root: SchemaNode) -> SchemaNode {
 
 /// Returns whether a definition is a Go type that is compiled into the API server.
 fn is_compiled(name: &str) -> bool {
+    // CRDs of groups such as `gateway.networking.k8s.io` also start with `io.k8s.`.
     name.starts_with("io.k8s.api.") || (name.starts_with("io.k8s.") && name.contains(".pkg."))
 }
 
@@ -245,8 +246,11 @@ fn client_merge(schema: &Value) -> ListMerge {
     let strategies = schema["x-kubernetes-patch-strategy"]
         .as_str()
         .unwrap_or_default();
+    if !strategies.split(',').any(|strategy| strategy == "merge") {
+        return ListMerge::Atomic;
+    }
+
     match schema["x-kubernetes-patch-merge-key"].as_str() {
-        _ if !strategies.split(',').any(|strategy| strategy == "merge") => ListMerge::Atomic,
         Some(key) => ListMerge::Map(vec![key.to_owned()]),
         None => ListMerge::Set,
     }

@@ -1,4 +1,5 @@
-//! Tests of controllers that follow another revision or repository than the target of the merge.
+//! Tests of controllers that follow another revision or repository than the target of the merge,
+//! and of sources that are unread, suspended or need a second merge.
 
 use serde_json::{Value, json};
 
@@ -106,7 +107,7 @@ fn follows_other(owner: &str, revision: &str) -> (ObjectAction, Option<String>) 
 fn flux_follows_the_first_of_the_fields_that_is_set() {
     let name = "Kustomization flux-system/pxc";
     let commit = "0123456789012345678901234567890123456789";
-    let is_followed = (ObjectAction::Change, None);
+    let follows_main = (ObjectAction::Change, None);
     let outcome_for = |reference: Value| {
         flux_outcome(
             &json!({"url": "https://git.example.org/dba/fleet", "ref": reference}),
@@ -115,10 +116,10 @@ fn flux_follows_the_first_of_the_fields_that_is_set() {
     };
 
     // The order of precedence is `commit`, `name`, `semver`, `tag`, `branch`.
-    assert_eq!(outcome_for(json!({"branch": "main"})), is_followed);
+    assert_eq!(outcome_for(json!({"branch": "main"})), follows_main);
     assert_eq!(
         outcome_for(json!({"name": "refs/heads/main", "branch": "old"})),
-        is_followed
+        follows_main
     );
     assert_eq!(
         outcome_for(json!({"branch": "release"})),
@@ -265,7 +266,7 @@ fn detects_another_repository_by_path_and_hides_its_credentials() {
 }
 
 #[test]
-fn reports_an_unread_source() {
+fn reports_an_unread_absent_or_non_git_source() {
     let outcome_for = |reading: ReadResult| {
         outcome(&preview_resize(
             ApplyMethod::Flux,

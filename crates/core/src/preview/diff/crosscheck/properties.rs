@@ -48,7 +48,7 @@ fn any_obstacle() -> impl Strategy<Value = ApplyObstacle> {
 /// Returns a Kustomization or Application that ignores the given fields.
 fn owner_ignoring(method: ApplyMethod, pointers: &[String]) -> Value {
     let mut owner = owner(method);
-    if method == ApplyMethod::Flux {
+    if method.is_flux() {
         owner["spec"]["ignore"] = json!([{"paths": pointers}]);
     } else {
         owner["spec"]["ignoreDifferences"] =
@@ -62,7 +62,8 @@ fn owner_ignoring(method: ApplyMethod, pointers: &[String]) -> Value {
     owner
 }
 
-/// Returns the live object and its owner, set up with an obstacle.
+/// Returns the live object and its owner, set up with an obstacle. `manager` and `operation`
+/// identify the other field manager, and `manual_spec` is what it writes in a `ManualEdit`.
 fn set_up(
     obstacle: ApplyObstacle,
     method: ApplyMethod,
@@ -96,7 +97,7 @@ fn set_up(
                     .collect::<Vec<_>>(),
             );
         }
-        ApplyObstacle::NoApplyHistory if method == ApplyMethod::ArgoCd => {
+        ApplyObstacle::NoApplyHistory if !method.is_server_side() => {
             object["metadata"]["annotations"]
                 .as_object_mut()
                 .unwrap()
@@ -109,17 +110,11 @@ fn set_up(
                 .remove("managedFields");
         }
         ApplyObstacle::Excluded => {
-            let key = if method == ApplyMethod::Flux {
-                "kustomize.toolkit.fluxcd.io/ssa"
+            let (key, value) = if method.is_flux() {
+                ("kustomize.toolkit.fluxcd.io/ssa", "Ignore")
             } else {
-                "argocd.argoproj.io/hook"
+                ("argocd.argoproj.io/hook", "Sync")
             };
-            let value = if method == ApplyMethod::Flux {
-                "Ignore"
-            } else {
-                "Sync"
-            };
-
             object["metadata"]["annotations"][key] = value.into();
         }
     }

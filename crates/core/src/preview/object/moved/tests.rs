@@ -15,12 +15,12 @@ use crate::preview::{
     SharedPreviewData, preview_among,
 };
 
-/// Returns an owner that deploys the folder `name`. The live objects of the fixtures belong to
-/// `pxc`.
+/// Returns an owner called `name` that deploys the folder of the same name. The live objects of the
+/// fixtures belong to the owner `pxc`.
 fn owner(method: ApplyMethod, name: &str) -> Value {
     let mut owner = crate::preview::fixtures::owner(method);
     owner["metadata"]["name"] = name.into();
-    let source = if method == ApplyMethod::Flux {
+    let source = if method.is_flux() {
         "/spec/path"
     } else {
         "/spec/source/path"
@@ -182,7 +182,7 @@ fn renaming_the_folder_of_an_owner_keeps_the_object() {
 fn a_controller_that_does_not_prune_hands_over() {
     for method in METHODS {
         let mut from = owner(method, "pxc");
-        let prune = if method == ApplyMethod::Flux {
+        let prune = if method.is_flux() {
             "/spec/prune"
         } else {
             "/spec/syncPolicy/automated/prune"
@@ -298,6 +298,7 @@ fn move_between_flux_and_argo_cd_deletes_the_object() {
     );
     assert_eq!(new.error.unwrap().reason, ErrorReason::Undecided);
 
+    // With self-heal, Argo CD restores the object whenever Flux deletes it.
     let mut healing = argo;
     healing["spec"]["syncPolicy"]["automated"]["selfHeal"] = true.into();
     let (old, new) = preview_move(ApplyMethod::Flux, &flux, &healing);
