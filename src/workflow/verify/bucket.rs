@@ -16,9 +16,10 @@ use crate::workflow::files;
 use crate::workflow::stored_objects::{ObjectLister, count_backup_objects};
 
 pub(super) struct BucketAccess {
+    /// The access keys from the credentials file.
     file_keys: Option<S3Credentials>,
     may_read_secrets: bool,
-    /// These are tried last, because they may belong to another storage.
+    /// These access keys are tried last, because they may belong to another storage.
     environment_keys: Option<S3Credentials>,
     ca_pem: Option<Vec<u8>>,
 }
@@ -62,6 +63,7 @@ impl BucketAccess {
         }
     }
 
+    /// Returns the S3 object keys of the binlogs on a storage.
     pub(super) fn list_binlog_keys(
         &self,
         reader: &PollReader<'_>,

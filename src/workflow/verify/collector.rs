@@ -85,6 +85,7 @@ pub(super) fn read_newest_pod(
     CollectorPod::Up {
         uptime,
         previous_failure: crash.map(to_collector_failure),
+        // The log is not read yet, because the check waits for the minimum uptime in any case.
         reached_storage: Ok(false),
     }
 }

@@ -20,7 +20,7 @@ pub(super) fn read_controller_and_cluster(
     // would pair the new revision with the old cluster. `owners` are the controller objects in Git.
     for owner in desired.root.owners() {
         let ids = preview::controller_objects_to_read(
-            &desired.deployed,
+            &desired.empty_change,
             Some(&owner.manifest),
             &reader.cache,
         );
@@ -32,7 +32,7 @@ pub(super) fn read_controller_and_cluster(
 
     // If Git declares no controller, the metadata of the live cluster may name one.
     if desired.root.owner.is_none() {
-        let ids = preview::controller_objects_to_read(&desired.deployed, None, &reader.cache);
+        let ids = preview::controller_objects_to_read(&desired.empty_change, None, &reader.cache);
         reader.load(ids, ReadDetail::Whole);
         reader.load(flux_source_ids(&reader.cache), ReadDetail::Whole);
     }
@@ -60,12 +60,13 @@ pub(super) fn request_sync(reader: &PollReader<'_>, now: Timestamp) -> Vec<Strin
         .cache
         .objects
         .iter()
-        .filter(|(_, reading)| reading.found().is_some());
-    let (controllers, others): (Vec<&ObjectId>, Vec<&ObjectId>) = existing
-        .map(|(id, _)| id)
-        .partition(|id| is_controller_object(id));
+        .filter(|(_, result)| result.found().is_some())
+        .map(|(id, _)| id);
+    let (controllers, others): (Vec<&ObjectId>, Vec<&ObjectId>) =
+        existing.partition(|id| is_controller_object(id));
 
-    // `others` has the Flux sources, which must fetch the commit before a Kustomization applies it.
+    // `others` comes first, because it includes the Flux sources. They must fetch the commit before
+    // a Kustomization can apply it.
     let mut notes = Vec::new();
     for id in others.into_iter().chain(controllers) {
         let (annotation, value) = match id.group.as_str() {
@@ -75,6 +76,7 @@ pub(super) fn request_sync(reader: &PollReader<'_>, now: Timestamp) -> Vec<Strin
             "argoproj.io" if id.kind == "Application" => {
                 ("argocd.argoproj.io/refresh", "normal".to_owned())
             }
+            // The cache also has objects that do not sync, such as the database cluster.
             _ => continue,
         };
 

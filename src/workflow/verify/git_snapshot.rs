@@ -1,5 +1,6 @@
-//! The Git side of `verify`: the proposal (one stage of an incident for one cluster), and that
-//! cluster as the base branch builds it.
+//! The Git side of `verify`: the proposal (leeward's commit for one stage of an incident and one
+//! cluster), and that cluster as the base branch builds it. The base is the branch that Flux or
+//! Argo CD applies.
 //!
 //! The snapshot is refreshed between polls, because the proposal can be merged, edited or reverted
 //! during the wait.
@@ -86,9 +87,12 @@ impl<'a> GitSnapshot<'a> {
             fetch_timeout,
         )?;
 
-        let proposal = Proposal::find(self.repository, &self.query, None)?;
+        // The query is pinned to one cluster, so no context is needed to select it.
+        let context = None;
+        let proposal = Proposal::find(self.repository, &self.query, context)?;
         let update = GitUpdate {
             has_base_moved: proposal.base.commit != self.proposal.base.commit,
+            // `bounds` has the time of the merge and a digest of the change.
             has_proposal_changed: proposal.bounds != self.proposal.bounds,
         };
         self.proposal = proposal;
@@ -118,7 +122,8 @@ impl<'a> GitSnapshot<'a> {
         }
     }
 
-    /// Checks that the overlay is merged and that the built cluster has its settings.
+    /// Checks that the proposal's files (its overlay) are merged, and that the built cluster has
+    /// their settings.
     pub(super) fn check_merged(&self) -> Check {
         let mut merge = self.proposal.merge.clone();
         if matches!(merge.state, MergedState::Active { .. })
@@ -144,7 +149,7 @@ impl<'a> GitSnapshot<'a> {
             return false;
         };
         self.build_at(&commit)
-            .is_ok_and(|other| other.deployed.after == self.desired.deployed.after)
+            .is_ok_and(|other| other.empty_change.after == self.desired.empty_change.after)
     }
 
     fn build_at(&self, commit: &Commit) -> anyhow::Result<DesiredCluster> {
@@ -244,7 +249,7 @@ fn build_desired_cluster(
 
     // The comparison with the live cluster reuses `preview`, which expects a change. Give it one
     // with the same object on both sides.
-    let deployed = RootChange {
+    let empty_change = RootChange {
         path: root.path.clone(),
         before: vec![object.clone()],
         after: vec![object],
@@ -254,7 +259,7 @@ fn build_desired_cluster(
 
     Ok(DesiredCluster {
         root,
-        deployed,
+        empty_change,
         cluster,
         namespace,
         rules,

@@ -78,14 +78,14 @@ fn read_unlisted_holder(
     lock: &BackupLock,
 ) -> LockHolder {
     let BackupLock::Found(earlier) = lock else {
-        return LockHolder::Changed;
+        return LockHolder::Released;
     };
 
     match reader.get_uncached(&lease_id(reader, desired)) {
         ReadResult::Found(lease) if LeaseState::from_value(&lease).holder == earlier.holder => {
             LockHolder::Idle
         }
-        ReadResult::Found(_) | ReadResult::Absent(_) => LockHolder::Changed,
+        ReadResult::Found(_) | ReadResult::Absent(_) => LockHolder::Released,
         ReadResult::Unread(error) => LockHolder::Unread(error),
     }
 }

@@ -1,4 +1,5 @@
-//! Follows a merged change until a backup has succeeded on the new storage.
+//! Follows a *proposal*, leeward's change to a cluster's backup settings, from its merge until a
+//! backup has succeeded on the new storage.
 //!
 //! The workflow polls. Each poll reads the cluster and passes the results to the checks in
 //! `leeward_core::verify`. Polling ends when the verdict is final or the time is up.

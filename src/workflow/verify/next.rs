@@ -1,5 +1,6 @@
 //! Suggests the command to run after `verify`: either `verify` again, or `propose` for the next
-//! stage.
+//! stage of the incident, such as `resume` (restart point-in-time recovery) or `failback` (return
+//! to the original storage).
 
 use super::git_snapshot::GitSnapshot;
 use super::poll::PollResult;
@@ -45,7 +46,7 @@ fn choose_rerun<'a>(request: &VerifyRequest, result: &'a PollResult) -> Option<R
         return Some(Rerun::WaitForMerge);
     }
 
-    let outcome = outcome_of(result, CheckName::Backup)?;
+    let backup_outcome = outcome_of(result, CheckName::Backup)?;
     if let Some(backup) = &result.backup {
         // `--backup` accepts only a backup on the current storage. For another `--storage`,
         // repeating `--test-backup` follows the running backup.
@@ -54,10 +55,10 @@ fn choose_rerun<'a>(request: &VerifyRequest, result: &'a PollResult) -> Option<R
         } else {
             Rerun::WaitForBackup(&backup.name)
         };
-        return (outcome == Outcome::Waiting).then_some(rerun);
+        return (backup_outcome == Outcome::Waiting).then_some(rerun);
     }
 
-    let test_backup_can_help = match outcome {
+    let test_backup_can_help = match backup_outcome {
         // An earlier test backup has to finish before this one can be created.
         Outcome::Waiting => true,
         Outcome::CannotTell => {
@@ -112,7 +113,7 @@ fn propose_next_stage(
         .storage
         .as_ref()
         .and_then(|name| proposal.original_storages.get(name));
-    let (evidence, proven_id) = match incident_that_left_storage {
+    let (evidence, incident_to_advance) = match incident_that_left_storage {
         Some(id) => (BackupEvidence::OnOriginalStorage, id),
         None => (BackupEvidence::OnCurrentStorage, &incident.id),
     };
@@ -120,7 +121,7 @@ fn propose_next_stage(
     let state = IncidentState::new(incident, desired.cluster.backup.pitr.enabled);
     let step = lifecycle::next_step(state, Rollout::Merged(evidence));
     let (stage, incident_id) = match step {
-        NextStep::Propose(stage) => (stage, proven_id),
+        NextStep::Propose(stage) => (stage, incident_to_advance),
         // `propose` checks the original storage and refuses until a backup has succeeded there.
         NextStep::AwaitOriginalStorage => (Stage::Failback, &proposal.first_incident_id),
         _ => return None,
@@ -140,6 +141,7 @@ fn propose_next_stage(
         .optional_flag("--cluster", cluster)
         .optional_flag("--operator-version", request.operator_version.as_ref());
 
+    // These stages are only proposed with evidence of a successful backup.
     let needs_this_backup = matches!(step, NextStep::Propose(Stage::Resume | Stage::Failback));
     let command = match &request.verdict_file {
         Some(file) if needs_this_backup => command.flag("--verdict", file.display()),

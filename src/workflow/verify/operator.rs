@@ -11,8 +11,8 @@ use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::PXC_GROUP;
 use crate::verify::{ExpectedChange, ObservedSecret, SecretState, UnfinishedRestore};
 
-/// Reads the schemas of the operator's kinds. Errors are ignored, because the preview has built-in
-/// tables too.
+/// Reads the schemas of the operator's kinds. Errors are ignored, because leeward can fall back to
+/// its embedded schemas.
 pub(super) fn read_schemas(client: &KubeClient) -> BTreeMap<String, Value> {
     let documents = client.openapi_documents(&[format!("{PXC_GROUP}/v1")]);
     documents
@@ -43,18 +43,18 @@ pub(super) fn read_unfinished_restores(
     Ok(unfinished)
 }
 
-/// Returns the state of each Secret that the new storages use. Without a `mode`, none of them is
-/// read.
+/// Returns the state of each Secret that the new storages use. If `detail` is `None`, none of them
+/// is read.
 pub(super) fn read_secrets(
     reader: &mut PollReader<'_>,
     change: &ExpectedChange<'_>,
-    mode: Option<ReadDetail>,
+    detail: Option<ReadDetail>,
 ) -> Vec<ObservedSecret> {
     let mut secrets = Vec::new();
 
     for (name, required_keys) in change.required_secrets() {
-        let state = match mode {
-            Some(mode) => read_secret(reader, name, &required_keys, mode),
+        let state = match detail {
+            Some(detail) => read_secret(reader, name, &required_keys, detail),
             None => SecretState::NotChecked,
         };
         secrets.push(ObservedSecret {
@@ -70,15 +70,15 @@ fn read_secret(
     reader: &mut PollReader<'_>,
     name: &str,
     required_keys: &BTreeSet<&str>,
-    mode: ReadDetail,
+    detail: ReadDetail,
 ) -> SecretState {
     let id = reader.object_id("", "Secret", name);
-    reader.load([id.clone()], mode);
+    reader.load([id.clone()], detail);
 
     match &reader.cache.objects[&id] {
         ReadResult::Absent(_) => SecretState::Absent,
         ReadResult::Unread(error) => SecretState::Unread(error.clone()),
-        ReadResult::Found(_) if mode == ReadDetail::MetadataOnly => SecretState::Exists,
+        ReadResult::Found(_) if detail == ReadDetail::MetadataOnly => SecretState::Exists,
         ReadResult::Found(secret) => {
             let is_missing = |key: &&str| secret["data"][*key].as_str().is_none_or(str::is_empty);
             let missing: Vec<String> = required_keys

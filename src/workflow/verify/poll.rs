@@ -37,6 +37,7 @@ pub(super) struct PollHistory {
     applied_at: Option<Timestamp>,
     collector_run: Option<ObservedRun>,
     pub(super) collector_created_at: Option<Timestamp>,
+    /// The name of the Backup that this run waits for.
     pub(super) followed_backup: Option<String>,
     /// The last successful listing of the namespace's Backups.
     pub(super) backups: Option<Vec<BackupObject>>,
@@ -125,9 +126,7 @@ impl Poll<'_> {
             fleet,
             ..
         } = self.git;
-        // `controller` may borrow its display name from this buffer.
-        let mut name_buffer = String::new();
-        let controller = verify::find_controller(&reader.cache, desired, &mut name_buffer);
+        let controller = verify::find_controller(&reader.cache, desired);
 
         let mut commits = BTreeMap::new();
         for id in controller.commits() {
@@ -146,21 +145,21 @@ impl Poll<'_> {
             .schemas
             .get_or_insert_with(|| operator::read_schemas(reader.client));
         let comparison = desired.compare_with_live(&reader.cache, schemas)?;
-        let lacks_fields = matches!(
-        &comparison,
-        SpecComparison::Compared { drifted, .. } if !drifted.is_empty()
-        );
+        let has_drift = match &comparison {
+            SpecComparison::Compared { drifted, .. } => !drifted.is_empty(),
+            SpecComparison::Absent(_) | SpecComparison::Unread(_) => false,
+        };
 
-        // The controller can have applied the change and still be behind the base branch. Fields
-        // that the live cluster lacks may then arrive with the next sync.
+        // The controller can have applied the change and still be behind the base branch. Drift may
+        // then disappear with the next sync. This takes builds, so it is only checked if necessary.
         let is_up_to_date =
             || !commits.is_empty() && commits.keys().all(|id| self.git.builds_like_base(id));
-        let sync_state = if is_applied && (!lacks_fields || is_up_to_date()) {
+        let apply_status = if is_applied && (!has_drift || is_up_to_date()) {
             ApplyStatus::Applied
         } else {
             ApplyStatus::Unknown
         };
-        verdict.add(verify::check_intended(&comparison, sync_state));
+        verdict.add(verify::check_intended(&comparison, apply_status));
 
         // Fail if the live object is another cluster with the same name. While the rollout checks
         // fail or wait, a mere doubt is tolerated, because applying the change may resolve it.
@@ -193,19 +192,19 @@ impl Poll<'_> {
         let restores = operator::read_unfinished_restores(reader, change.desired.name());
         // The lock is read before the Backups, so that the list includes its holder.
         let backup_lock = lock::read_lock(reader, change.desired, live_cluster);
-        let listing = reader.list_custom_resources(BACKUP_KIND);
+        let backup_objects = reader.list_custom_resources(BACKUP_KIND);
         let secrets = operator::read_secrets(reader, &change, self.request.secrets);
 
-        let parsed = listing
+        let parsed_backups = backup_objects
             .as_ref()
             .map(|objects| BackupObject::from_namespace_list(objects, &live_cluster.cr_version));
         let backups: Result<&[BackupObject], &RequestError> =
-            parsed.as_deref().map_err(|error| *error);
+            parsed_backups.as_deref().map_err(|error| *error);
         if let Ok(backups) = backups {
             history.backups = Some(backups.to_vec());
         }
 
-        let tracker = listing.as_deref().map(|objects| {
+        let tracker = backup_objects.as_deref().map(|objects| {
             BackupTracker::new(
                 &change,
                 live_cluster,
@@ -217,12 +216,13 @@ impl Poll<'_> {
 
         let own_backup = tracker.as_ref().ok().and_then(BackupTracker::existing_name);
         let criteria = change.proof_criteria();
+        // A successful backup with the new settings shows that their Secrets work.
         let proving_backup = backups
             .unwrap_or_default()
             .iter()
             .find(|backup| criteria.is_met_by(backup));
 
-        let status = ObservedCheckInput {
+        let observed_input = ObservedCheckInput {
             cluster: live_cluster,
             restores: restores.as_deref(),
             merged_at: change.merged_at,
@@ -230,7 +230,7 @@ impl Poll<'_> {
             now: self.now,
         };
         let checks = &mut result.verdict.checks;
-        checks.push(verify::check_observed(&status));
+        checks.push(verify::check_observed(&observed_input));
         checks.extend(verify::check_secrets(
             &secrets,
             proving_backup.map(|backup| backup.meta.name.as_str()),
@@ -278,13 +278,13 @@ impl Poll<'_> {
 
         let name = format!("{}-pitr", change.desired.name());
         let id = reader.object_id("apps", "Deployment", &name);
-        let reading = reader.get(&id);
+        let read_result = reader.get(&id);
         reader.watch_cached(&id);
-        history.collector_created_at = reading
+        history.collector_created_at = read_result
             .found()
             .and_then(|deployment| Meta::from_object(deployment).created_at);
 
-        let actual = match (&reading, expected) {
+        let actual = match (&read_result, expected) {
             (ReadResult::Found(deployment), ExpectedCollector::UploadsTo(_)) => {
                 let run = &mut history.collector_run;
                 let pod = collector::read_newest_pod(
@@ -318,7 +318,7 @@ impl Poll<'_> {
             return Some(verify::check_binlog_coverage(
                 check,
                 storage,
-                keys,
+                keys.as_deref(),
                 backups,
                 &change.proof_criteria(),
                 self.now,

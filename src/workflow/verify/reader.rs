@@ -167,10 +167,11 @@ impl<'a> PollReader<'a> {
         self.cache
             .objects
             .values()
-            .any(|reading| transient_error(reading).is_none())
+            .any(|result| transient_error(result).is_none())
     }
 }
 
+/// Returns whether the same request may succeed in a later poll.
 pub(super) fn is_transient(error: &RequestError) -> bool {
     matches!(
         error.reason,
@@ -178,8 +179,8 @@ pub(super) fn is_transient(error: &RequestError) -> bool {
     )
 }
 
-fn transient_error(reading: &ReadResult) -> Option<&RequestError> {
-    match reading {
+fn transient_error(result: &ReadResult) -> Option<&RequestError> {
+    match result {
         ReadResult::Unread(error) if is_transient(error) => Some(error),
         _ => None,
     }

@@ -98,8 +98,10 @@ impl PollTimer {
 
         match result.verdict.outcome() {
             Outcome::Failed | Outcome::Passed => false,
-            // A merge on the forge only becomes visible through a fetch.
+            // The merge of a pull request only becomes visible through `git fetch`.
             Outcome::Waiting => is_fetching || !awaits_merge,
+            // Retry after a transient error, unless the API server never responded or has been
+            // failing for too long.
             Outcome::CannotTell => {
                 result.transient_error.is_some()
                     && self
@@ -125,12 +127,12 @@ pub(super) fn wait_for_change(client: &KubeClient, result: &PollResult, pause: D
 
 /// Describes the first waiting check, or else the error that is being retried.
 pub(super) fn progress_message(result: &PollResult) -> Option<String> {
-    let message = match result
+    let first_waiting = result
         .verdict
         .checks
         .iter()
-        .find(|check| check.outcome == Outcome::Waiting)
-    {
+        .find(|check| check.outcome == Outcome::Waiting);
+    let message = match first_waiting {
         Some(check) if check.name == CheckName::Backup => result
             .backup_progress
             .as_ref()

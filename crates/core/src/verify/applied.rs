@@ -13,22 +13,24 @@ use crate::model::object::Object;
 use crate::model::shell::kubectl_command;
 use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 
-/// The state of the Flux or Argo CD object that deploys the cluster. The strings are its display
-/// name.
-#[derive(Debug, Clone, Copy)]
+/// The state of the Flux Kustomization or Argo CD Application that deploys the database cluster.
+/// `name` is for display, such as `Kustomization flux-system/pxc`.
+#[derive(Debug, Clone)]
 pub enum ControllerState<'a> {
     Flux(FluxKustomization<'a>),
     Argo(ArgoApplication<'a>),
     /// Git declares the object, but it does not exist on this API server.
-    Absent(&'a str),
+    Absent {
+        name: String,
+    },
     /// The object exists, but deploys another folder, or to another cluster, than Git declares.
     Mismatched {
-        name: &'a str,
+        name: String,
         manifest: &'a serde_json::Value,
     },
     /// The request for the object failed.
     Unread {
-        name: &'a str,
+        name: String,
         error: &'a RequestError,
     },
     /// Neither Git nor the live cluster names a controller.
@@ -42,7 +44,7 @@ impl ControllerState<'_> {
         match self {
             Self::Flux(flux) => flux.commits(),
             Self::Argo(argo) => argo.commits(),
-            Self::Absent(_) | Self::Mismatched { .. } | Self::Unread { .. } | Self::Unknown => {
+            Self::Absent { .. } | Self::Mismatched { .. } | Self::Unread { .. } | Self::Unknown => {
                 Vec::new()
             }
         }
@@ -53,7 +55,9 @@ impl ControllerState<'_> {
         match self {
             Self::Flux(flux) => flux.applied_at(),
             Self::Argo(argo) => argo.applied_at(),
-            Self::Absent(_) | Self::Mismatched { .. } | Self::Unread { .. } | Self::Unknown => None,
+            Self::Absent { .. } | Self::Mismatched { .. } | Self::Unread { .. } | Self::Unknown => {
+                None
+            }
         }
     }
 }
@@ -68,7 +72,7 @@ pub fn check_applied(
     match controller {
         ControllerState::Flux(flux) => flux.check(&has_change),
         ControllerState::Argo(argo) => argo.check(&has_change),
-        ControllerState::Absent(name) => {
+        ControllerState::Absent { name } => {
             let message = format!(
                 "`{name}`, which applies this root according to Git, is not on this cluster"
             );

@@ -1,4 +1,4 @@
-//! The `applied` check for Argo CD, based on the revision of the last successful sync.
+//! The `applied` check for Argo CD: has it applied a revision that contains the change in Git?
 //!
 //! The sync status alone is misleading. `Synced` may refer to an older revision, and an Application
 //! can remain `OutOfSync` after a successful sync (docs/gitops.md 1.3 and 1.6).
@@ -31,7 +31,7 @@ impl<'a> ArgoApplication<'a> {
     pub fn commits(&self) -> Vec<String> {
         let revisions = [
             self.compared_revision(),
-            self.synced_revision(),
+            self.last_sync_revision(),
             self.deployed_revision(),
         ];
         revisions
@@ -87,13 +87,20 @@ impl<'a> ArgoApplication<'a> {
     }
 
     /// Returns the revision of the running or most recent sync.
-    fn synced_revision(&self) -> Option<&'a str> {
+    fn last_sync_revision(&self) -> Option<&'a str> {
         self.revision(self.object.pointer("/status/operationState/syncResult")?)
     }
 
     /// Returns the revision of the newest entry in the history of successful syncs.
     fn deployed_revision(&self) -> Option<&'a str> {
         self.revision(self.latest_history_entry()?)
+    }
+
+    /// Returns the state of the running or most recent sync, or null if there was none.
+    fn last_operation(&self) -> &'a Value {
+        self.object
+            .pointer("/status/operationState")
+            .unwrap_or(&Value::Null)
     }
 
     fn latest_history_entry(&self) -> Option<&'a Value> {
@@ -116,23 +123,23 @@ impl<'a> ArgoApplication<'a> {
 
     /// Passes if the last sync, the sync history or the last comparison shows the change.
     pub(super) fn check(&self, commit_has_change: &dyn Fn(&str) -> ContainsChange) -> Check {
+        // `None` means that the revision is missing or not a Git commit.
         let revision_has_change =
             |revision: Option<&str>| revision.and_then(commit_id).map(commit_has_change);
-        let operation = self
-            .object
-            .pointer("/status/operationState")
-            .unwrap_or(&Value::Null);
+        let operation = self.last_operation();
         let phase = text_at(operation, "/phase");
+        let has_sync_failed = matches!(phase, "Failed" | "Error");
+        // A top-level `operation` is a sync that has been requested and is not finished.
         let is_syncing =
             self.object.get("operation").is_some() || matches!(phase, "Running" | "Terminating");
         let sync_has_change =
-            revision_has_change(self.synced_revision()) == Some(ContainsChange::Yes);
+            revision_has_change(self.last_sync_revision()) == Some(ContainsChange::Yes);
 
         // The last sync applied the change.
         if sync_has_change && phase == "Succeeded" && self.sync_includes_cluster(operation) {
             return self.passed(
                 "synced",
-                self.synced_revision(),
+                self.last_sync_revision(),
                 time_at(operation, "/finishedAt"),
             );
         }
@@ -145,7 +152,7 @@ impl<'a> ArgoApplication<'a> {
                 self.latest_history_entry()
                     .and_then(|entry| time_at(entry, "/deployedAt")),
             );
-            let later_failure = if matches!(phase, "Failed" | "Error") && sync_has_change {
+            let later_failure = if has_sync_failed && sync_has_change {
                 self.describe_sync_failure(operation)
             } else {
                 String::new()
@@ -172,11 +179,11 @@ impl<'a> ArgoApplication<'a> {
         }
 
         // The sync of the change failed, and no retry is under way.
-        if sync_has_change && matches!(phase, "Failed" | "Error") && !is_syncing {
+        if sync_has_change && has_sync_failed && !is_syncing {
             let message = format!(
                 "{} does not apply {}{}",
                 self.name(),
-                display_revision(self.synced_revision()),
+                display_revision(self.last_sync_revision()),
                 self.describe_sync_failure(operation)
             );
             return self.with_sync_hint(Check::failed(CheckName::Applied, message));
@@ -273,7 +280,7 @@ impl<'a> ArgoApplication<'a> {
         if is_syncing {
             return waiting(format!(
                 "{name} syncs {}{error_suffix}",
-                display_revision(self.synced_revision().or(self.compared_revision()))
+                display_revision(self.last_sync_revision().or(self.compared_revision()))
             ));
         }
 
@@ -319,10 +326,7 @@ impl<'a> ArgoApplication<'a> {
         let is_automated = automated.is_some_and(|automated| automated["enabled"] != false);
 
         if is_automated {
-            let operation = self
-                .object
-                .pointer("/status/operationState")
-                .unwrap_or(&Value::Null);
+            let operation = self.last_operation();
             let note = if is_dry_run(operation) {
                 "; the last sync was a dry run"
             } else if self.sync_includes_cluster(operation) {

@@ -1,4 +1,4 @@
-//! The `backup` check: has a backup succeeded on the new storage?
+//! The `backup` check: has a backup succeeded on the new storage since the change in Git?
 //!
 //! A Backup stays `Running` until its Job has used up all retries, and then fails without a reason
 //! (docs/operator.md 2). The check therefore reports failing pods as soon as they appear.
@@ -12,16 +12,16 @@ use crate::model::observed::{BackupObject, BackupState};
 use crate::model::shell::is_safe_operand;
 use crate::suggestion::{Hint, SuggestedCommand};
 
-/// The state of the backup that `verify` follows.
+/// The state of the backup that `verify` *follows*: it polls this backup until it has finished.
 #[derive(Debug, Clone, PartialEq)]
 pub enum FollowedBackup {
     Found(Box<BackupObject>, BackupPods),
-    /// The backup exists but cannot prove this change.
+    /// The backup exists, but is older than the change or belongs to another cluster or storage.
     Unrelated {
         namespace: String,
         message: String,
     },
-    /// A test of an earlier version of the change is still running and has to finish first.
+    /// A test backup for an earlier version of the change is still running and has to finish first.
     EarlierTestRunning(Box<BackupObject>, BackupPods),
     /// No Backup has this namespace and name.
     Absent {
@@ -33,12 +33,12 @@ pub enum FollowedBackup {
         subject: String,
         error: RequestError,
     },
-    /// These storages have no backup since this time, and no test backup was requested.
+    /// `storages` have no backup `since` the change, and `--test-backup` was not given.
     NotRequested {
         storages: Vec<String>,
         since: Option<Timestamp>,
     },
-    /// Another cluster's backup took this name first. The next poll tries the next number.
+    /// Another cluster's backup took the name of the test backup. The next poll picks a new name.
     NameTaken(String),
     CreationFailed(RequestError),
     /// The request to create this backup got no response, so it may or may not exist.
@@ -134,11 +134,11 @@ fn no_backup_yet(storages: &[String], since: Option<Timestamp>, now: Timestamp) 
         }
         _ => "",
     };
-    let since = since
+    let time_suffix = since
         .map(|since| format!(" at {since}{skew_note}"))
         .unwrap_or_default();
     let message = format!(
-        "no backup was made on `{}` since the change{since}",
+        "no backup was made on `{}` since the change{time_suffix}",
         storages.join("`, `")
     );
 
@@ -449,7 +449,7 @@ mod tests {
     }
 
     #[test]
-    fn is_inconclusive_without_a_backup() {
+    fn is_inconclusive_if_no_backup_exists_or_can_be_created() {
         let check_since = |since: &str| {
             run_check(&FollowedBackup::NotRequested {
                 storages: vec!["minio-b-daily".to_owned()],

@@ -29,12 +29,12 @@ pub fn binlog_key_prefix(storage: &Storage) -> String {
 pub fn check_binlog_coverage(
     passed: Check,
     storage: &Storage,
-    binlog_keys: Result<Vec<String>, RequestError>,
+    binlog_keys: Result<&[String], &RequestError>,
     backups: Result<&[BackupObject], &RequestError>,
     criteria: &ProofCriteria<'_>,
     now: Timestamp,
 ) -> Check {
-    let (keys, backups) = match (&binlog_keys, backups) {
+    let (keys, backups) = match (binlog_keys, backups) {
         (Ok(keys), Ok(backups)) => (keys, backups),
         (Err(error), _) | (_, Err(error)) => {
             return Check {
@@ -114,8 +114,8 @@ mod tests {
 
         check_binlog_coverage(
             Check::passed(CheckName::Collector, "it runs"),
-            spec.storages.get("b").unwrap(),
-            Ok(vec!["binlog_1795341600_000001_0a".to_owned()]),
+            &spec.storages["b"],
+            Ok(&["binlog_1795341600_000001_0a".to_owned()]),
             backups,
             &criteria,
             Timestamp::UNIX_EPOCH,

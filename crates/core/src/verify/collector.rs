@@ -49,6 +49,7 @@ pub enum CollectorDeployment<'a> {
 /// The state of the collector's newest pod.
 #[derive(Debug, Clone, PartialEq)]
 pub enum CollectorPod {
+    /// The Deployment has no pod, or its pods were not looked at.
     None,
     Unread(RequestError),
     /// The pod is not running. Holds the cause, if one is known.
@@ -97,12 +98,12 @@ pub fn check_collector(
             waiting(format!("`{name}` still runs, although Git turns it off"))
         }
         (CollectorDeployment::Found { deployment, pod }, ExpectedCollector::UploadsTo(storage)) => {
-            match outdated_setting(deployment, storage) {
-                Some(message) => waiting(format!("`{name}` {message}")),
-                None => match rollout_problem(deployment) {
-                    Some(message) => check_unavailable(name, message, pod),
-                    None => check_available(name, storage, pod),
-                },
+            if let Some(message) = outdated_setting(deployment, storage) {
+                return waiting(format!("`{name}` {message}"));
+            }
+            match rollout_problem(deployment) {
+                Some(problem) => check_unavailable(name, problem, pod),
+                None => check_available(name, storage, pod),
             }
         }
     }
@@ -196,6 +197,7 @@ fn check_available(name: &str, storage: &Storage, pod: &CollectorPod) -> Check {
 
 /// Describes the first environment variable of the Deployment that does not match `storage`.
 fn outdated_setting(deployment: &Value, storage: &Storage) -> Option<String> {
+    // Only the variables of S3 storages are known.
     if storage.kind() != "s3" {
         return None;
     }
@@ -215,10 +217,12 @@ fn outdated_setting(deployment: &Value, storage: &Storage) -> Option<String> {
             .unwrap_or_default()
     };
 
-    let actual = env_field("ACCESS_KEY_ID", SECRET_NAME_POINTER);
-    let expected = storage.credentials_secret().unwrap_or_default();
-    if actual != expected {
-        return Some(format!("still reads Secret `{actual}`, not `{expected}`"));
+    let live_secret = env_field("ACCESS_KEY_ID", SECRET_NAME_POINTER);
+    let secret = storage.credentials_secret().unwrap_or_default();
+    if live_secret != secret {
+        return Some(format!(
+            "still reads Secret `{live_secret}`, not `{secret}`"
+        ));
     }
 
     let (url, bucket) = storage.url_and_bucket();
@@ -229,10 +233,10 @@ fn outdated_setting(deployment: &Value, storage: &Storage) -> Option<String> {
 
     // The operator ignores `s3.prefix` for the collector (docs/operator.md 12.1), so only `bucket`
     // is compared.
-    let actual = env_field("S3_BUCKET_URL", "/value");
-    let expected = bucket.unwrap_or_default();
-    let is_same = actual.trim_end_matches('/') == expected.trim_end_matches('/');
-    (!is_same).then(|| format!("still uploads to `{actual}`, not to `{expected}`"))
+    let live_bucket = env_field("S3_BUCKET_URL", "/value");
+    let bucket = bucket.unwrap_or_default();
+    let is_same = live_bucket.trim_end_matches('/') == bucket.trim_end_matches('/');
+    (!is_same).then(|| format!("still uploads to `{live_bucket}`, not to `{bucket}`"))
 }
 
 /// Describes why the rollout is incomplete, or returns `None` if it is complete.
@@ -443,6 +447,11 @@ mod tests {
             check_with_pod(AVAILABLE, running_for(3, Some(permanent_failure()))),
             waits(again)
         );
+    }
+
+    #[test]
+    fn fails_only_for_a_permanent_failure_of_an_unavailable_deployment() {
+        let waits = |message: &str| (Outcome::Waiting, message.to_owned());
         assert_eq!(
             check_with_pod(UNAVAILABLE, CollectorPod::Down(Some(permanent_failure()))),
             (
@@ -490,6 +499,10 @@ mod tests {
             check_with_pod(AVAILABLE, running_pod(Err(error))),
             (Outcome::CannotTell, unread)
         );
+    }
+
+    #[test]
+    fn recognizes_log_lines_that_follow_a_response_from_the_storage() {
         assert!(!has_reached_storage(
             b"2026/11/22 10:00:00 ERROR: new collector: new storage manager: failed to check\n"
         ));

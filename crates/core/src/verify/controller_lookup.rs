@@ -48,31 +48,23 @@ fn non_empty(value: &Value) -> Option<&str> {
 
 /// Returns the controller object that Git declares for the cluster, or else the one that the live
 /// cluster refers to.
-///
-/// [`ControllerState`] only borrows its display name. If Git declares no controller, the name is
-/// generated here, and stored in `name_buffer` so that it outlives the call.
-pub fn find_controller<'a>(
-    live: &'a LiveData,
-    desired: &'a DesiredCluster,
-    name_buffer: &'a mut String,
-) -> ControllerState<'a> {
+pub fn find_controller<'a>(live: &'a LiveData, desired: &'a DesiredCluster) -> ControllerState<'a> {
     if let Some(declared) = find_declared_controller(live, desired) {
         return declared;
     }
 
+    // Git declares none, so any controller object in `live` was read because the labels or
+    // annotations of the live cluster refer to it.
     let Some((id, read_result)) = live.objects.iter().find(|(id, _)| is_controller_object(id))
     else {
         return ControllerState::Unknown;
     };
 
-    *name_buffer = id.to_string();
+    let name = id.to_string();
     match read_result {
         ReadResult::Found(object) => classify_controller(object, live, desired),
-        ReadResult::Unread(error) => ControllerState::Unread {
-            name: name_buffer,
-            error,
-        },
-        ReadResult::Absent(_) => ControllerState::Absent(name_buffer),
+        ReadResult::Unread(error) => ControllerState::Unread { name, error },
+        ReadResult::Absent(_) => ControllerState::Absent { name },
     }
 }
 
@@ -86,12 +78,13 @@ fn find_declared_controller<'a>(
     let mut fallback = None;
 
     for owner in desired.root.owners() {
+        let name = owner.display_name.clone();
         match live.objects.get(&Object::new(owner.manifest.clone()).id) {
             Some(ReadResult::Found(object))
                 if preview::is_different_owner(&owner.manifest, object) =>
             {
                 fallback = Some(ControllerState::Mismatched {
-                    name: &owner.display_name,
+                    name,
                     manifest: &owner.manifest,
                 });
             }
@@ -99,13 +92,10 @@ fn find_declared_controller<'a>(
                 return Some(classify_controller(object, live, desired));
             }
             Some(ReadResult::Unread(error)) => {
-                return Some(ControllerState::Unread {
-                    name: &owner.display_name,
-                    error,
-                });
+                return Some(ControllerState::Unread { name, error });
             }
             Some(ReadResult::Absent(_)) | None => {
-                fallback = fallback.or(Some(ControllerState::Absent(&owner.display_name)));
+                fallback.get_or_insert(ControllerState::Absent { name });
             }
         }
     }

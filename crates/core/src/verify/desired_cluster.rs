@@ -25,8 +25,8 @@ pub struct DesiredCluster {
     /// The deployed kustomization that contains the cluster.
     pub root: Root,
     /// The input of the preview. Its `before` and `after` both hold a single object: the cluster's
-    /// manifest as built from Git, not the live object.
-    pub deployed: RootChange,
+    /// manifest as built from Git.
+    pub empty_change: RootChange,
     pub cluster: Cluster,
     pub namespace: String,
     /// The behaviour of the cluster's operator version.
@@ -50,7 +50,7 @@ impl DesiredCluster {
         live: &LiveData,
         schemas: &BTreeMap<String, Value>,
     ) -> anyhow::Result<SpecComparison> {
-        let manifest_in_git = &self.deployed.after[0];
+        let manifest_in_git = &self.empty_change.after[0];
         let id = ObjectId {
             namespace: Some(self.namespace.clone()),
             ..manifest_in_git.id.clone()
@@ -71,7 +71,7 @@ impl DesiredCluster {
         let controller = preview::find_controller(
             &self.owner_manifests(&live),
             &live,
-            &self.deployed,
+            &self.empty_change,
             forced_apply_method,
         );
         let operator_version = self.cluster.cr_version.clone();
@@ -80,14 +80,15 @@ impl DesiredCluster {
             operator: operator_version,
             merge_target: MergeTarget::default(),
         };
-        let objects = preview::preview_each_object(&self.deployed, &controller, &live, &options);
+        let objects =
+            preview::preview_each_object(&self.empty_change, &controller, &live, &options);
 
         let object = objects.iter().find(|object| object.id == id);
         Ok(self.backup_drift(object.with_context(|| format!("the preview does not have `{id}`"))?))
     }
 
-    /// Returns the Flux or Argo CD objects that deploy the root. Prefers those that are active on
-    /// this API server.
+    /// Returns the Flux or Argo CD objects that deploy the root. Prefers those that exist on this
+    /// API server and deploy the same folder there.
     fn owner_manifests(&self, live: &LiveData) -> Vec<Value> {
         let is_active = |owner: &&Owner| {
             let object = live
@@ -116,7 +117,7 @@ impl DesiredCluster {
             .filter(|change| is_backup_field(&change.pointer) && change.before.is_some());
 
         // An unpredictable parent, such as `/spec`, makes the backup settings unpredictable too.
-        let uncertain = object.unsure_fields.iter().filter(|field| {
+        let unpredictable = object.unsure_fields.iter().filter(|field| {
             is_backup_field(&field.pointer) || BACKUP_POINTER.starts_with(&field.pointer)
         });
 
@@ -127,7 +128,7 @@ impl DesiredCluster {
                     changed_by: change.changed_by.clone(),
                 })
                 .collect(),
-            unsure: uncertain
+            unsure: unpredictable
                 .map(|field| UnpredictableField {
                     path: field.path.clone(),
                     reason: field.reason.clone(),
@@ -171,11 +172,11 @@ mod tests {
     }
 
     fn desired_cluster(manifest: &Value) -> DesiredCluster {
-        let deployed = changed_root(&[manifest], &[manifest]);
-        let cluster = Cluster::from_object(&deployed.path, &deployed.after[0], None);
+        let empty_change = changed_root(&[manifest], &[manifest]);
+        let cluster = Cluster::from_object(&empty_change.path, &empty_change.after[0], None);
         DesiredCluster {
             root: Root::default(),
-            deployed,
+            empty_change,
             cluster: cluster.unwrap().unwrap(),
             namespace: "pxc".to_owned(),
             rules: VersionRules::new(Version::parse("1.20.0").ok(), None).unwrap(),

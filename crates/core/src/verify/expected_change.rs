@@ -1,5 +1,6 @@
-//! The change that is being verified, and the expectations that follow from it: which backups prove
-//! it, which Secrets it needs, and how long its binlog collector may take to start.
+//! The change to a cluster's backup settings that is being verified, and the expectations that
+//! follow from it: which backups prove that it works, which Secrets it needs, and how long its
+//! binlog collector may take to start.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -47,12 +48,12 @@ impl ExpectedChange<'_> {
 
     /// Describes the test backup for the change. It prefers a storage that a schedule writes to.
     pub fn test_backup(&self) -> TestBackup<'_> {
-        let mut scheduled = self
+        let mut scheduled_storages = self
             .backup_spec()
             .schedules
             .iter()
             .map(|schedule| &schedule.storage);
-        let storage = scheduled
+        let storage = scheduled_storages
             .find(|name| self.storages.contains(name))
             .or(self.storages.first());
 
@@ -91,14 +92,17 @@ impl ExpectedChange<'_> {
             && self.incident.affected.storages.contains(&backup.storage)
     }
 
-    /// Returns the names of the Secrets that the new storages use, each with the keys that it
-    /// needs.
+    /// Returns the names of the Secrets that the new storages use, each with the entries that its
+    /// `data` needs.
     pub fn required_secrets(&self) -> BTreeMap<&str, BTreeSet<&str>> {
-        let target = &self.incident.destination;
+        let destination = &self.incident.destination;
         let mut secrets: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
 
-        // `binlogs` is empty if the binlogs do not move.
-        let storage_names = target.storages.iter().chain([&target.binlog_storage]);
+        // `binlog_storage` is empty if the binlogs do not move.
+        let storage_names = destination
+            .storages
+            .iter()
+            .chain([&destination.binlog_storage]);
         for name in storage_names.filter(|name| !name.is_empty()) {
             let Some(storage) = self.backup_spec().storages.get(name) else {
                 continue;

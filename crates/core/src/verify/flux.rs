@@ -1,7 +1,7 @@
-//! The `applied` check for Flux, based on the revisions of the Kustomization and its source.
+//! The `applied` check for Flux: has it applied a revision that contains the change in Git?
 //!
-//! The `Ready` condition alone is not enough, because it may refer to an older revision
-//! (docs/gitops.md 2.2).
+//! The check reads the revisions of the Kustomization and its source. The `Ready` condition alone
+//! is not enough, because it may refer to an older revision (docs/gitops.md 2.2).
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -36,14 +36,14 @@ pub struct FluxKustomization<'a> {
 impl FluxKustomization<'_> {
     /// Returns the commits that the Kustomization and its source refer to.
     pub fn commits(&self) -> Vec<String> {
-        let source = self
+        let fetched_revision = self
             .source
             .map(|source| text_at(source, "/status/artifact/revision"))
             .unwrap_or_default();
         let revisions = [
             self.applied_revision(),
             text_at(self.object, "/status/lastAttemptedRevision"),
-            source,
+            fetched_revision,
         ];
 
         revisions
@@ -133,14 +133,11 @@ impl FluxKustomization<'_> {
     }
 
     fn passed(&self, applied: &str, ready: Option<&Condition<'_>>) -> Check {
-        let when = ready
-            .filter(|ready| ready.status == "True")
-            .and_then(|ready| ready.since);
         let message = format!(
             "{} applied {}{}",
             self.name(),
             abbreviate(applied),
-            object_status::time_suffix(when)
+            object_status::time_suffix(self.applied_at())
         );
 
         let not_ready = ready.filter(|ready| ready.status == "False");

@@ -169,7 +169,10 @@ mod tests {
             run_check(&drifted, &[], ApplyStatus::Unknown),
             (Outcome::Waiting, message.to_owned())
         );
+    }
 
+    #[test]
+    fn without_drift_it_passes_unless_a_field_is_unpredictable() {
         let matching = "the cluster has `spec.backup` as in Git: 2 storages";
         assert_eq!(
             run_check(&[], &[], ApplyStatus::Unknown),
@@ -188,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn many_missing_fields_are_counted() {
+    fn drifted_fields_beyond_the_first_four_are_only_counted() {
         let drifted = [
             ("a", None),
             ("b", None),

@@ -1,4 +1,5 @@
-//! The `place` check: does a successful backup report the location that Git declares?
+//! The location check (`place` in reports): does a successful backup report the location that
+//! Git declares?
 //!
 //! The operator records the storage settings when the backup ends, so they may differ from those
 //! that the Job used (docs/operator.md 5, "wrong-endpoint recording"). The `objects` check
@@ -61,7 +62,7 @@ pub fn check_location(backup: &BackupObject, storage: &Storage) -> Check {
 }
 
 /// Describes how a backup's destination or endpoint differs from an S3 storage, as a phrase that
-/// follows its name.
+/// follows the backup's name.
 pub fn location_mismatch(
     destination: &str,
     endpoint: Option<String>,

@@ -30,7 +30,7 @@ pub enum LockHolder {
     /// Its Job has stopped or does not exist.
     Idle,
     /// It released the lock after the Lease was first read.
-    Changed,
+    Released,
 }
 
 /// Runs the check. Returns `None` if the cluster uses no lock.
@@ -39,7 +39,7 @@ pub enum LockHolder {
 /// - `followed_backup` is the backup that `verify` waits for. It may hold the lock.
 /// - `inspect_holder(Some(backup))` looks at the Job of the Backup that holds the lock.
 /// - `inspect_holder(None)` is called if no such Backup exists. It must read the Lease again, and
-///   return [`LockHolder::Changed`] if the lock was released in the meantime.
+///   return [`LockHolder::Released`] if the lock was released in the meantime.
 pub fn check_lock(
     lock: &BackupLock,
     backups: Result<&[BackupObject], &RequestError>,
@@ -68,19 +68,18 @@ pub fn check_lock(
         }
     };
 
-    Some(
-        match backups.iter().find(|backup| lease.is_held_by(backup)) {
-            Some(backup) if Some(backup.meta.name.as_str()) == followed_backup => Check::passed(
-                CheckName::Lock,
-                format!("`{}` holds the lock itself", backup.meta.name),
-            ),
-            Some(backup) if backup.state.is_finished() => {
-                held_by_finished_backup(lease, backup, inspect_holder)
-            }
-            Some(backup) => held_by_active_backup(lease, backup, &inspect_holder(Some(backup))),
-            None => held_by_missing_backup(lease, &inspect_holder(None)),
-        },
-    )
+    let check = match backups.iter().find(|backup| lease.is_held_by(backup)) {
+        Some(backup) if Some(backup.meta.name.as_str()) == followed_backup => Check::passed(
+            CheckName::Lock,
+            format!("`{}` holds the lock itself", backup.meta.name),
+        ),
+        Some(backup) if backup.state.is_finished() => {
+            held_by_finished_backup(lease, backup, inspect_holder)
+        }
+        Some(backup) => held_by_active_backup(lease, backup, &inspect_holder(Some(backup))),
+        None => held_by_missing_backup(lease, &inspect_holder(None)),
+    };
+    Some(check)
 }
 
 fn lock_is_free() -> Check {
@@ -113,7 +112,7 @@ fn held_by_finished_backup(
         LockHolder::Unread(error) => {
             Check::unread(CheckName::Lock, &format!("{message}; its Job"), &error)
         }
-        LockHolder::Idle | LockHolder::Changed => with_release_hint(
+        LockHolder::Idle | LockHolder::Released => with_release_hint(
             lease,
             Check::failed(
                 CheckName::Lock,
@@ -144,7 +143,7 @@ fn held_by_active_backup(lease: &LeaseState, backup: &BackupObject, holder: &Loc
             );
             Check::waiting(CheckName::Lock, message).optional_hint(error.hint.as_ref())
         }
-        LockHolder::Working | LockHolder::Idle | LockHolder::Changed => {
+        LockHolder::Working | LockHolder::Idle | LockHolder::Released => {
             Check::waiting(CheckName::Lock, message)
         }
     }
@@ -153,7 +152,7 @@ fn held_by_active_backup(lease: &LeaseState, backup: &BackupObject, holder: &Loc
 fn held_by_missing_backup(lease: &LeaseState, holder: &LockHolder) -> Check {
     let name = &lease.holder;
     match holder {
-        LockHolder::Changed => Check::waiting(
+        LockHolder::Released => Check::waiting(
             CheckName::Lock,
             format!("`{name}` released the backup lock during the check"),
         ),
@@ -314,7 +313,7 @@ mod tests {
 
         let released = "`other-u-9` released the backup lock during the check";
         assert_eq!(
-            run_check(&held_by("other-u-9"), &LockHolder::Changed),
+            run_check(&held_by("other-u-9"), &LockHolder::Released),
             summary(Outcome::Waiting, released, None)
         );
 
@@ -325,7 +324,10 @@ mod tests {
             run_check(&held_by("other-u-9"), &holder),
             summary(Outcome::CannotTell, unread, Some("grant it"))
         );
+    }
 
+    #[test]
+    fn a_held_lock_is_inconclusive_if_the_backups_cannot_be_listed() {
         let error = forbidden();
         let unlisted = |state: &BackupLock| {
             let check = check_lock(state, Err(&error), None, &|_| LockHolder::Idle).unwrap();

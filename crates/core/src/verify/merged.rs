@@ -6,9 +6,11 @@
 use super::verdict::{Check, CheckName};
 use crate::suggestion::{Hint, SuggestedCommand};
 
-/// The state of a proposal in Git. All commit ids are abbreviated.
+/// The state of a proposal (a commit that leeward made for a pull request) in Git. All commit
+/// ids are abbreviated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProposalMerge {
+    /// The branch that the proposal is merged into.
     pub base: String,
     /// The branch that leeward created for the proposal.
     pub branch: String,
@@ -33,6 +35,7 @@ pub enum MergedState {
     },
     /// The files are in the base branch, but the build does not have the change.
     WithoutEffect {
+        /// The folder of these files.
         folder: String,
         /// How the build differs from the incident's record.
         reason: String,

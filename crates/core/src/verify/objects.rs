@@ -1,7 +1,8 @@
 //! The `objects` check: are the backup's files really in the bucket?
 //!
 //! `Succeeded` only means that the Job exited cleanly. It also does so if the bucket discards
-//! writes or is the wrong one (docs/operator.md 1, 12.23).
+//! writes or is the wrong one (docs/operator.md 1, 12.23). A backup consists of many data objects
+//! (*parts*) and an `.md5` file, which is written last.
 
 use super::verdict::{Check, CheckName};
 use crate::model::live::RequestError;

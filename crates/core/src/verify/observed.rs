@@ -29,6 +29,7 @@ pub struct UnfinishedRestore {
 pub struct ObservedCheckInput<'a> {
     pub cluster: &'a ClusterState,
     pub restores: Result<&'a [UnfinishedRestore], &'a RequestError>,
+    /// When the change that is being verified was merged in Git.
     pub merged_at: Option<Timestamp>,
     /// Until this time, an error state is attributed to a binlog collector that is still starting.
     /// `None` if the change does not start the collector.
@@ -113,10 +114,12 @@ fn check_error_state(input: &ObservedCheckInput<'_>, generations: &str) -> Check
         format!(": {}", messages.join("; "))
     };
 
-    if let Some(grace) = input.grace_until.filter(|grace| input.now < *grace) {
+    if let Some(grace_end) = input.grace_until
+        && input.now < grace_end
+    {
         let message = format!(
             "the cluster is in error while the binlog collector starts, which may take until {}, {generations}{details}",
-            grace.strftime("%H:%M:%S")
+            grace_end.strftime("%H:%M:%S")
         );
         return Check::waiting(CheckName::Observed, message);
     }
@@ -134,8 +137,9 @@ fn check_error_state(input: &ObservedCheckInput<'_>, generations: &str) -> Check
             .any(|phrase| message.contains(phrase))
     });
 
-    // A grace period that is still running has returned above.
-    let is_grace_over = input.grace_until.is_some();
+    let is_grace_over = input
+        .grace_until
+        .is_some_and(|grace_end| input.now >= grace_end);
     if is_grace_over || (is_after_merge && is_validation_error) {
         let name = &cluster.meta.name;
         let namespace = cluster.meta.namespace.as_str();

@@ -1,9 +1,10 @@
-//! Decides whether a backup proves that a change works. `status`, `verify` and the `resume` stage
-//! share this rule.
+//! Decides whether a backup proves that a change to the backup settings works, such as a failover
+//! or new access keys. `status`, `verify` and the `resume` stage share this rule.
 //!
 //! The backup must be newer than the change, because a key rotation keeps the storage and all its
-//! old backups. A test backup has a label that names its change. For other backups, the creation
-//! time (by the API server's clock) is compared with the commit time (by the committer's clock).
+//! old backups. A *test backup*, which `verify` creates, has a label that names its change. For
+//! other backups, the creation time (by the API server's clock) is compared with the commit time
+//! (by the committer's clock).
 
 use jiff::Timestamp;
 
@@ -32,8 +33,8 @@ impl ProofCriteria<'_> {
         backup.cluster == self.cluster && self.storages.contains(&backup.storage)
     }
 
-    /// Returns whether a backup is on the target and was made with the change in place. It may
-    /// still run or have failed.
+    /// Returns whether a backup [is on target](Self::is_on_target) and was made with the change in
+    /// place. It may still run or have failed.
     pub fn covers(&self, backup: &BackupObject) -> bool {
         self.is_on_target(backup) && self.outdated_reason(backup).is_none()
     }
@@ -128,11 +129,11 @@ impl ProofCriteria<'_> {
         }
 
         // Any other backup must not predate the merge. If that time is unknown, it is accepted.
-        let since = self.merged_at?;
+        let merged_at = self.merged_at?;
         if backup
             .meta
             .created_at
-            .is_some_and(|created| created >= since)
+            .is_some_and(|created| created >= merged_at)
         {
             return None;
         }
@@ -142,7 +143,7 @@ impl ProofCriteria<'_> {
             |created| created.to_string(),
         );
         Some(format!(
-            "was made at {created} by the API server's clock, before the change at {since} by the clock of its commit"
+            "was made at {created} by the API server's clock, before the change at {merged_at} by the clock of its commit"
         ))
     }
 }

@@ -15,8 +15,8 @@ enum Pitr<'a> {
     Omitted { reason: String },
 }
 
-/// Returns up to two restores. On the new storage, `verified_backup` takes precedence over the
-/// newest backup.
+/// Returns up to two restores. On the new storage, `verified_backup` (the one that `verify` waited
+/// for) takes precedence over the newest backup.
 pub fn select_restores(
     change: &ExpectedChange<'_>,
     backups: &[BackupObject],
@@ -73,27 +73,27 @@ fn pitr_on_new_storage<'a>(
     backup: &BackupObject,
     collector_created_at: Option<Timestamp>,
 ) -> Pitr<'a> {
-    let storage = change
-        .backup_spec()
-        .active_pitr_storage()
-        .unwrap_or_default();
+    let omitted = |reason: &str| Pitr::Omitted {
+        reason: reason.to_owned(),
+    };
+    let active_storage = change.backup_spec().active_pitr_storage();
+    let Some(storage) = active_storage.filter(|name| !name.is_empty()) else {
+        return omitted("it is off");
+    };
+
     let was_collecting_before_backup = collector_created_at
         .zip(backup.meta.created_at)
         .is_some_and(|(collector_created, backup_created)| collector_created <= backup_created);
-
-    let reason = if storage.is_empty() {
-        "it is off"
-    } else if !was_collecting_before_backup {
-        "binlogs are collected only since after this backup, so changes in between may be missing"
-    } else if !reports_continuous_binlogs(backup) {
-        BINLOG_GAP
-    } else {
-        return Pitr::Included { storage };
-    };
-
-    Pitr::Omitted {
-        reason: reason.to_owned(),
+    if !was_collecting_before_backup {
+        return omitted(
+            "binlogs are collected only since after this backup, so changes in between may be missing",
+        );
     }
+    if !reports_continuous_binlogs(backup) {
+        return omitted(BINLOG_GAP);
+    }
+
+    Pitr::Included { storage }
 }
 
 /// PITR is always omitted here. The operator reports the time of the last binlog without checking
@@ -132,7 +132,7 @@ fn build_restore(
         .completed_at
         .map(|time| format!(" of {time}"))
         .unwrap_or_default();
-    let (binlogs, no_binlogs_reason) = match pitr {
+    let (binlog_storage, no_binlogs_reason) = match pitr {
         Pitr::Included { storage } => (storage.to_owned(), String::new()),
         Pitr::Omitted { reason } => (String::new(), reason),
     };
@@ -145,7 +145,7 @@ fn build_restore(
             &format!("{}/{}", backup.meta.namespace, backup.meta.name),
         ),
         backup: backup.meta.name.clone(),
-        binlog_storage: binlogs,
+        binlog_storage,
         no_binlogs_reason,
     }
 }

@@ -1,6 +1,9 @@
 //! Describes the harm done when a stage of an incident is reverted in Git by hand (docs/operator.md
 //! 5 and 9).
 //!
+//! An incident moves a cluster's backups to a new storage, or to new access keys, in several
+//! commits called stages. `protect` comes first, and `resume` restarts point-in-time recovery.
+//!
 //! The description is based on the current spec, so a cluster that has since moved to a third
 //! storage gets no warning.
 
@@ -27,28 +30,29 @@ pub fn describe_revert_effects(
 
 /// Names the schedules that write to the original storage again.
 fn schedule_effect(incident: &Incident, spec: &BackupSpec) -> Option<String> {
+    // The schedules still wrote to the original storage before the revert.
     if !incident.has_moved() {
         return None;
     }
 
-    let reverted: Vec<_> = spec
+    let reverted_schedules: Vec<_> = spec
         .schedules
         .iter()
         .filter(|schedule| incident.affected.storages.contains(&schedule.storage))
         .collect();
-    let storage = &reverted.first()?.storage;
-    let names: Vec<&str> = reverted
+    let storage = &reverted_schedules.first()?.storage;
+    let names: Vec<&str> = reverted_schedules
         .iter()
         .map(|schedule| schedule.name.as_str())
         .collect();
-    let failed = if incident.action.is_outage() {
+    let outage_note = if incident.action.is_outage() {
         ", which failed"
     } else {
         ""
     };
 
     Some(format!(
-        "`{}` back up to `{storage}` again{failed}",
+        "`{}` back up to `{storage}` again{outage_note}",
         names.join("`, `")
     ))
 }
@@ -62,7 +66,7 @@ fn pitr_effect(incident: &Incident, spec: &BackupSpec, has_earlier_stage: bool) 
     }
 
     let Some(storage) = spec.active_pitr_storage() else {
-        // Reverting only stage resume brings back the pause of the stage before it. In any other
+        // Stage `protect` pauses PITR, so reverting only `resume` pauses it again. In any other
         // case, a user turned PITR off.
         let is_paused_again = incident.stage == Stage::Resume && has_earlier_stage;
         let message =
@@ -71,12 +75,11 @@ fn pitr_effect(incident: &Incident, spec: &BackupSpec, has_earlier_stage: bool) 
     };
 
     // A key rotation never left the original storage.
-    let is_original_storage = incident
-        .affected
-        .storages
-        .iter()
-        .any(|from| from == storage);
-    if is_rotation || !is_original_storage {
+    if is_rotation {
+        return None;
+    }
+    let original_storages = &incident.affected.storages;
+    if !original_storages.iter().any(|original| original == storage) {
         return None;
     }
 
@@ -94,17 +97,18 @@ fn pitr_effect(incident: &Incident, spec: &BackupSpec, has_earlier_stage: bool) 
 /// Names a storage that uses its old Secret again.
 fn credentials_effect(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     let new_secret = incident.new_secret_in_use()?;
-    let mut rotated = incident
+    let mut rotated_storages = incident
         .affected
         .storages
         .iter()
         .filter_map(|name| spec.storages.get(name));
-    let old = rotated.find(|storage| storage.credentials_secret() != Some(new_secret))?;
-    let secret = old.credentials_secret().unwrap_or_default();
+    let reverted =
+        rotated_storages.find(|storage| storage.credentials_secret() != Some(new_secret))?;
+    let old_secret = reverted.credentials_secret().unwrap_or_default();
 
     Some(format!(
-        "`{}` uses Secret `{secret}` again, not `{new_secret}`",
-        old.name
+        "`{}` uses Secret `{old_secret}` again, not `{new_secret}`",
+        reverted.name
     ))
 }
 

@@ -1,5 +1,5 @@
-//! The `secret` check: do the Secrets of the new storages exist, with the keys that backup pods
-//! need?
+//! The `secret` check: do the Secrets of the new storages exist, with the entries (keys of `data`)
+//! that backup pods need?
 //!
 //! Secrets are only read on request, and their values never reach this module. A successful backup
 //! also passes the check.

@@ -1,4 +1,5 @@
-//! Decides whether a verdict, fresh or saved, allows the next stage of an incident.
+//! Decides whether a verdict (the results of `verify`, fresh or from a file) allows proposing the
+//! next stage of a recovery.
 //!
 //! No check may have failed or be waiting, and the checks in [`MUST_PASS`] must have passed. The
 //! others may be inconclusive, for example because of a missing permission.

@@ -1,4 +1,5 @@
-//! Chooses the backup that `verify` follows, and builds the manifest of a test backup.
+//! Chooses the backup that `verify` follows (waits for), and builds the manifest of a *test
+//! backup*: one that `verify` creates to prove that a change to the backup settings works.
 //!
 //! Test backups are labelled, so a rerun finds them again regardless of clock skew. A new one is
 //! needed if the last one failed or tested an earlier version of the change. It is only created
@@ -70,13 +71,13 @@ impl TestBackup<'_> {
             .iter()
             .filter(|backup| self.criteria.covers(backup))
             .collect();
-        let latest = current_tests.first().copied();
+        let newest_test = current_tests.first().copied();
         let name = |backup: &BackupObject| backup.meta.name.clone();
 
-        if let Some(latest) = latest
-            && self.can_prove_change(latest)
+        if let Some(newest_test) = newest_test
+            && self.can_prove_change(newest_test)
         {
-            return BackupChoice::Follow(name(latest));
+            return BackupChoice::Follow(name(newest_test));
         }
         // The newest test is unusable, but an older one may still succeed.
         if let Some(running) = current_tests.iter().find(|backup| is_in_progress(backup)) {
@@ -95,14 +96,14 @@ impl TestBackup<'_> {
         }
 
         // No new test is allowed, so follow the unsuccessful one to report its failure.
-        if let Some(latest) = latest
-            && latest.meta.deletion_requested_at.is_none()
+        if let Some(newest_test) = newest_test
+            && newest_test.meta.deletion_requested_at.is_none()
         {
-            return BackupChoice::Follow(name(latest));
+            return BackupChoice::Follow(name(newest_test));
         }
 
         // There is no test, or it is being deleted. Prefer another backup, such as a scheduled one.
-        match self.best_existing_backup(backups).or(latest.map(name)) {
+        match self.best_existing_backup(backups).or(newest_test.map(name)) {
             Some(backup) => BackupChoice::Follow(backup),
             None => BackupChoice::None,
         }
@@ -156,7 +157,7 @@ impl TestBackup<'_> {
     }
 
     /// Returns the newest backup on the new storages since the change, such as a scheduled one.
-    /// Finished ones win.
+    /// A finished one is preferred to a newer one that still runs.
     fn best_existing_backup(&self, backups: &[Value]) -> Option<String> {
         let parsed = backups.iter().map(BackupObject::from_value);
         let is_candidate = |backup: &BackupObject| {

@@ -159,11 +159,8 @@ pub struct Verdict {
 }
 
 impl Verdict {
-    /// Adds a check and returns whether the checks that depend on it can run.
-    pub fn add(&mut self, check: Check) -> bool {
-        let can_continue = matches!(check.outcome, Outcome::Passed | Outcome::CannotTell);
+    pub fn add(&mut self, check: Check) {
         self.checks.push(check);
-        can_continue
     }
 
     /// Returns whether no check so far has failed or is waiting.

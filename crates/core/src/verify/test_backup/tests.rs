@@ -92,6 +92,11 @@ fn a_rerun_reuses_the_test_backup_unless_it_failed() {
         choose(&failed, BackupCreation::NotAllowed),
         follow("leeward-a-1122-10")
     );
+}
+
+#[test]
+fn an_unrelated_outdated_or_deleted_test_backup_is_not_reused() {
+    let create = |name: &str| BackupChoice::Create(name.to_owned());
 
     let other_stage = [test_backup(3, "resume", "Succeeded")];
     assert_eq!(
@@ -162,7 +167,7 @@ fn a_labelled_test_backup_is_followed_despite_clock_skew() {
     assert_eq!(
         choose(&both, BackupCreation::Allowed),
         follow("leeward-a-1122-1"),
-        "none is made beside it"
+        "no new test is created while an older one may still succeed"
     );
 }
 
