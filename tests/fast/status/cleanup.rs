@@ -1,5 +1,7 @@
-//! `status` while a cleanup is proposed. That branch deletes the incident file instead of changing
-//! it.
+//! `status` while a cleanup, the last stage of an incident, is proposed. Its branch deletes the
+//! incident file, whereas other stages change that file.
+//!
+//! `TwoSites` has a cluster `db` in each of the folders `eu` and `us`.
 
 use crate::support::two_sites::{NO_CONTEXTS, TwoSites};
 

@@ -41,7 +41,7 @@ impl StatusRow {
 
 pub(super) fn repo_with_proposal() -> TestRepo {
     let repo = TestRepo::gitops();
-    assert_quiet_success(&repo.leeward(&FAILOVER));
+    repo.leeward(&FAILOVER).assert_clean_exit();
     repo
 }
 
@@ -63,14 +63,9 @@ pub(super) fn propose_and_squash(repo: &TestRepo, stage: &str) {
     if stage != "cleanup" {
         args.extend(["--confirmed-backup", "manual-1"]);
     }
-    assert_quiet_success(&repo.leeward(&args));
+    repo.leeward(&args).assert_clean_exit();
 
     squash_merge(repo, &format!("leeward/minio-a-1122/{stage}"));
-}
-
-#[track_caller]
-pub(super) fn assert_quiet_success(run: &Run) {
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
 }
 
 /// Returns the incidents in the output of `status --format json`.

@@ -6,13 +6,20 @@
 //! merged into `main`.
 
 use crate::status::fixture::{
-    OVERLAY, PROTECT_BRANCH, StatusRow, assert_quiet_success, assert_status, first_row, incidents,
-    mask_commit_ids, propose_and_squash, repo_with_merged_proposal, repo_with_proposal,
-    squash_merge, status_rows,
+    OVERLAY, PROTECT_BRANCH, StatusRow, assert_status, first_row, incidents, mask_commit_ids,
+    propose_and_squash, repo_with_merged_proposal, repo_with_proposal, squash_merge, status_rows,
 };
 use crate::support::exit_code::REFUSED;
 use crate::support::gitops::FAILOVER;
 use crate::support::repo::TestRepo;
+
+/// Restores the cluster's kustomization to its state before the last commit, the proposal. The
+/// overlay, the folder with the incident's patch, stays in Git.
+fn stop_including_overlay(repo: &TestRepo) {
+    let path = "clusters/prod-a/pxc/kustomization.yaml";
+    repo.write(path, &repo.show("HEAD^", path));
+    repo.commit("cleaned up");
+}
 
 #[test]
 fn reports_that_no_incident_is_open() {
@@ -20,7 +27,7 @@ fn reports_that_no_incident_is_open() {
     let head = repo.git(&["rev-parse", "--short=7", "HEAD"]);
 
     let run = repo.leeward(&["status"]);
-    assert_quiet_success(&run);
+    run.assert_clean_exit();
     assert_eq!(
         run.stdout,
         format!("No open incident in main {head} or on a branch of leeward.\n")
@@ -31,7 +38,7 @@ fn reports_that_no_incident_is_open() {
 fn an_unmerged_proposal_suggests_a_preview() {
     let repo = repo_with_proposal();
     let run = repo.leeward_details(&["status"]);
-    assert_quiet_success(&run);
+    run.assert_clean_exit();
     insta::assert_snapshot!(run.stdout, @r"
     INCIDENT      CLUSTER         FROM → TO             STAGE              AGE    PULL REQUEST
     minio-a-1122  pxc-a/cluster1  minio-a +1 → minio-b  protect, proposed  0 min  -
@@ -75,7 +82,7 @@ fn follows_an_incident_from_protect_to_resume() {
         "--confirmed-backup",
         "manual-1",
     ];
-    assert_quiet_success(&repo.leeward(&resume));
+    repo.leeward(&resume).assert_clean_exit();
 
     let preview = "leeward preview --head leeward/minio-a-1122/resume";
     assert_status(&repo, "in-base", "in main since ID", preview);
@@ -142,13 +149,13 @@ fn leftover_branches_of_squashed_merges_are_not_proposals() {
         );
         assert!(!output.contains("proposed"), "{output}");
 
-        // The next outage gets a new incident id.
+        // The next outage gets a new incident id, although it is on the same day.
         let cluster = if last_stage == "cleanup" {
             "pxc-b/cluster1"
         } else {
             "pxc-a/cluster1"
         };
-        assert_quiet_success(&repo.leeward(&[
+        repo.leeward(&[
             "propose",
             "--cluster",
             cluster,
@@ -156,7 +163,8 @@ fn leftover_branches_of_squashed_merges_are_not_proposals() {
             "minio-a",
             "--to",
             "minio-b",
-        ]));
+        ])
+        .assert_clean_exit();
         assert!(
             repo.git(&["branch"])
                 .contains("leeward/minio-a-1122-2/protect")
@@ -187,7 +195,7 @@ fn an_edited_overlay_suggests_proposing_again() {
         "{run:?}"
     );
 
-    let again = [
+    let propose_again = [
         "propose",
         "--incident",
         "minio-a-1122",
@@ -196,7 +204,8 @@ fn an_edited_overlay_suggests_proposing_again() {
         "--storage",
         "minio-a",
     ];
-    assert_quiet_success(&repo.leeward(&[&again[..], &["--to", "minio-b"]].concat()));
+    repo.leeward(&[&propose_again[..], &["--to", "minio-b"]].concat())
+        .assert_clean_exit();
 
     let row = first_row(&repo);
     assert_eq!(row.state, "edited");
@@ -248,7 +257,7 @@ fn an_old_proposal_is_abandoned_even_if_an_earlier_stage_is_merged() {
         "manual-1",
     ];
 
-    assert_quiet_success(&repo.leeward(&resume));
+    repo.leeward(&resume).assert_clean_exit();
 
     let later = [("LEEWARD_NOW", "2026-12-19T10:00:00Z")];
     let run = repo.leeward_with_env(&["status", "--format", "json"], &later);
@@ -273,9 +282,7 @@ fn an_old_proposal_is_abandoned_even_if_an_earlier_stage_is_merged() {
 #[test]
 fn an_overlay_that_nothing_includes_has_no_effect() {
     let repo = repo_with_merged_proposal();
-    let kustomization = repo.show("HEAD^", "clusters/prod-a/pxc/kustomization.yaml");
-    repo.write("clusters/prod-a/pxc/kustomization.yaml", &kustomization);
-    repo.commit("cleaned up");
+    stop_including_overlay(&repo);
     assert_status(
         &repo,
         "without-effect",
@@ -297,14 +304,12 @@ fn a_rotation_that_nothing_includes_has_no_effect() {
         "rotate",
     ];
 
-    assert_quiet_success(&repo.leeward(&rotate));
+    repo.leeward(&rotate).assert_clean_exit();
 
     repo.git(&["merge", "-q", "--ff-only", PROTECT_BRANCH]);
     assert_eq!(first_row(&repo).state, "in-base");
 
-    let kustomization = repo.show("HEAD^", "clusters/prod-a/pxc/kustomization.yaml");
-    repo.write("clusters/prod-a/pxc/kustomization.yaml", &kustomization);
-    repo.commit("cleaned up");
+    stop_including_overlay(&repo);
     assert_status(
         &repo,
         "without-effect",
@@ -338,11 +343,12 @@ fn a_proposal_is_abandoned_after_a_week_without_changes() {
         "leeward preview --head leeward/minio-a-1122/protect"
     );
 
-    let other = TestRepo::empty();
-    other.git(&["remote", "add", "origin", repo.path().to_str().unwrap()]);
-    other.git(&["fetch", "-q", "origin"]);
-    other.git(&["checkout", "-q", "main"]);
-    let run = other.leeward_with_env(
+    // In a clone, the branch exists only as a remote-tracking branch.
+    let clone = TestRepo::empty();
+    clone.git(&["remote", "add", "origin", repo.path().to_str().unwrap()]);
+    clone.git(&["fetch", "-q", "origin"]);
+    clone.git(&["checkout", "-q", "main"]);
+    let run = clone.leeward_with_env(
         &["status", "--format", "json"],
         &[("LEEWARD_NOW", "2026-11-30T10:00:00Z")],
     );
@@ -356,7 +362,7 @@ fn a_proposal_is_abandoned_after_a_week_without_changes() {
 #[test]
 fn a_second_failover_supersedes_the_first_incident() {
     let repo = repo_with_merged_proposal();
-    let second = [
+    let second_failover = [
         "propose",
         "--cluster",
         "pxc-a/cluster1",
@@ -366,8 +372,8 @@ fn a_second_failover_supersedes_the_first_incident() {
         "nas",
     ];
 
-    let run = repo.leeward_with_env(&second, &[("LEEWARD_NOW", "2026-11-23T10:00:00Z")]);
-    assert_quiet_success(&run);
+    let run = repo.leeward_with_env(&second_failover, &[("LEEWARD_NOW", "2026-11-23T10:00:00Z")]);
+    run.assert_clean_exit();
 
     repo.git(&[
         "merge",
@@ -375,18 +381,18 @@ fn a_second_failover_supersedes_the_first_incident() {
         "--ff-only",
         "leeward/minio-b-daily-1123/protect",
     ]);
-    let first = StatusRow::new(
+    let older_row = StatusRow::new(
         "superseded",
         "in main since ID; incident minio-b-daily-1123 moved the backups to `nas`",
         "leeward status --incident minio-b-daily-1123",
     );
-    let second = StatusRow::new(
+    let newer_row = StatusRow::new(
         "in-base",
         "in main since ID",
         "leeward verify --incident minio-b-daily-1123",
     );
 
-    assert_eq!(status_rows(&repo, &[], 0), [first, second]);
+    assert_eq!(status_rows(&repo, &[], 0), [older_row, newer_row]);
 
     let run = repo.leeward(&["status", "--format", "json", "--incident", "minio-a-1122"]);
     assert_eq!(incidents(&run)[0]["superseded_by"], "minio-b-daily-1123");
@@ -395,11 +401,12 @@ fn a_second_failover_supersedes_the_first_incident() {
 #[test]
 fn a_failover_supersedes_an_unfinished_move() {
     let repo = TestRepo::gitops();
-    assert_quiet_success(&repo.leeward(&[&FAILOVER[..], &["--action", "move"]].concat()));
+    repo.leeward(&[&FAILOVER[..], &["--action", "move"]].concat())
+        .assert_clean_exit();
 
     repo.git(&["merge", "-q", "--ff-only", PROTECT_BRANCH]);
     let run = repo.leeward_with_env(&FAILOVER, &[("LEEWARD_NOW", "2026-11-23T10:00:00Z")]);
-    assert_quiet_success(&run);
+    run.assert_clean_exit();
 
     repo.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1123/protect"]);
     let message = "in main since ID; incident minio-a-1123 moved the backups to `minio-b`";
@@ -414,9 +421,9 @@ fn a_failover_supersedes_an_unfinished_move() {
 }
 
 #[test]
-fn incidents_can_be_filtered_by_cluster_or_id() {
+fn incidents_can_be_filtered_by_cluster_or_by_a_known_id() {
     let repo = repo_with_proposal();
-    assert_quiet_success(&repo.leeward(&[
+    repo.leeward(&[
         "propose",
         "--cluster",
         "pxc-b/cluster1",
@@ -424,7 +431,8 @@ fn incidents_can_be_filtered_by_cluster_or_id() {
         "minio-a",
         "--to",
         "nas",
-    ]));
+    ])
+    .assert_clean_exit();
 
     let all = status_rows(&repo, &[], 0);
     assert_eq!(all.len(), 2, "{all:?}");
@@ -454,14 +462,15 @@ fn incidents_can_be_filtered_by_cluster_or_id() {
 #[test]
 fn an_incident_of_several_clusters_is_verified_one_by_one() {
     let repo = TestRepo::gitops();
-    assert_quiet_success(&repo.leeward(&[
+    repo.leeward(&[
         "propose",
         "--all",
         "--storage",
         "minio-a",
         "--to",
         "minio-b",
-    ]));
+    ])
+    .assert_clean_exit();
 
     repo.git(&["merge", "-q", "--ff-only", PROTECT_BRANCH]);
     let next: Vec<String> = status_rows(&repo, &[], 0)
@@ -477,14 +486,15 @@ fn an_incident_of_several_clusters_is_verified_one_by_one() {
 #[test]
 fn the_suggested_command_keeps_the_cluster_filter() {
     let repo = TestRepo::gitops();
-    assert_quiet_success(&repo.leeward(&[
+    repo.leeward(&[
         "propose",
         "--all",
         "--storage",
         "minio-a",
         "--to",
         "minio-b",
-    ]));
+    ])
+    .assert_clean_exit();
 
     repo.git(&["merge", "-q", "--ff-only", PROTECT_BRANCH]);
     let verify = "leeward verify --incident minio-a-1122 --cluster pxc-b/cluster1 --test-backup";
@@ -506,12 +516,11 @@ fn distinguishes_an_unknown_cluster_from_one_without_incidents() {
     let head = repo.git(&["rev-parse", "--short=7", "HEAD"]);
 
     let run = repo.leeward(&["status", "--cluster", "pxc-b/cluster1"]);
-    assert_quiet_success(&run);
+    run.assert_clean_exit();
 
-    let none = "No such open incident in main";
     assert_eq!(
         run.stdout,
-        format!("{none} {head} or on a branch of leeward. Others: 1\n")
+        format!("No such open incident in main {head} or on a branch of leeward. Others: 1\n")
     );
 
     // The error mentions a folder that does not build, because the cluster might be in it.

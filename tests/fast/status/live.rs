@@ -6,7 +6,7 @@
 
 use serde_json::{Value, json};
 
-use crate::status::fixture::{assert_quiet_success, repo_with_merged_proposal};
+use crate::status::fixture::repo_with_merged_proposal;
 use crate::support::exit_code::{EXTERNAL, REFUSED, USAGE};
 use crate::support::kube_api::{backup_list, pxc_path, serve_json};
 
@@ -21,7 +21,7 @@ fn retention_flags_replace_the_assumed_times() {
     ];
 
     let run = repo.leeward_details(&[&["status"][..], &flags].concat());
-    assert_quiet_success(&run);
+    run.assert_clean_exit();
     assert!(run.stdout.contains("lifecycle: after 30 days\n"), "{run:?}");
     assert!(
         run.stdout
@@ -34,7 +34,7 @@ fn retention_flags_replace_the_assumed_times() {
     assert_eq!(run.code, USAGE, "{run:?}");
 }
 
-fn good_and_failed_backups() -> Value {
+fn succeeded_and_failed_backups() -> Value {
     let backup = |name: &str, storage: &str, created: &str, status: Value| {
         json!({
             "metadata": {"name": name, "namespace": "pxc-a", "creationTimestamp": created,
@@ -42,12 +42,12 @@ fn good_and_failed_backups() -> Value {
             "spec": {"pxcCluster": "cluster1", "storageName": storage}, "status": status,
         })
     };
-    let good = json!({"state": "Succeeded", "completed": "2026-11-23T00:04:00Z",
+    let succeeded = json!({"state": "Succeeded", "completed": "2026-11-23T00:04:00Z",
         "destination": "s3://pxc-dr/clusters/prod-a/pxc/cluster1/daily/cluster1-x-full"});
     let failed = json!({"state": "Failed"});
 
     backup_list(&[
-        backup("cron-1", "minio-b-daily", "2026-11-23T00:00:12Z", good),
+        backup("cron-1", "minio-b-daily", "2026-11-23T00:00:12Z", succeeded),
         backup("cron-2", "minio-b-daily", "2026-11-24T00:00:12Z", failed),
     ])
 }
@@ -98,7 +98,7 @@ fn details_show_the_cluster_state_its_backups_and_missed_runs() {
         ),
         (
             pxc_path("pxc-a", "perconaxtradbclusterbackups", ""),
-            good_and_failed_backups(),
+            succeeded_and_failed_backups(),
         ),
     ];
 
@@ -119,7 +119,7 @@ fn details_show_the_cluster_state_its_backups_and_missed_runs() {
         ],
     );
 
-    assert_quiet_success(&run);
+    run.assert_clean_exit();
 
     let head = repo.git(&["rev-parse", "--short=7", "HEAD"]);
     insta::assert_snapshot!(run.stdout.replace(&head, "ID"), @r"
@@ -164,12 +164,12 @@ fn backups_on_a_storage_that_is_no_longer_used_are_summarized_in_one_line() {
     let backups = backup_list(&[backup("old-1", "minio-a"), backup("new-1", "minio-b-daily")]);
 
     // While point-in-time recovery is on, the binlogs keep `minio-a` in use.
-    for (pitr, expects_line) in [(false, true), (true, false)] {
+    for is_pitr_enabled in [false, true] {
         let cluster = json!({
             "apiVersion": "pxc.percona.com/v1",
             "kind": "PerconaXtraDBCluster",
             "metadata": {"name": "cluster1", "namespace": "pxc-a"},
-            "spec": {"backup": {"pitr": {"enabled": pitr, "storageName": "minio-a"}}},
+            "spec": {"backup": {"pitr": {"enabled": is_pitr_enabled, "storageName": "minio-a"}}},
         });
         let bodies = [
             (
@@ -185,16 +185,18 @@ fn backups_on_a_storage_that_is_no_longer_used_are_summarized_in_one_line() {
         serve_json(&repo, bodies);
 
         let run = repo.leeward(&["status", "--kubeconfig", "../kubeconfig"]);
-        assert_quiet_success(&run);
+        run.assert_clean_exit();
 
         let line = "  old       backups left behind: old-1: leeward backups --cluster pxc-a/cluster1 --kubeconfig ../kubeconfig\n";
-        assert_eq!(run.stdout.contains(line), expects_line, "{run:?}");
+        assert_eq!(run.stdout.contains(line), !is_pitr_enabled, "{run:?}");
     }
 }
 
 #[test]
 fn a_missing_or_forbidden_cluster_is_reported_as_not_read() {
     let repo = repo_with_merged_proposal();
+
+    // The API server does not have the cluster.
     let no_backups = backup_list(&[]);
     serve_json(
         &repo,
@@ -205,7 +207,7 @@ fn a_missing_or_forbidden_cluster_is_reported_as_not_read() {
     );
 
     let run = repo.leeward_details(&["status", "--kubeconfig", "../kubeconfig"]);
-    assert_quiet_success(&run);
+    run.assert_clean_exit();
     assert!(
         run.stdout
             .contains("\n  live      not read: `pxc-a/cluster1` is not in context `prod-a`"),
@@ -220,6 +222,7 @@ fn a_missing_or_forbidden_cluster_is_reported_as_not_read() {
         "{summary:?}"
     );
 
+    // The API server forbids listing Backups.
     let denied = json!({
         "kind": "Status",
         "apiVersion": "v1",
@@ -246,6 +249,7 @@ fn a_missing_or_forbidden_cluster_is_reported_as_not_read() {
         "{run:?}"
     );
 
+    // A missing kubeconfig is invalid input, so there is no report at all.
     let run = repo.leeward(&["status", "--kubeconfig", "nope"]);
     assert_eq!((run.code, run.stdout.as_str()), (REFUSED, ""), "{run:?}");
 }

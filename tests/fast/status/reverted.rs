@@ -6,8 +6,8 @@
 use serde_json::Value;
 
 use crate::status::fixture::{
-    PROTECT_BRANCH, assert_quiet_success, assert_status, incidents, propose_and_squash,
-    repo_with_merged_proposal, repo_with_proposal, squash_merge,
+    PROTECT_BRANCH, assert_status, incidents, propose_and_squash, repo_with_merged_proposal,
+    repo_with_proposal, squash_merge,
 };
 use crate::support::exit_code::FOUND;
 use crate::support::repo::{Run, TestRepo};
@@ -15,29 +15,49 @@ use crate::support::repo::{Run, TestRepo};
 /// The suggested command when a revert sends backups to the failed storage again.
 const DIAGNOSE: &str = "leeward diagnose --cluster pxc-a/cluster1";
 
-/// Returns the message and the hint of each `stage-reverted` finding.
-fn revert_findings(run: &Run) -> Vec<[String; 2]> {
-    let report = run.json();
-    let findings = report["findings"]
+/// A `stage-reverted` finding.
+#[derive(Debug, PartialEq)]
+struct RevertFinding {
+    message: String,
+    hint: Option<String>,
+}
+
+impl RevertFinding {
+    fn with_hint(message: &str, hint: &str) -> Self {
+        Self {
+            message: message.to_owned(),
+            hint: Some(hint.to_owned()),
+        }
+    }
+
+    fn without_hint(message: &str) -> Self {
+        Self {
+            message: message.to_owned(),
+            hint: None,
+        }
+    }
+}
+
+fn revert_findings(run: &Run) -> Vec<RevertFinding> {
+    run.json()["findings"]
         .as_array()
         .unwrap()
         .iter()
-        .filter(|finding| finding["id"] == "stage-reverted");
-
-    findings
-        .map(|finding| {
-            ["fact", "hint"].map(|field| finding[field].as_str().unwrap_or_default().to_owned())
+        .filter(|finding| finding["id"] == "stage-reverted")
+        .map(|finding| RevertFinding {
+            message: finding["fact"].as_str().unwrap().to_owned(),
+            hint: finding["hint"].as_str().map(str::to_owned),
         })
         .collect()
 }
 
-fn status_findings(repo: &TestRepo) -> Vec<[String; 2]> {
+fn status_findings(repo: &TestRepo) -> Vec<RevertFinding> {
     revert_findings(&repo.leeward(&["status", "--format", "json"]))
 }
 
 /// Reverts a commit on a branch, previews the branch, merges it, and returns the preview's
 /// findings.
-fn preview_and_merge_revert(repo: &TestRepo, commit: &str) -> Vec<[String; 2]> {
+fn preview_and_merge_revert(repo: &TestRepo, commit: &str) -> Vec<RevertFinding> {
     repo.git(&["switch", "-q", "-c", "undo"]);
     repo.git(&["revert", "--no-edit", commit]);
     let live = format!("{}/overlays/live/prod-a.yaml", env!("CARGO_MANIFEST_DIR"));
@@ -61,9 +81,12 @@ fn a_reverted_incident_is_listed_for_a_month_even_without_its_branch() {
                 backup starts on any storage while it does not answer";
     assert_eq!(
         preview_and_merge_revert(&repo, "HEAD"),
-        [[consequence, DIAGNOSE]]
+        [RevertFinding::with_hint(consequence, DIAGNOSE)]
     );
-    assert_eq!(status_findings(&repo), [[consequence, ""]]);
+    assert_eq!(
+        status_findings(&repo),
+        [RevertFinding::without_hint(consequence)]
+    );
 
     let message = "leeward/minio-a-1122/protect was merged, but is no longer in main; ID `Revert \"backup: failover of pxc-a/cluster1 from minio-a to minio-b, stage protect\"` removed it";
     assert_status(&repo, "taken-out", message, DIAGNOSE);
@@ -87,15 +110,18 @@ fn a_reverted_squash_is_reported() {
     let message = "leeward/minio-a-1122/protect was merged, but is no longer in main; ID `Revert \"squashed\"` removed it";
     assert_status(&repo, "taken-out", message, DIAGNOSE);
     let findings = status_findings(&repo);
-    let [consequence, _hint] = &findings[0];
-    assert!(consequence.contains("no backup starts on any storage"));
+    assert!(
+        findings[0]
+            .message
+            .contains("no backup starts on any storage")
+    );
 }
 
 #[test]
 fn a_revert_is_not_reported_after_a_new_failover() {
     let repo = repo_with_merged_proposal();
     repo.git(&["revert", "--no-edit", "HEAD"]);
-    let again = [
+    let new_failover = [
         "propose",
         "--cluster",
         "pxc-a/cluster1",
@@ -105,17 +131,21 @@ fn a_revert_is_not_reported_after_a_new_failover() {
         "minio-b",
     ];
 
-    assert_quiet_success(&repo.leeward(&again));
+    repo.leeward(&new_failover).assert_clean_exit();
 
     repo.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122-2/protect"]);
-    assert_eq!(status_findings(&repo), Vec::<[String; 2]>::new());
+    assert_eq!(status_findings(&repo), []);
 
     let run = repo.leeward(&["status", "--format", "json"]);
     let ids: Vec<Value> = incidents(&run)
         .iter()
         .map(|incident| incident["incident"].clone())
         .collect();
-    assert_eq!(ids, ["minio-a-1122-2"], "the first is over");
+    assert_eq!(
+        ids,
+        ["minio-a-1122-2"],
+        "the reverted incident is not listed"
+    );
 }
 
 #[test]
@@ -156,20 +186,23 @@ fn reverting_resume_returns_the_incident_to_protect() {
         "manual-1",
     ];
 
-    assert_quiet_success(&repo.leeward(&resume));
+    repo.leeward(&resume).assert_clean_exit();
 
     repo.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122/resume"]);
-    assert_eq!(status_findings(&repo), Vec::<[String; 2]>::new());
+    assert_eq!(status_findings(&repo), []);
     let consequence = "pxc-a/cluster1 without stage resume of `minio-a-1122`: point-in-time recovery is off, so nothing after \
                 the last full backup can be restored";
     assert_eq!(
         preview_and_merge_revert(&repo, "HEAD"),
-        [[
+        [RevertFinding::with_hint(
             consequence,
             "leeward status --incident minio-a-1122 --base main"
-        ]]
+        )]
     );
-    assert_eq!(status_findings(&repo), [[consequence, ""]]);
+    assert_eq!(
+        status_findings(&repo),
+        [RevertFinding::without_hint(consequence)]
+    );
 
     let message = "in main since ID; ID `Revert \"backup: failover of pxc-a/cluster1 from minio-a to minio-b, stage resume\"` took stage resume out";
     assert_status(

@@ -5,8 +5,8 @@
 //! with a patch and an `incident.yaml`.
 
 use crate::status::fixture::{
-    OVERLAY, PROTECT_BRANCH, StatusRow, assert_quiet_success, assert_status, first_row,
-    repo_with_merged_proposal, status_rows,
+    OVERLAY, PROTECT_BRANCH, StatusRow, assert_status, first_row, repo_with_merged_proposal,
+    status_rows,
 };
 use crate::support::exit_code::REFUSED;
 use crate::support::repo::TestRepo;
@@ -73,7 +73,7 @@ fn an_overlay_with_a_missing_empty_or_foreign_incident_file_is_unreadable() {
         let file = format!("{OVERLAY}/incident.yaml");
         match text {
             Some(text) => repo.write(&file, text),
-            None => drop(repo.git(&["rm", "-q", &file])),
+            None => std::fs::remove_file(repo.path().join(&file)).unwrap(),
         }
 
         repo.commit("by hand");
@@ -94,7 +94,8 @@ fn an_overlay_with_a_missing_empty_or_foreign_incident_file_is_unreadable() {
             assert_eq!(rows[0].next, format!("git log -p -- {file}"));
         }
 
-        let again = [
+        // The unreadable file also blocks another proposal for this cluster.
+        let second_failover = [
             "propose",
             "--cluster",
             "pxc-a/cluster1",
@@ -104,7 +105,7 @@ fn an_overlay_with_a_missing_empty_or_foreign_incident_file_is_unreadable() {
             "nas",
         ];
 
-        let run = repo.leeward(&again);
+        let run = repo.leeward(&second_failover);
         assert_eq!(run.code, REFUSED, "{run:?}");
         assert!(
             run.stderr.contains(&format!("failed to read `{file}`")),
@@ -151,65 +152,19 @@ fn an_unreadable_file_fails_the_run_but_other_incidents_are_listed() {
         "{run:?}"
     );
 
-    let path = repo.path();
-    let elsewhere = repo.leeward(&["status", "--repo", path.to_str().unwrap()]);
-    let hint = format!(
-        "hint: git -C {} log -- clusters/prod-b/pxc/recovery/odd/incident.yaml\n",
-        path.display()
-    );
-
-    assert!(elsewhere.stderr.ends_with(&hint), "{elsewhere:?}");
     assert!(
         run.stdout.contains("\nminio-a-1122  pxc-a/cluster1 ") && run.stdout.contains("\nodd "),
         "{run:?}"
     );
 
-    let next = "git log -p -- clusters/prod-b/pxc/recovery/odd/incident.yaml";
-    let rows = status_rows(&repo, &[], REFUSED);
-    let states: Vec<&str> = rows.iter().map(|row| row.state.as_str()).collect();
-    assert_eq!(states, ["unreadable", "in-base"]);
-    assert_eq!(rows[0].next, next);
-    assert_eq!(
-        status_rows(&repo, &["--cluster", "pxc-a/cluster1"], 0).len(),
-        1
+    // With `--repo`, the hint names the repository too.
+    let path = repo.path();
+    let run = repo.leeward(&["status", "--repo", path.to_str().unwrap()]);
+    let hint = format!(
+        "hint: git -C {} log -- clusters/prod-b/pxc/recovery/odd/incident.yaml\n",
+        path.display()
     );
-}
-
-#[test]
-fn an_unreadable_branch_is_a_warning_and_other_incidents_are_listed() {
-    let repo = repo_with_merged_proposal();
-    repo.git(&["switch", "-q", "-c", "leeward/odd/protect"]);
-    repo.write(
-        "clusters/prod-b/pxc/recovery/odd/incident.yaml",
-        "apiVersion: leeward/v1\nkind: Incident\nid: 7\n",
-    );
-    repo.commit("odd");
-    repo.git(&["switch", "-q", "main"]);
-
-    let run = repo.leeward(&["status"]);
-    assert_quiet_success(&run);
-    assert!(
-        run.stdout
-            .contains("  warning   branch-unreadable: branch `leeward/odd/protect` cannot be read"),
-        "{run:?}"
-    );
-    assert!(
-        run.stdout.contains("\nminio-a-1122  pxc-a/cluster1 "),
-        "{run:?}"
-    );
-}
-
-#[test]
-fn a_failed_build_is_reported_and_its_incident_is_listed() {
-    let repo = repo_with_merged_proposal();
-    repo.write(
-        "clusters/prod-a/pxc/kustomization.yaml",
-        "kind: Kustomization\nresources: [gone.yaml]\n",
-    );
-    repo.commit("broken");
-
-    let run = repo.leeward(&["status"]);
-    assert_eq!(run.code, REFUSED, "{run:?}");
+    assert!(run.stderr.ends_with(&hint), "{run:?}");
     assert!(
         run.stderr.starts_with(
             "error: `clusters/prod-a/pxc` does not build, so leeward cannot tell what is in effect there: "

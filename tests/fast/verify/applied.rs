@@ -1,6 +1,6 @@
 //! The `applied` check asks whether Flux or Argo CD applied a revision that contains the change.
 //! The `intended` check compares the live cluster with Git. In expected messages, `MERGE` is the
-//! merge commit and `BASE` its parent.
+//! merge commit and `BASE` its parent. "The change" is the failover that this commit merged.
 //!
 //! The Argo CD cases follow sections 1.3 and 1.6 of docs/gitops.md. `tests/real` repeats those that
 //! it can reproduce.
@@ -8,7 +8,6 @@
 use serde_json::{Value, json};
 
 use super::helpers::{ReportedCheck, find_check};
-use crate::support::kube_api::object_path;
 use crate::support::merged_incident::{
     IncidentFixture, KUSTOMIZATION_PATH, SOURCE_PATH, applied_cluster, flux_kustomization,
     flux_source,
@@ -30,8 +29,8 @@ fn commit_before_merge(fixture: &IncidentFixture) -> String {
 #[test]
 fn a_ready_kustomization_at_an_older_revision_is_waited_for() {
     let fixture = IncidentFixture::applied();
-    let old = commit_before_merge(&fixture);
-    fixture.api.put(flux_kustomization(&old));
+    let base = commit_before_merge(&fixture);
+    fixture.api.put(flux_kustomization(&base));
     let name = "Flux `Kustomization flux-system/pxc-a`";
     let expected =
         format!("waiting: {name}: it applied main@sha1:BASE, which does not have the change");
@@ -40,7 +39,7 @@ fn a_ready_kustomization_at_an_older_revision_is_waited_for() {
         .assert_hint("--reconcile");
 
     fixture.api.change(SOURCE_PATH, |source| {
-        source["status"]["artifact"]["revision"] = format!("main@sha1:{old}").into();
+        source["status"]["artifact"]["revision"] = format!("main@sha1:{base}").into();
     });
     let expected = format!(
         "{name}: it applied main@sha1:BASE, which does not have the change; its source `GitRepository flux-system/gitops` has main@sha1:BASE"
@@ -49,10 +48,10 @@ fn a_ready_kustomization_at_an_older_revision_is_waited_for() {
 }
 
 #[test]
-fn a_suspended_kustomization_fails_with_a_hint_to_resume_it() {
+fn a_suspended_kustomization_fails_unless_it_has_applied_the_change() {
     let fixture = IncidentFixture::applied();
-    let old = commit_before_merge(&fixture);
-    let mut object = flux_kustomization(&old);
+    let base = commit_before_merge(&fixture);
+    let mut object = flux_kustomization(&base);
     object["spec"]["suspend"] = true.into();
     fixture.api.put(object);
     let expected = "failed: Flux `Kustomization flux-system/pxc-a` is suspended; it applied main@sha1:BASE, which does not have the change";
@@ -74,10 +73,10 @@ fn a_suspended_kustomization_fails_with_a_hint_to_resume_it() {
 #[test]
 fn a_flux_error_is_quoted_and_its_reason_decides_the_outcome() {
     let fixture = IncidentFixture::applied();
-    let old = commit_before_merge(&fixture);
-    let new = fixture.repo.rev_parse("main");
-    // Flux tried the merge and reported `reason` and `message`. `outcome` and `detail` are
-    // expected.
+    let base = commit_before_merge(&fixture);
+    let merge = fixture.repo.rev_parse("main");
+    // In each row, Flux tried to apply the merge and reported `reason` and `message`. The check
+    // must have `outcome`, and `detail` after the name of the Kustomization.
     for (reason, message, outcome, detail) in [
         (
             "BuildFailed",
@@ -116,8 +115,8 @@ fn a_flux_error_is_quoted_and_its_reason_decides_the_outcome() {
             "it applied main@sha1:BASE, which does not have the change; DependencyNotReady: dependency 'a' is not ready",
         ),
     ] {
-        let mut object = flux_kustomization(&old);
-        object["status"]["lastAttemptedRevision"] = format!("main@sha1:{new}").into();
+        let mut object = flux_kustomization(&base);
+        object["status"]["lastAttemptedRevision"] = format!("main@sha1:{merge}").into();
         object["status"]["conditions"] =
             json!([{"type": "Ready", "status": "False", "reason": reason, "message": message}]);
         fixture.api.put(object);
@@ -133,11 +132,11 @@ fn a_flux_error_is_quoted_and_its_reason_decides_the_outcome() {
 fn a_password_in_a_controller_message_is_masked() {
     let mut fixture = IncidentFixture::applied();
     fixture.repo.enable_details();
-    let old = commit_before_merge(&fixture);
-    fixture.api.put(flux_kustomization(&old));
+    let base = commit_before_merge(&fixture);
+    fixture.api.put(flux_kustomization(&base));
     fixture.api.change(SOURCE_PATH, |source| {
         source["status"] = json!({
-            "artifact": {"revision": format!("main@sha1:{old}")},
+            "artifact": {"revision": format!("main@sha1:{base}")},
             "conditions": [{
                 "type": "Ready",
                 "status": "False",
@@ -282,9 +281,6 @@ fn put_application(fixture: &IncidentFixture, status: &Value, overrides: &Value)
             object["spec"][name.as_str()] = value.clone();
         }
     }
-
-    let path = object_path(&object);
-    assert!(path.ends_with("/applications/pxc-a"));
 
     fixture.api.put(object);
 }

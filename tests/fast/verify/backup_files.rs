@@ -1,5 +1,5 @@
-//! The `objects` check lists the files of a backup in the S3 storage. The keys that it uses must
-//! never be printed.
+//! The `objects` check lists the files of a backup in the S3 storage. The credentials that it uses
+//! must never be printed.
 
 use serde_json::json;
 
@@ -52,6 +52,7 @@ fn all_checks_pass_if_the_backup_files_exist() {
     let listing = bucket_listing(&[
         ("/ibdata1.00000000000000000000", 70_000),
         (".sst_info/s", 200),
+        // The checksum file is reported separately, and adds to neither count nor size.
         (".md5", 30_000),
     ]);
     let storage = FakeS3::always(Response::new(200, listing));
@@ -74,7 +75,7 @@ fn all_checks_pass_if_the_backup_files_exist() {
 }
 
 #[test]
-fn keys_are_read_from_the_secret_only_with_secrets_values() {
+fn credentials_are_read_from_the_secret_only_if_the_flag_allows_values() {
     let storage = FakeS3::always(Response::new(
         200,
         bucket_listing(&[("/ibdata1.0", 70_000), (".md5", 30_000)]),
@@ -91,8 +92,8 @@ fn keys_are_read_from_the_secret_only_with_secrets_values() {
     }));
 
     objects_check(&fixture, &["--secrets", "values"]).assert_exit_code(0);
+    // Without the Secret's values, leeward has no credentials to list the files with.
     assert_eq!(
-        // Without the Secret's values, leeward has no key to list the files with.
         objects_check(&fixture, &["--secrets", "metadata"]).outcome,
         "cannot-tell"
     );

@@ -1,8 +1,8 @@
-//! Which Backups count as proof when clocks disagree, the change is revised, or a Backup is being
-//! deleted. A rerun must never start a second test backup while the first one runs.
+//! Which Backups prove that a failover works when clocks disagree, the failover is revised, or a
+//! Backup is being deleted. A rerun must never start a second test backup while the first one runs.
 //!
 //! The fixture is the incident `minio-a-1122`, a failover of `pxc-a/cluster1` from `minio-a` to
-//! `minio-b`, in Git and on a fake API server.
+//! `minio-b`, in Git and on a fake API server. Messages call the merged failover "the change".
 
 use serde_json::{Value, json};
 
@@ -139,15 +139,15 @@ fn a_test_backup_of_an_earlier_revision_is_waited_for_but_proves_nothing() {
     );
 
     // The label records which revision each test backup belongs to.
-    let changes: Vec<Value> = fixture
+    let revision_labels: Vec<Value> = fixture
         .api
         .objects(BACKUP_RESOURCE)
         .iter()
         .map(|backup| backup["metadata"]["labels"]["leeward/change"].clone())
         .collect();
     assert!(
-        changes.len() == 2 && changes[0] != changes[1],
-        "{changes:?}"
+        revision_labels.len() == 2 && revision_labels[0] != revision_labels[1],
+        "{revision_labels:?}"
     );
 }
 

@@ -20,8 +20,8 @@ const UNKNOWN_KEY_LOG: &str = "ERROR: new binlog collector: get last uploaded bi
 /// The collector logs this line once the storage has responded.
 const CONNECTED_LOG: &str = "2026/11/22 09:58:02 initializing collector\n";
 
-/// Returns a fixture in which Flux applied stage `resume` at 10:14:07. At leeward's 10:00, the
-/// grace period is not over.
+/// Returns a fixture in which Flux applied stage `resume` at 10:14:07. leeward's clock is at 10:00,
+/// so the five minutes of grace are not over.
 fn resumed_fixture() -> IncidentFixture {
     let fixture = IncidentFixture::applied();
     let flags = [
@@ -107,11 +107,11 @@ fn the_collector_must_run_with_the_settings_from_git() {
         "`cluster1-pitr` still reads Secret `minio-a-credentials`, not `minio-b-credentials`";
     resume_check(&fixture, "collector").assert_outcome("waiting", expected);
 
-    let mut other = deployment("minio-b-credentials", 1);
+    let mut with_other_bucket = deployment("minio-b-credentials", 1);
     // The third variable of the container is `S3_BUCKET_URL`.
-    other["spec"]["template"]["spec"]["containers"][0]["env"][2]["value"] =
+    with_other_bucket["spec"]["template"]["spec"]["containers"][0]["env"][2]["value"] =
         "pxc-a/other/binlogs".into();
-    fixture.api.put(other);
+    fixture.api.put(with_other_bucket);
     let expected =
         format!("`cluster1-pitr` still uploads to `pxc-a/other/binlogs`, not to `{BUCKET}`");
     resume_check(&fixture, "collector").assert_outcome("waiting", &expected);
@@ -185,14 +185,14 @@ fn only_the_current_container_of_the_collector_counts() {
     resume_check(&fixture, "collector").assert_outcome("passed", healthy);
 
     // A terminating pod is ignored.
-    let mut old = collector_pod(
+    let mut terminating_pod = collector_pod(
         "cluster1-pitr-old",
         4,
         &json!({"waiting": {"reason": "CrashLoopBackOff"}}),
     );
-    old["metadata"]["creationTimestamp"] = "2026-11-22T08:55:00Z".into();
-    old["metadata"]["deletionTimestamp"] = "2026-11-22T09:55:00Z".into();
-    fixture.api.put(old);
+    terminating_pod["metadata"]["creationTimestamp"] = "2026-11-22T08:55:00Z".into();
+    terminating_pod["metadata"]["deletionTimestamp"] = "2026-11-22T09:55:00Z".into();
+    fixture.api.put(terminating_pod);
     resume_check(&fixture, "collector").assert_outcome("passed", healthy);
 
     // The node's clock is ahead, so leeward has to measure the container's uptime itself.

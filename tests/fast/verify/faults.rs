@@ -154,7 +154,7 @@ fn changes_between_polls_are_picked_up() {
 }
 
 #[test]
-fn a_revert_during_the_run_fails_it() {
+fn a_revert_during_the_run_fails_this_run_and_the_next() {
     let fixture = IncidentFixture::applied();
     fixture.api.change(CLUSTER_PATH, |cluster| {
         cluster["status"]["state"] = "initializing".into();
@@ -203,8 +203,8 @@ fn a_lost_create_response_does_not_lead_to_a_second_backup() {
         fixture.api.drop_next_response(post);
         fixture
     };
-    let interrupted = fixture_that_loses_the_response();
-    let run = interrupted.verify_once(&["--test-backup"]);
+    // A run without time left reports that it does not know whether the Backup exists.
+    let run = fixture_that_loses_the_response().verify_once(&["--test-backup"]);
     let check = find_check(&run, "backup");
     let message = &check.message;
 
@@ -224,16 +224,16 @@ fn a_lost_create_response_does_not_lead_to_a_second_backup() {
     assert_eq!(check.next_command, next);
 
     // A run with time left finds the Backup in its next poll.
-    let patient = fixture_that_loses_the_response();
-    patient.api.before_request(|_, objects| {
+    let fixture = fixture_that_loses_the_response();
+    fixture.api.before_request(|_, objects| {
         if let Some(backup) = objects.get_mut(TEST_BACKUP_PATH) {
             backup["status"] = json!({"state": "Running"});
         }
     });
-    let run = patient.verify(&["--test-backup", "--timeout", "8", "--format", "json"]);
+    let run = fixture.verify(&["--test-backup", "--timeout", "8", "--format", "json"]);
     assert_eq!(run.code, FOUND, "{run:?}");
     assert_eq!(find_check(&run, "backup").outcome, "waiting", "{run:?}");
-    assert_eq!(patient.api.writes(), [post]);
+    assert_eq!(fixture.api.writes(), [post]);
 }
 
 #[test]

@@ -42,6 +42,12 @@ impl ReportedCheck {
     }
 
     #[track_caller]
+    pub(super) fn assert_no_hint(&self) -> &Self {
+        assert!(self.hint.is_empty(), "{self:?}");
+        self
+    }
+
+    #[track_caller]
     pub(super) fn assert_exit_code(&self, expected: i32) -> &Self {
         assert_eq!(self.exit_code, expected, "{self:?}");
         self

@@ -3,6 +3,9 @@
 //!
 //! leeward may suggest deleting the Lease only after it has confirmed that the holder no longer
 //! runs.
+//!
+//! The fixture is a failover from the failed storage `minio-a` to `minio-b-daily` and
+//! `minio-b-weekly`, merged at [`MERGE_TIME`].
 
 use serde_json::{Value, json};
 
@@ -12,6 +15,8 @@ use crate::support::exit_code::{EXTERNAL, FOUND};
 const LEASE_PATH: &str =
     "/apis/coordination.k8s.io/v1/namespaces/pxc-a/leases/pxc-cluster1-backup-lock";
 const BACKUPS_PATH: &str = "/apis/pxc.percona.com/v1/namespaces/pxc-a/perconaxtradbclusterbackups";
+
+const MERGE_TIME: &str = "2026-11-22T10:00:00Z";
 
 /// Returns a Backup on the failed storage.
 fn backup(name: &str, state: &str) -> Value {
@@ -35,16 +40,15 @@ fn lease(holder: &str) -> Value {
 }
 
 #[test]
-fn a_backup_that_holds_the_lock_is_named() {
+fn a_backup_that_holds_the_lock_is_named_and_waited_for() {
     let fixture = fixture_with_backup_lock();
     fixture
         .check("lock", &[])
         .assert_summary("passed: no other backup holds the lock");
 
-    let backup = backup("cron-old", "Running");
-    let lease = lease("cron-old-u-1");
-    fixture.api.put(backup.clone());
-    fixture.api.put(lease.clone());
+    // The holder is on the failed storage and cannot finish, so the hint ends its Job.
+    fixture.api.put(backup("cron-old", "Running"));
+    fixture.api.put(lease("cron-old-u-1"));
     let expected = "waiting: backup `cron-old` on `minio-a` is Running and holds the backup lock, so a new backup has to wait; you can end its Job, but never delete the backup";
     let hint = r#"kubectl patch job xb-cron-old -n pxc-a --type merge -p '{"spec":{"activeDeadlineSeconds":1}}'"#;
     fixture
@@ -55,7 +59,7 @@ fn a_backup_that_holds_the_lock_is_named() {
 
     assert_eq!(
         fixture.api.writes(),
-        [""; 0],
+        Vec::<String>::new(),
         "no test backup is created while the lock is held"
     );
 
@@ -69,28 +73,32 @@ fn a_backup_that_holds_the_lock_is_named() {
     fixture
         .check("lock", &flags)
         .assert_summary(expected)
-        .assert_hint("")
+        .assert_no_hint()
         .assert_exit_code(FOUND);
+}
 
-    // If it started after the change, it is the backup that `verify` follows, even in the first
-    // poll.
-    fixture.api.change(path, |backup| {
-        backup["metadata"]["creationTimestamp"] = "2026-11-22T10:00:00Z".into();
-    });
+#[test]
+fn the_backup_that_verify_follows_may_hold_the_lock() {
+    let fixture = fixture_with_backup_lock();
+    let started_since_merge = |name: &str| {
+        let mut backup = backup(name, "Running");
+        backup["metadata"]["creationTimestamp"] = MERGE_TIME.into();
+        backup["spec"]["storageName"] = "minio-b-daily".into();
+        backup
+    };
+
+    // Without `--test-backup`, `verify` follows a scheduled backup on the new storage.
+    fixture.api.put(started_since_merge("cron-old"));
+    fixture.api.put(lease("cron-old-u-1"));
     let expected = "passed: `cron-old` holds the lock itself";
     fixture.check("lock", &[]).assert_summary(expected);
 
-    // The same goes for the test backup of an earlier run.
-    let mut test_backup = backup;
-    let mut lease = lease;
-    test_backup["metadata"]["name"] = "leeward-minio-a-1122-1".into();
+    // With the flag, it follows the test backup of an earlier run.
+    let mut test_backup = started_since_merge("leeward-minio-a-1122-1");
     test_backup["metadata"]["labels"] =
         json!({"leeward/incident": "minio-a-1122", "leeward/stage": "protect"});
-    test_backup["metadata"]["creationTimestamp"] = "2026-11-22T10:00:00Z".into();
-    test_backup["spec"]["storageName"] = "minio-b-daily".into();
-    lease["spec"]["holderIdentity"] = "leeward-minio-a-1122-1-u-1".into();
     fixture.api.put(test_backup);
-    fixture.api.put(lease);
+    fixture.api.put(lease("leeward-minio-a-1122-1-u-1"));
     let expected = "passed: `leeward-minio-a-1122-1` holds the lock itself";
 
     fixture
@@ -169,7 +177,7 @@ fn a_backup_that_takes_the_lock_during_the_check_is_found() {
     fixture
         .check("lock", &["--test-backup"])
         .assert_summary(expected)
-        .assert_hint("")
+        .assert_no_hint()
         .assert_exit_code(FOUND);
 }
 
@@ -185,8 +193,8 @@ fn deleting_the_lease_is_suggested_only_if_it_outlives_its_holder() {
         .assert_hint(hint)
         .assert_exit_code(FOUND);
 
-    // The holder releases the lock and is deleted after leeward reads the Lease, but before it
-    // lists Backups.
+    // The holder releases the lock and is deleted after leeward reads the Lease, but before leeward
+    // lists Backups. A released Lease has an empty holder.
     fixture.api.before_request(|line, objects| {
         if line == format!("GET {BACKUPS_PATH}") {
             objects.insert(LEASE_PATH.to_owned(), lease(""));
@@ -197,7 +205,7 @@ fn deleting_the_lease_is_suggested_only_if_it_outlives_its_holder() {
     fixture
         .check("lock", &[])
         .assert_summary(expected)
-        .assert_hint("")
+        .assert_no_hint()
         .assert_exit_code(FOUND);
 }
 

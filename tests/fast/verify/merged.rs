@@ -41,7 +41,7 @@ fn merged_check(fixture: &IncidentFixture) -> PrintedCheck {
 }
 
 #[test]
-fn the_detailed_report_lists_every_check() {
+fn a_default_run_only_reads_and_its_details_list_every_check() {
     let mut fixture = IncidentFixture::applied();
     fixture.repo.enable_details();
     let run = fixture.verify(&["--timeout", "0"]);
@@ -69,7 +69,9 @@ Next: leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --test-b
         ),
         (EXTERNAL, expected, "")
     );
-    assert_eq!(fixture.api.writes(), [""; 0]);
+    assert_eq!(fixture.api.writes(), Vec::<String>::new());
+    // Without `--secrets`, no Secret is requested.
+    assert!(!fixture.api.received("/secrets/"));
 }
 
 #[test]
@@ -321,20 +323,21 @@ fn unrelated_later_commits_do_not_affect_the_checks() {
     let later = fixture.repo.commit("later");
     fixture.apply(&later);
     let run = fixture.verify(&["--timeout", "0"]);
-    let lines: Vec<&str> = run
+    // After the summary, each line starts with the outcome and the name of a check.
+    let first_checks: Vec<Vec<&str>> = run
         .stdout
         .lines()
         .skip(1)
         .take(3)
-        .map(|line| &line[.."passed       intended".len()])
+        .map(|line| line.split_whitespace().take(2).collect())
         .collect();
 
     assert_eq!(
-        lines,
+        first_checks,
         [
-            "passed       merged  ",
-            "passed       applied ",
-            "passed       intended"
+            ["passed", "merged"],
+            ["passed", "applied"],
+            ["passed", "intended"]
         ]
     );
 }

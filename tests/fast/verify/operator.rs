@@ -68,16 +68,13 @@ fn observed_needs_a_ready_cluster_at_the_current_generation() {
             .api
             .change(CLUSTER_PATH, |object| object["status"] = status);
 
-        let hint = if expected.starts_with("failed") {
-            "kubectl describe pxc cluster1 -n pxc-a"
+        let check = fixture.check("observed", &[]);
+        check.assert_summary(expected).assert_exit_code(FOUND);
+        if check.outcome == "failed" {
+            check.assert_hint("kubectl describe pxc cluster1 -n pxc-a");
         } else {
-            ""
-        };
-        fixture
-            .check("observed", &[])
-            .assert_summary(expected)
-            .assert_hint(hint)
-            .assert_exit_code(FOUND);
+            check.assert_no_hint();
+        }
     }
 }
 
@@ -111,19 +108,21 @@ fn a_paused_cluster_or_a_running_restore_blocks_backups() {
         .assert_summary(expected)
         .assert_hint("`spec.pause` in Git")
         .assert_exit_code(FOUND);
-
-    let denied = IncidentFixture::applied();
-    denied.api.deny("list", "perconaxtradbclusterrestores");
-    let expected = "cannot-tell: whether a restore runs was not read: user `ci` may not `list` \
-                `perconaxtradbclusterrestores.pxc.percona.com` in namespace `pxc-a`";
-    denied.check("observed", &[]).assert_summary(expected);
 }
 
 #[test]
-fn the_secrets_flag_limits_the_check_and_no_value_is_printed() {
+fn observed_cannot_tell_if_restores_cannot_be_listed() {
+    let fixture = IncidentFixture::applied();
+    fixture.api.deny("list", "perconaxtradbclusterrestores");
+    let expected = "cannot-tell: whether a restore runs was not read: user `ci` may not `list` \
+                `perconaxtradbclusterrestores.pxc.percona.com` in namespace `pxc-a`";
+    fixture.check("observed", &[]).assert_summary(expected);
+}
+
+#[test]
+fn the_secret_check_reads_as_much_as_the_flag_allows_and_prints_no_value() {
     let mut fixture = IncidentFixture::applied();
     fixture.repo.enable_details();
-    assert!(!fixture.api.received("/secrets/"));
 
     let absent = "failed: Secret `pxc-a/minio-b-credentials` does not exist, so pods that need it do not start";
     fixture
@@ -188,6 +187,6 @@ fn a_collector_that_git_turns_off_must_disappear() {
     fixture
         .check("collector", &[])
         .assert_summary(expected)
-        .assert_hint("")
+        .assert_no_hint()
         .assert_exit_code(FOUND);
 }

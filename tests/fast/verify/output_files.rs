@@ -118,13 +118,9 @@ fn a_rerun_replaces_the_files_of_an_earlier_run() {
 
     for now in ["2026-11-22T10:10:00Z", "2026-11-22T10:20:00Z"] {
         let run = fixture.verify_at(now, &[&["--timeout", "0"], &files[..]].concat());
-        assert!(
-            run.code != REFUSED
-                && run
-                    .stderr
-                    .ends_with("is in `../restores.yaml`; it is not applied\n"),
-            "{run:?}"
-        );
+        let note = "note: a restore of `leeward-minio-a-1122-1` is in `../restores.yaml`; it is not applied\n";
+        assert_ne!(run.code, REFUSED, "{run:?}");
+        assert!(run.stderr.ends_with(note), "{run:?}");
 
         let verdict = read("verdict.json");
         assert_ne!(verdict, previous_verdict);
@@ -209,6 +205,6 @@ spec:
     assert_eq!(file, expected);
     assert_eq!(
         fixture.api.objects("perconaxtradbclusterrestores"),
-        [Value::Null; 0]
+        Vec::<Value>::new()
     );
 }

@@ -41,10 +41,6 @@ fn a_forbidden_annotation_only_adds_a_note() {
     let run = fixture.verify(&["--timeout", "0", "--reconcile"]);
     let expected = "note: `Kustomization flux-system/pxc-a` could not be asked to sync now: user `ci` may not `patch` `kustomizations.kustomize.toolkit.fluxcd.io` in namespace `flux-system` (grant verb `patch` on `kustomizations.kustomize.toolkit.fluxcd.io` in namespace `flux-system`)\n";
 
-    assert_eq!(
-        (run.code, run.stderr.ends_with(expected)),
-        (FOUND, true),
-        "{}",
-        run.stderr
-    );
+    assert_eq!(run.code, FOUND, "{run:?}");
+    assert!(run.stderr.ends_with(expected), "{run:?}");
 }

@@ -1,6 +1,6 @@
 //! `propose --stage resume` needs proof of a backup on the new storage: a verdict file from
 //! `verify`, or the live cluster. It must accept the same backups as `verify`, and only for the
-//! current revision of the change.
+//! current revision of the failover.
 
 use serde_json::{Value, json};
 
@@ -49,6 +49,17 @@ fn save_verdict(fixture: &IncidentFixture, flags: &[&str]) -> Option<String> {
     report["next"].as_str().map(str::to_owned)
 }
 
+fn read_verdict(fixture: &IncidentFixture) -> Value {
+    serde_json::from_str(&fixture.repo.read("../verdict.json")).unwrap()
+}
+
+/// Returns the outcome of the check with this name, or `None` if `verify` did not reach the check.
+fn check_outcome<'a>(verdict: &'a Value, name: &str) -> Option<&'a str> {
+    let checks = verdict["checks"].as_array().unwrap();
+    let check = checks.iter().find(|check| check["name"] == name)?;
+    Some(check["outcome"].as_str().unwrap())
+}
+
 /// Proposes stage `resume`, and deletes the branch so that the next proposal starts afresh.
 fn propose_resume(fixture: &IncidentFixture, proof: [&str; 2]) -> Run {
     let args = ["propose", "--incident", "minio-a-1122", "--stage", "resume"];
@@ -95,12 +106,8 @@ fn proof_is_accepted_until_the_change_is_revised() {
     let no_backup =
         "no Backup succeeded on `minio-b-daily`, `minio-b-weekly` since the change was merged at ";
     assert!(refusal_reason(&propose_resume(&fixture, PROOF_FROM_CLUSTER)).starts_with(no_backup));
-    assert_eq!(
-        save_verdict(&fixture, &[])
-            .as_deref()
-            .map(|next| next.ends_with("--test-backup")),
-        Some(true)
-    );
+    let next = save_verdict(&fixture, &[]).unwrap();
+    assert!(next.ends_with("--test-backup"), "{next}");
 }
 
 #[test]
@@ -126,23 +133,12 @@ fn verify_propose_and_status_all_reject_a_backup_in_another_location() {
 
     assert_eq!(save_verdict(&fixture, &[]), None);
 
-    let file = std::fs::read_to_string(fixture.repo.temp_dir().join("verdict.json")).unwrap();
-    let verdict: Value = serde_json::from_str(&file).unwrap();
-    let checks: Vec<(&str, &str)> = verdict["checks"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .map(name_and_outcome)
-        .collect();
+    let verdict = read_verdict(&fixture);
 
-    assert!(
-        checks.contains(&("secret", "cannot-tell")),
-        "it proves no keys: {checks:?}"
-    );
-    assert!(
-        checks.contains(&("backup", "passed")) && checks.iter().all(|(name, _)| *name != "place"),
-        "{checks:?}"
-    );
+    // A backup in another location does not show that the new Secret works either.
+    assert_eq!(check_outcome(&verdict, "secret"), Some("cannot-tell"));
+    assert_eq!(check_outcome(&verdict, "backup"), Some("passed"));
+    assert_eq!(check_outcome(&verdict, "place"), None);
 
     let still_waiting = "verdict `../verdict.json` says that check `collector` was still waiting: ";
     assert!(
@@ -175,13 +171,6 @@ fn verify_propose_and_status_all_reject_a_backup_in_another_location() {
     assert_eq!(incident["next"], next);
 }
 
-fn name_and_outcome(check: &Value) -> (&str, &str) {
-    (
-        check["name"].as_str().unwrap(),
-        check["outcome"].as_str().unwrap(),
-    )
-}
-
 #[test]
 fn a_confirmed_backup_still_passes_after_stage_resume() {
     let fixture = fixture_with_test_backup();
@@ -207,17 +196,12 @@ fn a_confirmed_backup_still_passes_after_stage_resume() {
     let merge = fixture.repo.rev_parse("main");
     fixture.apply(&merge);
     save_verdict(&fixture, &["--backup", "leeward-minio-a-1122-1"]);
-    let file = std::fs::read_to_string(fixture.repo.temp_dir().join("verdict.json")).unwrap();
-    let verdict: Value = serde_json::from_str(&file).unwrap();
-    let checks: Vec<(&str, &str)> = verdict["checks"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .map(name_and_outcome)
-        .collect();
+    let verdict = read_verdict(&fixture);
 
-    assert!(
-        verdict["stage"] == "resume" && checks.contains(&("backup", "passed")),
+    assert_eq!(verdict["stage"], "resume");
+    assert_eq!(
+        check_outcome(&verdict, "backup"),
+        Some("passed"),
         "{verdict:#}"
     );
 }

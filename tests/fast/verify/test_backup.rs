@@ -29,7 +29,7 @@ fn simulate_operator(fixture: &IncidentFixture, statuses: &[Value]) {
 }
 
 #[test]
-fn a_test_backup_is_followed_with_one_progress_line_per_state() {
+fn a_test_backup_is_followed_state_by_state_until_it_is_reported_as_succeeded() {
     let fixture = IncidentFixture::applied();
     simulate_operator(
         &fixture,
@@ -167,7 +167,7 @@ fn a_rerun_creates_another_test_backup_only_after_a_failure() {
 }
 
 #[test]
-fn a_scheduled_backup_on_the_new_storage_also_passes() {
+fn a_scheduled_backup_on_the_new_storage_passes_unless_another_one_is_named() {
     let fixture = IncidentFixture::applied();
     let mut backup = json!({
         "apiVersion": "pxc.percona.com/v1",
@@ -184,7 +184,7 @@ fn a_scheduled_backup_on_the_new_storage_also_passes() {
     fixture.api.put(backup);
     let run = fixture.verify_once(&[]);
     assert_eq!(find_check(&run, "backup").outcome, "passed");
-    assert_eq!(fixture.api.writes(), [""; 0]);
+    assert_eq!(fixture.api.writes(), Vec::<String>::new());
 
     let run = fixture.verify_once(&["--backup", "gone"]);
     find_check(&run, "backup").assert_outcome("failed", "there is no Backup `gone`");
@@ -321,7 +321,7 @@ fn no_test_backup_is_created_until_the_cluster_is_ready() {
             "collector"
         ]
     );
-    assert_eq!(fixture.api.writes(), [""; 0]);
+    assert_eq!(fixture.api.writes(), Vec::<String>::new());
 }
 
 #[test]
@@ -387,6 +387,8 @@ fn a_test_backup_from_before_the_merge_is_repeated_regardless_of_flux_status() {
         &labels,
     ));
 
+    // While Flux's `Ready` condition is `True`, it gives a time of the apply (10:14:07) that is
+    // before this Backup. The later date of the merge commit must still decide.
     for ready in ["True", "Unknown"] {
         fixture.api.change(KUSTOMIZATION_PATH, |object| {
             object["status"]["conditions"][0]["status"] = ready.into();
@@ -442,21 +444,21 @@ fn each_named_storage_gets_its_own_test_backup() {
 fn a_name_that_another_cluster_took_is_skipped() {
     let fixture = IncidentFixture::applied();
     let labels = json!({"leeward/incident": "minio-a-1122", "leeward/stage": "protect"});
-    let mut other = succeeded_backup(
+    let mut foreign_backup = succeeded_backup(
         "leeward-minio-a-1122-1",
         "minio-b-daily",
         "2026-11-22T10:00:00Z",
         &labels,
     );
-    other["spec"]["pxcCluster"] = "cluster2".into();
+    foreign_backup["spec"]["pxcCluster"] = "cluster2".into();
 
     // The other cluster's Backup appears between leeward's list and create requests.
-    let mut pending = Some(other);
+    let mut pending = Some(foreign_backup);
     fixture.api.before_request(move |line, objects| {
         if line.starts_with("POST")
-            && let Some(other) = pending.take()
+            && let Some(backup) = pending.take()
         {
-            objects.insert(TEST_BACKUP_PATH.to_owned(), other);
+            objects.insert(TEST_BACKUP_PATH.to_owned(), backup);
         }
     });
 

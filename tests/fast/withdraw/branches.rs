@@ -26,11 +26,12 @@ fn propose(repo: &TestRepo, flags: &[&str]) -> Run {
     repo.leeward(&[&failover, flags].concat())
 }
 
-/// Returns the commit id of a branch on the remote, or an empty string if the branch does not
-/// exist.
+/// Returns the commit id of a branch on the remote. Panics if the branch does not exist.
+#[track_caller]
 fn remote_tip(repo: &TestRepo, branch: &str) -> String {
     let listing = repo.git(&["ls-remote", "origin", &format!("refs/heads/{branch}")]);
-    listing.split('\t').next().unwrap_or_default().to_owned()
+    let (commit, _name) = listing.split_once('\t').unwrap();
+    commit.to_owned()
 }
 
 /// Returns the repository and the commit id of the proposal.
@@ -41,6 +42,12 @@ fn repo_with_pushed_proposal() -> (TestRepo, String) {
 
     let commit = remote_tip(&repo, BRANCH);
     (repo, commit)
+}
+
+fn has_remote_branch(repo: &TestRepo) -> bool {
+    !repo
+        .git(&["ls-remote", "origin", &format!("refs/heads/{BRANCH}")])
+        .is_empty()
 }
 
 fn has_local_branch(repo: &TestRepo) -> bool {
@@ -80,7 +87,7 @@ fn deletes_the_local_and_remote_branch_and_a_rerun_changes_nothing() {
         &commit[..7]
     );
     assert_run(&repo.leeward(&WITHDRAW), 0, &removed, "");
-    assert_eq!(remote_tip(&repo, BRANCH), "");
+    assert!(!has_remote_branch(&repo));
     assert!(!has_local_branch(&repo));
     assert_eq!(unrelated_files(&repo), before);
 
@@ -117,7 +124,7 @@ fn keeps_a_remote_branch_with_a_manual_commit() {
     // The hint saves the commit under another branch name, and then the withdrawal succeeds.
     Run::from_command(&mut repo.shell_command(&hint)).success();
     assert_eq!(repo.leeward(&WITHDRAW).code, 0);
-    assert_eq!(remote_tip(&repo, BRANCH), "");
+    assert!(!has_remote_branch(&repo));
     assert!(!has_local_branch(&repo));
     assert_eq!(
         remote_tip(&repo, "kept-leeward-minio-a-1122-protect"),
@@ -173,8 +180,9 @@ fn a_checked_out_proposal_does_not_count_as_merged_without_a_remote() {
     assert_eq!(propose(&repo, &[]).code, 0);
 
     repo.git(&["switch", "-q", BRANCH]);
-    for status in [&["status"][..], &[]] {
-        let run = repo.leeward(status);
+    // Without arguments, leeward prints an overview that includes the incidents.
+    for args in [&["status"][..], &[]] {
+        let run = repo.leeward(args);
         assert!(
             run.stdout.contains("protect, proposed")
                 && run.stdout.contains("leeward preview --head "),
@@ -238,7 +246,7 @@ fn a_mistyped_incident_lists_the_open_proposals() {
 }
 
 #[test]
-fn a_merged_stage_cannot_be_withdrawn() {
+fn a_merged_stage_cannot_be_withdrawn_but_the_next_proposed_one_can() {
     let (repo, _) = repo_with_pushed_proposal();
     repo.git(&["merge", "-q", "--ff-only", BRANCH]);
     repo.git(&["push", "-q", "origin", "main"]);
@@ -315,9 +323,11 @@ fn a_squashed_branch_counts_as_merged_until_it_gets_a_new_proposal() {
             .starts_with("error: stage protect of `minio-a-1122` is merged into origin/main"),
         "{run:?}"
     );
+
+    // Another retention changes the files, so the branch has an unmerged commit again.
     assert_eq!(propose(&repo, &["--push", "--retention", "3"]).code, 0);
     assert_eq!(repo.leeward(&WITHDRAW).code, 0);
-    assert_eq!(remote_tip(&repo, BRANCH), "");
+    assert!(!has_remote_branch(&repo));
 }
 
 #[test]
@@ -355,6 +365,7 @@ fn a_cleanup_proposal_can_be_withdrawn_although_it_has_no_incident_file() {
         "{run:?}"
     );
 
+    // Only merged stages are left now.
     let run = repo.leeward(&WITHDRAW);
     assert!(
         run.code == REFUSED
@@ -478,7 +489,7 @@ fn deletes_the_local_branch_at_once_and_the_remote_one_when_it_is_reachable() {
         &commit[..7]
     );
     assert_run(&repo.leeward(&WITHDRAW), 0, &removed, "");
-    assert_eq!(remote_tip(&repo, BRANCH), "");
+    assert!(!has_remote_branch(&repo));
 }
 
 #[test]
@@ -490,8 +501,11 @@ fn does_not_suggest_deleting_a_remote_branch_that_it_could_not_fetch() {
 
     let run = repo.leeward(&WITHDRAW);
     assert_eq!(run.code, EXTERNAL, "{run:?}");
+    // The remote branch may have another person's commits, so no `git push` may be suggested.
+    assert!(!run.stderr.contains("--force-with-lease"), "{run:?}");
     assert!(
-        run.stderr.contains("hint: give Git access to the remote"),
+        run.stderr
+            .ends_with("\nhint: give Git access to the remote, then run the command again\n"),
         "{run:?}"
     );
 
