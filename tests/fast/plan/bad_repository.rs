@@ -100,7 +100,7 @@ fn needs_kustomize_only_for_features_that_the_built_in_builder_lacks() {
 
     let kustomization = "clusters/prod-a/pxc/kustomization.yaml";
     repo.append(kustomization, "validators:\n- check.yaml\n");
-    repo.commit("chart");
+    repo.commit("a validator");
     repo.assert_refuses_through(
         &without_programs,
         &FAILOVER,
@@ -132,7 +132,7 @@ fn refuses_a_root_that_does_not_build() {
 }
 
 #[test]
-fn refuses_a_patch_that_does_not_apply() {
+fn refuses_a_patch_that_does_not_apply_only_if_its_cluster_is_selected() {
     let repo = TestRepo::gitops();
     repo.replace(
         "clusters/prod-b/pxc/kustomization.yaml",
@@ -169,8 +169,8 @@ fn refuses_a_patch_that_does_not_apply() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn refuses_a_remote_base() {
-    // The built-in builder does not support remote bases. The error comes from the fallback to the
-    // program.
+    // The built-in builder does not support remote bases, so leeward falls back to the `kustomize`
+    // program. This error comes from that fallback.
     let repo = TestRepo::gitops();
     repo.replace(
         "clusters/prod-a/pxc/kustomization.yaml",

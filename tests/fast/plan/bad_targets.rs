@@ -7,13 +7,25 @@
 use crate::support::exit_code::{REFUSED, USAGE};
 use crate::support::repo::TestRepo;
 
+/// Returns a `plan` command for the storage `minio-a` of `pxc-a/cluster1`, with additional flags.
+fn plan_with<'a>(flags: &[&'a str]) -> Vec<&'a str> {
+    let plan = [
+        "plan",
+        "--cluster",
+        "pxc-a/cluster1",
+        "--storage",
+        "minio-a",
+    ];
+    [&plan[..], flags].concat()
+}
+
 #[test]
-fn refuses_unknown_storages_and_targets() {
+fn refuses_a_missing_or_unknown_storage_and_an_unknown_or_failed_target() {
     let repo = TestRepo::gitops();
-    let plan_with =
+    let plan_for_cluster =
         |flags: &[&'static str]| [&["plan", "--cluster", "pxc-a/cluster1"], flags].concat();
     repo.assert_refuses(
-        &plan_with(&["--to", "minio-b"]),
+        &plan_for_cluster(&["--to", "minio-b"]),
         USAGE,
         "error: `--storage` is missing: backups go to `minio-a`, `archive`\n\
         hint: leeward plan --to minio-b --cluster pxc-a/cluster1 --storage minio-a\n",
@@ -34,7 +46,7 @@ fn refuses_unknown_storages_and_targets() {
             "error: the recovery of `pxc-a/cluster1` is refused: target-is-failed-place: target `minio-a` is on `minio.a.example:9000`, the failed endpoint\nhint: choose a target on another endpoint\n",
         ),
     ] {
-        let run = repo.leeward(&plan_with(&flags));
+        let run = repo.leeward(&plan_for_cluster(&flags));
         assert_eq!((run.stderr.as_str(), run.code), (stderr, REFUSED));
         assert!(
             run.stdout.starts_with(
@@ -131,17 +143,7 @@ fn refuses_invalid_endpoints_buckets_and_prefixes() {
             "keys",
         ];
 
-        let args = [
-            &[
-                "plan",
-                "--cluster",
-                "pxc-a/cluster1",
-                "--storage",
-                "minio-a",
-            ][..],
-            &inline,
-        ]
-        .concat();
+        let args = plan_with(&inline);
 
         repo.assert_refuses(&args, REFUSED, stderr);
         let run = repo.leeward_details(&args);
@@ -152,19 +154,6 @@ fn refuses_invalid_endpoints_buckets_and_prefixes() {
 #[test]
 fn refuses_invalid_secrets_names_regions_and_sizes() {
     let repo = TestRepo::gitops();
-    let plan_with = |flags: &[&'static str]| {
-        [
-            &[
-                "plan",
-                "--cluster",
-                "pxc-a/cluster1",
-                "--storage",
-                "minio-a",
-            ],
-            flags,
-        ]
-        .concat()
-    };
 
     let plan_s3_with = |flags: &[&'static str]| {
         plan_with(&[&["--endpoint", "https://c", "--bucket", "dr"], flags].concat())
@@ -205,21 +194,8 @@ fn refuses_invalid_secrets_names_regions_and_sizes() {
 }
 
 #[test]
-fn refuses_flags_that_do_not_fit_the_target() {
+fn refuses_flags_that_do_not_fit_the_target_and_invalid_operator_versions() {
     let repo = TestRepo::gitops();
-    let plan_with = |flags: &[&'static str]| {
-        [
-            &[
-                "plan",
-                "--cluster",
-                "pxc-a/cluster1",
-                "--storage",
-                "minio-a",
-            ],
-            flags,
-        ]
-        .concat()
-    };
 
     repo.assert_refuses(
         &plan_with(&["--to", "minio-b", "--credentials-secret", "keys"]),

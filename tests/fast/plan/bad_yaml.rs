@@ -1,5 +1,5 @@
-//! Bad input: YAML with syntax errors, duplicate keys or unknown fields, and YAML that exhausts
-//! memory.
+//! Bad input: YAML with syntax errors, duplicate keys or unknown fields, YAML that exhausts memory,
+//! and YAML that leeward cannot edit in place.
 //!
 //! `TestRepo::gitops` has the clusters `pxc-a/cluster1` and `pxc-b/cluster1`. Their roots, the
 //! folders that Flux deploys, are `clusters/prod-a/pxc` and `clusters/prod-b/pxc`. `FAILOVER`

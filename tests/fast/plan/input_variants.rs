@@ -1,5 +1,7 @@
-//! Different ways to write the same input: Flux variables, spellings of an S3 endpoint, file
-//! encodings and sizes.
+//! Different ways to write the input of a plan: Flux variables, spellings of an S3 endpoint, the
+//! config's name and encoding, sizes, and Argo CD directory sources.
+//!
+//! Strings such as `variable-unset` are the ids of findings in the output.
 
 use crate::support::exit_code::REFUSED;
 use crate::support::repo::{Run, TestRepo};
@@ -8,9 +10,8 @@ use crate::support::repo::{Run, TestRepo};
 const MANIFEST: &str = "base/pxc/cluster.yaml";
 /// The Flux Kustomization of the first cluster.
 const FLUX: &str = "flux/pxc-a.yaml";
-/// Moves one cluster.
-const PLAN: [&str; 7] = [
-    "plan",
+/// Moves the backups of the cluster that [`repo_with_variables`] names `${APP}-db`.
+const MOVE_WIKI_DB: [&str; 6] = [
     "--storage",
     "minio-a",
     "--to",
@@ -55,7 +56,7 @@ fn the_patch_keeps_flux_variables_in_names_and_schedules() {
     let repo = repo_with_variables(
         "{substitute: {DAILY: 0 1 * * *}, substituteFrom: [{kind: ConfigMap, name: vars}]}",
     );
-    let run = repo.leeward_details(&[&["propose"], &PLAN[1..]].concat());
+    let run = repo.leeward_details(&[&["propose"][..], &MOVE_WIKI_DB].concat());
     run.assert_clean_exit();
     assert!(
         !run.stdout.contains("cron-hazard") && !run.stdout.contains("variable-unset"),
@@ -76,11 +77,13 @@ fn the_patch_keeps_flux_variables_in_names_and_schedules() {
 
 #[test]
 fn reports_unset_variables_but_not_those_that_a_secret_may_set() {
+    let plan = [&["plan"][..], &MOVE_WIKI_DB].concat();
+
     // The Secret is not in Git and may define `DAILY`.
     let repo = repo_with_variables(
         "{substitute: {APP: wiki}, substituteFrom: [{kind: Secret, name: crons}]}",
     );
-    let run = repo.leeward_details(&PLAN);
+    let run = repo.leeward_details(&plan);
     assert_eq!(run.code, 0, "{run:?}");
     assert!(
         !run.stdout.contains("cron-hazard") && !run.stdout.contains("variable-unset"),
@@ -89,16 +92,20 @@ fn reports_unset_variables_but_not_those_that_a_secret_may_set() {
     );
 
     // No source defines `DAILY`.
-    let run = repo_with_variables("{substitute: {APP: wiki}}").leeward_details(&PLAN);
+    let run = repo_with_variables("{substitute: {APP: wiki}}").leeward_details(&plan);
     assert_eq!(run.code, 0, "{run:?}");
     assert!(
         run.stdout.contains("variable-unset: ") && run.stdout.contains("`${DAILY}`"),
         "{}",
         run.stdout
     );
+}
 
-    // A cluster whose name is unknown is left out, and does not block the others.
+#[test]
+fn a_cluster_whose_name_is_unknown_is_left_out_and_does_not_block_the_others() {
+    // Only the Secret, which is not in Git, can define `APP`.
     let repo = repo_with_variables("{substituteFrom: [{kind: Secret, name: names}]}");
+    // Replace the second cluster with one that uses no variables.
     repo.write("clusters/c/kustomization.yaml", "resources: [cr.yaml]\n");
     repo.write(
         "clusters/c/cr.yaml",
@@ -140,13 +147,12 @@ fn storages_on_one_endpoint_move_together_however_it_is_written() {
         ),
     ] {
         let repo = TestRepo::gitops();
-        let text = repo
-            .read(MANIFEST)
-            .replacen(original, &format!("          {backups}\n"), 1);
-        repo.write(
-            MANIFEST,
-            &text.replacen(original, &format!("          {binlogs}\n"), 1),
-        );
+        let manifest = repo.read(MANIFEST);
+        assert_eq!(manifest.matches(original).count(), 2);
+        let respelled = manifest
+            .replacen(original, &format!("          {backups}\n"), 1)
+            .replacen(original, &format!("          {binlogs}\n"), 1);
+        repo.write(MANIFEST, &respelled);
         repo.commit("other spellings");
 
         let run = repo.leeward_details(&[
@@ -171,6 +177,7 @@ fn storages_on_one_endpoint_move_together_however_it_is_written() {
 #[test]
 fn reads_a_config_with_utf_16_crlf_and_the_yml_extension() {
     let repo = TestRepo::gitops();
+    // The last line adds a `clusters` section, so that every section of the config is decoded.
     let text = repo.read("leeward.yaml") + "clusters: {cluster1: {binlogsEmpty: true}}\n";
     let text = text.replace('\n', "\r\n");
     let utf16: Vec<u8> = format!("\u{feff}{text}")
@@ -202,12 +209,19 @@ fn reads_a_config_with_utf_16_crlf_and_the_yml_extension() {
         planned_clusters(&repo.leeward(&plan)),
         ["pxc-a/cluster1", "pxc-b/cluster1"]
     );
+}
 
-    repo.write("leeward.yaml", &text);
+#[test]
+fn refuses_a_config_that_exists_with_both_extensions() {
+    let repo = TestRepo::gitops();
+    repo.write("leeward.yml", &repo.read("leeward.yaml"));
     repo.commit("two of them");
     let stderr = "error: there are two configs: `leeward.yaml`, `leeward.yml`\nhint: --config leeward.yaml\n";
-    let without_format = &plan[..6];
-    repo.assert_refuses(without_format, REFUSED, stderr);
+    repo.assert_refuses(
+        &["plan", "--all", "--storage", "minio-a", "--to", "minio-b"],
+        REFUSED,
+        stderr,
+    );
 }
 
 #[test]
@@ -220,7 +234,7 @@ fn a_size_without_a_unit_is_refused_with_a_hint() {
 }
 
 #[test]
-fn refuses_an_argo_cd_directory_source() {
+fn refuses_an_argo_cd_directory_source_until_the_hint_is_followed() {
     let repo = TestRepo::empty();
     let app = "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {name: db, namespace: argocd}\nspec:\n  source: \
                {path: db, directory: {recurse: true}}\n  destination: {namespace: pxc}\n";

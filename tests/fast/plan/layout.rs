@@ -1,5 +1,5 @@
-//! Repository layouts: plain folders, files outside a root, and the choice of how to activate an
-//! overlay.
+//! Repository layouts: plain folders, files outside a root, the choice of how to activate an
+//! overlay, and the files that `--out` writes.
 //!
 //! A root is a folder that Flux or Argo CD deploys. The overlay is the folder with leeward's patch,
 //! and it is activated by an entry in the root's `components` or `patches`.
@@ -101,7 +101,7 @@ fn a_cluster_that_a_created_kustomization_includes_is_planned_once() {
     );
     repo.commit("a kustomization among plain manifests");
 
-    let all = [
+    let propose_all = [
         "propose",
         "--all",
         "--storage",
@@ -111,10 +111,11 @@ fn a_cluster_that_a_created_kustomization_includes_is_planned_once() {
     ];
 
     // Without `--create-kustomization`, only the cluster in `own` is recovered.
-    let run = repo.leeward_details(&[&all[..], &["--incident", "own"]].concat());
+    let run = repo.leeward_details(&[&propose_all[..], &["--incident", "own"]].concat());
     run.assert_clean_exit();
     assert_eq!(run.stdout.matches("cluster-left-out").count(), 1, "{run:?}");
 
+    // The later stages of that incident do not need the flag either.
     repo.git(&["checkout", "-q", "leeward/own/protect"]);
     let resume = [
         "plan",
@@ -134,7 +135,7 @@ fn a_cluster_that_a_created_kustomization_includes_is_planned_once() {
     // With the flag, both clusters get their overlay in the parent folder.
     repo.git(&["checkout", "-q", "main"]);
     repo.git(&["branch", "-q", "-D", "leeward/own/protect"]);
-    let run = repo.leeward(&[&all[..], &["--create-kustomization"]].concat());
+    let run = repo.leeward(&[&propose_all[..], &["--create-kustomization"]].concat());
     run.assert_clean_exit();
     let files = repo.git(&["diff", "--name-only", "main", BRANCH]);
     assert_eq!(files.matches("incident.yaml").count(), 2, "{files}");
@@ -216,7 +217,7 @@ fn falls_back_to_an_appended_patch_if_a_component_is_overridden() {
     repo.append(file, later_step);
     repo.commit("a patch that wins");
 
-    let fallback = repo.leeward_details(&failover_with(&["--incident", "climbed"]));
+    let fallback = repo.leeward_details(&failover_with(&["--incident", "fallback"]));
     fallback.assert_clean_exit();
     assert!(
         fallback
@@ -227,7 +228,7 @@ fn falls_back_to_an_appended_patch_if_a_component_is_overridden() {
 
     let forced = repo.leeward(&failover_with(&[
         "--incident",
-        "stuck",
+        "forced",
         "--activation",
         "component",
     ]));

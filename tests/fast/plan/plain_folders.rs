@@ -1,5 +1,8 @@
 //! Folders of plain manifests. `--create-kustomization` adds a kustomization that must deploy
 //! exactly the same objects, and cleanup removes it again if that is safe.
+//!
+//! Most tests open the incident `out` for the folders `eu` and `us`. Strings such as
+//! `cluster-left-out` are the ids of findings.
 
 use std::os::unix::fs::symlink;
 
@@ -12,7 +15,7 @@ use crate::support::repo::{Run, TestRepo};
 const PROTECT: &str = "propose --incident out --storage old --to new --create-kustomization";
 const CLEANUP: &str = "propose --incident out --stage cleanup";
 /// The file that `--create-kustomization` adds for the site `eu`.
-const CREATED: &str = "eu/kustomization.yaml";
+const EU_KUSTOMIZATION: &str = "eu/kustomization.yaml";
 const JSON_MANIFEST: &str =
     r#"{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "from-json"}}"#;
 
@@ -44,9 +47,9 @@ spec:
       storageName: old
 ";
 
-// Manifests of the controller that deploys the folder `SITE`. An unknown controller has none in the
-// repository.
-const UNKNOWN: &str = "";
+// Manifests of the controller that deploys the folder `SITE`. If the repository has none, leeward
+// does not know whether Flux or Argo CD deploys the folder.
+const NO_CONTROLLER: &str = "";
 const FLUX: &str = "apiVersion: kustomize.toolkit.fluxcd.io/v1
 kind: Kustomization
 metadata: {name: SITE, namespace: flux-system}
@@ -125,11 +128,11 @@ fn assert_finding(report: &Value, id: &str, text: &str) {
 }
 
 fn read_resources(repo: &TestRepo) -> Value {
-    serde_yaml::from_str::<Value>(&repo.read(CREATED)).unwrap()["resources"].take()
+    serde_yaml::from_str::<Value>(&repo.read(EU_KUSTOMIZATION)).unwrap()["resources"].take()
 }
 
-/// Asserts that `eu` is refused when it is named, and that it is reported and does not block `us`
-/// otherwise.
+/// Asserts that selecting `eu` is refused for `reason`, and that a proposal for all clusters leaves
+/// `eu` out for the same reason.
 #[track_caller]
 fn assert_refused(repo: &TestRepo, reason: &str) {
     let before = repo.snapshot();
@@ -163,38 +166,43 @@ fn refuses_folders_that_a_kustomization_might_change() {
     // Each case adds the file `path` with `text`, and expects `reason` in the refusal.
     for (controller, path, text, reason) in [
         (
-            UNKNOWN,
+            NO_CONTROLLER,
             "eu/more/extra.yaml",
             extra.as_str(),
             "`eu/more/extra.yaml` is in a subfolder",
         ),
         (
-            UNKNOWN,
+            NO_CONTROLLER,
             "eu/more/kustomization.yaml",
             "resources: []",
             "is in a subfolder",
         ),
         (
-            UNKNOWN,
+            NO_CONTROLLER,
             "eu/values.yaml",
             "image:\n  kind: slim\n",
             "`eu/values.yaml` is not a Kubernetes manifest",
         ),
         (
-            UNKNOWN,
+            NO_CONTROLLER,
             "eu/copy.yaml",
             &config_map("operator"),
             "defined twice, in `eu/copy.yaml` and `eu/operator.yml`",
         ),
         (
-            UNKNOWN,
+            NO_CONTROLLER,
             "eu/extra.yaml",
             &format!("# +argocd:skip-file-rendering\n{extra}"),
             "makes Argo CD skip it",
         ),
-        (UNKNOWN, "eu/extra.jsonnet", "{}", "is Jsonnet"),
-        (UNKNOWN, "eu/a\\b.yaml", &extra, "cannot list a file"),
-        (UNKNOWN, "eu/extra.yaml", &local, "is deployed only without"),
+        (NO_CONTROLLER, "eu/extra.jsonnet", "{}", "is Jsonnet"),
+        (NO_CONTROLLER, "eu/a\\b.yaml", &extra, "cannot list a file"),
+        (
+            NO_CONTROLLER,
+            "eu/extra.yaml",
+            &local,
+            "is deployed only without",
+        ),
         (
             ARGO,
             "eu/extra.yaml",
@@ -247,7 +255,7 @@ fn refuses_folders_that_a_kustomization_might_change() {
 #[test]
 fn refuses_links_to_files_outside_the_folder() {
     for (controller, reason) in [
-        (UNKNOWN, "symbolic link"),
+        (NO_CONTROLLER, "symbolic link"),
         (FLUX, "symbolic link"),
         (ARGO, "a file outside `eu`"),
     ] {
@@ -268,14 +276,14 @@ fn refuses_a_folder_that_two_controllers_read_differently() {
 
 #[test]
 fn kustomization_from_the_hint_settles_a_refusal_and_survives_cleanup() {
-    let repo = create_sites(UNKNOWN);
+    let repo = create_sites(NO_CONTROLLER);
     commit_file(&repo, "eu/more/extra.yaml", &config_map("extra"));
     let command = format!("{PROTECT} --cluster eu:shop/db");
 
     let refusal = run(&repo, &command).stderr;
     // The hint ends with the content of the kustomization, in backticks.
     let suggested_content = refusal.rsplit('`').nth(1).unwrap();
-    commit_file(&repo, CREATED, &format!("{suggested_content}\n"));
+    commit_file(&repo, EU_KUSTOMIZATION, &format!("{suggested_content}\n"));
     propose_and_merge(&repo, &command);
     propose_and_merge(&repo, CLEANUP);
 
@@ -287,7 +295,7 @@ fn kustomization_from_the_hint_settles_a_refusal_and_survives_cleanup() {
 
 #[test]
 fn incident_in_one_folder_does_not_hide_the_other() {
-    let repo = create_sites(UNKNOWN);
+    let repo = create_sites(NO_CONTROLLER);
     let first = propose_and_merge(&repo, &format!("{PROTECT} --cluster eu:shop/db"));
     assert_finding(&first, "controller-assumed", "`eu`");
 
@@ -354,14 +362,14 @@ fn cleanup_says_why_a_kustomization_stays() {
             "has `kustomize` settings",
         ),
         (
-            UNKNOWN,
+            NO_CONTROLLER,
             "eu/more/extra.yaml",
             &extra,
             "resources:\n- more/extra.yaml",
             "is in a subfolder",
         ),
         (
-            UNKNOWN,
+            NO_CONTROLLER,
             "eu/extra.json",
             JSON_MANIFEST,
             "resources:\n- extra.json",
@@ -370,7 +378,7 @@ fn cleanup_says_why_a_kustomization_stays() {
     ] {
         let repo = create_sites(controller);
         propose_and_merge(&repo, PROTECT);
-        repo.replace(CREATED, "resources:", resources);
+        repo.replace(EU_KUSTOMIZATION, "resources:", resources);
         commit_file(&repo, path, text);
 
         assert_finding(
@@ -378,16 +386,19 @@ fn cleanup_says_why_a_kustomization_stays() {
             "kustomization-stays",
             reason,
         );
-        assert_eq!(repo.git(&["ls-files", "??/kustomization.yaml"]), CREATED);
+        assert_eq!(
+            repo.git(&["ls-files", "??/kustomization.yaml"]),
+            EU_KUSTOMIZATION
+        );
     }
 }
 
 #[test]
 fn cleanup_removes_a_reformatted_kustomization_with_a_new_entry() {
-    let repo = create_sites(UNKNOWN);
+    let repo = create_sites(NO_CONTROLLER);
     propose_and_merge(&repo, PROTECT);
     repo.write(
-        CREATED,
+        EU_KUSTOMIZATION,
         "components:\n- recovery/out\nresources:\n- ./operator.yml\n- extra.yaml\n- db.yaml\n",
     );
     commit_file(&repo, "eu/extra.yaml", &config_map("extra"));
@@ -403,7 +414,7 @@ fn cleanup_removes_a_reformatted_kustomization_with_a_new_entry() {
     assert_finding(
         &propose_and_merge(&repo, CLEANUP),
         "kustomization-removed",
-        CREATED,
+        EU_KUSTOMIZATION,
     );
 
     assert_eq!(
@@ -414,10 +425,10 @@ fn cleanup_removes_a_reformatted_kustomization_with_a_new_entry() {
 
 #[test]
 fn status_warns_about_an_incomplete_kustomization_of_an_earlier_release() {
-    let released = "# Made by leeward: lists what the controller applied from this folder before it had a kustomization.\n\
+    let from_earlier_release = "# Made by leeward: lists what the controller applied from this folder before it had a kustomization.\n\
                     apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nresources:\n- \"db.yaml\"\n";
-    let repo = create_sites(UNKNOWN);
-    commit_file(&repo, CREATED, released);
+    let repo = create_sites(NO_CONTROLLER);
+    commit_file(&repo, EU_KUSTOMIZATION, from_earlier_release);
 
     assert_finding(
         &run_json(&repo, "status"),
@@ -431,7 +442,7 @@ fn status_warns_about_an_incomplete_kustomization_of_an_earlier_release() {
         "`operator.yml`",
     );
 
-    repo.replace(CREATED, "resources:", "resources:\n- operator.yml");
+    repo.replace(EU_KUSTOMIZATION, "resources:", "resources:\n- operator.yml");
     repo.commit("Follow the hint");
     assert_eq!(
         find_finding(&run_json(&repo, "status"), "kustomization-incomplete"),
@@ -453,6 +464,7 @@ fn status_warns_about_manifests_added_or_removed_before_the_merge() {
         "kustomization-incomplete",
         "does not list `extra.yaml`",
     );
+    // Proposing again adds the new manifest to the branch's kustomization.
     run_json(&repo, PROTECT);
 
     repo.git(&["rm", "-q", "eu/operator.yml"]);
@@ -499,7 +511,7 @@ fn refuses_to_include_a_subfolder_with_an_open_incident() {
 
 #[test]
 fn preview_changes_no_other_object_when_a_kustomization_comes_or_goes() {
-    for controller in [FLUX, UNKNOWN] {
+    for controller in [FLUX, NO_CONTROLLER] {
         let repo = create_sites(controller);
         commit_file(&repo, "us/kustomization.yaml", "resources: [db.yaml]\n");
         if controller == FLUX {
@@ -545,7 +557,7 @@ fn preview_changes_no_other_object_when_a_kustomization_comes_or_goes() {
 
 #[test]
 fn verify_reads_a_plain_folder_at_every_stage() {
-    let repo = create_sites(UNKNOWN);
+    let repo = create_sites(NO_CONTROLLER);
     let cluster: Value = serde_yaml::from_str(&repo.read("eu/db.yaml")).unwrap();
     serve_json(
         &repo,
@@ -571,5 +583,6 @@ fn verify_reads_a_plain_folder_at_every_stage() {
     assert_eq!(merged_check_outcome(), "passed");
 
     propose_and_merge(&repo, CLEANUP);
+    // Cleanup removed the kustomization. `verify` must still reach a verdict, whatever it is.
     assert!(merged_check_outcome().is_string());
 }

@@ -1,4 +1,5 @@
-//! Selecting clusters and storages with `--cluster`, `--all`, `--exclude` and `--only-storage`.
+//! Selecting clusters and storages with `--cluster`, `--all`, `--exclude` and `--only-storage`, and
+//! the settings that apply to a selected cluster: its operator version and its targets.
 //!
 //! `TestRepo::gitops` has the clusters `pxc-a/cluster1` and `pxc-b/cluster1`. Their roots, the
 //! folders that Flux deploys, are `clusters/prod-a/pxc` and `clusters/prod-b/pxc`. A selector has
@@ -270,6 +271,7 @@ fn the_operator_version_comes_from_the_flag_then_the_config_then_the_manifest() 
 
 #[test]
 fn checks_an_existing_target_storage_against_unselected_clusters() {
+    // Give the storage `archive` of both clusters the same location.
     let repo = TestRepo::gitops();
     repo.replace(
         "clusters/prod-b/pxc/kustomization.yaml",

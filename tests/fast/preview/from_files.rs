@@ -1,4 +1,5 @@
-//! Tests `leeward preview --live`, which reads the live objects from files instead of a cluster.
+//! Tests `leeward preview` without a running cluster. Most tests pass the live objects as files,
+//! with `--live`.
 //!
 //! A preview predicts what merging a branch changes in the cluster, for each root: a folder that
 //! Flux or Argo CD applies. `tests/real` compares such predictions with the real controllers.
@@ -162,12 +163,12 @@ fn a_comment_only_change_is_no_difference() {
     );
     repo.commit("a comment");
     let run = preview(&repo, &["--base", "main", "--details"]);
-    let is_same = run
+    let reports_no_change = run
         .stdout
         .starts_with("Merging changes nothing, 1 unchanged;");
 
     assert_eq!(run.code, 0, "{}{}", run.stdout, run.stderr);
-    assert!(is_same, "{}{}", run.stdout, run.stderr);
+    assert!(reports_no_change, "{}{}", run.stdout, run.stderr);
 }
 
 #[test]
@@ -338,7 +339,7 @@ fn moving_a_root_and_updating_its_flux_path_deletes_nothing() {
         })
         .collect();
 
-    // The change is the drift, which any merge reverts.
+    // The action `change` comes from the drift, which any merge reverts.
     let expected = vec![
         ("clusters/prod-a/db", "change"),
         ("clusters/prod-a/pxc", "unchanged"),
@@ -452,8 +453,7 @@ fn a_merge_changes_nothing_if_flux_follows_a_tag() {
         &repo,
         &["--head", BRANCH, "--cluster", "pxc-a/cluster1", "--details"],
     );
-    let warning =
-        "`Kustomization flux-system/pxc-a` follows the tag `v1.4.0`: merging into `main` changes";
+    let warning = "`Kustomization flux-system/pxc-a` follows the tag `v1.4.0`: merging into `main` changes nothing there until it follows that";
 
     assert_eq!(run.code, FOUND, "{}", run.stdout);
     assert!(
@@ -570,7 +570,7 @@ fn an_unreachable_cluster_is_an_error_not_an_empty_preview() {
 }
 
 #[test]
-fn live_files_conflict_with_cluster_flags() {
+fn live_files_conflict_with_cluster_flags_but_not_with_their_variables() {
     let repo = repo_with_proposal();
     let run = preview(&repo, &["--head", BRANCH, "--context", "a"]);
     let expected = "error: the argument '--live' cannot be used with '--context'\n";

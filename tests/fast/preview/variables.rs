@@ -14,8 +14,9 @@ fn config_map(data: &Value) -> Value {
     })
 }
 
-/// Creates a repository whose branch `change` replaces one manifest with another.
-fn create_change(post_build: &Value, before: &Value, after: &Value) -> TestRepo {
+/// Creates a repository whose branch `change` replaces the manifest `before` with `after`. Writes
+/// the live objects, which match `before`, to `../live.yaml`.
+fn repo_with_change(post_build: &Value, before: &Value, after: &Value) -> TestRepo {
     let kustomization = json!({
         "apiVersion": "kustomize.toolkit.fluxcd.io/v1",
         "kind": "Kustomization",
@@ -65,6 +66,7 @@ fn preview(repo: &TestRepo, format: &str) -> Run {
 fn a_build_that_may_fail_is_reported_in_every_format() {
     let inline = json!({"substitute": {"N": "1"}});
     let external = json!({"substituteFrom": [{"kind": "ConfigMap", "name": "variables"}]});
+    // Flux does not allow a hyphen in the name of a variable.
     let misnamed = json!({"substitute": {"N": "1", "site-name": "eu"}});
 
     for (post_build, data, finding) in [
@@ -79,7 +81,7 @@ fn a_build_that_may_fail_is_reported_in_every_format() {
         (&external, json!({"tag": "v${UNSET}"}), "variable-unknown"),
         (&misnamed, json!({"tag": "v${N}"}), "variable-invalid"),
     ] {
-        let repo = create_change(
+        let repo = repo_with_change(
             post_build,
             &config_map(&json!({"tag": "v1"})),
             &config_map(&data),
@@ -110,7 +112,7 @@ fn a_variable_that_resolves_to_the_live_value_changes_nothing() {
     let before = config_map(&json!({"tag": "v1"}));
 
     for tag in ["v${N}", "v${UNSET:=1}"] {
-        let repo = create_change(
+        let repo = repo_with_change(
             &json!({"substitute": {"N": "1"}}),
             &before,
             &config_map(&json!({"tag": tag})),
@@ -134,7 +136,7 @@ fn an_unset_variable_in_a_secret_is_reported_without_its_name() {
             "stringData": {"login": password},
         })
     };
-    let repo = create_change(
+    let repo = repo_with_change(
         &json!({"substitute": {"N": "1"}}),
         &secret("first-one"),
         &secret("open${sesame}"),

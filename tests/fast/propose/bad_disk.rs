@@ -1,4 +1,4 @@
-//! Bad input: a repository that cannot be written.
+//! `propose` in a repository to which it cannot write its objects or its branch.
 //!
 //! `FAILOVER` proposes to move the backups of `pxc-a/cluster1` from the storage `minio-a` to the
 //! target `minio-b`. In expected errors, `@` stands for the temporary directory.
@@ -67,6 +67,8 @@ fn reports_a_read_only_repository() {
         EXTERNAL,
         "error: failed to prepare `leeward/minio-a-1122/protect`\ncaused by: failed to write the object of `clusters/prod-a/pxc/kustomization.yaml`\ncaused by: permission denied: cannot write to `@/repo/.git/objects`\nhint: chmod -R u+w @/repo/.git/objects\n",
     );
+
+    // The failed run left nothing behind that blocks the next one.
     sh(&repo, "find .git -type d -exec chmod u+w {} +");
     let run = repo.leeward_through(&wrapper, &FAILOVER, &[]);
 

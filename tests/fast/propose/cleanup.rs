@@ -1,10 +1,10 @@
-//! The stages that end an incident. Failback returns the backups to the original storage. Cleanup
-//! removes the overlay and writes its effect into the user's manifests, so the controller sees no
-//! difference except for removed storages.
+//! Cleanup, the last stage of an incident. It removes the overlay, the folder with leeward's patch,
+//! and writes its effect into the user's manifests. The controller sees no difference except for
+//! removed storages.
 //!
 //! The earlier stages are protect, which adds the new storages, and resume, which sends the binlogs
-//! there. In the example repository, backups start on `minio-a`. The target `minio-b` is another S3
-//! server, and `nas` is a buffer on volumes. Default incident ids are `STORAGE-MMDD`.
+//! there. In the example repository, backups start on `minio-a`, and the target `minio-b` is
+//! another S3 server. Default incident ids are `STORAGE-MMDD`.
 
 use serde_json::{Value, json};
 
@@ -40,20 +40,23 @@ fn unshare_base(repo: &TestRepo) {
     );
 }
 
-fn clean_up(repo: &TestRepo, live_backups: Option<&[Value]>, flags: &[&str]) -> Run {
-    merge_stage(repo, "cleanup", live_backups, flags)
+/// What leeward learns from the live cluster.
+#[derive(Clone, Copy)]
+pub(super) enum Live<'a> {
+    /// leeward gets no kubeconfig.
+    NotRead,
+    /// leeward reads an API server that has these Backups.
+    Backups(&'a [Value]),
 }
 
-/// Proposes a stage with detailed output and merges it on success. With `live_backups`, leeward
-/// reads an API server that has these Backups. Without, it reads no cluster.
-fn merge_stage(
-    repo: &TestRepo,
-    stage: &str,
-    live_backups: Option<&[Value]>,
-    flags: &[&str],
-) -> Run {
+pub(super) fn clean_up(repo: &TestRepo, live: Live<'_>, flags: &[&str]) -> Run {
+    merge_stage(repo, "cleanup", live, flags)
+}
+
+/// Proposes a stage with detailed output and merges it on success.
+pub(super) fn merge_stage(repo: &TestRepo, stage: &str, live: Live<'_>, flags: &[&str]) -> Run {
     let mut args = [&["propose", "--stage", stage], flags].concat();
-    if let Some(live_backups) = live_backups {
+    if let Live::Backups(live_backups) = live {
         let responses = [
             (
                 pxc_path("pxc-a", "perconaxtradbclusterbackups", ""),
@@ -84,7 +87,7 @@ fn merge_stage(
 }
 
 /// Returns a successful Backup that was created after the incident was merged.
-fn backup(storage: &str) -> Value {
+pub(super) fn backup(storage: &str) -> Value {
     let bucket = if storage == "minio-a" {
         "pxc-a/cluster1"
     } else {
@@ -114,7 +117,7 @@ fn cleanup_writes_the_overlay_into_an_unshared_manifest() {
     let repo = repo_after_move(unshare_base);
     let before = build_backup_spec(&repo);
 
-    let run = clean_up(&repo, None, &[]);
+    let run = clean_up(&repo, Live::NotRead, &[]);
     run.assert_clean_exit();
     assert!(
         run.stdout.contains("backups-not-read: storages stay"),
@@ -122,10 +125,11 @@ fn cleanup_writes_the_overlay_into_an_unshared_manifest() {
     );
     assert_eq!(build_backup_spec(&repo), before);
 
-    let changed = repo.git(&["diff", "--stat=200", "HEAD~1", "--", UNSHARED_MANIFEST]);
+    // The edit is minimal: it adds the new storages and keeps all other lines, comments included.
+    let diff_stat = repo.git(&["diff", "--stat=200", "HEAD~1", "--", UNSHARED_MANIFEST]);
     assert!(
-        changed.ends_with("31 insertions(+), 3 deletions(-)"),
-        "{changed}"
+        diff_stat.ends_with("31 insertions(+), 3 deletions(-)"),
+        "{diff_stat}"
     );
     assert!(
         repo.read(UNSHARED_MANIFEST)
@@ -146,7 +150,7 @@ fn cleanup_adds_a_patch_instead_of_editing_a_shared_manifest() {
     let before = build_backup_spec(&repo);
     let base = repo.read("base/pxc/cluster.yaml");
 
-    let run = clean_up(&repo, None, &[]);
+    let run = clean_up(&repo, Live::NotRead, &[]);
     run.assert_clean_exit();
     assert_eq!(
         (build_backup_spec(&repo), repo.read("base/pxc/cluster.yaml")),
@@ -164,7 +168,7 @@ fn cleanup_adds_a_patch_instead_of_editing_a_shared_manifest() {
 #[test]
 fn a_later_cleanup_removes_old_storages_once_no_backup_needs_them() {
     let repo = repo_after_move(unshare_base);
-    let run = clean_up(&repo, Some(&[backup("minio-a")]), &[]);
+    let run = clean_up(&repo, Live::Backups(&[backup("minio-a")]), &[]);
     assert_eq!(run.code, 0, "{run:?}");
     assert!(
         run.stdout
@@ -174,15 +178,22 @@ fn a_later_cleanup_removes_old_storages_once_no_backup_needs_them() {
     assert!(build_backup_spec(&repo)["storages"]["minio-a"].is_object());
 
     let remove_storage = ["--storage", "minio-a", "--cluster", "pxc-a/cluster1"];
-    for (live_backups, id) in [
-        (Some(&[backup("minio-a")][..]), "backups-held"),
-        (None, "backups-not-read"),
+    for (live, finding) in [
+        (Live::Backups(&[backup("minio-a")]), "backups-held"),
+        (Live::NotRead, "backups-not-read"),
     ] {
-        let run = clean_up(&repo, live_backups, &remove_storage);
-        assert!(run.code == REFUSED && run.stderr.contains(id), "{run:?}");
+        let run = clean_up(&repo, live, &remove_storage);
+        assert!(
+            run.code == REFUSED && run.stderr.contains(finding),
+            "{run:?}"
+        );
     }
 
-    let run = clean_up(&repo, Some(&[backup("minio-b-daily")]), &remove_storage);
+    let run = clean_up(
+        &repo,
+        Live::Backups(&[backup("minio-b-daily")]),
+        &remove_storage,
+    );
     run.assert_clean_exit();
     assert!(
         run.stdout.contains("storage   - minio-a\n") && !run.stdout.contains("storage   + "),
@@ -213,65 +224,6 @@ fn a_later_cleanup_removes_old_storages_once_no_backup_needs_them() {
 }
 
 #[test]
-fn failback_and_cleanup_restore_every_file() {
-    let repo = TestRepo::gitops();
-    let before = build_backup_spec(&repo);
-    let original_tree = repo.rev_parse("HEAD^{tree}");
-    assert_eq!(
-        repo.leeward(&[
-            "propose",
-            "--storage",
-            "minio-a",
-            "--to",
-            "minio-b",
-            "--cluster",
-            "pxc-a/cluster1"
-        ])
-        .code,
-        0
-    );
-
-    repo.fast_forward("leeward/minio-a-1122/protect");
-
-    // Failback needs a successful backup on the original storage.
-    let refused = merge_stage(&repo, "failback", Some(&[backup("minio-b-daily")]), &[]);
-    assert!(
-        refused.code == REFUSED && refused.stderr.contains("--test-backup --storage minio-a"),
-        "{refused:?}"
-    );
-
-    let run = merge_stage(&repo, "failback", Some(&[backup("minio-a")]), &[]);
-    run.assert_clean_exit();
-    let after = build_backup_spec(&repo);
-    assert_eq!(
-        (&after["schedule"], &after["pitr"]),
-        (&before["schedule"], &before["pitr"])
-    );
-
-    let status = repo.leeward_details(&["status"]).stdout;
-    assert!(
-        status.contains("failback") && !status.contains("without effect"),
-        "{status}"
-    );
-
-    // Cleanup cannot remove a storage that a Backup still uses.
-    let refused = clean_up(&repo, Some(&[backup("minio-b-daily")]), &[]);
-    assert!(
-        refused.code == REFUSED && refused.stderr.contains("backups-held"),
-        "{refused:?}"
-    );
-
-    let run = clean_up(&repo, Some(&[backup("minio-a")]), &[]);
-    run.assert_clean_exit();
-    assert_eq!(repo.rev_parse("HEAD^{tree}"), original_tree);
-    assert!(
-        repo.leeward(&["status"])
-            .stdout
-            .starts_with("No open incident")
-    );
-}
-
-#[test]
 fn a_move_that_a_failover_superseded_can_be_cleaned_up() {
     let repo = TestRepo::gitops();
     unshare_base(&repo);
@@ -292,12 +244,17 @@ fn a_move_that_a_failover_superseded_can_be_cleaned_up() {
     ];
 
     let cluster = ["--cluster", "pxc-a/cluster1"];
-    let run = merge_stage(&repo, "protect", None, &[&failover[..], &cluster].concat());
+    let run = merge_stage(
+        &repo,
+        "protect",
+        Live::NotRead,
+        &[&failover[..], &cluster].concat(),
+    );
     run.assert_clean_exit();
     let run = merge_stage(
         &repo,
         "resume",
-        None,
+        Live::NotRead,
         &["--incident", "outage", "--confirmed-backup", "full-1"],
     );
 
@@ -305,7 +262,7 @@ fn a_move_that_a_failover_superseded_can_be_cleaned_up() {
 
     let before = build_backup_spec(&repo);
     for incident in ["outage", "minio-a-1122"] {
-        let run = clean_up(&repo, None, &["--incident", incident]);
+        let run = clean_up(&repo, Live::NotRead, &["--incident", incident]);
         run.assert_clean_exit();
         assert_eq!(build_backup_spec(&repo), before);
     }
@@ -313,184 +270,33 @@ fn a_move_that_a_failover_superseded_can_be_cleaned_up() {
 }
 
 #[test]
-fn one_failback_undoes_two_consecutive_failovers() {
-    let repo = TestRepo::gitops();
-    let third = "\n  minio-c:\n    type: s3\n    endpoint: https://minio.c.example:9000\n    bucket: third\n    region: us-east-1\n    credentialsSecret: minio-c-keys\n";
-    repo.write(
-        "leeward.yaml",
-        &(repo.read("leeward.yaml").trim_end().to_owned() + third),
-    );
-    repo.commit("before");
-
-    let before = build_backup_spec(&repo);
-    let original_tree = repo.rev_parse("HEAD^{tree}");
-    let cluster = ["--cluster", "pxc-a/cluster1"];
-    // The hour sets the order of the two incidents.
-    for (from, to, hour) in [("minio-a", "minio-b", 1), ("minio-b-daily", "minio-c", 2)] {
-        let args = ["propose", "--storage", from, "--to", to, "--incident", to];
-        let now = format!("2026-11-22T0{hour}:00:00Z");
-        let run = repo.leeward_with_env(&[&args[..], &cluster].concat(), &[("LEEWARD_NOW", &now)]);
-        run.assert_clean_exit();
-        repo.fast_forward(&format!("leeward/{to}/protect"));
-        repo.git(&["branch", "-q", "-d", &format!("leeward/{to}/protect")]);
-    }
-
-    let first_incident = ["--incident", "minio-b"];
-    let run = merge_stage(
-        &repo,
-        "failback",
-        Some(&[backup("minio-a")]),
-        &first_incident,
-    );
-    run.assert_clean_exit();
-    let after = build_backup_spec(&repo);
-
-    assert_eq!(
-        (&after["schedule"], &after["pitr"]),
-        (&before["schedule"], &before["pitr"])
-    );
-    assert!(
-        after["storages"]["minio-b-daily"].is_object()
-            && after["storages"]["minio-c-daily"].is_object(),
-        "{after:#}"
-    );
-
-    let run = clean_up(&repo, Some(&[]), &first_incident);
-    run.assert_clean_exit();
-    assert_eq!(repo.rev_parse("HEAD^{tree}"), original_tree);
-}
-
-/// Returns the retention of each schedule.
-fn retentions(spec: &Value) -> Vec<&Value> {
-    spec["schedule"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .map(|schedule| &schedule["retention"])
-        .collect()
-}
-
-#[test]
-fn one_failback_undoes_a_buffer_and_a_failover() {
-    let repo = TestRepo::gitops();
-    let before = build_backup_spec(&repo);
-    let original_tree = repo.rev_parse("HEAD^{tree}");
-    let merge_at_hour = |hour: u8, args: &[&str]| {
-        let now = format!("2026-11-22T0{hour}:00:00Z");
-        let args = [&["propose", "--cluster", "pxc-a/cluster1"], args].concat();
-        let run = repo.leeward_with_env(&args, &[("LEEWARD_NOW", &now)]);
-        run.assert_clean_exit();
-        let branch = repo.git(&[
-            "for-each-ref",
-            "--format=%(refname:short)",
-            "refs/heads/leeward",
-        ]);
-        repo.fast_forward(&branch);
-
-        repo.git(&["branch", "-q", "-d", &branch]);
-    };
-
-    merge_at_hour(
-        1,
-        &[
-            "--storage",
-            "minio-a",
-            "--to",
-            "nas",
-            "--incident",
-            "buffer",
-        ],
-    );
-
-    assert_eq!(build_backup_spec(&repo)["pitr"]["enabled"], false);
-
-    merge_at_hour(
-        2,
-        &["--storage", "nas", "--to", "minio-b", "--incident", "next"],
-    );
-    assert_eq!(
-        retentions(&build_backup_spec(&repo)),
-        retentions(&before),
-        "only the buffer keeps fewer backups"
-    );
-
-    merge_at_hour(
-        3,
-        &[
-            "--incident",
-            "next",
-            "--stage",
-            "resume",
-            "--confirmed-backup",
-            "full-1",
-        ],
-    );
-
-    assert_eq!(
-        build_backup_spec(&repo)["pitr"]["storageName"],
-        "minio-b-binlogs"
-    );
-
-    let first_incident = ["--incident", "buffer"];
-    let refused = merge_stage(&repo, "failback", Some(&[]), &first_incident);
-    let hint = "leeward verify --incident next --cluster clusters/prod-a/pxc:pxc-a/cluster1 --test-backup --storage minio-a";
-    assert!(
-        refused.code == REFUSED && refused.stderr.contains(hint),
-        "{refused:?}"
-    );
-
-    let run = merge_stage(
-        &repo,
-        "failback",
-        Some(&[backup("minio-a")]),
-        &first_incident,
-    );
-    run.assert_clean_exit();
-    let after = build_backup_spec(&repo);
-
-    assert_eq!(
-        (&after["schedule"], &after["pitr"]),
-        (&before["schedule"], &before["pitr"]),
-        "binlogs are on S3 already"
-    );
-
-    let status = repo.leeward_details(&["status"]);
-    assert!(
-        !status.stdout.contains("nas → minio-b") && !status.stdout.contains("reverted"),
-        "{status:?}"
-    );
-
-    let run = clean_up(&repo, Some(&[]), &first_incident);
-    run.assert_clean_exit();
-    assert_eq!(repo.rev_parse("HEAD^{tree}"), original_tree);
-}
-
-#[test]
 fn cleanup_of_a_second_failover_also_ends_the_first() {
-    let no_backups: &[Value] = &[];
-    for (is_unshared, live_backups) in [(true, None), (false, None), (false, Some(no_backups))] {
+    let keep_shared_base: fn(&TestRepo) = |_| ();
+    for (prepare, live) in [
+        (keep_shared_base, Live::NotRead),
+        (keep_shared_base, Live::Backups(&[])),
+        (unshare_base, Live::NotRead),
+    ] {
         let repo = TestRepo::gitops();
-        if is_unshared {
-            unshare_base(&repo);
-        }
+        prepare(&repo);
 
         repo.commit("before");
         for (from, to) in [("minio-a", "minio-b"), ("minio-b-daily", "archive")] {
             let args = ["--cluster", "pxc-a/cluster1", "--storage", from, "--to", to];
-            merge_stage(&repo, "protect", None, &args).success();
+            merge_stage(&repo, "protect", Live::NotRead, &args).success();
         }
 
         let second_incident = ["--incident", "minio-b-daily-1122"];
         let run = merge_stage(
             &repo,
             "resume",
-            None,
+            Live::NotRead,
             &[&second_incident[..], &["--confirmed-backup", "full-1"]].concat(),
         );
         run.assert_clean_exit();
 
         let before = build_backup_spec(&repo);
-        let refused = clean_up(&repo, None, &["--incident", "minio-a-1122"]);
+        let refused = clean_up(&repo, Live::NotRead, &["--incident", "minio-a-1122"]);
         assert!(
             refused.code == REFUSED
                 && refused
@@ -499,13 +305,13 @@ fn cleanup_of_a_second_failover_also_ends_the_first() {
             "{refused:?}"
         );
 
-        let run = clean_up(&repo, live_backups, &second_incident);
+        let run = clean_up(&repo, live, &second_incident);
         run.assert_clean_exit();
         assert!(run.stdout.contains("incident-ends-too"), "{run:?}");
 
         let mut after = build_backup_spec(&repo);
         // Unused storages are removed only if leeward has read the live Backups.
-        if live_backups.is_some() {
+        if matches!(live, Live::Backups(_)) {
             let storages: Vec<&String> = after["storages"].as_object().unwrap().keys().collect();
             assert_eq!(
                 storages,
@@ -543,21 +349,21 @@ fn a_second_cleanup_extends_the_patch_of_the_first() {
             "--to",
             "minio-b",
         ];
-        merge_stage(&repo, "protect", None, &args).success();
+        merge_stage(&repo, "protect", Live::NotRead, &args).success();
     }
 
-    let first = ["--incident", "minio-a-1122"];
+    let first_incident = ["--incident", "minio-a-1122"];
     merge_stage(
         &repo,
         "resume",
-        None,
-        &[&first[..], &["--confirmed-backup", "full-1"]].concat(),
+        Live::NotRead,
+        &[&first_incident[..], &["--confirmed-backup", "full-1"]].concat(),
     )
     .success();
 
     let before = build_backup_spec(&repo);
     for incident in ["minio-a-1122", "archive-1122"] {
-        let run = clean_up(&repo, None, &["--incident", incident]);
+        let run = clean_up(&repo, Live::NotRead, &["--incident", incident]);
         run.assert_clean_exit();
         assert_eq!(build_backup_spec(&repo), before);
     }
@@ -596,11 +402,11 @@ fn clusters_of_one_name_in_two_namespaces_are_cleaned_up_together() {
         merge_stage(
             &repo,
             "protect",
-            None,
+            Live::NotRead,
             &["--storage", "archive", "--to", "minio-b"],
         )
         .success();
-        let run = clean_up(&repo, None, &[]);
+        let run = clean_up(&repo, Live::NotRead, &[]);
         run.assert_clean_exit();
         let patches = repo.git(&["ls-files", "clusters/all/backup-*"]);
 
@@ -610,32 +416,6 @@ fn clusters_of_one_name_in_two_namespaces_are_cleaned_up_together() {
             "{patches}"
         );
     }
-}
-
-#[test]
-fn backups_return_to_the_storages_that_schedules_wrote_to() {
-    let repo = TestRepo::gitops();
-    for (from, to) in [("minio-a", "minio-b"), ("minio-b-daily", "nas")] {
-        let args = ["--cluster", "pxc-a/cluster1", "--storage", from, "--to", to];
-        merge_stage(&repo, "protect", None, &args).success();
-    }
-
-    let failback = [
-        "plan",
-        "--stage",
-        "failback",
-        "--incident",
-        "minio-b-daily-1122",
-        "--confirmed-backup",
-        "full-1",
-    ];
-
-    let run = repo.leeward(&failback);
-    let headline = "Bring the backups of pxc-a/cluster1 back to minio-b-daily, minio-b-weekly\n";
-    assert!(
-        run.stdout.starts_with(headline) && !run.stdout.contains("binlogs"),
-        "{run:?}"
-    );
 }
 
 #[test]
@@ -657,59 +437,4 @@ fn refuses_to_end_an_unmerged_incident_or_to_clean_up_directly() {
         REFUSED,
         direct,
     );
-}
-
-#[test]
-fn failback_and_cleanup_of_a_rotation_restore_every_file() {
-    let repo = TestRepo::gitops();
-    let before = build_backup_spec(&repo);
-    let original_tree = repo.rev_parse("HEAD^{tree}");
-    let rotate = [
-        "--action",
-        "rotate",
-        "--storage",
-        "minio-a",
-        "--cluster",
-        "pxc-a/cluster1",
-    ];
-
-    // A rotation either switches to another Secret or keeps the Secret's name.
-    for is_renamed in [true, false] {
-        let secret: &[&str] = if is_renamed {
-            &["--credentials-secret", "new-keys"]
-        } else {
-            &[]
-        };
-        merge_stage(&repo, "protect", None, &[&rotate, secret].concat()).success();
-
-        if is_renamed {
-            // The first failback only restores the old Secret. A second one turns the binlogs on.
-            // No backup can use the old Secret before this is merged.
-            let run = merge_stage(&repo, "failback", None, &[]);
-            run.assert_clean_exit();
-            let after = build_backup_spec(&repo);
-            assert_eq!(
-                (&after["storages"], &after["pitr"]["enabled"]),
-                (&before["storages"], &json!(false))
-            );
-        }
-
-        let refused = merge_stage(&repo, "failback", None, &[]);
-        assert!(
-            refused.code == REFUSED && refused.stderr.contains("unconfirmed"),
-            "{refused:?}"
-        );
-
-        let run = merge_stage(&repo, "failback", None, &["--confirmed-backup", "full-1"]);
-        run.assert_clean_exit();
-        assert_eq!(build_backup_spec(&repo), before);
-        let status = repo.leeward_details(&["status"]).stdout;
-        assert!(
-            status.contains("failback") && !status.contains("without effect"),
-            "{status}"
-        );
-
-        clean_up(&repo, None, &[]).success();
-        assert_eq!(repo.rev_parse("HEAD^{tree}"), original_tree);
-    }
 }

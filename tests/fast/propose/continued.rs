@@ -107,12 +107,12 @@ fn continues_a_merged_incident() {
 #[test]
 fn continues_an_incident_of_a_remote_branch() {
     let repo = repo_with_proposal();
-    let other = TestRepo::empty();
-    other.git(&["remote", "add", "origin", repo.path().to_str().unwrap()]);
-    other.git(&["fetch", "-q", "origin"]);
-    other.git(&["checkout", "-q", "main"]);
+    let clone = TestRepo::empty();
+    clone.git(&["remote", "add", "origin", repo.path().to_str().unwrap()]);
+    clone.git(&["fetch", "-q", "origin"]);
+    clone.git(&["checkout", "-q", "main"]);
 
-    let run = run_later(&other, &FAILOVER);
+    let run = run_later(&clone, &FAILOVER);
     assert_continued(&run);
     let tip = repo.rev_parse(BRANCH);
     assert!(
@@ -123,9 +123,10 @@ fn continues_an_incident_of_a_remote_branch() {
         "{run:?}"
     );
 
-    let run = run_later(&other, &failover_with(&["--retention", "3"]));
+    // A changed proposal becomes a commit on top of the remote branch.
+    let run = run_later(&clone, &failover_with(&["--retention", "3"]));
     assert_continued(&run);
-    assert_eq!(other.rev_parse(&format!("{BRANCH}^")), tip);
+    assert_eq!(clone.rev_parse(&format!("{BRANCH}^")), tip);
 }
 
 #[test]
@@ -216,7 +217,7 @@ fn a_second_cluster_can_resume_only_after_the_first_is_merged() {
     repo.leeward(&["propose", "--storage", "minio-a"]).success();
     repo.fast_forward(BRANCH);
     let resume = |cluster: &str| {
-        let proof = [
+        let flags = [
             "--incident",
             "minio-a-1122",
             "--stage",
@@ -224,7 +225,7 @@ fn a_second_cluster_can_resume_only_after_the_first_is_merged() {
             "--confirmed-backup",
             "manual-1",
         ];
-        repo.leeward(&[&["propose", "--cluster", cluster], &proof[..]].concat())
+        repo.leeward(&[&["propose", "--cluster", cluster], &flags[..]].concat())
     };
 
     resume("pxc-a/cluster1").success();
@@ -382,13 +383,13 @@ fn an_edited_branch_counts_as_proposed_only_if_it_still_matches_the_plan() {
 #[test]
 fn merges_the_base_only_if_it_changed_a_proposed_file() {
     let repo = repo_with_proposal();
-    let first = repo.rev_parse(BRANCH);
+    let first_proposal = repo.rev_parse(BRANCH);
     repo.write("docs/README.md", "unrelated\n");
     repo.commit("unrelated");
 
     let run = repo.leeward(&FAILOVER);
     assert!(run.stdout.contains("already proposed: "), "{run:?}");
-    assert_eq!(repo.rev_parse(BRANCH), first);
+    assert_eq!(repo.rev_parse(BRANCH), first_proposal);
 
     let file = "clusters/prod-a/pxc/kustomization.yaml";
     repo.write(
@@ -404,7 +405,7 @@ fn merges_the_base_only_if_it_changed_a_proposed_file() {
     // The tip is a merge commit, whose parents are the first proposal and the new base.
     assert_eq!(
         repo.git(&["log", "-1", "--format=%P", BRANCH]),
-        format!("{first} {base}")
+        format!("{first_proposal} {base}")
     );
 
     let merged = repo.show(BRANCH, file);
@@ -433,20 +434,17 @@ fn signs_according_to_the_git_config_unless_a_flag_overrides_it() {
         repo.git(&["config", name, value]);
     }
 
-    let is_signed = |branch: &str| {
-        repo.git(&["cat-file", "commit", branch])
+    let signs_with = |incident: &str, flags: &[&str]| {
+        repo.leeward(&[&failover_with(&["--incident", incident])[..], flags].concat())
+            .assert_clean_exit();
+        repo.git(&["cat-file", "commit", &format!("leeward/{incident}/protect")])
             .contains("-----BEGIN SSH SIGNATURE-----")
     };
-    for (incident, flags, signed) in [("as-set", &[][..], true), ("never", &["--no-sign"], false)] {
-        let run = repo.leeward(&[&failover_with(&["--incident", incident])[..], flags].concat());
-        run.assert_clean_exit();
-        assert_eq!(is_signed(&format!("leeward/{incident}/protect")), signed);
-    }
+    // Each call needs its own incident id, so that it creates a new commit.
+    assert!(signs_with("configured", &[]));
+    assert!(!signs_with("never", &["--no-sign"]));
 
     repo.git(&["config", "commit.gpgsign", "false"]);
-    for (incident, flags, signed) in [("unset", &[][..], false), ("always", &["--sign"], true)] {
-        repo.leeward(&[&failover_with(&["--incident", incident])[..], flags].concat())
-            .success();
-        assert_eq!(is_signed(&format!("leeward/{incident}/protect")), signed);
-    }
+    assert!(!signs_with("unset", &[]));
+    assert!(signs_with("always", &["--sign"]));
 }

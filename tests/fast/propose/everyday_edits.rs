@@ -1,5 +1,5 @@
 //! Users keep editing the repository during and after an incident. Each result is built with the
-//! real kustomize.
+//! real kustomize. The overlay is the folder `eu/recovery/INCIDENT`, which holds leeward's patch.
 //!
 //! `TwoSites` has the folders `eu` and `us`. Both include the manifest of the cluster `shop/db`,
 //! whose schedule `daily` uses the storage `old`. `propose_and_merge` runs `leeward propose` for
@@ -70,9 +70,8 @@ fn reformat(sites: &TwoSites, format: fn(&Value) -> String) {
 }
 
 /// Starts an API server without Backups and returns the flags of a cleanup that reads it.
-fn cleanup_flags(sites: &TwoSites) -> String {
-    // Flux substitutes the variable before the API server, which accepts only a boolean there, sees
-    // it.
+fn serve_cluster_for_cleanup(sites: &TwoSites) -> String {
+    // The API server accepts only a boolean here, so substitute the variable as Flux would.
     let manifest = sites
         .repo
         .leeward(&["build", "eu"])
@@ -99,7 +98,7 @@ fn cleanup_flags(sites: &TwoSites) -> String {
 /// Merges the cleanup stage, asserts that the overlay is gone, and returns leeward's output.
 #[track_caller]
 fn clean_up(sites: &TwoSites) -> String {
-    let output = sites.propose_and_merge(&cleanup_flags(sites));
+    let output = sites.propose_and_merge(&serve_cluster_for_cleanup(sites));
     assert_eq!(sites.repo.git(&["ls-files", "eu/recovery"]), "");
     output
 }
@@ -189,7 +188,7 @@ fn a_changed_namespace_has_to_be_confirmed_in_the_incident() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
-fn later_stages_fit_the_overlay_to_edited_schedules() {
+fn later_stages_adapt_the_overlay_to_edited_schedules() {
     for (stage, storage) in [
         (RESUME, "second-site"),
         ("--stage cleanup", "second-site"),
@@ -212,7 +211,7 @@ fn later_stages_fit_the_overlay_to_edited_schedules() {
 }
 
 #[test]
-fn cleanup_never_returns_a_renamed_schedule_to_the_failed_storage() {
+fn no_later_stage_returns_a_renamed_schedule_to_the_failed_storage() {
     let sites = create_sites();
     sites.propose_and_merge(FAILOVER);
     sites.propose_and_merge(RESUME);
@@ -233,6 +232,7 @@ fn cleanup_never_returns_a_renamed_schedule_to_the_failed_storage() {
     }
 }
 
+/// Cleanup replaces the overlay with the permanent patch `eu/backup-second-site.yaml`.
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn the_permanent_patch_survives_edits_of_the_base() {
@@ -366,7 +366,10 @@ fn a_storage_stays_while_a_late_build_step_names_it() {
     assert_eq!(sites.build_spec("eu"), before);
 
     sites.edit(KUSTOMIZATION, step, "");
-    sites.propose_and_merge(&format!("{} --storage old", cleanup_flags(&sites)));
+    sites.propose_and_merge(&format!(
+        "{} --storage old",
+        serve_cluster_for_cleanup(&sites)
+    ));
     assert_eq!(sites.build_spec("eu")["storages"].get("old"), None);
 }
 

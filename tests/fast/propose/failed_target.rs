@@ -1,4 +1,5 @@
-//! Moving backups to a storage that failed in an earlier incident, which is still open.
+//! Moving backups to a storage that failed in an earlier incident, which is still open. That needs
+//! a verdict, the saved result of `leeward verify`, which shows that the storage works again.
 
 use serde_json::json;
 

@@ -1,6 +1,7 @@
 //! Content that other people or earlier runs left in the repository: forged incidents, unsafe
 //! names, and stale or broken branches. It must not make leeward write outside its overlay, undo a
-//! recovery, or block one.
+//! recovery, or block one. A proposal also leaves clusters and storages alone that it does not
+//! concern.
 //!
 //! The overlay is the folder `ROOT/recovery/INCIDENT`. `TestRepo::gitops` has the clusters
 //! `pxc-a/cluster1` and `pxc-b/cluster1`. Their roots, the folders that Flux deploys, are
@@ -9,8 +10,7 @@
 use crate::support::exit_code::REFUSED;
 use crate::support::repo::TestRepo;
 
-/// A failover of every cluster.
-const ALL: [&str; 6] = [
+const FAILOVER_OF_ALL: [&str; 6] = [
     "propose",
     "--all",
     "--storage",
@@ -60,7 +60,7 @@ fn a_proposal_for_one_cluster_does_not_drop_another_from_the_branch() {
     );
     assert_eq!(repo.rev_parse("leeward/minio-a-1122/protect"), before);
 
-    repo.leeward(&ALL).success();
+    repo.leeward(&FAILOVER_OF_ALL).success();
     let changed_paths = changed_paths(&repo, "leeward/minio-a-1122/protect");
     assert!(
         changed_paths.contains("prod-a/pxc/recovery")
@@ -80,7 +80,7 @@ fn an_incident_file_in_the_wrong_folder_is_reported_and_ignored() {
     repo.write("docs/recovery/x/incident.yaml", "leeward/v1: [\n");
     repo.commit("planted");
 
-    let run = repo.leeward(&ALL);
+    let run = repo.leeward(&FAILOVER_OF_ALL);
     assert_eq!(run.code, 0, "{run:?}");
     assert!(
         run.stdout
@@ -105,7 +105,7 @@ fn user_files_in_the_overlay_folder_are_not_overwritten() {
     );
     repo.commit("occupied");
 
-    let run = repo.leeward(&ALL);
+    let run = repo.leeward(&FAILOVER_OF_ALL);
     assert_eq!((run.code, run.stdout.as_str()), (REFUSED, ""));
     assert!(
         run.stderr.contains(
@@ -119,7 +119,7 @@ fn user_files_in_the_overlay_folder_are_not_overwritten() {
 #[test]
 fn user_files_added_to_a_merged_overlay_are_kept() {
     let repo = TestRepo::gitops();
-    repo.leeward(&ALL).success();
+    repo.leeward(&FAILOVER_OF_ALL).success();
     repo.git(&["merge", "-q", "leeward/minio-a-1122/protect"]);
     repo.write(
         "clusters/prod-a/pxc/recovery/minio-a-1122/NOTES.md",
@@ -158,7 +158,7 @@ fn a_cluster_with_a_path_for_a_name_is_refused() {
     repo.commit("hostile");
 
     let before = repo.snapshot();
-    let run = repo.leeward(&ALL);
+    let run = repo.leeward(&FAILOVER_OF_ALL);
     assert_eq!((run.code, run.stdout.as_str()), (REFUSED, ""));
     assert!(
         run.stderr
@@ -172,7 +172,7 @@ fn a_cluster_with_a_path_for_a_name_is_refused() {
 #[test]
 fn the_id_of_a_reverted_incident_is_not_reused() {
     let repo = TestRepo::gitops();
-    repo.leeward(&ALL).success();
+    repo.leeward(&FAILOVER_OF_ALL).success();
     repo.git(&[
         "merge",
         "-q",
@@ -184,7 +184,7 @@ fn the_id_of_a_reverted_incident_is_not_reused() {
 
     repo.git(&["revert", "-m", "1", "--no-edit", "HEAD"]);
 
-    let run = repo.leeward_with_env(&ALL, &[("LEEWARD_NOW", "2026-11-22T20:00:00Z")]);
+    let run = repo.leeward_with_env(&FAILOVER_OF_ALL, &[("LEEWARD_NOW", "2026-11-22T20:00:00Z")]);
     assert_eq!(run.code, 0, "{run:?}");
     assert!(
         run.stdout.contains("on leeward/minio-a-1122-2/protect\n"),
@@ -201,7 +201,7 @@ fn an_unreadable_branch_does_not_block_a_proposal() {
     repo.commit("junk");
     repo.git(&["switch", "-q", "main"]);
 
-    let run = repo.leeward(&ALL);
+    let run = repo.leeward(&FAILOVER_OF_ALL);
     assert_eq!(run.code, 0, "{run:?}");
     assert!(
         run.stdout
@@ -255,7 +255,7 @@ fn a_root_without_a_controller_is_reported_and_left_out() {
     std::fs::remove_file(repo.path().join("flux/pxc-b.yaml")).unwrap();
     repo.commit("deployed from elsewhere");
 
-    let run = repo.leeward(&ALL);
+    let run = repo.leeward(&FAILOVER_OF_ALL);
     assert_eq!(run.code, 0, "{run:?}");
     assert!(
         run.stdout

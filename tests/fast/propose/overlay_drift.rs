@@ -115,10 +115,12 @@ fn entries_with_a_plain_namespace_are_kept_and_extended() {
         sites.repo.read(KUSTOMIZATION)
     };
 
+    // Earlier releases wrote `shop` instead of the pattern. Proposing again keeps such an entry.
     let kustomization = use_plain_namespace();
     sites.propose_and_merge(&format!("{RESUME} --activation append"));
     assert_eq!(sites.repo.read(KUSTOMIZATION), kustomization);
 
+    // The cleanup of a second incident extends the patch of the first, and keeps its entry too.
     sites.propose_and_merge("--stage cleanup");
     let kustomization = use_plain_namespace();
     for flags in [
@@ -170,6 +172,7 @@ fn the_next_command_repairs_an_overlay_without_effect() {
 
         let status = sites.read_status();
         let next = status["incidents"][0]["next"].as_str().unwrap();
+        // Cleanup is refused until the overlay is repaired, and suggests the same command.
         let cleanup = sites.repo.leeward(&["plan", "--stage", "cleanup"]);
         assert!(
             cleanup.code == REFUSED && cleanup.stderr.contains(next),
@@ -200,6 +203,7 @@ fn the_repair_of_one_site_does_not_replace_that_of_another() {
 
     sites.repo.commit("drop the entries");
 
+    // Proposing the merged stage again restores the entry. Both sites use the same branch for it.
     let repair = |cluster| {
         sites.repo.leeward(&[
             "propose",

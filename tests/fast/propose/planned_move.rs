@@ -1,6 +1,6 @@
-//! `--action move` leaves a storage that still works. The first stage only adds the new storages.
-//! Once a backup has succeeded there, the second stage moves the schedules and the binlogs
-//! together.
+//! `--action move` moves backups away from a storage that still works. The first stage only adds
+//! the new storages. Once a backup has succeeded there, the second stage moves the schedules and
+//! the binlogs together.
 
 use serde_json::json;
 
@@ -41,14 +41,14 @@ fn schedules_and_binlogs_move_together_after_a_backup_and_keep_their_names() {
     run.assert_clean_exit();
 
     repo.fast_forward("leeward/minio-a-1122/protect");
-    let added = build_backup_spec(&repo);
+    let after_first_stage = build_backup_spec(&repo);
     assert_eq!(
-        (destinations(&added), &added["pitr"]),
+        (destinations(&after_first_stage), &after_first_stage["pitr"]),
         (destinations(&before), &before["pitr"]),
         "nothing moves yet"
     );
     assert_eq!(
-        added["storages"]["minio-b-binlogs"]["s3"]["region"],
+        after_first_stage["storages"]["minio-b-binlogs"]["s3"]["region"],
         "us-east-1"
     );
 
@@ -80,19 +80,20 @@ fn schedules_and_binlogs_move_together_after_a_backup_and_keep_their_names() {
     );
 
     repo.fast_forward("leeward/minio-a-1122/resume");
-    let moved = build_backup_spec(&repo);
-    let expected = "daily→minio-b-daily, weekly→minio-b-weekly, monthly→";
-    assert!(
-        destinations(&moved).starts_with(expected)
-            && destinations(&moved).ends_with("binlogs→minio-b-binlogs"),
-        "{moved:#}"
+    let after_move = build_backup_spec(&repo);
+    assert_eq!(
+        destinations(&after_move),
+        "daily→minio-b-daily, weekly→minio-b-weekly, monthly→archive, binlogs→minio-b-binlogs"
     );
     assert_eq!(
-        (&moved["pitr"]["enabled"], &moved["storages"]["minio-a"]),
+        (
+            &after_move["pitr"]["enabled"],
+            &after_move["storages"]["minio-a"]
+        ),
         (&json!(true), &before["storages"]["minio-a"])
     );
     assert_eq!(
-        moved["schedule"][0]["retention"],
+        after_move["schedule"][0]["retention"],
         before["schedule"][0]["retention"]
     );
 }

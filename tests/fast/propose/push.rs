@@ -1,4 +1,5 @@
-//! `--push`, `--push-to` and `--pr` with a remote that is a local bare repository and has no forge.
+//! `--push`, `--push-to` and `--pr` with a remote that is a local bare repository and has no forge,
+//! and the outputs for GitHub Actions.
 
 use crate::support::action::{action_command, action_output};
 use crate::support::exit_code::{EXTERNAL, REFUSED, USAGE};
@@ -287,6 +288,7 @@ fn starts_from_the_default_branch_of_the_remote() {
         "main:refs/heads/trunk",
     ]);
 
+    // The remote's default branch `trunk` is one commit ahead of its `main`.
     let trunk = repo.rev_parse("main");
 
     let planned = repo.leeward(&[
@@ -308,7 +310,7 @@ fn starts_from_the_default_branch_of_the_remote() {
 }
 
 #[test]
-fn refuses_flags_that_do_not_go_together() {
+fn refuses_incompatible_flags_and_an_unknown_remote() {
     let repo = repo_with_remote();
     for (flags, message) in [
         (
@@ -396,23 +398,20 @@ fn the_github_action_proposes_and_sets_its_outputs() {
     let run = Run::from_command(&mut action_command("propose", &inputs, bash));
 
     // The remote has no forge, so the push succeeds and the pull request fails.
-    assert_eq!(
-        (run.code, remote_tip(&repo, BRANCH).is_empty()),
-        (EXTERNAL, false),
-        "{run:?}"
-    );
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
+    assert!(!remote_tip(&repo, BRANCH).is_empty(), "{run:?}");
     assert!(!format!("{run:?}").contains("canary"), "{run:?}");
 
     // Workflow commands are disabled while leeward prints. The action's own annotations follow.
     let lines: Vec<&str> = run.stdout.lines().collect();
     let stop_token = lines[0].strip_prefix("::stop-commands::").unwrap();
-    let resumed = lines
+    let resume_index = lines
         .iter()
         .position(|line| *line == format!("::{stop_token}::"))
         .unwrap();
 
     assert!(
-        lines[1..resumed]
+        lines[1..resume_index]
             .iter()
             .any(|line| line.starts_with("committed ")),
         "{run:?}"
@@ -421,30 +420,23 @@ fn the_github_action_proposes_and_sets_its_outputs() {
     let message = "the remote is a local folder or not an address, so it has no forge";
     let hint = "git remote set-url origin https://HOST/OWNER/NAME.git";
     assert_eq!(
-        lines[resumed + 1],
+        lines[resume_index + 1],
         format!("::error title=leeward::{message}%0Ahint: {hint}")
     );
 
     let command_name = |line: &&str| line.split("::").nth(1).unwrap_or_default().to_owned();
-    let rest: Vec<String> = lines[resumed + 2..].iter().map(command_name).collect();
+    let later_commands: Vec<String> = lines[resume_index + 2..].iter().map(command_name).collect();
     assert_eq!(
-        rest,
+        later_commands,
         ["warning title=retention-frozen", "notice title=leeward"],
         "{run:?}"
     );
 
     let outputs = std::fs::read_to_string(repo.temp_dir().join("outputs")).unwrap();
-    let names = [
-        "branch",
-        "commit",
-        "pull-request-url",
-        "operation",
-        "exit-meaning",
-    ];
-
-    let values = names.map(|name| action_output(&outputs, name).unwrap());
-    assert_eq!(
-        values,
-        [BRANCH, &remote_tip(&repo, BRANCH), "", "none", "outside"]
-    );
+    let output = |name: &str| action_output(&outputs, name).unwrap();
+    assert_eq!(output("branch"), BRANCH);
+    assert_eq!(output("commit"), remote_tip(&repo, BRANCH));
+    assert_eq!(output("pull-request-url"), "");
+    assert_eq!(output("operation"), "none");
+    assert_eq!(output("exit-meaning"), "outside");
 }

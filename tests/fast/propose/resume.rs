@@ -1,22 +1,23 @@
 //! The resume stage turns point-in-time recovery on again. It needs proof of a successful backup at
 //! the new S3 location: a verdict saved by `leeward verify`, a Backup in the live cluster, or the
-//! user's `--confirmed-backup`.
+//! user's `--confirmed-backup`. `resume_live.rs` tests the Backups in the live cluster.
 
 use serde_json::{Value, json};
 
-use crate::support::exit_code::{EXTERNAL, REFUSED};
+use crate::support::exit_code::REFUSED;
 use crate::support::gitops::FAILOVER;
 use crate::support::json::merge_json;
-use crate::support::kube_api::{backup_list, pxc_path, serve_json};
 use crate::support::repo::{Run, TestRepo};
+use crate::support::text::one_line;
 
-const RESUME_BRANCH: &str = "leeward/minio-a-1122/resume";
-const PROPOSE_RESUME: [&str; 5] = ["propose", "--incident", "minio-a-1122", "--stage", "resume"];
+pub(super) const RESUME_BRANCH: &str = "leeward/minio-a-1122/resume";
+pub(super) const PROPOSE_RESUME: [&str; 5] =
+    ["propose", "--incident", "minio-a-1122", "--stage", "resume"];
 /// The hint of every refusal for lack of proof.
 const VERIFY_HINT: &str = "hint: leeward verify --incident minio-a-1122 --cluster clusters/prod-a/pxc:pxc-a/cluster1 --test-backup\n";
 
 /// Returns the example repository with [`FAILOVER`] merged.
-fn repo_after_failover() -> TestRepo {
+pub(super) fn repo_after_failover() -> TestRepo {
     let repo = TestRepo::gitops();
     let run = repo.leeward(&FAILOVER);
     run.assert_clean_exit();
@@ -104,8 +105,8 @@ fn the_backup_of_a_verdict_is_recorded_in_the_incident() {
     let repo = repo_after_failover();
     let run = resume_with_verdict(&repo, &json!({}));
     run.assert_clean_exit();
-    let expected = "backup-verified: Backup `leeward-minio-a-1122-1` succeeded on `minio-b-daily`, according\n";
-    assert!(run.stdout.contains(expected), "{run:?}");
+    let expected = "backup-verified: Backup `leeward-minio-a-1122-1` succeeded on `minio-b-daily`, according to the verdict of 2026-11-22T10:20:00Z";
+    assert!(one_line(&run.stdout).contains(expected), "{run:?}");
 
     let file = repo.show(
         RESUME_BRANCH,
@@ -119,7 +120,7 @@ fn the_backup_of_a_verdict_is_recorded_in_the_incident() {
 
 /// Asserts that a run was refused for lack of proof and returns the reason.
 #[track_caller]
-fn rejection_reason(run: &Run) -> String {
+pub(super) fn rejection_reason(run: &Run) -> String {
     assert_eq!(run.code, REFUSED, "{run:?}");
     let prefix = "error: the recovery of `pxc-a/cluster1` is refused: unconfirmed: ";
     let reason = run
@@ -148,13 +149,15 @@ fn rejects_a_verdict_for_another_cluster_incident_time_or_backup() {
     );
 
     let suffix = "not for `minio-a-1122` (2026-11-22T10:00:00Z)";
-    let other = format!("{prefix}is for incident `minio-a-1121` (2026-11-22T10:00:00Z), {suffix}");
-    assert_eq!(rejection(&json!({"incident": "minio-a-1121"})), other);
+    let other_id =
+        format!("{prefix}is for incident `minio-a-1121` (2026-11-22T10:00:00Z), {suffix}");
+    assert_eq!(rejection(&json!({"incident": "minio-a-1121"})), other_id);
 
-    let older = format!("{prefix}is for incident `minio-a-1122` (2025-11-22T10:00:00Z), {suffix}");
+    let same_id_a_year_earlier =
+        format!("{prefix}is for incident `minio-a-1122` (2025-11-22T10:00:00Z), {suffix}");
     assert_eq!(
         rejection(&json!({"opened_at": "2025-11-22T10:00:00Z"})),
-        older
+        same_id_a_year_earlier
     );
     assert_eq!(
         rejection(&json!({"stage": "resume"})),
@@ -178,29 +181,29 @@ fn rejects_a_verdict_for_another_cluster_incident_time_or_backup() {
     );
 
     let backup = "leeward-minio-a-1122-1";
-    let elsewhere = format!(
+    let other_storage = format!(
         "{prefix}is for Backup `{backup}`, which is on `archive`, not on `minio-b-daily`, `minio-b-weekly`"
     );
     assert_eq!(
         rejection(&json!({"backup": {"storage": "archive"}})),
-        elsewhere
+        other_storage
     );
 
-    let volume = format!(
+    let on_volume = format!(
         "{prefix}is for Backup `{backup}`, which is at `pvc/x`: only a backup on S3 proves a storage for binlogs"
     );
     assert_eq!(
         rejection(&json!({"backup": {"destination": "pvc/x"}})),
-        volume
+        on_volume
     );
 
-    let misplaced = format!(
+    let other_bucket = format!(
         "{prefix}is for Backup `{backup}`, which gives `s3://pxc-a/x` as its location, which is not below \
          `s3://pxc-dr/clusters/prod-a/pxc/cluster1/daily/` of `minio-b-daily`"
     );
     assert_eq!(
         rejection(&json!({"backup": {"destination": "s3://pxc-a/x"}})),
-        misplaced
+        other_bucket
     );
 
     let with_other_backup = [
@@ -302,6 +305,7 @@ fn a_verdict_must_match_the_merged_overlay() {
         unknown
     );
 
+    // A later commit that leaves the overlay, the incident's patch, unchanged does no harm.
     let before = repo.rev_parse("main");
     repo.replace("leeward.yaml", "minio-b-credentials", "minio-b-keys-2");
     repo.commit("Another Secret");
@@ -333,6 +337,7 @@ fn a_verdict_must_match_the_merged_overlay() {
         outdated(&before[..7])
     );
 
+    // Current verdicts also have a hash of the overlay, in `change`.
     let with_change_id = json!({"commit": before, "change": "0a1b2c3d4e5f6071"});
     assert_eq!(
         verdict_rejection(&repo, &with_change_id),
@@ -341,6 +346,7 @@ fn a_verdict_must_match_the_merged_overlay() {
 
     resume_with_verdict(&repo, &json!({})).success();
 
+    // The verdict's commit must be in the base branch.
     repo.git(&["checkout", "-q", "--detach", &before]);
     let unmerged_commit = repo.commit("aside");
     repo.git(&["checkout", "-q", "main"]);
@@ -452,181 +458,12 @@ fn one_confirmed_backup_cannot_resume_several_clusters() {
         .concat(),
     );
     run.assert_clean_exit();
-    let other = "clusters/prod-b/pxc/recovery/minio-a-1122/incident.yaml";
+    let unselected_incident = "clusters/prod-b/pxc/recovery/minio-a-1122/incident.yaml";
 
     assert!(
-        repo.show(RESUME_BRANCH, other)
+        repo.show(RESUME_BRANCH, unselected_incident)
             .contains("confirmed_backup: null"),
         "{run:?}"
-    );
-}
-
-/// Returns a Backup of the cluster, changed by a patch.
-fn backup(name: &str, patch: &Value) -> Value {
-    let mut backup = json!({
-        "apiVersion": "pxc.percona.com/v1",
-        "kind": "PerconaXtraDBClusterBackup",
-        "metadata": {
-            "name": name,
-            "namespace": "pxc-a",
-            "creationTimestamp": "2026-11-22T10:14:31Z",
-        },
-        "spec": {"pxcCluster": "cluster1", "storageName": "minio-b-daily"},
-        "status": {
-            "state": "Succeeded",
-            "completed": "2026-11-22T10:18:43Z",
-            "destination": "s3://pxc-dr/clusters/prod-a/pxc/cluster1/daily/cluster1-x-full",
-            "s3": {
-                "bucket": "pxc-dr/clusters/prod-a/pxc/cluster1/daily",
-                "endpointUrl": "https://minio.b.example:9000",
-            },
-        },
-    });
-    merge_json(&mut backup, patch);
-    backup
-}
-
-/// Proposes the resume stage against an API server that has these Backups.
-fn resume_with_backups(repo: &TestRepo, backups: &[Value], flags: &[&str]) -> Run {
-    let list = (
-        pxc_path("pxc-a", "perconaxtradbclusterbackups", ""),
-        backup_list(backups),
-    );
-    let kubeconfig = serve_json(repo, [list]);
-    repo.leeward(
-        &[
-            &PROPOSE_RESUME[..],
-            &[
-                "--context",
-                "prod-a",
-                "--kubeconfig",
-                kubeconfig.to_str().unwrap(),
-            ],
-            flags,
-        ]
-        .concat(),
-    )
-}
-
-#[test]
-fn the_newest_successful_live_backup_is_the_proof() {
-    let repo = repo_after_failover();
-    let backups = [
-        backup("first", &json!({})),
-        backup(
-            "newest",
-            &json!({"metadata": {"creationTimestamp": "2026-11-22T11:00:00Z"}}),
-        ),
-        backup(
-            "running",
-            &json!({
-                "metadata": {"creationTimestamp": "2026-11-22T12:00:00Z"},
-                "status": {"state": "Running"},
-            }),
-        ),
-    ];
-
-    let run = resume_with_backups(&repo, &backups, &["--details"]);
-    run.assert_clean_exit();
-    let file = repo.show(
-        RESUME_BRANCH,
-        "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml",
-    );
-
-    assert!(file.contains("confirmed_backup: \"newest\""), "{file}");
-    let expected =
-        "backup-verified: Backup `newest` succeeded on `minio-b-daily`, according to the cluster\n";
-    assert!(run.stdout.contains(expected), "{run:?}");
-}
-
-#[test]
-fn rejects_live_backups_that_failed_or_do_not_match() {
-    let repo = repo_after_failover();
-    let rejection = |backups: &[Value], flags: &[&str]| {
-        rejection_reason(&resume_with_backups(&repo, backups, flags))
-    };
-    let no_proof = "no Backup succeeded on `minio-b-daily`, `minio-b-weekly` since the change was merged at 2026-11-22T10:00:00Z";
-    assert_eq!(rejection(&[], &[]), no_proof);
-
-    let invalid = [
-        json!({"status": {"state": "Failed"}}),
-        json!({"metadata": {"creationTimestamp": "2026-11-22T09:59:59Z"}}),
-        json!({"metadata": {"deletionTimestamp": "2026-11-22T11:00:00Z"}}),
-        json!({"spec": {"storageName": "archive"}}),
-        json!({"spec": {"pxcCluster": "cluster2"}}),
-        json!({"status": {"destination": "pvc/xb-1"}}),
-        json!({"status": {"destination": "s3://pxc-a/cluster1-x-full"}}),
-    ];
-
-    let all: Vec<Value> = invalid.iter().map(|patch| backup("x", patch)).collect();
-    assert_eq!(rejection(&all, &[]), no_proof);
-
-    let [
-        failed,
-        too_early,
-        being_deleted,
-        _,
-        other_cluster,
-        _,
-        wrong_bucket,
-    ] = &invalid;
-    let rejection_by_name =
-        |patch: &Value| rejection(&[backup("mine", patch)], &["--confirmed-backup", "mine"]);
-    assert_eq!(
-        rejection_by_name(failed),
-        "Backup `mine` does not count: it is Failed"
-    );
-    assert_eq!(
-        rejection_by_name(too_early),
-        "Backup `mine` does not count: it was made at 2026-11-22T09:59:59Z by the API server's clock, before the change \
-         at 2026-11-22T10:00:00Z by the clock of its commit"
-    );
-    assert_eq!(
-        rejection_by_name(being_deleted),
-        "Backup `mine` does not count: it is being deleted since 2026-11-22T11:00:00Z"
-    );
-    assert_eq!(
-        rejection_by_name(other_cluster),
-        "the cluster has no Backup `mine` for `cluster1`"
-    );
-    assert!(
-        rejection_by_name(wrong_bucket)
-            .starts_with("Backup `mine` does not count: it gives `s3://pxc-a/cluster1-x-full`")
-    );
-}
-
-#[test]
-fn a_forbidden_backup_list_is_an_error_and_not_an_empty_list() {
-    let repo = repo_after_failover();
-    let denied = json!({
-        "kind": "Status",
-        "apiVersion": "v1",
-        "status": "Failure",
-        "code": 403,
-        "reason": "Forbidden",
-        "message": "no",
-    });
-    let kubeconfig = serve_json(
-        &repo,
-        [(pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), denied)],
-    );
-    let run = repo.leeward(
-        &[
-            &PROPOSE_RESUME[..],
-            &["--kubeconfig", kubeconfig.to_str().unwrap()],
-        ]
-        .concat(),
-    );
-
-    let permission = "`list` of `perconaxtradbclusterbackups.pxc.percona.com` in namespace `pxc-a`";
-    let grant =
-        "grant verb `list` on `perconaxtradbclusterbackups.pxc.percona.com` in namespace `pxc-a`";
-    let error = format!(
-        "error: failed to look for a backup of `pxc-a/cluster1`\ncaused by: {permission} is forbidden: no\nhint: {grant}\n"
-    );
-    assert_eq!(
-        (run.code, run.stdout.as_str(), run.stderr),
-        (EXTERNAL, "", error)
     );
 }
 

@@ -86,8 +86,9 @@ impl DeployedSites {
         run
     }
 
-    fn cluster(&self, site: &str) -> Value {
-        serde_yaml::from_str(&self.run(0, &format!("build {site}")).stdout).unwrap()
+    /// Builds the cluster in a folder from Git.
+    fn cluster(&self, folder: &str) -> Value {
+        serde_yaml::from_str(&self.run(0, &format!("build {folder}")).stdout).unwrap()
     }
 
     fn deploy(&self) {
@@ -95,6 +96,7 @@ impl DeployedSites {
         self.us.put(self.cluster("us"));
     }
 
+    /// Returns a succeeded Backup that is named after its storage and was created after the merge.
     fn backup(&self, site: &str, storage: &str) -> Value {
         let mut backup = succeeded_backup(&self.cluster(site), storage);
         backup["metadata"]["creationTimestamp"] = json!("2026-11-22T10:00:30Z");
@@ -261,11 +263,11 @@ fn preview_compares_each_root_with_its_own_site() {
     let sites = DeployedSites::new(CONTEXTS);
     sites.run(0, "propose --incident outage --storage old");
 
-    let one = sites.json(FOUND, "preview --head leeward/outage/protect --context eu");
-    assert_eq!(one["roots"].as_array().unwrap().len(), 1);
+    let eu_only = sites.json(FOUND, "preview --head leeward/outage/protect --context eu");
+    assert_eq!(eu_only["roots"].as_array().unwrap().len(), 1);
     assert!(
-        one["findings"].to_string().contains("root-elsewhere"),
-        "{one}"
+        eu_only["findings"].to_string().contains("root-elsewhere"),
+        "{eu_only}"
     );
 
     let both = sites.json(FOUND, "preview --head leeward/outage/protect");

@@ -49,7 +49,7 @@ fn apply_json_patch(mut object: Value, steps: &Value) -> Value {
 }
 
 #[test]
-fn the_commands_change_the_cluster_as_the_proposal_does() {
+fn the_commands_make_the_same_change_as_the_proposal_and_status_reports_it_until_the_merge() {
     let repo = TestRepo::gitops();
     let before = json!({"spec": {"backup": build_backup_spec(&repo)}});
     let run = repo.leeward(&[&["plan", "--direct"], &FLAGS[..]].concat());

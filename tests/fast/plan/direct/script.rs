@@ -1,4 +1,7 @@
-//! The script of `plan --direct`, run by `sh` with a `kubectl` that records its calls.
+//! The script of `plan --direct`, run by `sh` with a `kubectl` that records its calls. The script
+//! suspends the Flux or Argo CD object that deploys a cluster, and then patches the cluster.
+//!
+//! The sites `eu` and `us` are separate API servers, each with a cluster `shop/db`.
 
 use serde_json::{Value, json};
 
@@ -47,7 +50,7 @@ fn create_sites(configured: &[&str]) -> TestRepo {
     sites.repo
 }
 
-fn plan(repo: &TestRepo, flags: &[&str]) -> Run {
+fn commit_and_plan(repo: &TestRepo, flags: &[&str]) -> Run {
     repo.commit("change");
     repo.leeward(&[&PLAN, flags].concat())
 }
@@ -79,8 +82,13 @@ impl Execution {
     }
 }
 
-/// Runs the script after `setup`. Calls that match the pattern in the variable `failing` fail.
-fn execute(repo: &TestRepo, plan: &Run, setup: &str) -> Execution {
+fn execute(repo: &TestRepo, plan: &Run) -> Execution {
+    execute_after("", repo, plan)
+}
+
+/// Runs the shell code `setup` and then the script. If `setup` sets the variable `failing` to a
+/// pattern, the `kubectl` calls that match it fail.
+fn execute_after(setup: &str, repo: &TestRepo, plan: &Run) -> Execution {
     assert_eq!(plan.code, 0, "{plan:?}");
     // The fake `kubectl` prints its arguments. The script must not call `leeward` at all.
     let stubs = r#"kubectl() { case "$*" in $failing) return 1;; esac; printf '%s\n' "$*"; }; leeward() { exit 9; }"#;
@@ -109,7 +117,7 @@ fn each_site_is_suspended_and_patched_in_its_own_context() {
     // `--context` applies only to a site that has no configured context.
     for (configured, context) in [(&["eu", "us"][..], "other"), (&["eu"][..], "us")] {
         let repo = create_sites(configured);
-        let execution = execute(&repo, &plan(&repo, &["--context", context]), "");
+        let execution = execute(&repo, &commit_and_plan(&repo, &["--context", context]));
 
         assert!(execution.succeeded);
         assert_eq!(
@@ -145,7 +153,7 @@ fn refuses_one_context_for_clusters_with_the_same_name() {
         (&[], &["--context", "eu"]),
         (&["eu"], &["--context", "eu"]),
     ] {
-        let run = plan(&create_sites(configured), flags);
+        let run = commit_and_plan(&create_sites(configured), flags);
         assert!(
             run.code == REFUSED && run.stdout.is_empty() && run.stderr.contains("--cluster"),
             "{run:?}"
@@ -156,10 +164,10 @@ fn refuses_one_context_for_clusters_with_the_same_name() {
 #[test]
 fn a_failed_step_stops_the_patch_of_that_site_only() {
     let repo = create_sites(&["eu", "us"]);
-    let script = plan(&repo, &[]);
+    let script = commit_and_plan(&repo, &[]);
 
     for step in ["get", "wait", "patch kustomization"] {
-        let execution = execute(&repo, &script, &format!("failing='{step}*--context eu*'"));
+        let execution = execute_after(&format!("failing='{step}*--context eu*'"), &repo, &script);
         assert!(!execution.succeeded);
         assert_eq!(
             execution.patched(),
@@ -180,13 +188,16 @@ fn a_controller_on_another_api_server_needs_its_own_context() {
         let repo = create_sites(&["eu", "us"]);
         repo.write("deploy/eu/db.yaml", &owner.to_string());
 
-        let run = plan(&repo, &[]);
+        let run = commit_and_plan(&repo, &[]);
         assert!(
             run.code == REFUSED && run.stderr.contains("--controller-context"),
             "{run:?}"
         );
 
-        let execution = execute(&repo, &plan(&repo, &["--controller-context", "hub"]), "");
+        let execution = execute(
+            &repo,
+            &commit_and_plan(&repo, &["--controller-context", "hub"]),
+        );
         assert_eq!(
             execution.patched(),
             [expected, "eu shop/db", "us flux-system/apps", "us shop/db"]
@@ -196,6 +207,8 @@ fn a_controller_on_another_api_server_needs_its_own_context() {
 
 #[test]
 fn an_application_is_suspended_even_if_a_merge_needs_another_step() {
+    // Neither Application deploys a merge by itself: one waits for a promotion of the hydrated
+    // branch, the other for a manual sync.
     let mut hydrated = application("apps", "eu");
     let source = hydrated["spec"]["source"].take();
     hydrated["spec"]["sourceHydrator"] = json!({
@@ -210,7 +223,7 @@ fn an_application_is_suspended_even_if_a_merge_needs_another_step() {
         let repo = create_sites(&["eu"]);
         repo.write("deploy/eu/db.yaml", &owner.to_string());
         assert_eq!(
-            execute(&repo, &plan(&repo, &ONLY_EU), "").patched(),
+            execute(&repo, &commit_and_plan(&repo, &ONLY_EU)).patched(),
             ["eu argocd/apps", "eu shop/db"]
         );
     }
@@ -218,6 +231,8 @@ fn an_application_is_suspended_even_if_a_merge_needs_another_step() {
 
 #[test]
 fn an_app_of_apps_is_suspended_first_if_it_would_reset_its_child() {
+    // The script suspends the child with this annotation. The parent would undo that if Git sets
+    // the annotation too, or if the parent replaces whole objects.
     let annotation = "commonAnnotations: {argocd.argoproj.io/skip-reconcile: 'false'}";
 
     for (setting, option, resets) in [
@@ -240,7 +255,7 @@ fn an_app_of_apps_is_suspended_first_if_it_would_reset_its_child() {
             expected.insert(0, "eu argocd/root");
         }
         assert_eq!(
-            execute(&repo, &plan(&repo, &ONLY_EU), "").patched(),
+            execute(&repo, &commit_and_plan(&repo, &ONLY_EU)).patched(),
             expected
         );
     }
@@ -259,7 +274,7 @@ fn the_controller_has_the_name_that_its_parent_gives_it() {
     );
 
     assert_eq!(
-        execute(&repo, &plan(&repo, &ONLY_EU), "").patched(),
+        execute(&repo, &commit_and_plan(&repo, &ONLY_EU)).patched(),
         ["eu team/eu-apps", "eu shop/db"]
     );
 }
@@ -271,26 +286,26 @@ fn an_application_set_needs_a_confirmation() {
         "deploy/eu/db.yaml",
         "apiVersion: argoproj.io/v1alpha1\nkind: ApplicationSet\nmetadata: {name: fleet}\n",
     );
-    let script = plan(&repo, &ONLY_EU);
+    let script = commit_and_plan(&repo, &ONLY_EU);
     assert!(script.stdout.contains("preservedFields"), "{script:?}");
 
-    let unconfirmed = execute(&repo, &script, "");
+    let unconfirmed = execute(&repo, &script);
     assert!(!unconfirmed.succeeded && unconfirmed.calls.is_empty());
 
-    let confirmed = execute(&repo, &script, "CONTROLLER_SUSPENDED=yes");
+    let confirmed = execute_after("CONTROLLER_SUSPENDED=yes", &repo, &script);
     assert!(confirmed.succeeded && confirmed.calls.last().unwrap().contains("--type json"));
 }
 
 #[test]
-fn comments_run_nothing_in_a_shell_that_takes_them_for_commands() {
+fn comments_run_nothing_in_a_shell_that_treats_them_as_commands() {
     let repo = create_sites(&[]);
     let context = "it's; kubectl a `kubectl b` $(kubectl c)";
-    let mut script = plan(&repo, &[&ONLY_EU[..], &["--context", context]].concat());
+    let mut script = commit_and_plan(&repo, &[&ONLY_EU[..], &["--context", context]].concat());
     // Simulate such a shell by replacing each leading `#` with a command that ignores its
     // arguments.
     script.stdout = format!("\n{}", script.stdout).replace("\n#", "\nfalse");
 
-    let execution = execute(&repo, &script, "");
+    let execution = execute(&repo, &script);
     assert!(
         execution.succeeded && execution.calls.len() == 4,
         "{:?}",
@@ -310,12 +325,12 @@ fn nothing_is_suspended_for_a_change_that_is_already_merged() {
     repo.leeward(&["propose", "--storage", "old", "--to", "new"]);
     repo.fast_forward("leeward/old-1122/protect");
 
-    let run = plan(&repo, &[]);
+    let run = commit_and_plan(&repo, &[]);
     assert!(run.code == REFUSED && run.stdout.is_empty(), "{run:?}");
 
-    // `plan` added an empty commit after the merge, so `HEAD~2` is the state before the merge.
+    // `commit_and_plan` added an empty commit, so `HEAD~2` is the state before the merge.
     let earlier = repo.leeward(&[&PLAN[..], &["--base", "HEAD~2"]].concat());
-    assert_eq!(execute(&repo, &earlier, "").patched().len(), 4);
+    assert_eq!(execute(&repo, &earlier).patched().len(), 4);
 }
 
 #[test]
@@ -350,7 +365,7 @@ fn the_current_context_is_written_into_every_command() {
     let repo = create_sites(&[]);
     let kubeconfig = serve_json(&repo, []);
 
-    let run = plan(
+    let run = commit_and_plan(
         &repo,
         &[ONLY_EU, ["--kubeconfig", kubeconfig.to_str().unwrap()]].concat(),
     );

@@ -99,7 +99,7 @@ fn warns_about_the_revision_of_the_deploying_site_only() {
     // The warning disappears if the plan is based on that branch too.
     repo.git(&["branch", "stable"]);
     assert_succeeds_without(
-        &run(&repo, &format!("plan {FAILOVER} --base stable")),
+        &commit_and_run(&repo, &format!("plan {FAILOVER} --base stable")),
         "owner-follows-other",
     );
 }

@@ -2,11 +2,13 @@
 //! the file to edit, and explains how to edit it safely.
 //!
 //! `OLD` is the failed endpoint. The cluster `wiki` comes from a chart, and `orders` is a plain
-//! manifest.
+//! manifest. A test that calls `assert_names_values_file` is named after the way in which it
+//! installs the chart.
 
 use super::*;
 use crate::support::exit_code::REFUSED;
 
+/// The parts of the hint that explain how to edit the values safely.
 const ADVICE: [&str; 3] = [
     "keep the old storages",
     "under a new name",
@@ -32,7 +34,7 @@ fn assert_names_values_file(file: &str, install: impl Fn(&TestRepo, &Value)) {
     assert_output(&refusal, REFUSED, &ADVICE);
 
     // Without arguments, leeward prints an overview of the repository.
-    let overview = run(&repo, "");
+    let overview = commit_and_run(&repo, "");
     assert_output(&overview, 0, &[file]);
     assert_succeeds_without(&overview, "No cluster");
 
@@ -249,14 +251,14 @@ fn values_without_a_release() {
 fn unreadable_settings_count_as_possibly_affected() {
     let from_secret =
         helm_release(json!({"valuesFrom": [{"kind": "Secret", "name": "values"}]})).to_string();
-    let other_shape =
+    let unknown_layout =
         helm_release(json!({"values": {"backup": {"s3": {"config": {"endpointUrl": OLD}}}}}))
             .to_string();
     let valid_yaml_template = cluster("{{ .Release.Name }}", &json!({})).to_string();
 
     for (file, text) in [
         ("release.yaml", from_secret.as_str()),
-        ("release.yaml", &other_shape),
+        ("release.yaml", &unknown_layout),
         ("chart/templates/db.yaml", &valid_yaml_template),
         (
             "main.tf",
@@ -311,7 +313,7 @@ fn a_leftover_manifest_does_not_hide_a_release() {
         ("--cluster db/wiki-pxc-db", REFUSED),
     ] {
         assert_output(
-            &run(&repo, &format!("plan {FAILOVER} {flags}")),
+            &commit_and_run(&repo, &format!("plan {FAILOVER} {flags}")),
             code,
             &["`db/wiki`", "wiki/object.yaml"],
         );

@@ -10,10 +10,8 @@ use super::*;
 fn names_every_unselected_cluster_on_the_endpoint() {
     let repo = repo_with_cluster_in_bucket("orders");
     // Eight more clusters use the failed endpoint, in another spelling.
-    let names: Vec<String> = (0..8)
-        .map(|number| format!("site{number}:db/orders"))
-        .collect();
-    for site in names.iter().filter_map(|name| name.split(':').next()) {
+    let sites: Vec<String> = (0..8).map(|number| format!("site{number}")).collect();
+    for site in &sites {
         write_root(
             &repo,
             site,
@@ -21,14 +19,14 @@ fn names_every_unselected_cluster_on_the_endpoint() {
         );
     }
 
-    let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    let excluded = run(&repo, &format!("plan {FAILOVER} --exclude {}", names[0]));
+    let excluded = commit_and_run(&repo, &format!("plan {FAILOVER} --exclude site0:db/orders"));
     assert_output(
         &excluded,
         0,
         &["not selected, and still backing up to `old.example:443`: `site0:db/orders`"],
     );
 
+    // If one cluster is selected, every format names all eight, but no cluster on another endpoint.
     write_root(
         &repo,
         "first",
@@ -41,13 +39,15 @@ fn names_every_unselected_cluster_on_the_endpoint() {
     );
 
     for flags in [
-        "first",
-        "orders:db/orders",
-        "first --format markdown",
-        "first --format json",
+        "--cluster first",
+        "--cluster orders:db/orders",
+        "--cluster first --format markdown",
+        "--cluster first --format json",
     ] {
-        let run = run(&repo, &format!("plan {FAILOVER} --cluster {flags}"));
-        assert_output(&run, 0, &names);
+        let run = commit_and_run(&repo, &format!("plan {FAILOVER} {flags}"));
+        for site in &sites {
+            assert_output(&run, 0, &[&format!("{site}:db/orders")]);
+        }
         assert_succeeds_without(&run, "unaffected:db/orders");
     }
 }
@@ -55,7 +55,7 @@ fn names_every_unselected_cluster_on_the_endpoint() {
 #[test]
 fn names_a_cluster_whose_binlogs_stay_on_its_second_site() {
     let repo = repo_with_cluster_in_bucket("orders");
-    // Without schedules, only the binlogs use the endpoint. It is the failed one on the site `old`.
+    // Without schedules, only the binlogs use the endpoint. On the site `old`, that is `OLD`.
     let mut settings = backup_settings("https://${site}.example", "wiki");
     settings["schedule"] = json!([]);
     write_root(&repo, "wiki", &cluster("wiki", &settings));
@@ -68,7 +68,7 @@ fn names_a_cluster_whose_binlogs_stay_on_its_second_site() {
     }
 
     assert_output(
-        &run(&repo, &format!("plan {FAILOVER} --cluster orders")),
+        &commit_and_run(&repo, &format!("plan {FAILOVER} --cluster orders")),
         0,
         &["`wiki:db/wiki`"],
     );
@@ -88,7 +88,7 @@ fn a_named_root_does_not_hide_a_broken_one() {
     );
 
     assert_output(
-        &run(&repo, &format!("plan {FAILOVER} --cluster orders:orders")),
+        &commit_and_run(&repo, &format!("plan {FAILOVER} --cluster orders:orders")),
         0,
         &["`wiki` is left out"],
     );
@@ -121,7 +121,7 @@ fn names_an_unreferenced_manifest_but_not_a_patch() {
         &["possibly still", "--cluster manual:db/wiki"],
     );
 
-    let named = run(
+    let named = commit_and_run(
         &repo,
         &format!("plan {FAILOVER} --cluster manual:db/wiki --create-kustomization"),
     );

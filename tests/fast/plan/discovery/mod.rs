@@ -1,5 +1,7 @@
 //! Repositories in which clusters are deployed several times, or by something that leeward cannot
-//! change.
+//! change. This module has the helpers that build such repositories.
+//!
+//! A root is a folder that gets deployed. A site is the Kubernetes cluster that it is deployed to.
 
 mod controllers;
 mod helm;
@@ -92,7 +94,7 @@ fn application_set(generator: &Value, template: &Value) -> Value {
     )
 }
 
-/// Returns an entry of `patches` that sets one field of the objects with a name.
+/// Returns an entry of `patches` that sets the field at `path` in every object called `name`.
 fn patch(name: &str, path: &str, value: &Value) -> Value {
     json!({
         "target": {"name": name},
@@ -125,19 +127,19 @@ fn repo_with_cluster_in_bucket(bucket: &str) -> TestRepo {
 }
 
 /// Commits the work tree and runs leeward with its default output.
-fn run(repo: &TestRepo, arguments: &str) -> Run {
+fn commit_and_run(repo: &TestRepo, arguments: &str) -> Run {
     repo.commit("Update");
     repo.leeward(&arguments.split_whitespace().collect::<Vec<_>>())
 }
 
 fn plan_failover(repo: &TestRepo) -> Run {
-    run(repo, &format!("plan {FAILOVER}"))
+    commit_and_run(repo, &format!("plan {FAILOVER}"))
 }
 
 /// Proposes a stage of the incident `old-1122` and merges it.
 fn merge_stage(repo: &TestRepo, stage: &str, flags: &str) {
     assert_output(
-        &run(repo, &format!("propose --stage {stage} {flags}")),
+        &commit_and_run(repo, &format!("propose --stage {stage} {flags}")),
         0,
         &[],
     );

@@ -24,7 +24,7 @@ fn refuses_owners_with_identical_names_but_allows_a_buffer() {
     deploy_on_two_sites(&repo);
 
     for selection in ["", "--cluster orders:db/orders", "--action move"] {
-        let run = run(&repo, &format!("propose {FAILOVER} {selection}"));
+        let run = commit_and_run(&repo, &format!("propose {FAILOVER} {selection}"));
         assert_output(
             &run,
             REFUSED,
@@ -39,7 +39,7 @@ fn refuses_owners_with_identical_names_but_allows_a_buffer() {
 
     assert_eq!(repo.git(&["branch", "--list", "leeward/*"]), "");
     assert_output(
-        &run(&repo, "plan --storage old --action buffer --size 1Gi"),
+        &commit_and_run(&repo, "plan --storage old --action buffer --size 1Gi"),
         0,
         &["root-shared"],
     );
@@ -256,7 +256,7 @@ fn accepts_a_listed_storage_only_if_a_variable_separates_the_sites() {
         deploy_on_two_sites(&repo);
 
         assert_output(
-            &run(&repo, "plan --storage old --to spare"),
+            &commit_and_run(&repo, "plan --storage old --to spare"),
             code,
             &[finding],
         );
@@ -307,7 +307,7 @@ fn a_merged_incident_cannot_resume_but_can_fail_back() {
     }
 
     assert_output(
-        &run(&repo, "plan --stage cleanup"),
+        &commit_and_run(&repo, "plan --stage cleanup"),
         REFUSED,
         &["backups-not-read", "deployed several times"],
     );
