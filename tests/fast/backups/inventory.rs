@@ -11,8 +11,8 @@ use crate::support::repo::{Run, TestRepo, env_var};
 use crate::support::s3::FakeS3;
 use crate::support::script::write_script;
 
-/// A stub for kubectl and rclone. It logs its arguments and prints a fixed checksum, Secret value
-/// or UID.
+/// A stub for kubectl and rclone. It appends its arguments to the file `$CALLS`, and prints the
+/// checksum of one file in the folder `$OBJECTS`, a Secret value, or the UID `$UID_SEEN`.
 ///
 /// For an `.md5` file, only `copyto` succeeds, so no backup appears to be copied already.
 const STUB_PROGRAM: &str = r#"echo "$(basename "$0") $*" >>"$CALLS"
@@ -93,8 +93,8 @@ fn cluster() -> Value {
 }
 
 /// Runs `backups` against an API server with the cluster and these objects.
-fn run_backups(repo: &TestRepo, backups: &[Value], flags: &[&str]) -> (Run, FakeKubeApi) {
-    let api = FakeKubeApi::start([&[cluster()], backups].concat());
+fn run_backups(repo: &TestRepo, objects: &[Value], flags: &[&str]) -> (Run, FakeKubeApi) {
+    let api = FakeKubeApi::start([&[cluster()], objects].concat());
     std::fs::write(repo.temp_dir().join("kubeconfig"), api.kubeconfig()).unwrap();
     let default_cluster = if flags.contains(&"--cluster") {
         &[][..]
@@ -188,13 +188,17 @@ fn sizes_come_from_the_storage_or_are_not_known() {
 #[test]
 fn the_script_copies_the_md5_file_last_and_resists_shell_injection() {
     let repo = TestRepo::gitops();
-    let mut hostile = backup("d9", 21, None);
-    hostile["status"]["destination"] = json!("s3://pxc-a/$(touch pwned)/*");
-    let mut secret = backup("d8", 21, None);
-    secret["status"]["s3"]["credentialsSecret"] = json!("--all; touch pwned");
+    let mut hostile_destination = backup("d9", 21, None);
+    hostile_destination["status"]["destination"] = json!("s3://pxc-a/$(touch pwned)/*");
+    let mut hostile_secret_name = backup("d8", 21, None);
+    hostile_secret_name["status"]["s3"]["credentialsSecret"] = json!("--all; touch pwned");
     let (run, _) = run_backups(
         &repo,
-        &[sample_backups(), vec![hostile, secret]].concat(),
+        &[
+            sample_backups(),
+            vec![hostile_destination, hostile_secret_name],
+        ]
+        .concat(),
         &["--copy-to", "new"],
     );
 
@@ -247,12 +251,10 @@ fn the_script_copies_the_md5_file_last_and_resists_shell_injection() {
         let md5_copy = position(
             "copyto --checksum FROM_1:pxc-a/c1/d1-full.md5 TO:pxc-b/c1/copies/pxc/c1/u-c1/old/d1-full.md5",
         );
+        assert_eq!(md5_copy.is_some(), is_complete, "{calls}");
         assert_eq!(
-            (
-                md5_copy.is_some(),
-                file("restores/pxc/c1/u-c1/d1.yaml").exists()
-            ),
-            (is_complete, is_complete),
+            file("restores/pxc/c1/u-c1/d1.yaml").exists(),
+            is_complete,
             "{calls}"
         );
         if is_complete {

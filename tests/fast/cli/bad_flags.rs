@@ -113,7 +113,7 @@ fn refuses_unknown_or_ambiguous_selections() {
 }
 
 #[test]
-fn refuses_flags_that_contradict_each_other() {
+fn contradictory_incomplete_or_unknown_arguments_are_usage_errors() {
     let repo = TestRepo::gitops();
     let before = repo.snapshot();
     for args in [
@@ -183,7 +183,11 @@ fn variables_set_flags_and_flags_override_them() {
     );
 
     assert!(run.stdout.contains("by-flag, base main"), "{run:?}");
+}
 
+#[test]
+fn an_invalid_variable_is_a_usage_error() {
+    let repo = TestRepo::gitops();
     let run = repo.leeward_with_env(&["plan"], &[("LEEWARD_FORMAT", "xml")]);
     assert_eq!(run.code, USAGE, "{run:?}");
 

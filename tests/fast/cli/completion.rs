@@ -76,7 +76,7 @@ fn completes_only_flags_outside_a_repository() {
     let repo = TestRepo::empty();
     assert_eq!(
         complete(&repo, repo.temp_dir(), &["plan", "--cluster", ""]),
-        [""; 0]
+        Vec::<String>::new()
     );
     assert_eq!(
         complete(&repo, repo.temp_dir(), &["plan", "--stag"]),

@@ -78,7 +78,7 @@ fn twelve_clusters_fit_in_25_lines_with_all_warnings() {
     }
 
     let detailed = repo.leeward_details(&PLAN);
-    let warnings = |run: &Run| {
+    let warning_ids = |run: &Run| {
         let ids = run
             .stdout
             .lines()
@@ -86,8 +86,10 @@ fn twelve_clusters_fit_in_25_lines_with_all_warnings() {
         ids.map(|(id, _)| id.to_owned()).collect::<BTreeSet<_>>()
     };
 
-    assert_eq!(warnings(&run), warnings(&detailed));
+    assert_eq!(warning_ids(&run), warning_ids(&detailed));
     assert!(detailed.stdout.lines().count() > 500);
+
+    // `propose` and `status` stay as short.
     for args in [
         &[
             "propose",

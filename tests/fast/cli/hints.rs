@@ -85,11 +85,8 @@ fn an_unsupported_cr_version_suggests_an_upgrade_instead_of_a_flag() {
 #[test]
 fn a_mistyped_storage_or_cluster_suggests_the_closest_name() {
     // Add a second storage, so that the hint has to choose.
-    let storages = "archive: {type: s3, s3: {bucket: old, credentialsSecret: keys, endpointUrl: 'https://old.example'}}, minio-a:";
-    let repo = repo_with_cluster(
-        "1.19.0",
-        &BACKUP.replace("minio-a: {", &format!("{storages} {{")),
-    );
+    let with_archive = "storages: {archive: {type: s3, s3: {bucket: old, credentialsSecret: keys, endpointUrl: 'https://old.example'}}, ";
+    let repo = repo_with_cluster("1.19.0", &BACKUP.replace("storages: {", with_archive));
     assert_error_ends_with(
         &run_with_inline_target(&repo, "plan", &["--storage", "minio-aa"]),
         "\nhint: --storage minio-a\n",
@@ -162,8 +159,8 @@ fn a_target_that_is_only_in_the_work_tree_suggests_the_config_flag() {
     // With a remote, leeward reads `origin/main`, which lacks even the committed target.
     repo.git(&["update-ref", "refs/remotes/origin/main", "main"]);
     repo.git(&["remote", "add", "origin", repo.temp_dir().to_str().unwrap()]);
-    let new = "  new-store: {type: s3, endpoint: 'https://new.example', bucket: new, credentialsSecret: keys}\n";
-    repo.append("leeward.yaml", new);
+    let new_target = "  new-store: {type: s3, endpoint: 'https://new.example', bucket: new, credentialsSecret: keys}\n";
+    repo.append("leeward.yaml", new_target);
 
     let to_new = [
         "propose",

@@ -47,6 +47,7 @@ fn a_flag_with_one_possible_value_can_be_omitted() {
     assert_eq!(summarize(&inferred), summarize(&explicit));
     assert_eq!(inferred["next"], "leeward propose --storage minio-a");
 
+    // A saved diagnosis names the failed storage.
     std::fs::write(
         repo.temp_dir().join("diagnosis.json"),
         include_str!("../../fixtures/released/diagnosis.json"),
@@ -113,6 +114,7 @@ fn prompts_for_missing_flags_on_a_terminal() {
         "{run:?}"
     );
 
+    // JSON output is for scripts, so leeward fails instead of prompting.
     let run = plan_on_terminal("--format json", "1\\n1\\n");
     assert!(
         !run.stdout.contains("Which storage") && run.stdout.contains("\"kind\": \"Failure\""),

@@ -1,7 +1,5 @@
 //! Output is safe in every format: it has no secrets or control characters, and JSON and Markdown
-//! stay well-formed.
-//!
-//! `FAILOVER` is a `propose` command line. `FAILOVER[1..]` reuses its flags for another command.
+//! stay well-formed. Suggested commands can be pasted into a shell.
 
 use serde_json::Value;
 
@@ -11,6 +9,12 @@ use crate::support::repo::{Run, TestRepo};
 
 /// The manifest that both clusters share.
 const MANIFEST: &str = "base/pxc/cluster.yaml";
+
+/// Returns [`FAILOVER`] with `command` in place of `propose`, and with additional flags.
+fn failover_as<'a>(command: &'a str, flags: &[&'a str]) -> Vec<&'a str> {
+    let failover_flags = FAILOVER.strip_prefix(&["propose"]).unwrap();
+    [&[command], failover_flags, flags].concat()
+}
 
 /// Returns the example repository with plain-text secrets in the manifest. Each secret contains
 /// `sesame`.
@@ -58,7 +62,7 @@ fn no_format_prints_a_secret() {
     let repo = repo_with_secrets();
     for command in ["plan", "propose"] {
         for format in ["text", "markdown", "json"] {
-            let args = [&[command][..], &FAILOVER[1..], &["--format", format]].concat();
+            let args = failover_as(command, &["--format", format]);
             let default = repo.leeward(&args).success();
             assert!(!format!("{default:?}").contains("sesame"), "{default:?}");
 
@@ -89,7 +93,7 @@ fn no_format_prints_a_secret() {
 fn json_is_one_flat_object() {
     let repo = TestRepo::gitops();
     for (command, has_proposal) in [("plan", false), ("propose", true)] {
-        let run = repo.leeward(&[&[command][..], &FAILOVER[1..], &["--format", "json"]].concat());
+        let run = repo.leeward(&failover_as(command, &["--format", "json"]));
         let report = run.json();
         assert_eq!(
             (&report["version"], &report["kind"]),
@@ -144,7 +148,7 @@ fn markdown_stays_well_formed_with_fences_and_pipes_in_the_input() {
 
     repo.commit("fences");
 
-    let all = [
+    let markdown_flags = [
         "--all",
         "--storage",
         "minio-a",
@@ -155,7 +159,7 @@ fn markdown_stays_well_formed_with_fences_and_pipes_in_the_input() {
     ];
 
     let reason = "a | b ``` <img> @team\n```\n# heading";
-    let run = repo.leeward_details(&[&["plan", "--reason", reason], &all[..]].concat());
+    let run = repo.leeward_details(&[&["plan", "--reason", reason], &markdown_flags[..]].concat());
     run.assert_clean_exit();
     assert_well_formed(&run.stdout);
     assert!(
@@ -165,14 +169,15 @@ fn markdown_stays_well_formed_with_fences_and_pipes_in_the_input() {
         run.stdout
     );
 
-    let refused = repo.leeward_details(&[&["plan", "--only-storage"], &all[..]].concat());
+    let refused =
+        repo.leeward_details(&[&["plan", "--only-storage"], &markdown_flags[..]].concat());
     assert_eq!(refused.code, REFUSED);
     assert_well_formed(&refused.stdout);
 }
 
 #[test]
 fn a_reason_is_sanitized_in_the_report_the_incident_and_the_commit() {
-    for (number, (reason, expected)) in [
+    for (reason, expected) in [
         (
             "the disk\nof minio-a  is\tfull",
             "the disk of minio-a is full",
@@ -185,20 +190,17 @@ fn a_reason_is_sanitized_in_the_report_the_incident_and_the_commit() {
         ("Ausfall in Köln: 磁盘 💥", "Ausfall in Köln: 磁盘 💥"),
         ("kind: Secret\n---\n- a", "kind: Secret --- - a"),
         ("see https://key:sesame@minio", "see https://***@minio"),
-    ]
-    .into_iter()
-    .enumerate()
-    {
+    ] {
         let repo = TestRepo::gitops();
         let run = repo.leeward_details(&failover_with(&["--reason", reason]));
         assert_eq!(
             (run.code, run.stderr.as_str()),
             (0, ""),
-            "{number}: {run:?}"
+            "{reason:?}: {run:?}"
         );
         assert!(
             run.stdout.contains(&format!("  reason    {expected}\n")),
-            "{number}: {run:?}"
+            "{reason:?}: {run:?}"
         );
 
         let branch = "leeward/minio-a-1122/protect";
@@ -208,18 +210,18 @@ fn a_reason_is_sanitized_in_the_report_the_incident_and_the_commit() {
         );
         assert!(
             incident.contains(&format!("  reason: {}\n", Value::from(expected))),
-            "{number}: {incident}"
+            "{reason:?}: {incident}"
         );
         assert!(
             repo.git(&["log", "-1", "--format=%B", branch])
                 .contains(expected),
-            "{number}"
+            "{reason:?}"
         );
     }
 }
 
 #[test]
-fn control_characters_from_the_repository_are_escaped() {
+fn control_characters_from_the_repository_or_a_flag_are_escaped() {
     let repo = TestRepo::gitops();
     // The name tries to clear the screen and to forge a line of the report.
     repo.replace(
@@ -230,8 +232,7 @@ fn control_characters_from_the_repository_are_escaped() {
     repo.commit("forged");
 
     for format in ["text", "markdown", "json"] {
-        let run =
-            repo.leeward_details(&[&["plan"], &FAILOVER[1..], &["--format", format]].concat());
+        let run = repo.leeward_details(&failover_as("plan", &["--format", format]));
         // U+202E reverses the direction of the text.
         let is_control = |c: char| (c.is_control() && c != '\n') || c == '\u{202e}';
         assert!(
@@ -317,6 +318,7 @@ fn next_commands_quote_paths_and_name_the_remote() {
         )
     );
 
+    // The demo prints its folder only once, in a quoted `cd` command.
     let demo = repo.temp_dir().join("the demo");
     let run = repo.leeward(&["demo", "--dir", demo.to_str().unwrap()]);
     assert!(
@@ -334,7 +336,7 @@ fn the_next_command_repeats_a_sanitized_reason() {
         "--reason",
         "the disk\nis full, see https://key:sesame@minio",
     ];
-    let plan = repo.leeward_details(&[&["plan"], &FAILOVER[1..], &reason].concat());
+    let plan = repo.leeward_details(&failover_as("plan", &reason));
     let last = plan.stdout.lines().last().unwrap();
 
     assert!(
@@ -369,7 +371,7 @@ fn an_error_about_an_overridden_patch_prints_no_secret() {
     repo.replace(MANIFEST, options, &format!("{options}{keys}"));
     repo.commit("replaced");
 
-    let run = repo.leeward_details(&[&["plan"], &FAILOVER[1..]].concat());
+    let run = repo.leeward_details(&failover_as("plan", &[]));
     assert_ne!(run.code, 0, "{run:?}");
     assert!(
         !run.stdout.contains("sesame") && !run.stderr.contains("sesame"),

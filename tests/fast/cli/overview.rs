@@ -13,6 +13,7 @@ fn summarizes_the_clusters_that_have_backups() {
     run.assert_clean_exit();
     assert_eq!(run.stdout, expected);
 
+    // A cluster without backups is not counted.
     let bare = "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\nmetadata: {name: bare}\nspec: {}\n";
     repo.write("clusters/prod-a/pxc/bare.yaml", bare);
     repo.append("clusters/prod-a/pxc/kustomization.yaml", "  - bare.yaml\n");

@@ -4,8 +4,17 @@
 use serde_json::Value;
 
 use crate::support::exit_code::{REFUSED, USAGE};
-use crate::support::gitops::FAILOVER;
 use crate::support::repo::TestRepo;
+
+const PLAN_ONE_CLUSTER: [&str; 7] = [
+    "plan",
+    "--cluster",
+    "pxc-a/cluster1",
+    "--storage",
+    "minio-a",
+    "--to",
+    "minio-b",
+];
 
 #[test]
 fn usage_errors_are_reported_as_json() {
@@ -37,7 +46,11 @@ fn usage_errors_are_reported_as_json() {
         error,
         "the argument '--all' cannot be used with '--cluster'"
     );
+}
 
+#[test]
+fn help_and_version_succeed_if_json_is_requested() {
+    let repo = TestRepo::gitops();
     for args in [
         &["--help"][..],
         &["--version"],
@@ -56,7 +69,8 @@ fn usage_errors_are_reported_as_json() {
 #[test]
 fn a_refused_plan_has_the_error_in_its_json() {
     let repo = TestRepo::gitops();
-    let all = [
+    // `--only-storage` would leave the binlogs on the failed endpoint, which leeward refuses.
+    let refused_plan = [
         "plan",
         "--only-storage",
         "--all",
@@ -68,7 +82,7 @@ fn a_refused_plan_has_the_error_in_its_json() {
         "json",
     ];
 
-    let run = repo.leeward(&all);
+    let run = repo.leeward(&refused_plan);
     assert_eq!(run.code, REFUSED, "{run:?}");
 
     let plan = run.json();
@@ -79,7 +93,7 @@ fn a_refused_plan_has_the_error_in_its_json() {
         "{run:?}"
     );
 
-    let run = repo.leeward(&[&["plan"], &FAILOVER[1..], &["--format", "json"]].concat());
+    let run = repo.leeward(&[&PLAN_ONE_CLUSTER[..], &["--format", "json"]].concat());
     let plan = run.json();
     assert_eq!((run.code, &plan["refusal"]), (0, &Value::Null));
 }
@@ -89,8 +103,7 @@ fn irrelevant_or_overridden_variables_are_ignored() {
     let mut repo = TestRepo::gitops();
     // The detailed output would show any effect of a variable.
     repo.set_env("LEEWARD_DETAILS", "1");
-    let plan = [&["plan"], &FAILOVER[1..]].concat();
-    let expected = repo.leeward(&plan);
+    let expected = repo.leeward(&PLAN_ONE_CLUSTER);
     assert_eq!(expected.code, 0, "{expected:?}");
 
     for variables in [
@@ -107,14 +120,14 @@ fn irrelevant_or_overridden_variables_are_ignored() {
         &[("LEEWARD_ALL", "no"), ("LEEWARD_ONLY_STORAGE", "0")],
     ] {
         assert_eq!(
-            repo.leeward_with_env(&plan, variables),
+            repo.leeward_with_env(&PLAN_ONE_CLUSTER, variables),
             expected,
             "{variables:?}"
         );
     }
 
     // Flags for an S3 target override a variable for a volume target.
-    let inline = [
+    let s3_target = [
         "--endpoint",
         "https://c.example",
         "--bucket",
@@ -125,31 +138,33 @@ fn irrelevant_or_overridden_variables_are_ignored() {
         "c",
     ];
 
-    let plan_without_target = plan.strip_suffix(&["--to", "minio-b"]).unwrap();
-    let inline = [plan_without_target, &inline[..]].concat();
-    let run = repo.leeward_with_env(&inline, &[("LEEWARD_SIZE", "1Gi")]);
-    assert_eq!(run, repo.leeward(&inline));
+    let plan_without_target = PLAN_ONE_CLUSTER.strip_suffix(&["--to", "minio-b"]).unwrap();
+    let plan_to_s3 = [plan_without_target, &s3_target[..]].concat();
+    let run = repo.leeward_with_env(&plan_to_s3, &[("LEEWARD_SIZE", "1Gi")]);
+    assert_eq!(run, repo.leeward(&plan_to_s3));
     assert_eq!(run.code, 0, "{run:?}");
 
+    // `--all` overrides a variable that selects one cluster.
     let all = ["plan", "--all", "--storage", "minio-a", "--to", "minio-b"];
     let run = repo.leeward_with_env(&all, &[("LEEWARD_CLUSTER", "pxc-a/cluster1")]);
     assert_eq!(run, repo.leeward(&all));
+}
 
-    let by_variable = ["plan", "--storage", "minio-a", "--to", "minio-b"];
-    repo.leeward_with_env(&by_variable, &[("LEEWARD_ALL", "yes")])
+#[test]
+fn conflicting_or_invalid_variables_fail_only_a_command_that_uses_them() {
+    let repo = TestRepo::gitops();
+    let plan_without_selection = ["plan", "--storage", "minio-a", "--to", "minio-b"];
+    repo.leeward_with_env(&plan_without_selection, &[("LEEWARD_ALL", "yes")])
         .success();
-    let both = [
+
+    let conflicting = [
         ("LEEWARD_ALL", "yes"),
         ("LEEWARD_CLUSTER", "pxc-a/cluster1"),
     ];
+    let run = repo.leeward_with_env(&plan_without_selection, &conflicting);
+    assert_eq!(run.code, USAGE, "{run:?}");
+    repo.leeward_with_env(&["demo"], &conflicting).success();
 
-    // Conflicting or invalid variables are an error, but only for a command that uses them.
-    assert_eq!(repo.leeward_with_env(&by_variable, &both).code, USAGE);
-    assert_eq!(
-        repo.leeward_with_env(&plan, &[("LEEWARD_ALL", "maybe")])
-            .code,
-        USAGE
-    );
-
-    repo.leeward_with_env(&["demo"], &both).success();
+    let run = repo.leeward_with_env(&PLAN_ONE_CLUSTER, &[("LEEWARD_ALL", "maybe")]);
+    assert_eq!(run.code, USAGE, "{run:?}");
 }

@@ -26,6 +26,13 @@ fn sorted_entries(folder: &Path) -> Vec<PathBuf> {
     paths
 }
 
+fn all_excerpts() -> impl Iterator<Item = PathBuf> {
+    PARTS
+        .iter()
+        .flat_map(|part| sorted_entries(&part_folder(part)))
+        .flat_map(|cause_folder| sorted_entries(&cause_folder))
+}
+
 fn diagnose_log(bytes: &[u8]) -> Diagnosis {
     diagnose_with_endpoints(bytes, &[])
 }
@@ -79,10 +86,10 @@ fn confusion_matrix(part: &str) -> ConfusionMatrix {
 /// Formats one row per expected cause, with the names of the misclassified excerpts.
 fn format_matrix(matrix: &ConfusionMatrix) -> String {
     let mut text = String::new();
-    for (expected, actual) in matrix {
-        let total: usize = actual.values().map(Vec::len).sum();
-        let correct = actual.get(expected).map_or(0, Vec::len);
-        let wrong = actual.iter().filter(|(cause, _)| *cause != expected);
+    for (expected, row) in matrix {
+        let total: usize = row.values().map(Vec::len).sum();
+        let correct = row.get(expected).map_or(0, Vec::len);
+        let wrong = row.iter().filter(|(cause, _)| *cause != expected);
         let wrong: Vec<String> = wrong
             .map(|(cause, names)| format!("{} ← {}", cause.name(), names.join(", ")))
             .collect();
@@ -103,13 +110,12 @@ fn format_matrix(matrix: &ConfusionMatrix) -> String {
 struct Accuracy {
     total: usize,
     correct: usize,
-    /// Excerpts that were wrongly blamed on the database, or wrongly blamed on something else than
-    /// the database.
+    /// Excerpts that were blamed on the database although it was not at fault, or the reverse.
     wrong_side: usize,
 }
 
 impl Accuracy {
-    fn count(&mut self, matrix: &ConfusionMatrix) {
+    fn add(&mut self, matrix: &ConfusionMatrix) {
         let is_database = |cause: &Cause| cause.side() == Side::Database;
 
         for (expected, row) in matrix {
@@ -133,10 +139,10 @@ fn at_least_95_percent_of_the_excerpts_get_the_right_cause() {
 
     for part in PARTS {
         let matrix = confusion_matrix(part);
-        overall.count(&matrix);
+        overall.add(&matrix);
 
         let mut accuracy = Accuracy::default();
-        accuracy.count(&matrix);
+        accuracy.add(&matrix);
         let Accuracy {
             total,
             correct,
@@ -156,18 +162,14 @@ fn at_least_95_percent_of_the_excerpts_get_the_right_cause() {
 
 #[test]
 fn errors_about_a_host_that_is_not_a_storage_become_notes() {
-    let excerpts = PARTS
-        .iter()
-        .flat_map(|part| sorted_entries(&part_folder(part)))
-        .flat_map(|cause| sorted_entries(&cause));
-    for excerpt in excerpts {
+    for excerpt in all_excerpts() {
         let bytes = std::fs::read(&excerpt).unwrap();
         let baseline = diagnose_log(&bytes).leading_suspect;
         let Some(endpoint) = baseline.endpoint.clone() else {
             continue;
         };
 
-        // If the failing host is one of the storages, the main (`leading`) cause stays the same.
+        // If the failing host is one of the storages, the leading suspect stays the same.
         assert_eq!(
             diagnose_with_endpoints(&bytes, &[&endpoint, "minio.b.example:9000"]).leading_suspect,
             baseline,
@@ -289,11 +291,8 @@ fn a_pasted_log_names_the_same_cause_or_none() {
     let mut same = 0;
     let mut undecided = 0;
     let mut misclassified = Vec::new();
-    for excerpt in PARTS
-        .iter()
-        .flat_map(|part| sorted_entries(&part_folder(part)))
-        .flat_map(|cause| sorted_entries(&cause))
-    {
+    for excerpt in all_excerpts() {
+        // Nobody pastes a binary log, so skip those.
         let Ok(log) = String::from_utf8(std::fs::read(&excerpt).unwrap()) else {
             continue;
         };
@@ -301,12 +300,12 @@ fn a_pasted_log_names_the_same_cause_or_none() {
             continue;
         }
 
-        let clean = diagnose_log(log.as_bytes()).leading_suspect.cause;
+        let original_cause = diagnose_log(log.as_bytes()).leading_suspect.cause;
         for (form, text) in pasted_variants(&log) {
             let actual = diagnose_log(text.as_bytes()).leading_suspect.cause;
             total += 1;
             match actual {
-                _ if actual == clean => same += 1,
+                _ if actual == original_cause => same += 1,
                 Cause::CannotTell => {
                     undecided += 1;
                     println!("no cause any more: {form}, {}", excerpt.display());
@@ -314,7 +313,7 @@ fn a_pasted_log_names_the_same_cause_or_none() {
                 _ => misclassified.push(format!(
                     "{form}: {} instead of {}: {}",
                     actual.name(),
-                    clean.name(),
+                    original_cause.name(),
                     excerpt.display()
                 )),
             }

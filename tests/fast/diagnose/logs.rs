@@ -106,6 +106,11 @@ fn the_json_report_has_all_fields_that_its_schema_requires() {
     for field in schema["required"].as_array().unwrap() {
         assert!(report.get(field.as_str().unwrap()).is_some(), "{field}");
     }
+}
+
+#[test]
+fn the_default_schema_is_that_of_the_config_and_not_of_a_diagnosis() {
+    let repo = TestRepo::empty();
     assert_eq!(
         repo.leeward(&["schema", "config"]),
         repo.leeward(&["schema"])
@@ -191,21 +196,23 @@ fn a_missing_compressed_or_unreadable_log_is_refused() {
             (REFUSED, "", expected)
         );
     }
+}
 
-    let run = repo.leeward(&["diagnose"]);
+#[test]
+fn a_run_without_evidence_is_a_usage_error() {
+    let run = TestRepo::empty().leeward(&["diagnose"]);
     let expected = "error: there is no evidence\nhint: leeward diagnose --log FILE\n";
     assert_eq!((run.code, run.stderr.as_str()), (USAGE, expected));
 }
 
 #[test]
-fn a_log_needs_no_flag() {
+fn a_log_can_be_an_argument_or_stdin_without_the_flag() {
     let repo = repo_with_log(UNKNOWN_KEY_LOG);
     let expected = repo.leeward(&["diagnose", "--log", "pod.log"]);
-    assert_eq!(
-        (expected.code, repo.leeward(&["diagnose", "pod.log"])),
-        (0, expected.clone())
-    );
+    assert_eq!(expected.code, 0, "{expected:?}");
+    assert_eq!(repo.leeward(&["diagnose", "pod.log"]), expected);
 
+    // The argument overrides the variable.
     let variable = [("LEEWARD_LOG", "other.log")];
     assert_eq!(
         repo.leeward_with_env(&["diagnose", "pod.log"], &variable),

@@ -58,7 +58,8 @@ fn the_cause_and_its_log_line_are_committed_and_survive_a_rerun() {
     ]);
     assert!(again.stdout.starts_with("already proposed: "), "{again:?}");
 
-    let body = repo.leeward(
+    // A reason from the user comes before the diagnosed one.
+    let markdown = repo.leeward(
         &[
             &["plan", "--format", "markdown", "--reason", "called at 3"],
             &FAILOVER_FLAGS[..],
@@ -67,9 +68,10 @@ fn the_cause_and_its_log_line_are_committed_and_survive_a_rerun() {
     );
 
     assert!(
-        body.stdout
+        markdown
+            .stdout
             .contains("  reason    called at 3; diagnosed EndpointUnreachable (certain), "),
-        "{body:?}"
+        "{markdown:?}"
     );
 }
 
@@ -131,11 +133,15 @@ fn an_action_that_the_cause_does_not_call_for_is_a_finding() {
     };
 
     // An unreachable storage needs a failover, and an unknown key needs a rotation.
-    assert_eq!(findings(&unreachable, &FAILOVER_FLAGS), [""; 0]);
+    assert_eq!(
+        findings(&unreachable, &FAILOVER_FLAGS),
+        Vec::<String>::new()
+    );
     assert_eq!(
         findings(&unknown_key, &FAILOVER_FLAGS),
         ["warn diagnosis-contradicts --action rotate"]
     );
+    // No action fixes a missing permission, so this finding has no hint.
     assert_eq!(
         findings(&repo_with_diagnosis("Access Denied.\n"), &FAILOVER_FLAGS),
         ["warn diagnosis-contradicts "]
@@ -155,7 +161,7 @@ fn an_action_that_the_cause_does_not_call_for_is_a_finding() {
         "../diagnosis.json",
     ];
 
-    assert_eq!(findings(&unknown_key, &rotate), [""; 0]);
+    assert_eq!(findings(&unknown_key, &rotate), Vec::<String>::new());
     assert_eq!(
         findings(&unreachable, &rotate),
         ["warn diagnosis-contradicts --action failover --to TARGET"]

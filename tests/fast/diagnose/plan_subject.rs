@@ -33,9 +33,14 @@ fn save_diagnosis(repo: &TestRepo, log: &str, flags: &[&str]) -> Value {
     run.json()["subject"].take()
 }
 
-/// Runs `plan` with the saved diagnosis. Returns the level, message and hint of each finding about
-/// its subject.
-fn subject_warnings(repo: &TestRepo, flags: &[&str]) -> Vec<[String; 3]> {
+#[derive(Debug, PartialEq)]
+struct Warning {
+    message: String,
+    hint: String,
+}
+
+/// Runs `plan` with the saved diagnosis, and returns the warnings about its subject.
+fn subject_warnings(repo: &TestRepo, flags: &[&str]) -> Vec<Warning> {
     let run = repo.leeward(&[&PLAN[..], flags].concat());
     assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
 
@@ -48,7 +53,11 @@ fn subject_warnings(repo: &TestRepo, flags: &[&str]) -> Vec<[String; 3]> {
 
     findings
         .map(|finding| {
-            ["level", "fact", "hint"].map(|field| finding[field].as_str().unwrap().to_owned())
+            assert_eq!(finding["level"], "warn");
+            Warning {
+                message: finding["fact"].as_str().unwrap().to_owned(),
+                hint: finding["hint"].as_str().unwrap().to_owned(),
+            }
         })
         .collect()
 }
@@ -65,33 +74,27 @@ fn a_diagnosis_of_another_cluster_or_storage_is_a_finding() {
 
     let cluster_a = ["--cluster", "pxc-a/cluster1", "--storage", "minio-a"];
     let hint = "leeward diagnose --cluster pxc-a/cluster1 --storage minio-a --format json";
-    let message = |diagnosed: &str, planned: &str| {
-        format!(
+    let warning = |diagnosed: &str, planned: &str| Warning {
+        message: format!(
             "the diagnosis is about {diagnosed}, not about `{planned}`: it does not support this plan"
-        )
+        ),
+        hint: hint.to_owned(),
     };
-    let expected = [
-        "warn".to_owned(),
-        message("cluster `pxc-b/cluster1`", "pxc-a/cluster1"),
-        hint.to_owned(),
-    ];
+    let expected = warning("cluster `pxc-b/cluster1`", "pxc-a/cluster1");
 
     assert_eq!(subject_warnings(&repo, &cluster_a), [expected]);
     assert!(subject_warnings(&repo, &cluster_b).is_empty());
     assert!(subject_warnings(&repo, &["--all", "--storage", "minio-a"]).is_empty());
 
     // `archive` is on another endpoint than `minio-a`, but `minio-a-binlogs` is on the same one.
-    let archive = UNREACHABLE_LOG.replace("minio.a.example:9000", "s3.eu-central-1.amazonaws.com");
+    let archive_log =
+        UNREACHABLE_LOG.replace("minio.a.example:9000", "s3.eu-central-1.amazonaws.com");
     save_diagnosis(
         &repo,
-        &archive,
+        &archive_log,
         &["--cluster", "pxc-a/cluster1", "--storage", "archive"],
     );
-    let expected = [
-        "warn".to_owned(),
-        message("storage `archive`", "minio-a"),
-        hint.to_owned(),
-    ];
+    let expected = warning("storage `archive`", "minio-a");
 
     assert_eq!(subject_warnings(&repo, &cluster_a), [expected]);
 
@@ -128,10 +131,9 @@ fn without_a_storage_name_the_endpoint_is_compared() {
         repo.temp_dir().join("diagnosis.json"),
     )
     .unwrap();
-    let warnings: Vec<[String; 3]> = subject_warnings(&repo, &cluster_a);
+    let warnings = subject_warnings(&repo, &cluster_a);
     assert_eq!(warnings.len(), 1, "{warnings:?}");
-    let [_level, message, _hint] = &warnings[0];
-    assert!(message.starts_with(
+    assert!(warnings[0].message.starts_with(
         "the diagnosis is about `minio.z.example:9000`, not about `minio.a.example:9000`"
     ));
 

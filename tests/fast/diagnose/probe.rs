@@ -181,16 +181,14 @@ fn clock_skew_is_the_cause_only_if_no_signed_request_succeeded() {
     let mut repo = TestRepo::empty();
     repo.enable_details();
     let storage = FakeS3::start();
-    let twenty_minutes_behind = [
-        KEY_VARIABLES[0],
-        KEY_VARIABLES[1],
-        ("LEEWARD_NOW", "2026-11-22T09:40:00Z"),
-    ];
+    // The fake server's clock is at `NOW`.
+    assert_eq!(NOW, "2026-11-22T10:00:00Z");
+    let twenty_minutes_behind = [("LEEWARD_NOW", "2026-11-22T09:40:00Z")];
 
     // An accepted signature outweighs the server's `Date` header.
     let run = repo.leeward_with_env(
         &["diagnose", "--probe", &storage.probe_url()],
-        &twenty_minutes_behind,
+        &[&KEY_VARIABLES[..], &twenty_minutes_behind].concat(),
     );
     assert!(run.stdout.starts_with("Healthy: "), "{run:?}");
     assert!(
@@ -204,7 +202,7 @@ fn clock_skew_is_the_cause_only_if_no_signed_request_succeeded() {
     // Without keys, the header is the only evidence.
     let run = repo.leeward_with_env(
         &["diagnose", "--probe", &storage.probe_url()],
-        &[("LEEWARD_NOW", "2026-11-22T09:40:00Z")],
+        &twenty_minutes_behind,
     );
     assert!(
         run.stdout.starts_with(
@@ -212,8 +210,6 @@ fn clock_skew_is_the_cause_only_if_no_signed_request_succeeded() {
         ),
         "{run:?}"
     );
-    // The 1200 s above rely on the fake server's clock being at this time.
-    assert_eq!(NOW, "2026-11-22T10:00:00Z");
 }
 
 #[test]
@@ -293,6 +289,7 @@ fn a_disagreement_between_logs_and_probe_is_reported() {
     );
     assert_eq!(repo.leeward(&["diagnose", "--evidence", "bundle"]), run);
 
+    // Both the log and the probe show an error, but not the same one.
     repo.write("pod.log", "(InvalidAccessKeyId)\n");
     let run = repo.leeward(&[
         "diagnose",

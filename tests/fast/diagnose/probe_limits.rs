@@ -16,6 +16,11 @@ use crate::support::s3::{
 };
 use crate::support::text::one_line;
 
+/// Returns the variables with the access key and the secret key, and one more.
+fn keys_and<'a>(name: &'a str, value: &'a str) -> Vec<(&'a str, &'a str)> {
+    [&KEY_VARIABLES[..], &[(name, value)]].concat()
+}
+
 #[test]
 fn a_server_or_a_log_cannot_forge_a_probe_result() {
     let success_line = "probe: every step was answered as it should be, the marker's too";
@@ -45,16 +50,12 @@ fn a_server_or_a_log_cannot_forge_a_probe_result() {
 
 #[test]
 fn credentials_that_a_proxy_echoes_are_masked() {
-    let quoted = "https%3A%2F%2Fm%2Fpxc%3FX-Amz-Security-Token%3Dsesame%2Btoken%252F12%26X-Amz-Signature%3D0123456789abcdef";
-    let body = format!("<html>login?rd={quoted} sesame-key sesame-secret</html>");
+    let encoded_url = "https%3A%2F%2Fm%2Fpxc%3FX-Amz-Security-Token%3Dsesame%2Btoken%252F12%26X-Amz-Signature%3D0123456789abcdef";
+    let body = format!("<html>login?rd={encoded_url} sesame-key sesame-secret</html>");
     let storage = FakeS3::start().on(is_signed, Response::new(403, body));
     let mut repo = TestRepo::empty();
     repo.enable_details();
-    let variables = [
-        KEY_VARIABLES[0],
-        KEY_VARIABLES[1],
-        ("AWS_SESSION_TOKEN", "sesame+token/12"),
-    ];
+    let variables = keys_and("AWS_SESSION_TOKEN", "sesame+token/12");
     let run = repo.leeward_with_env(
         &[
             "diagnose",
@@ -97,12 +98,11 @@ fn a_clock_skew_that_backups_tolerate_is_not_a_cause() {
         url_contains("X-Amz-Expires"),
         s3_error(403, "RequestTimeTooSkewed"),
     );
-    let now = |now| [KEY_VARIABLES[0], KEY_VARIABLES[1], ("LEEWARD_NOW", now)];
     let mut repo = TestRepo::empty();
     repo.enable_details();
     let run = repo.leeward_with_env(
         &["diagnose", "--probe", &storage.probe_url()],
-        &now("2026-11-22T09:53:00Z"),
+        &keys_and("LEEWARD_NOW", "2026-11-22T09:53:00Z"),
     );
 
     assert!(
@@ -130,21 +130,21 @@ fn rejected_keys_from_the_environment_do_not_justify_a_rotation() {
     let next = "Next: leeward diagnose --cluster pxc/db --storage minio-a --credentials FILE\n";
     assert!(run.stdout.ends_with(next), "{run:?}");
 
+    // Keys that the user names explicitly count as the cluster's.
     repo.write("keys.env", KEY_FILE);
     let run = repo.leeward(&["diagnose", "--cluster", "db", "--credentials", "keys.env"]);
     assert!(
         run.stdout.lines().next().unwrap().ends_with(" (certain)"),
         "{run:?}"
     );
+}
 
-    // A session token from the environment is not sent over plain HTTP to an endpoint that came
-    // from Git.
-    storage.server.clear_requests();
-    let variables = [
-        KEY_VARIABLES[0],
-        KEY_VARIABLES[1],
-        ("AWS_SESSION_TOKEN", "sesame-token"),
-    ];
+#[test]
+fn a_session_token_from_the_environment_is_not_sent_over_plain_http_to_an_endpoint_from_git() {
+    let storage = FakeS3::start();
+    let mut repo = repo_with_storages(&json!({"minio-a": storage.spec("a")}));
+    repo.enable_details();
+    let variables = keys_and("AWS_SESSION_TOKEN", "sesame-token");
     let run = repo.leeward_with_env(&["diagnose", "--cluster", "db"], &variables);
 
     assert_eq!(run.code, EXTERNAL, "{run:?}");
@@ -256,6 +256,7 @@ fn an_unreachable_storage_that_the_logs_do_not_name_is_not_the_cause() {
         assert_eq!(report["others"], json!([]), "{report}");
     }
 
+    // The unreachable storage is not suggested as a target either.
     repo.write(
         "full.log",
         &format!(

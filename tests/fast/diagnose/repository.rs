@@ -103,16 +103,16 @@ fn minimal_repo(storages: &str) -> TestRepo {
 #[test]
 fn a_volume_is_suggested_if_no_other_s3_storage_is_known() {
     let repo = minimal_repo(", local: {type: filesystem}");
-    let next = |report: &Value| (report["calls_for"].clone(), report["next"].clone());
-    let plan = |to: &str| {
-        (
-            "buffer".into(),
-            format!("leeward plan --cluster pxc/c1 --storage a --to {to}").into(),
-        )
+    let assert_suggests_buffer = |report: &Value, target: &str| {
+        assert_eq!(report["calls_for"], "buffer");
+        assert_eq!(
+            report["next"],
+            format!("leeward plan --cluster pxc/c1 --storage a --to {target}")
+        );
     };
 
     let report = diagnose_json(&repo, &[]);
-    assert_eq!(next(&report), plan("local"));
+    assert_suggests_buffer(&report, "local");
     assert!(
         report["advice"]
             .as_str()
@@ -122,17 +122,17 @@ fn a_volume_is_suggested_if_no_other_s3_storage_is_known() {
     );
 
     commit_targets(&repo, "{nas: {type: filesystem, size: 10Gi}}");
-    assert_eq!(next(&diagnose_json(&repo, &[])), plan("nas"));
+    assert_suggests_buffer(&diagnose_json(&repo, &[]), "nas");
 
     commit_targets(
         &repo,
         "{nas: {type: filesystem, size: 10Gi}, san: {type: filesystem, size: 10Gi}}",
     );
-    let several = diagnose_json(&repo, &[]);
-    assert_eq!(next(&several), plan("TARGET"));
+    let report = diagnose_json(&repo, &[]);
+    assert_suggests_buffer(&report, "TARGET");
 
     let note = "no other S3 storage is known; backups could go to volumes: `nas`, `san`";
-    assert_eq!(several["notes"], serde_json::json!([note]));
+    assert_eq!(report["notes"], serde_json::json!([note]));
 }
 
 #[test]
@@ -160,6 +160,7 @@ fn a_cause_that_git_cannot_fix_suggests_another_diagnosis() {
         "leeward diagnose --cluster pxc-a/cluster1 --storage minio-a --probe"
     );
 
+    // Without any known error, the hint asks for the logs of the backup pods.
     let repo = repo_with_log("x\n");
     let run = repo.leeward(&[
         "diagnose",
@@ -284,11 +285,11 @@ const TARGET_UNREACHABLE_LOG: &str =
     "Could not connect to the endpoint URL: \"https://minio.b.example:9000/pxc-dr?list-type=2\"\n";
 
 #[test]
-fn a_storage_that_an_open_incident_left_is_not_proposed() {
-    let repo = TestRepo::gitops();
-    std::fs::write(repo.temp_dir().join("pod.log"), TARGET_UNREACHABLE_LOG).unwrap();
+fn a_storage_that_an_open_incident_moved_away_from_is_not_proposed() {
+    let repo = repo_with_log(TARGET_UNREACHABLE_LOG);
     let next = |report: &Value| report["next"].as_str().unwrap().to_owned();
     let flags = ["--cluster", "pxc-a/cluster1"];
+    // Makes `other` the only target. On the host of `minio-a`, it has that storage's bucket too.
     let set_target_host = |host: &str| {
         commit_targets(
             &repo,
@@ -327,7 +328,7 @@ fn a_storage_that_an_open_incident_left_is_not_proposed() {
 }
 
 #[test]
-fn a_storage_that_the_evidence_is_not_about_is_not_moved() {
+fn the_storage_flag_is_ignored_if_the_evidence_is_about_another_storage() {
     let repo = repo_with_log(UNREACHABLE_LOG);
     let run = repo.leeward(&[
         "diagnose",

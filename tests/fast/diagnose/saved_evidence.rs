@@ -38,6 +38,7 @@ fn without_prose(report: &str) -> Value {
 #[test]
 fn evidence_from_an_earlier_release_gives_the_same_report() {
     let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/evidence");
+    // Each of these folders has saved evidence, and the report of that release in `answer.json`.
     for name in ["sound", "full"] {
         let saved = folder.join(name);
         let run = TestRepo::empty().leeward(&[
@@ -151,6 +152,7 @@ fn saved_evidence_gives_an_identical_report_and_contains_no_secret() {
         assert_eq!(copy, first);
     }
 
+    // Saved evidence is never overwritten.
     let run = repo.leeward(&["diagnose", "--log", "pod.log", "--save", "bundle-text"]);
     let expected = "error: failed to save the evidence to `bundle-text`\ncaused by: the folder is not empty\nhint: --save DIR\n";
     assert_eq!(

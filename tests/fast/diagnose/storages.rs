@@ -25,16 +25,13 @@ fn the_failed_storage_is_the_cause_and_a_working_one_is_the_target() {
     }));
     repo.enable_details();
     // The key file does not exist yet.
-    let run = repo.leeward_with_env(
-        &[
-            "diagnose",
-            "--cluster",
-            "db",
-            "--credentials",
-            "minio-b=keys.env",
-        ],
-        &[],
-    );
+    let run = repo.leeward(&[
+        "diagnose",
+        "--cluster",
+        "db",
+        "--credentials",
+        "minio-b=keys.env",
+    ]);
 
     assert_eq!(run.code, REFUSED, "{run:?}");
     assert!(
@@ -87,6 +84,7 @@ fn the_failed_storage_is_the_cause_and_a_working_one_is_the_target() {
     assert!(!run.stdout.contains("sesame"), "{run:?}");
     assert_eq!(repo.leeward(&["diagnose", "--evidence", "bundle"]), run);
 
+    // The saved evidence has one log for each probed storage.
     let bundled: String = ["01", "02", "03"]
         .map(|name| repo.read(&format!("bundle/logs/{name}.log")))
         .concat();
@@ -151,7 +149,7 @@ fn an_endpoint_without_a_scheme_is_a_configuration_error() {
 
 #[test]
 fn a_storage_with_a_ca_bundle_is_still_probed() {
-    let bundle = json!({
+    let storage = json!({
         "type": "s3",
         "s3": {
             "bucket": "pxc",
@@ -160,7 +158,7 @@ fn a_storage_with_a_ca_bundle_is_still_probed() {
         },
     });
 
-    let run = repo_with_storages(&json!({"minio-a": bundle}))
+    let run = repo_with_storages(&json!({"minio-a": storage}))
         .leeward_with_env(&["diagnose", "--cluster", "db"], &KEY_VARIABLES);
     assert!(run.stdout.starts_with("EndpointUnreachable: "), "{run:?}");
 }
@@ -236,6 +234,7 @@ fn an_invalid_selection_is_refused() {
             USAGE,
             "error: there is no evidence\nhint: leeward diagnose --log FILE\n",
         ),
+        // Any message will do here.
         (&["--cluster", "db", "--base", "nowhere"], REFUSED, ""),
     ] {
         let run = repo.leeward(&[&["diagnose"], args].concat());
@@ -283,9 +282,10 @@ fn the_storages_come_from_git_if_the_api_server_is_unreachable() {
         "{run:?}"
     );
 
-    let empty = TestRepo::empty();
-    empty.write("config.yaml", &kubeconfig);
-    let run = empty.leeward(&args);
+    // If Git has no cluster either, there is nothing to probe.
+    let empty_repo = TestRepo::empty();
+    empty_repo.write("config.yaml", &kubeconfig);
+    let run = empty_repo.leeward(&args);
     assert!(
         run.stderr.contains("note: leeward probed no storage: the cluster could not be read, and neither could Git: "),
         "{run:?}"

@@ -96,6 +96,7 @@ fn a_key_is_created_once_and_tested_on_each_run() {
 
     let keys =
         ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"].map(|name| key_file_value(&repo, name));
+    // These are the longest access key and secret key that MinIO accepts.
     assert_eq!(keys.each_ref().map(String::len), [20, 40]);
 
     let again = repo.leeward(&[
@@ -174,7 +175,8 @@ fn a_rerun_completes_an_interrupted_run() {
     );
 }
 
-/// `key` is suggested only in hints, whose effects are not printed. So this test calls the library.
+/// A suggested command declares what it writes to, but a hint does not print that. So this test
+/// calls the library instead of the binary.
 #[test]
 fn the_suggested_rerun_declares_that_it_writes_to_the_storage() {
     let (repo, storage) = repo_with_minio(Some(Response::new(503, "{\"Code\":\"SlowDown\"}")));
@@ -248,9 +250,12 @@ fn a_key_file_in_the_work_tree_must_be_ignored_by_git() {
         repo.leeward_with_env(&file_in_repo, &ADMIN_VARIABLES).code,
         0
     );
+}
 
-    // Creating another key needs admin credentials.
-    let run = repo.leeward(&["key", "--credentials", "other.env", "--storage", "minio-a"]);
+#[test]
+fn creating_a_key_needs_admin_credentials() {
+    let (repo, _) = repo_with_minio(None);
+    let run = repo.leeward(&["key", "--credentials", "../new.env", "--storage", "minio-a"]);
     assert!(
         run.code == REFUSED && run.stderr.ends_with("hint: --admin-credentials FILE\n"),
         "{run:?}"
@@ -383,7 +388,7 @@ fn a_new_storage_gets_its_bucket() {
 }
 
 #[test]
-fn the_next_command_records_the_expiry_date() {
+fn the_report_suggests_recording_the_expiry_date_and_storing_only_an_unquoted_key() {
     let (repo, _) = repo_with_minio(None);
     let run = run_key(&repo, &["--expires", "30"]);
     assert!(
@@ -414,9 +419,12 @@ fn the_next_command_records_the_expiry_date() {
 fn a_rotation_is_suggested_only_for_clusters_with_a_binlog_collector() {
     let (repo, _) = repo_with_minio(None);
     // Turn off point-in-time recovery in `pxc-b`, by extending the patch just above `resources`.
-    let anchor = "resources:\n";
     let patch = "      - op: replace\n        path: /spec/backup/pitr/enabled\n        value: false\nresources:\n";
-    repo.replace("clusters/prod-b/pxc/kustomization.yaml", anchor, patch);
+    repo.replace(
+        "clusters/prod-b/pxc/kustomization.yaml",
+        "resources:\n",
+        patch,
+    );
     repo.commit("no binlogs");
     let run = run_key(&repo, &[]);
 
@@ -434,7 +442,7 @@ fn a_rotation_is_suggested_only_for_clusters_with_a_binlog_collector() {
 }
 
 #[test]
-fn commands_store_nothing_once_the_key_file_is_gone() {
+fn the_printed_kubectl_command_stores_nothing_once_the_key_file_is_gone() {
     let (repo, _) = repo_with_minio(None);
     let report: Value = run_key(&repo, &["--format", "json"]).json();
     let command = report["deliveries"][0]["commands"][0].as_str().unwrap();

@@ -7,14 +7,7 @@ use crate::support::text::one_line;
 #[test]
 fn status_warns_about_an_expiring_key_before_and_after_cleanup() {
     let repo = TestRepo::gitops();
-    let rotate = [
-        "propose",
-        "--storage",
-        "minio-a",
-        "--action",
-        "rotate",
-        "--key-expires",
-    ];
+    let rotate = ["propose", "--storage", "minio-a", "--action", "rotate"];
 
     let propose_and_merge = |args: &[&str], branch: &str| {
         let run = repo.leeward(args);
@@ -27,7 +20,7 @@ fn status_warns_about_an_expiring_key_before_and_after_cleanup() {
         one_line(&run.stdout)
     };
     propose_and_merge(
-        &[&rotate[..], &["2027-03-01"]].concat(),
+        &[&rotate[..], &["--key-expires", "2027-03-01"]].concat(),
         "leeward/minio-a-1122/protect",
     );
 
@@ -52,6 +45,7 @@ fn status_warns_about_an_expiring_key_before_and_after_cleanup() {
         "leeward/minio-a-1122/cleanup",
     );
 
+    // Without a command, leeward prints its overview.
     let after_expiry = output_at(&[], "2027-03-02T10:00:00Z");
     assert!(
         after_expiry.starts_with("No open incident.")
@@ -60,6 +54,6 @@ fn status_warns_about_an_expiring_key_before_and_after_cleanup() {
     );
 
     // A rotation without `--key-expires` removes the date.
-    propose_and_merge(&rotate[..rotate.len() - 1], "leeward/minio-a-1122/protect");
+    propose_and_merge(&rotate, "leeward/minio-a-1122/protect");
     assert!(!output_at(&[], "2027-03-02T10:00:00Z").contains("ended"));
 }

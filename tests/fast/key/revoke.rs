@@ -1,5 +1,6 @@
 //! `key --revoke` disables the old key, but only after it has confirmed that nothing uses the key
-//! any more. Anything that leeward cannot read counts as a possible user.
+//! any more. Anything that leeward cannot read might still use it. "The key stays" in a test's name
+//! means that the revocation is refused.
 //!
 //! Every key contains `sesame`, so that a leak is easy to detect. A site is one Kubernetes cluster.
 
@@ -19,7 +20,8 @@ const SECRET_PATH: &str = "/api/v1/namespaces/pxc/secrets/keys";
 /// `sesame-old` and `sesame-new`.
 const OLD_KEY_BASE64: &str = "c2VzYW1lLW9sZA==";
 const NEW_KEY_BASE64: &str = "c2VzYW1lLW5ldw==";
-/// `{"accounts":null}`, encrypted for the admin credentials.
+/// MinIO's response for a user without further access keys: `{"accounts":null}`, encrypted for the
+/// admin credentials.
 const NO_ACCESS_KEYS: &str = "AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQECAgICAgICAgJUenv3Ji44i8PTuX7p/dfMVTGuXqpVuPFtT+hIQfriAzA=";
 const NEW_KEY_FILE: &str = "AWS_ACCESS_KEY_ID=sesame-new\nAWS_SECRET_ACCESS_KEY=sesame-secret\nOLD_ACCESS_KEY_ID=\"sesame-old\" # of the user\n";
 
@@ -218,7 +220,7 @@ fn an_unused_key_is_disabled_and_a_rerun_changes_nothing() {
     assert_eq!(
         secrets.collect::<Vec<_>>(),
         [format!("GET {SECRET_PATH}"), format!("GET {SECRET_PATH}")],
-        "no list"
+        "each run reads one Secret by name, and none lists Secrets"
     );
 }
 
@@ -339,12 +341,14 @@ fn the_old_key_is_read_from_its_secret_only_with_read_secrets() {
 fn the_old_key_is_added_to_an_existing_file_while_a_secret_has_it() {
     let new_key = "AWS_ACCESS_KEY_ID=sesame-new\nAWS_SECRET_ACCESS_KEY=sesame-secret";
 
-    for (stored, added) in [
+    for (key_in_secret, added_line) in [
         (OLD_KEY_BASE64, "\nOLD_ACCESS_KEY_ID=sesame-old\n"),
         (NEW_KEY_BASE64, ""),
     ] {
-        let rotation =
-            Rotation::with_secret(Response::json(200, &secret(stored, "2026-11-22T08:00:00Z")));
+        let rotation = Rotation::with_secret(Response::json(
+            200,
+            &secret(key_in_secret, "2026-11-22T08:00:00Z"),
+        ));
         let file = rotation.repo.temp_dir().join("new.env");
         std::fs::write(&file, new_key).unwrap();
         let kubeconfig = rotation.api.kubeconfig_path();
@@ -364,11 +368,11 @@ fn the_old_key_is_added_to_an_existing_file_while_a_secret_has_it() {
             let run = rotation.repo.leeward(&command);
             assert_eq!(
                 std::fs::read_to_string(&file).unwrap(),
-                format!("{new_key}{added}")
+                format!("{new_key}{added_line}")
             );
             assert_eq!(
                 run.stderr.contains("the Secrets have the new key already"),
-                stored == NEW_KEY_BASE64,
+                key_in_secret == NEW_KEY_BASE64,
                 "{run:?}"
             );
         }
@@ -415,10 +419,10 @@ fn the_old_key_stays_until_each_site_was_read() {
     );
     rotation.repo.commit("name its context");
 
-    let _before = rotation.start_site(&manifest, OLD_KEY_BASE64);
+    let _site_with_old_key = rotation.start_site(&manifest, OLD_KEY_BASE64);
     rotation.assert_revoke_refused("still has the old key in context `us`");
 
-    let _after = rotation.start_site(&manifest, NEW_KEY_BASE64);
+    let _site_with_new_key = rotation.start_site(&manifest, NEW_KEY_BASE64);
     let run = rotation.revoke();
     assert!(
         run.stdout.contains("No Secret of 2 clusters has it") && rotation.is_old_key_disabled(),

@@ -1,248 +1,17 @@
 //! `key` prints the commands that store a new key in each Secret: with kubectl, SOPS, kubeseal or
-//! an external store.
+//! an external store. `external_secrets.rs` has the details of external stores.
 //!
 //! Each site (Kubernetes cluster) gets its own commands, which the report calls a delivery. If
 //! leeward is not sure where a Secret comes from, it prints a note instead.
 
-use std::sync::LazyLock;
+use serde_json::json;
 
-use serde_json::{Value, json};
+use super::sites::{
+    CONTEXTS, ENDPOINT, EU, KEY, NO_COMMAND, SITES, SitesWithSecrets, US, assert_contains, cluster,
+    encrypted_secret, extract_spec, sealed_secret, vault_provider,
+};
 
-use crate::support::repo::{Run, TestRepo};
-use crate::support::s3::FakeS3;
-
-const SITES: [&str; 2] = ["eu", "us"];
-// The position of each site in the list of deliveries.
-const EU: usize = 0;
-const US: usize = 1;
-
-const KEY: &str = "AWS_ACCESS_KEY_ID=sesame-id\nAWS_SECRET_ACCESS_KEY=sesame/+=\n";
-const CONTEXTS: &str =
-    "version: 1\nclusters: {'eu:shop/db': {context: eu}, 'us:shop/db': {context: us}}\n";
 const CERTIFICATE: &str = "-----BEGIN CERTIFICATE-----\n";
-
-/// A storage that accepts every key.
-static ENDPOINT: LazyLock<String> = LazyLock::new(|| FakeS3::start().endpoint());
-
-fn cluster(name: &str, folder: &str) -> Value {
-    let s3 = json!({
-        "bucket": format!("backups/{folder}"),
-        "endpointUrl": *ENDPOINT,
-        "credentialsSecret": "keys",
-    });
-    json!({
-        "apiVersion": "pxc.percona.com/v1",
-        "kind": "PerconaXtraDBCluster",
-        "metadata": {"name": name},
-        "spec": {
-            "crVersion": "1.20.0",
-            "backup": {
-                "image": "backup",
-                "storages": {"main": {"type": "s3", "s3": s3}},
-                "schedule": [{"name": "daily", "schedule": "0 3 * * *", "storageName": "main"}],
-            },
-        },
-    })
-}
-
-fn encrypted_secret(recipient: &str) -> Value {
-    let value = format!("ENC[{recipient}]");
-    json!({
-        "apiVersion": "v1",
-        "kind": "Secret",
-        "metadata": {"name": "keys"},
-        "stringData": {"AWS_ACCESS_KEY_ID": value, "AWS_SECRET_ACCESS_KEY": value},
-        "sops": {"age": [{"recipient": recipient}], "encrypted_regex": "^(data|stringData)$"},
-    })
-}
-
-fn sealed_secret() -> Value {
-    json!({
-        "apiVersion": "bitnami.com/v1alpha1",
-        "kind": "SealedSecret",
-        "metadata": {"name": "keys"},
-        "spec": {"encryptedData": {"AWS_ACCESS_KEY_ID": "Ag1", "AWS_SECRET_ACCESS_KEY": "Ag2"}},
-    })
-}
-
-fn external_secret(mut spec: Value) -> Value {
-    spec["secretStoreRef"] = json!({"name": "store"});
-    json!({
-        "apiVersion": "external-secrets.io/v1",
-        "kind": "ExternalSecret",
-        "metadata": {"name": "keys"},
-        "spec": spec,
-    })
-}
-
-/// Returns the spec of an `ExternalSecret` that takes all fields from one entry of the store.
-fn extract_spec(key: &str) -> Value {
-    json!({"dataFrom": [{"extract": {"key": key}}]})
-}
-
-/// Returns the spec of an `ExternalSecret` that takes the access key and the secret key from
-/// separate entries.
-fn two_entry_spec() -> Value {
-    json!({
-        "data": [
-            {"secretKey": "AWS_ACCESS_KEY_ID", "remoteRef": {"key": "id"}},
-            {"secretKey": "AWS_SECRET_ACCESS_KEY", "remoteRef": {"key": "secret"}},
-        ],
-    })
-}
-
-fn secret_store(provider: &Value) -> Value {
-    json!({
-        "apiVersion": "external-secrets.io/v1",
-        "kind": "SecretStore",
-        "metadata": {"name": "store"},
-        "spec": {"provider": provider},
-    })
-}
-
-fn vault_provider(mount: &str) -> Value {
-    json!({"vault": {"server": "https://vault.example", "path": mount}})
-}
-
-/// A repository with the cluster `shop/db` on two sites.
-struct SitesWithSecrets {
-    repo: TestRepo,
-}
-
-impl SitesWithSecrets {
-    fn new() -> Self {
-        let sites = Self {
-            repo: TestRepo::empty(),
-        };
-        sites.repo.write("leeward.yaml", CONTEXTS);
-        sites.write_key(KEY.as_bytes());
-        for site in SITES {
-            sites.add(site, "db", &cluster("db", site));
-            sites.deploy(site, "db", json!({"path": site}));
-        }
-        sites
-    }
-
-    fn with_store(spec: Value, provider: &Value) -> Self {
-        let sites = Self::new();
-        sites.add("eu", "keys", &external_secret(spec));
-        sites.add("eu", "store", &secret_store(provider));
-        sites
-    }
-
-    fn write_key(&self, content: &[u8]) {
-        std::fs::write(self.repo.temp_dir().join("new key.env"), content).unwrap();
-    }
-
-    /// Appends lines to a folder's kustomization, which ends with `resources` at first.
-    fn append(&self, folder: &str, lines: &str) {
-        let file = format!("{folder}/kustomization.yaml");
-        let old = std::fs::read_to_string(self.repo.path().join(&file));
-        self.repo.write(
-            &file,
-            &format!(
-                "{}{lines}\n",
-                old.as_deref().unwrap_or("namespace: shop\nresources:\n")
-            ),
-        );
-    }
-
-    /// Writes an object to `FOLDER/NAME.yaml` and adds that file to the folder's kustomization.
-    fn add(&self, folder: &str, name: &str, object: &Value) {
-        self.repo
-            .write(&format!("{folder}/{name}.yaml"), &object.to_string());
-        self.append(folder, &format!("- {name}.yaml"));
-    }
-
-    /// Adds a Flux `Kustomization` to a site.
-    fn deploy(&self, site: &str, name: &str, mut spec: Value) {
-        spec["sourceRef"] = json!({"kind": "GitRepository", "name": "flux-system"});
-        let object = json!({
-            "apiVersion": "kustomize.toolkit.fluxcd.io/v1",
-            "kind": "Kustomization",
-            "metadata": {"name": name, "namespace": "flux-system"},
-            "spec": spec,
-        });
-        self.repo
-            .write(&format!("flux/{site}/{name}.yaml"), &object.to_string());
-    }
-
-    /// Commits all changes, runs `key`, and checks that it succeeds without printing the key.
-    fn run(&self, flags: &[&str]) -> Run {
-        self.repo.commit("change");
-        let command = [
-            "key",
-            "--storage",
-            "main",
-            "--credentials",
-            "../new key.env",
-            "--format",
-            "json",
-        ];
-
-        let run = self.repo.leeward(&[&command, flags].concat());
-        assert!(
-            run.code == 0 && !format!("{run:?}").contains("sesame"),
-            "{run:?}"
-        );
-
-        run
-    }
-
-    fn report(&self, flags: &[&str]) -> Value {
-        self.run(flags).json()
-    }
-
-    /// Returns one script per delivery, with `eu` first. Asserts that a delivery without commands
-    /// has a note.
-    fn scripts(&self) -> Vec<String> {
-        let join = |delivery: &Value| {
-            let commands: Vec<String> =
-                serde_json::from_value(delivery["commands"].clone()).unwrap();
-            assert!(
-                !commands.is_empty() || delivery["note"].is_string(),
-                "{delivery}"
-            );
-            commands.join("\n")
-        };
-
-        self.report(&[])["deliveries"]
-            .as_array()
-            .unwrap()
-            .iter()
-            .map(join)
-            .collect()
-    }
-
-    /// Returns the folders that the key is tested in when only `eu:shop/db` is selected.
-    fn folders_of_eu(&self) -> Vec<String> {
-        let report = self.report(&["--cluster", "eu:shop/db"]);
-        report["places"]
-            .as_array()
-            .unwrap()
-            .iter()
-            .map(|place| place["path"].as_str().unwrap().to_owned())
-            .collect()
-    }
-
-    /// Runs a script with shell functions in place of the clients, and returns their input.
-    fn capture_input(&self, script: &str) -> String {
-        let clients = "vault() { cat; printf '|'; }; kubectl() { cat; }";
-        let output = self
-            .repo
-            .command("sh")
-            .args(["-ec", &format!("{clients}\n{script}")])
-            .output()
-            .unwrap();
-        assert!(output.status.success(), "{output:?}");
-        String::from_utf8(output.stdout).unwrap()
-    }
-}
-
-#[track_caller]
-fn assert_contains(text: &str, part: &str) {
-    assert!(text.contains(part), "`{part}` is not in `{text}`");
-}
 
 #[test]
 fn commands_store_exactly_the_tested_key() {
@@ -291,7 +60,7 @@ fn a_key_file_that_commands_would_misread_gets_advice() {
 
     for (content, advice) in cases {
         sites.write_key(content.as_bytes());
-        assert_eq!(sites.scripts(), ["", ""], "{content}");
+        assert_eq!(sites.scripts(), [NO_COMMAND, NO_COMMAND], "{content}");
         assert_contains(&sites.run(&[]).stderr, advice);
     }
 }
@@ -323,7 +92,7 @@ fn kubectl_names_each_site_or_is_not_printed() {
 
     // Without configured contexts, a command could reach the wrong site, so both scripts are empty.
     sites.repo.write("leeward.yaml", "version: 1\n");
-    assert_eq!(sites.scripts(), ["", ""]);
+    assert_eq!(sites.scripts(), [NO_COMMAND, NO_COMMAND]);
     assert!(
         !sites
             .run(&["--context", "eu"])
@@ -337,7 +106,7 @@ fn each_site_gets_the_file_that_is_deployed_to_it() {
     let sites = SitesWithSecrets::new();
     sites.add("secrets/one", "keys", &encrypted_secret("age1us"));
     sites.deploy("us", "secrets", json!({"path": "secrets/one"}));
-    assert_eq!(sites.scripts()[EU], "");
+    assert_eq!(sites.scripts()[EU], NO_COMMAND);
 
     sites.add("secrets/two", "keys", &encrypted_secret("age1eu"));
     sites.deploy("eu", "secrets", json!({"path": "secrets/two"}));
@@ -366,18 +135,6 @@ fn a_shared_base_widens_the_key_until_an_overlay_overrides_it() {
     );
     assert_eq!(sites.folders_of_eu(), ["backups/eu"]);
     assert_contains(&sites.scripts()[EU], "--value-stdin eu/patch.yaml");
-}
-
-#[test]
-fn the_key_covers_every_cluster_that_reads_the_secret_or_its_store_entry() {
-    let sites = SitesWithSecrets::with_store(extract_spec("db"), &vault_provider("kv"));
-    sites.add("eu", "second", &cluster("second", "second"));
-    assert_eq!(sites.folders_of_eu(), ["backups/eu", "backups/second"]);
-
-    // `kv/data/db` is another spelling of the Vault entry that `eu` reads.
-    sites.add("us", "keys", &external_secret(extract_spec("kv/data/db")));
-    sites.add("us", "store", &secret_store(&vault_provider("kv")));
-    assert!(sites.folders_of_eu().contains(&"backups/us".to_owned()));
 }
 
 #[test]
@@ -436,7 +193,7 @@ fn sops_never_overwrites_other_objects_or_writes_plain_text() {
     );
     sites.repo.replace("us/keys.yaml", "ENC[a]", "sesame");
 
-    assert_eq!(sites.scripts(), ["sops edit eu/keys.yaml", ""]);
+    assert_eq!(sites.scripts(), ["sops edit eu/keys.yaml", NO_COMMAND]);
 }
 
 #[test]
@@ -444,7 +201,7 @@ fn a_new_secret_is_encrypted_like_the_others_and_overwrites_no_file() {
     let sites = SitesWithSecrets::new();
     sites.add("eu", "keys", &encrypted_secret("age1eu"));
     sites.add("us", "keys", &sealed_secret());
-    let plan = |secret: &str| {
+    let output_for_secret = |secret: &str| {
         let target = json!({
             "type": "s3",
             "endpoint": *ENDPOINT,
@@ -463,10 +220,10 @@ fn a_new_secret_is_encrypted_like_the_others_and_overwrites_no_file() {
             .stdout
     };
 
-    let output = plan("dr-keys");
+    let output = output_for_secret("dr-keys");
     assert_contains(&output, "--output eu/dr-keys.yaml");
     assert_contains(&output, "--sealed-secret-file us/dr-keys.yaml");
-    assert_contains(&plan("db"), "`eu/db.yaml` exists");
+    assert_contains(&output_for_secret("db"), "`eu/db.yaml` exists");
 }
 
 #[test]
@@ -476,6 +233,7 @@ fn kubeseal_uses_the_certificate_or_controller_of_its_own_site() {
         sites.add(site, "keys", &sealed_secret());
     }
 
+    // The first certificate belongs to `us`. The second belongs to no site, so it is not used.
     sites
         .repo
         .write("flux/us/pub-sealed-secrets.pem", CERTIFICATE);
@@ -501,6 +259,7 @@ fn kubeseal_uses_the_certificate_or_controller_of_its_own_site() {
         },
     });
 
+    // The release tells kubeseal where the controller of `eu` runs.
     sites.add("infra", "release", &release);
     sites.deploy("eu", "infra", json!({"path": "infra"}));
     assert_contains(
@@ -508,8 +267,9 @@ fn kubeseal_uses_the_certificate_or_controller_of_its_own_site() {
         "--controller-namespace tools --controller-name sealed-secrets ",
     );
 
+    // Without a certificate or a context, kubeseal could ask the wrong site.
     sites.repo.write("leeward.yaml", "version: 1\n");
-    assert_eq!(sites.scripts()[EU], "");
+    assert_eq!(sites.scripts()[EU], NO_COMMAND);
 }
 
 #[test]
@@ -520,167 +280,11 @@ fn a_file_of_two_sites_is_not_sealed_for_one() {
         sites.append(site, "- ../base");
     }
 
-    assert_eq!(sites.scripts(), ["", ""]);
+    assert_eq!(sites.scripts(), [NO_COMMAND, NO_COMMAND]);
 }
 
 #[test]
-fn a_store_is_read_as_each_site_deploys_it() {
-    let sites = SitesWithSecrets::new();
-    sites.add("infra", "store", &secret_store(&vault_provider("${SITE}")));
-    for site in SITES {
-        sites.add(site, "keys", &external_secret(extract_spec("db")));
-    }
-    let infra = |site| json!({"path": "infra", "postBuild": {"substitute": {"SITE": site}}});
-
-    sites.deploy("us", "infra", infra("us"));
-    assert_eq!(sites.scripts()[EU], "");
-
-    sites.deploy("eu", "infra", infra("eu"));
-    let scripts = sites.scripts();
-    assert_contains(&scripts[EU], "-mount=eu db ");
-    assert_contains(&scripts[US], "-mount=us db ");
-    assert_contains(
-        &scripts[US],
-        "kubectl --context us annotate externalsecret keys -n shop ",
-    );
-
-    for (field, value) in [
-        ("targetNamespace", json!("other")),
-        ("patches", json!([{"target": {"kind": "SecretStore"}}])),
-    ] {
-        let mut spec = infra("eu");
-        spec[field] = value;
-        sites.deploy("eu", "infra", spec);
-        assert_eq!(sites.scripts()[EU], "", "{field}");
-    }
-}
-
-#[test]
-fn commands_name_the_whole_address() {
-    let mut templated = extract_spec("db");
-    templated["target"]["template"]["data"] =
-        json!({"AWS_ACCESS_KEY_ID": "{{ .id }}", "AWS_SECRET_ACCESS_KEY": "{{.pw}}"});
-    let without_mount = json!({"vault": {"server": "https://vault.example", "namespace": "team"}});
-    let aws =
-        json!({"aws": {"service": "SecretsManager", "region": "eu-west-3", "prefix": "live/"}});
-
-    let cases = [
-        (
-            extract_spec("kv/data/a/b"),
-            vault_provider("kv"),
-            "-address=https://vault.example -mount=kv a/b ",
-        ),
-        (extract_spec("kv/a"), vault_provider("kv"), "-mount=kv a "),
-        (
-            extract_spec("kv2/a"),
-            vault_provider("kv"),
-            "-mount=kv kv2/a ",
-        ),
-        (
-            extract_spec("x/y/data/a"),
-            without_mount,
-            "-namespace=team -mount=x/y a ",
-        ),
-        (templated, vault_provider("kv"), "-mount=kv db pw=-"),
-        (
-            two_entry_spec(),
-            aws,
-            "--region eu-west-3 --secret-id live/id ",
-        ),
-        (
-            two_entry_spec(),
-            json!({"gcpsm": {"projectID": "live"}}),
-            "add secret --project live ",
-        ),
-    ];
-
-    for (spec, provider, address) in cases {
-        assert_contains(
-            &SitesWithSecrets::with_store(spec, &provider).scripts()[EU],
-            address,
-        );
-    }
-}
-
-#[test]
-fn an_uncertain_address_gets_no_command() {
-    let mut computed = extract_spec("db");
-    computed["target"]["template"]["data"] = json!({"AWS_ACCESS_KEY_ID": "{{ .id | upper }}"});
-    let mut half_known = two_entry_spec();
-    half_known["data"][1]["remoteRef"]["property"] = "value".into();
-
-    let cases = [
-        // The mount is an unresolved variable.
-        (extract_spec("db"), vault_provider("${MOUNT}")),
-        // The server is reachable only inside the cluster.
-        (
-            extract_spec("db"),
-            json!({"vault": {"server": "http://vault.tools.svc:8200", "path": "kv"}}),
-        ),
-        (extract_spec("db"), json!({"onepassword": {}})),
-        (computed, vault_provider("kv")),
-        // Either entry may hold the key.
-        (
-            json!({"dataFrom": [{"extract": {"key": "a"}}, {"extract": {"key": "b"}}]}),
-            vault_provider("kv"),
-        ),
-        // A pinned version would not see the update.
-        (
-            json!({"dataFrom": [{"extract": {"key": "a", "version": "3"}}]}),
-            vault_provider("kv"),
-        ),
-        (
-            json!({"dataFrom": [{"extract": {"key": "a", "decodingStrategy": "Base64"}}]}),
-            vault_provider("kv"),
-        ),
-        (
-            json!({
-                "dataFrom": [{"extract": {"key": "a"}, "sourceRef": {"storeRef": {"name": "b"}}}],
-            }),
-            vault_provider("kv"),
-        ),
-        (half_known, json!({"gcpsm": {"projectID": "live"}})),
-        // The project is not known.
-        (two_entry_spec(), json!({"gcpsm": {}})),
-        // The role may belong to another account.
-        (
-            two_entry_spec(),
-            json!({
-                "aws": {"service": "SecretsManager", "region": "eu-west-3", "role": "arn:other"},
-            }),
-        ),
-    ];
-
-    for (spec, provider) in cases {
-        assert_eq!(
-            SitesWithSecrets::with_store(spec.clone(), &provider).scripts()[EU],
-            "",
-            "{spec} {provider}"
-        );
-    }
-}
-
-#[test]
-fn no_refresh_is_printed_if_the_operator_would_ignore_it() {
-    for (field, value) in [
-        ("refreshPolicy", "CreatedOnce"),
-        ("refreshInterval", "0h0m"),
-    ] {
-        let mut spec = extract_spec("db");
-        spec[field] = value.into();
-
-        let delivery = &SitesWithSecrets::with_store(spec, &vault_provider("kv")).report(&[])["deliveries"]
-            [EU];
-        assert!(
-            !delivery["commands"].to_string().contains("force-sync"),
-            "{delivery}"
-        );
-        assert_contains(delivery["note"].as_str().unwrap(), field);
-    }
-}
-
-#[test]
-fn the_key_covers_further_installations_and_helm_releases() {
+fn the_key_covers_each_site_that_deploys_a_folder_and_helm_releases() {
     let sites = SitesWithSecrets::new();
     sites
         .repo

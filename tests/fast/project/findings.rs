@@ -9,18 +9,14 @@ use leeward::diagnose::Cause;
 
 use super::sources::{SourceFile, source_files};
 
-/// The source text that precedes a finding id. The first four are the constructors of `Finding`.
-const ID_PREFIXES: [&str; 9] = [
+const FINDING_CONSTRUCTORS: [&str; 4] = [
     "Finding::new(",
     "Finding::refuse(",
     "Finding::warn(",
     "Finding::note(",
-    "finding(",
-    "remark(",
-    "add(",
-    "let id = ",
-    "_ID: &str = ",
 ];
+/// Other source text that precedes a finding id: helper functions, variables and constants.
+const OTHER_ID_PREFIXES: [&str; 5] = ["finding(", "remark(", "add(", "let id = ", "_ID: &str = "];
 
 /// Returns the content of the string literal at the start of `text`.
 fn leading_literal(text: &str) -> Option<&str> {
@@ -28,8 +24,9 @@ fn leading_literal(text: &str) -> Option<&str> {
 }
 
 fn find_finding_ids(source: &str) -> Vec<String> {
-    let matches = ID_PREFIXES
+    let matches = FINDING_CONSTRUCTORS
         .iter()
+        .chain(&OTHER_ID_PREFIXES)
         .flat_map(|prefix| source.match_indices(prefix));
     let is_id = |word: &&str| {
         word.starts_with(|c: char| c.is_ascii_lowercase()) && !word.contains(['.', ' ', '`'])
@@ -83,7 +80,7 @@ fn the_page_of_findings_lists_each_one_once_and_in_order() {
 #[test]
 fn no_finding_id_is_hidden_from_the_text_search() {
     for SourceFile { path, text, .. } in source_files() {
-        for (offset, prefix) in ID_PREFIXES[..4]
+        for (offset, prefix) in FINDING_CONSTRUCTORS
             .iter()
             .flat_map(|prefix| text.match_indices(prefix))
         {

@@ -29,9 +29,10 @@ fn run_in_image(root: &Path, command: &[&str]) -> Run {
         .args(command);
 
     let run = Run::from_command(&mut unshare);
-    let is_refused = run.code == 125 || run.stderr.starts_with("unshare: ");
+    // 125 is the exit code of `ENTER_IMAGE` if a mount fails.
+    let lacks_privileges = run.code == 125 || run.stderr.starts_with("unshare: ");
     assert!(
-        !is_refused,
+        !lacks_privileges,
         "this test needs root, with permission to create a mount namespace: {run:?}"
     );
 

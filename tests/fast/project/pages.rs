@@ -89,31 +89,14 @@ fn the_short_help_of_each_command_fits_a_screen() {
 
 #[test]
 fn schemas_match_their_snapshots_and_describe_every_field() {
-    let schema = leeward(&["schema"]);
-    assert_snapshot(
-        &project_root().join("tests/fixtures/leeward.schema.json"),
-        &schema,
-    );
-
-    let diagnosis = leeward(&["schema", "diagnosis"]);
-    assert_snapshot(
-        &project_root().join("tests/fixtures/diagnosis.schema.json"),
-        &diagnosis,
-    );
-
-    let verdict = leeward(&["schema", "verdict"]);
-    assert_snapshot(
-        &project_root().join("tests/fixtures/verdict.schema.json"),
-        &verdict,
-    );
-
-    let status = leeward(&["schema", "status"]);
-    assert_snapshot(
-        &project_root().join("tests/fixtures/status.schema.json"),
-        &status,
-    );
-
-    for schema in [schema, diagnosis, verdict, status] {
+    for (args, file) in [
+        (&["schema"][..], "leeward.schema.json"),
+        (&["schema", "diagnosis"], "diagnosis.schema.json"),
+        (&["schema", "verdict"], "verdict.schema.json"),
+        (&["schema", "status"], "status.schema.json"),
+    ] {
+        let schema = leeward(args);
+        assert_snapshot(&project_root().join("tests/fixtures").join(file), &schema);
         assert_documented(&serde_json::from_str(&schema).unwrap());
     }
 }

@@ -123,12 +123,13 @@ fn anchor(heading: &str) -> String {
 
 #[test]
 fn every_link_has_a_target() {
+    // Matches `](PATH)` and `](PATH#FRAGMENT)`. A URL does not match, because it has a colon.
     let link = Regex::new(r"\]\(([^)#:]*)(?:#([^)]*))?\)").unwrap();
-    let mut links = 0;
+    let mut link_count = 0;
     for page in pages() {
         let text = read(&page);
         for captures in link.captures_iter(&text) {
-            links += 1;
+            link_count += 1;
             let path = &captures[1];
             let target = if path.is_empty() {
                 page.clone()
@@ -152,11 +153,12 @@ fn every_link_has_a_target() {
         }
     }
 
-    assert!(links > 50, "{links} links");
+    // Guard against a pattern that no longer matches anything.
+    assert!(link_count > 50, "{link_count} links");
 }
 
 #[test]
-fn the_readme_lists_every_page() {
+fn the_readme_lists_every_page_and_stays_short() {
     let readme = read(&project_path("README.md"));
     for page in files_below(&project_path("docs")).into_keys() {
         assert!(
@@ -176,7 +178,7 @@ fn every_section_that_the_code_cites_exists() {
     )
     .unwrap();
     let number = Regex::new(r"\d+(?:\.\d+)*").unwrap();
-    let mut cited = 0;
+    let mut citation_count = 0;
 
     for folder in ["src", "crates/core/src", "tests"] {
         for (file, bytes) in files_below(&project_path(folder))
@@ -186,13 +188,14 @@ fn every_section_that_the_code_cites_exists() {
             let text = String::from_utf8(bytes).unwrap();
             for captures in citation.captures_iter(&text) {
                 let page = project_path("docs").join(&captures[2]);
+                // Without `docs/`, the name may refer to a file that is not one of the pages.
                 if captures.get(1).is_none() && !page.exists() {
                     continue;
                 }
 
                 let headings = headings(&read(&page));
                 for section in number.find_iter(&format!("{}{}", &captures[3], &captures[4])) {
-                    cited += 1;
+                    citation_count += 1;
                     let is_section = |heading: &String| {
                         heading.split(' ').next().unwrap().trim_end_matches('.') == section.as_str()
                     };
@@ -207,5 +210,6 @@ fn every_section_that_the_code_cites_exists() {
         }
     }
 
-    assert!(cited > 50, "{cited} sections");
+    // Guard against a pattern that no longer matches anything.
+    assert!(citation_count > 50, "{citation_count} citations");
 }

@@ -26,6 +26,7 @@ pub(super) fn source_files() -> Vec<SourceFile> {
                 .iter()
                 .map(|part| part.to_str().unwrap())
                 .collect();
+            // `properties` modules hold property-based tests.
             let is_test = modules
                 .iter()
                 .any(|name| name.ends_with("tests") || *name == "properties");

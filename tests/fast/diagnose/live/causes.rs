@@ -10,14 +10,13 @@ use serde_json::{Value, json};
 
 use super::helpers::{cause_and_confidence, cause_name, diagnosed_cause, field, finding_ids};
 use crate::support::exit_code::EXTERNAL;
-use crate::support::http::Response;
 use crate::support::live_cluster::{
-    BACKUP_LOG, COLLECTOR_POD, ContainerLog, FAILED_BACKUP, LiveCluster, backup_job, backup_lease,
-    backup_pod, collector_pod, failed_container, scheduled_backup,
+    COLLECTOR_POD, ContainerLog, FAILED_BACKUP, LiveCluster, backup_job, backup_pod, collector_pod,
+    failed_container, scheduled_backup,
 };
 
 /// Returns a cluster in which last night's failed backup is the only sign of the outage.
-fn ready_cluster_with_failed_backup() -> LiveCluster {
+pub(super) fn ready_cluster_with_failed_backup() -> LiveCluster {
     let mut live = LiveCluster::during_outage();
     live.set_ready();
     live.logs.retain(|log| log.container != "pitr");
@@ -51,13 +50,11 @@ fn the_report_shows_the_cause_its_start_and_the_data_at_risk() {
         field(&run, "/site/last_good/name"),
         "cron-cluster1-minio-a-20261121300-372f8"
     );
+    // A source reads `pod NAME, container NAME`.
+    let source = field(&run, "/evidence/0/source");
     assert_eq!(
-        field(&run, "/evidence/0/source")
-            .as_str()
-            .unwrap()
-            .split(',')
-            .nth(1),
-        Some(" container pitr")
+        source.as_str().unwrap().split(", ").nth(1),
+        Some("container pitr")
     );
 }
 
@@ -161,17 +158,30 @@ fn the_latest_failed_backup_decides_the_cause() {
     assert_eq!(field(&run, "/site/since/failed"), 2);
 }
 
-/// Returns a cluster with the single Backup `b` and no logs. It has a pending pod if `pod_state` is
-/// given.
-fn cluster_with_backup(pod_state: Option<Value>, error: &str, state: &str) -> LiveCluster {
-    let created = "2026-11-22T09:00:00Z";
+/// Returns a cluster with the single Backup `b`, its Job, and neither pods nor logs.
+fn cluster_with_backup(state: &str) -> LiveCluster {
     let mut live = ready_cluster_with_failed_backup();
-    live.backups = vec![scheduled_backup("b", "minio-a", created, state)];
-    live.backups[0]["status"]["error"] = error.into();
+    live.backups = vec![scheduled_backup(
+        "b",
+        "minio-a",
+        "2026-11-22T09:00:00Z",
+        state,
+    )];
     live.clear_jobs_and_logs();
     live.jobs.push(backup_job("b", None));
-    live.backup_pods
-        .extend(pod_state.map(|state| backup_pod("xb-b-1", "b", created, "Pending", &state)));
+    live
+}
+
+/// Returns a cluster whose Backup `b` is starting, and has a pod with this container status.
+fn cluster_with_pending_pod(container_status: &Value) -> LiveCluster {
+    let mut live = cluster_with_backup("Starting");
+    live.backup_pods.push(backup_pod(
+        "xb-b-1",
+        "b",
+        "2026-11-22T09:00:00Z",
+        "Pending",
+        container_status,
+    ));
     live
 }
 
@@ -184,27 +194,25 @@ fn object_statuses_and_events_count_as_evidence() {
         })
     };
 
-    let secret = waiting("CreateContainerConfigError", "secret \"keys\" not found");
+    let missing_secret = waiting("CreateContainerConfigError", "secret \"keys\" not found");
     assert_eq!(
-        diagnosed_cause(&cluster_with_backup(Some(secret), "", "Starting")),
+        diagnosed_cause(&cluster_with_pending_pod(&missing_secret)),
         "SecretMissing (certain)"
     );
 
-    let image = waiting("ImagePullBackOff", "Back-off pulling image \"x\"");
+    let missing_image = waiting("ImagePullBackOff", "Back-off pulling image \"x\"");
     assert_eq!(
-        diagnosed_cause(&cluster_with_backup(Some(image), "", "Starting")),
+        diagnosed_cause(&cluster_with_pending_pod(&missing_image)),
         "ClusterWiring (certain)"
     );
+    let mut with_backup_error = cluster_with_backup("Failed");
+    with_backup_error.backups[0]["status"]["error"] = "storage minio-a doesn't exist".into();
     assert_eq!(
-        diagnosed_cause(&cluster_with_backup(
-            None,
-            "storage minio-a doesn't exist",
-            "Failed"
-        )),
+        diagnosed_cause(&with_backup_error),
         "ClusterWiring (certain)"
     );
 
-    let mut unschedulable = cluster_with_backup(Some(json!({})), "", "Starting");
+    let mut unschedulable = cluster_with_pending_pod(&json!({}));
     unschedulable.backup_pods[0]["status"]["conditions"] = json!([{
         "type": "PodScheduled",
         "status": "False",
@@ -215,8 +223,7 @@ fn object_statuses_and_events_count_as_evidence() {
         "VolumeUnschedulable (certain)"
     );
 
-    let mut with_warning_event =
-        cluster_with_backup(Some(waiting("ContainerCreating", "")), "", "Starting");
+    let mut with_warning_event = cluster_with_pending_pod(&waiting("ContainerCreating", ""));
     with_warning_event.events = vec![json!({
         "apiVersion": "v1",
         "kind": "Event",
@@ -234,10 +241,10 @@ fn object_statuses_and_events_count_as_evidence() {
     assert_eq!(field(&run, "/evidence/0/source"), "event of Pod xb-b-1");
     assert_eq!(field(&run, "/evidence/0/line"), Value::Null);
 
-    let mut pending = cluster_with_backup(Some(json!({})), "", "Starting");
-    pending.backup_pods[0]["status"]["conditions"] =
+    let mut with_unbound_claim = cluster_with_pending_pod(&json!({}));
+    with_unbound_claim.backup_pods[0]["status"]["conditions"] =
         json!([{"type": "PodScheduled", "status": "False", "message": "pod has unbound claims"}]);
-    pending.claims = vec![json!({
+    with_unbound_claim.claims = vec![json!({
         "apiVersion": "v1",
         "kind": "PersistentVolumeClaim",
         "metadata": {"name": "xb-b-20261122-1", "namespace": "pxc"},
@@ -245,55 +252,10 @@ fn object_statuses_and_events_count_as_evidence() {
         "status": {"phase": "Pending"},
     })];
 
-    assert_eq!(cause_name(&pending.diagnose_json()), "VolumeUnschedulable");
-}
-
-#[test]
-fn a_held_or_leaked_lease_is_reported_with_a_fix() {
-    let mut live = ready_cluster_with_failed_backup();
-    live.cluster["spec"]["backup"]["allowParallel"] = false.into();
-    live.backups = vec![scheduled_backup(
-        "one",
-        "minio-a",
-        "2026-11-22T03:00:00Z",
-        "Running",
-    )];
-
-    live.jobs = vec![backup_job("one", None)];
-    live.backup_pods = vec![backup_pod(
-        "xb-one-1",
-        "one",
-        "2026-11-22T03:00:02Z",
-        "Failed",
-        &failed_container("2026-11-22T03:01:00Z"),
-    )];
-
-    live.logs = vec![ContainerLog::new("xb-one-1", "xtrabackup", BACKUP_LOG)];
-    live.lease = Some(backup_lease("one-uid-one"));
-    let finding = |live: &LiveCluster| {
-        let run = live.diagnose_json();
-        assert_eq!(cause_name(&run), "EndpointUnreachable", "{run:?}");
-        (
-            field(&run, "/site/findings/0/id"),
-            field(&run, "/site/findings/0/hint"),
-        )
-    };
-
-    let end_job = "kubectl patch job xb-one -n pxc --type merge -p '{\"spec\":{\"activeDeadlineSeconds\":1}}'";
-    assert_eq!(finding(&live), ("lease-held".into(), end_job.into()));
-
-    live.lease = Some(backup_lease("gone-uid"));
     assert_eq!(
-        finding(&live),
-        (
-            "lease-leaked".into(),
-            "kubectl delete lease pxc-cluster1-backup-lock -n pxc".into()
-        )
+        cause_name(&with_unbound_claim.diagnose_json()),
+        "VolumeUnschedulable"
     );
-
-    live.lease = None;
-    let (id, _hint) = finding(&live);
-    assert_eq!(id, Value::Null);
 }
 
 #[test]
@@ -315,6 +277,7 @@ fn a_due_run_without_a_backup_is_evidence() {
     assert_eq!(field(&run, "/site/since/at"), "2026-11-22T03:00:00Z");
     assert_eq!(finding_ids(&live), ["not-ready"]);
 
+    // If the cluster is ready, nothing explains the missed run.
     live.cluster["status"]["state"] = "ready".into();
     let run = live.diagnose(&[]);
     assert!(
@@ -443,15 +406,7 @@ fn only_operator_log_lines_about_this_cluster_count() {
 
 #[test]
 fn a_backup_without_a_pod_counts_as_stuck() {
-    let mut live = ready_cluster_with_failed_backup();
-    live.backups = vec![scheduled_backup(
-        "b",
-        "minio-a",
-        "2026-11-22T09:00:00Z",
-        "Starting",
-    )];
-    live.clear_jobs_and_logs();
-    live.jobs.push(backup_job("b", None));
+    let mut live = cluster_with_backup("Starting");
     let run = live.diagnose_json();
 
     assert_eq!(run.code, EXTERNAL, "{run:?}");
@@ -551,51 +506,5 @@ fn thousands_of_old_backups_do_not_change_the_diagnosis() {
             .unwrap()
             .starts_with("2002 Backups, "),
         "{run:?}"
-    );
-}
-
-#[test]
-fn a_minio_image_that_docker_hub_no_longer_has_gets_a_hint_for_quay() {
-    let mut live = LiveCluster::during_outage();
-    live.cluster["spec"]["backup"]["storages"]["minio-a"]["s3"]["endpointUrl"] =
-        "http://minio.storage.svc.cluster.local:9000".into();
-    let hint_for = |image: &str, reason: &str| {
-        let waiting =
-            json!({"name": "minio", "image": image, "state": {"waiting": {"reason": reason}}});
-        let pod = json!({
-            "apiVersion": "v1",
-            "kind": "Pod",
-            "metadata": {"name": "minio-0", "namespace": "storage"},
-            "status": {"phase": "Pending", "containerStatuses": [waiting]},
-        });
-
-        let list = json!({"apiVersion": "v1", "kind": "PodList", "metadata": {}, "items": [pod]});
-        let path = "/api/v1/namespaces/storage/pods?limit=500";
-        let run = live
-            .clone()
-            .with_route(path, Response::json(200, &list))
-            .diagnose_json();
-        let findings = field(&run, "/site/findings");
-        let hint = findings
-            .as_array()
-            .unwrap()
-            .iter()
-            .find(|finding| finding["id"] == "server-image-gone")
-            .cloned();
-
-        hint.map(|finding| finding["hint"].as_str().unwrap().to_owned())
-    };
-
-    let image = "minio/minio:RELEASE.2025-09-07T16-13-09Z";
-    let hint = Some(format!("image: quay.io/{image}"));
-    assert_eq!(
-        hint_for(&format!("docker.io/{image}"), "ImagePullBackOff"),
-        hint
-    );
-    assert_eq!(hint_for(image, "ErrImagePull"), hint);
-    assert_eq!(hint_for(image, "ContainerCreating"), None);
-    assert_eq!(
-        hint_for(&format!("quay.io/{image}"), "ImagePullBackOff"),
-        None
     );
 }

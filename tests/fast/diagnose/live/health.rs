@@ -98,7 +98,7 @@ fn an_unusually_long_backup_is_reported_as_possibly_hanging() {
             "2026-11-22T08:30:00Z",
             "Running"
         )),
-        [""; 0]
+        Vec::<String>::new()
     );
 
     for state in ["Running", "Starting"] {

@@ -1,6 +1,7 @@
 //! Tests of `diagnose` with a kubeconfig, which reads its evidence from the Kubernetes API.
 
 mod causes;
+mod findings;
 mod health;
 mod helpers;
 mod partial_evidence;

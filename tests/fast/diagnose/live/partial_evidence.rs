@@ -110,25 +110,24 @@ fn each_missing_permission_is_named_and_the_remaining_evidence_decides() {
 
 #[test]
 fn forbidden_backups_are_not_treated_as_absent() {
-    let no_backups = LiveCluster::during_outage().forbid(
+    let mut live = LiveCluster::during_outage().forbid(
         "list",
         "perconaxtradbclusterbackups.pxc.percona.com",
         &[BACKUPS_URL.to_owned()],
     );
-    let run = no_backups.diagnose_json();
+    let run = live.diagnose_json();
     assert_eq!(field(&run, "/clock/0/newest_backup"), Value::Null);
 
-    let text = no_backups.diagnose(&[]).stdout;
+    let text = live.diagnose(&[]).stdout;
     assert!(
         !text.contains("no good one") && !text.contains("no backup succeeded"),
         "{text}"
     );
 
     // The Backup that holds the lock may exist, so the Lease must not be reported as leaked.
-    let mut leased = no_backups;
-    leased.cluster["spec"]["backup"]["allowParallel"] = false.into();
-    leased.lease = Some(backup_lease("one-uid-one"));
-    assert!(!finding_ids(&leased).contains(&"lease-leaked".to_owned()));
+    live.cluster["spec"]["backup"]["allowParallel"] = false.into();
+    live.lease = Some(backup_lease("one-uid-one"));
+    assert!(!finding_ids(&live).contains(&"lease-leaked".to_owned()));
 }
 
 #[test]
@@ -179,12 +178,12 @@ fn a_hanging_api_server_does_not_delay_the_report_beyond_the_timeout() {
         "{run:?}"
     );
 
-    let all: Vec<String> = job_urls()
+    let all_urls: Vec<String> = job_urls()
         .into_iter()
         .chain(pod_urls())
         .chain([CLUSTER_URL, BACKUPS_URL, EVENTS_URL].map(str::to_owned))
         .collect();
-    let run = stalled(&all).diagnose(&["--timeout", "3"]);
+    let run = stalled(&all_urls).diagnose(&["--timeout", "3"]);
     assert_eq!(run.code, EXTERNAL, "{run:?}");
 
     // The limit is generous. It only has to detect a request without any timeout.
@@ -238,7 +237,7 @@ fn a_truncated_log_is_used_and_reported_as_incomplete() {
 }
 
 #[test]
-fn an_unknown_cluster_or_storage_is_refused_with_the_known_ones() {
+fn the_selection_must_name_one_existing_cluster_and_storage() {
     let mut live = LiveCluster::during_outage();
     live.cluster = Value::Null;
     let run = live.diagnose(&[]);
@@ -257,6 +256,7 @@ fn an_unknown_cluster_or_storage_is_refused_with_the_known_ones() {
         (REFUSED, "", expected)
     );
 
+    // The only cluster is found by its bare name, with a folder in front, or without the flag.
     for flags in [
         &["--cluster", "cluster1"][..],
         &["--cluster", "clusters/prod:pxc/cluster1"],

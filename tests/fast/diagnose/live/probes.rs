@@ -79,6 +79,7 @@ fn a_storage_that_only_the_pods_cannot_reach_is_a_contradiction() {
         .collect();
     assert_eq!(storages, ["minio-a", "minio-a-binlogs", "minio-b"]);
 
+    // The saved evidence includes the results of the probes.
     let again = run_leeward(
         &api,
         &["diagnose", "--evidence", "bundle", "--format", "json"],
@@ -86,19 +87,20 @@ fn a_storage_that_only_the_pods_cannot_reach_is_a_contradiction() {
 
     // The reports differ only in the next command, which has `--kubeconfig` if the run had it.
     let without_next = |run: &Run| {
-        let mut report = field(run, "");
+        let mut report = run.json();
         report["next"] = Value::Null;
         report["next_step"] = Value::Null;
         report
     };
     assert_eq!(without_next(&again), without_next(&run));
 
+    // `--no-probe` sends no request to the storage.
     storage.server.clear_requests();
     assert_eq!(
         field(&diagnose_with_probes(&api, &["--no-probe"]), "/confidence"),
         "likely"
     );
-    assert_eq!(storage.request_lines(), [""; 0]);
+    assert_eq!(storage.request_lines(), Vec::<String>::new());
 }
 
 #[test]

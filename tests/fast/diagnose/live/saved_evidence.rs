@@ -1,5 +1,5 @@
 //! Saving a cluster's objects with `--save`, replaying them with `--evidence`, and combining a
-//! cluster with log files.
+//! cluster with log files. `api.folder()` is the working directory of each run.
 
 use serde_json::json;
 
@@ -18,6 +18,7 @@ fn saved_evidence_gives_the_same_report_and_contains_no_secret() {
     live.logs[0].text += "\nlast line without end, password=sesame-street";
     let api = live.start_api();
     for format in ["text", "markdown", "json"] {
+        // Each format saves to a folder of its own name.
         let folder = format;
         let first = diagnose_with_api(
             &api,
@@ -77,7 +78,7 @@ fn saved_evidence_gives_the_same_report_and_contains_no_secret() {
 }
 
 #[test]
-fn an_invalid_objects_file_is_refused() {
+fn saved_objects_are_refused_if_invalid_missing_or_combined_with_a_cluster() {
     let api = LiveCluster::during_outage().start_api();
     assert_eq!(
         diagnose_with_api(&api, &["--cluster", "pxc/cluster1", "--save", "bundle"]).code,
@@ -100,6 +101,7 @@ fn an_invalid_objects_file_is_refused() {
 
     assert_refused("{");
     assert_refused("[]");
+    // An unknown field in place of a required one, and an invalid time.
     assert_refused(&valid.replace(
         "\"namespace\": \"pxc\",\n  \"name\"",
         "\"more\": 1,\n  \"name\"",
@@ -136,7 +138,7 @@ fn with_a_log_file_the_cluster_is_read_only_if_a_flag_names_the_kubeconfig() {
         run.code == 0 && run.stdout.starts_with("EndpointUnreachable: "),
         "{run:?}"
     );
-    assert_eq!(api.sorted_requests(), [""; 0]);
+    assert_eq!(api.sorted_requests(), Vec::<String>::new());
 
     // With `--kubeconfig`, both the cluster and the log file count.
     let api = LiveCluster::during_outage().start_api();
