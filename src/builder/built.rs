@@ -49,12 +49,14 @@ impl BuildOutput {
         };
 
         for BuiltObject { object, text } in &mut self.objects {
-            // An object without a namespace may be cluster-scoped, so it does not get one.
+            // `owner.namespace` is the target namespace. An object without a namespace may be
+            // cluster-scoped, so it does not get one.
             let namespace = if object.id.namespace.is_some() {
                 owner.namespace.as_ref()
             } else {
                 None
             };
+            // Every reference to a variable starts with `$`.
             let variables = if text.contains('$') {
                 owner.substitution.as_ref()
             } else {

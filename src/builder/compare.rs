@@ -26,7 +26,7 @@ pub(super) fn find_difference(
         return None;
     }
 
-    let names = updated_reference_names(program, extent);
+    let reference_names = updated_reference_names(program, extent);
     let builtin = comparable_objects(builtin, extent);
     let program = comparable_objects(program, extent);
     for index in 0..builtin.len().max(program.len()) {
@@ -52,7 +52,7 @@ pub(super) fn find_difference(
                     &from_builtin.object.value,
                     &from_program.object.value,
                     String::new(),
-                    &names,
+                    &reference_names,
                 ) {
                     Some(path) => return Some(format!("`{id}` at `{path}`")),
                     None if from_builtin.object.value == from_program.object.value => {
@@ -70,65 +70,66 @@ pub(super) fn find_difference(
     (extent == Extent::Whole).then(|| "the text between objects".to_owned())
 }
 
+/// Returns the objects. For a partial build, they are sorted and local objects are left out.
 fn comparable_objects(built: &BuildOutput, extent: Extent) -> Vec<&BuiltObject> {
-    let mut documents: Vec<&BuiltObject> = built.objects.iter().collect();
+    let mut objects: Vec<&BuiltObject> = built.objects.iter().collect();
     if extent != Extent::Whole {
-        documents.retain(|built| {
+        objects.retain(|built| {
             built
                 .object
                 .string_at(LOCAL_CONFIG_ANNOTATION)
                 .is_none_or(|value| value == "false")
         });
-        documents.sort_by_cached_key(|built| (built.object.id.to_string(), built.text.as_str()));
+        objects.sort_by_cached_key(|built| (built.object.id.to_string(), built.text.as_str()));
     }
 
-    documents
+    objects
 }
 
 /// Returns the names that the program may have written into references during a partial build.
 fn updated_reference_names(program: &BuildOutput, extent: Extent) -> BTreeSet<&str> {
-    let names = program
+    if extent == Extent::Whole {
+        return BTreeSet::new();
+    }
+    program
         .objects
         .iter()
-        .map(|built| built.object.id.name.as_str());
-    if extent == Extent::Whole {
-        BTreeSet::new()
-    } else {
-        names.collect()
-    }
+        .map(|built| built.object.id.name.as_str())
+        .collect()
 }
 
 /// Returns the JSON pointer of the first difference. Ignores a reference that was updated in
-/// `right`: a string such as `db` that became `prod-db`, where that is one of `names`.
+/// `program`: a string such as `db` that became `prod-db`, where that is one of `reference_names`.
 fn first_different_path(
-    left: &Value,
-    right: &Value,
+    builtin: &Value,
+    program: &Value,
     path: String,
-    names: &BTreeSet<&str>,
+    reference_names: &BTreeSet<&str>,
 ) -> Option<String> {
-    match (left, right) {
-        (Value::Object(left), Value::Object(right)) => {
-            left.keys().chain(right.keys()).find_map(|key| {
-                let [left, right] =
-                    [left, right].map(|fields| fields.get(key).unwrap_or(&Value::Null));
-                first_different_path(left, right, child_pointer(&path, key), names)
+    match (builtin, program) {
+        (Value::Object(builtin), Value::Object(program)) => {
+            builtin.keys().chain(program.keys()).find_map(|key| {
+                let [builtin, program] =
+                    [builtin, program].map(|fields| fields.get(key).unwrap_or(&Value::Null));
+                first_different_path(builtin, program, child_pointer(&path, key), reference_names)
             })
         }
-        (Value::Array(left), Value::Array(right)) if left.len() == right.len() => (0..left.len())
-            .find_map(|index| {
+        (Value::Array(builtin), Value::Array(program)) if builtin.len() == program.len() => {
+            (0..builtin.len()).find_map(|index| {
                 first_different_path(
-                    &left[index],
-                    &right[index],
+                    &builtin[index],
+                    &program[index],
                     format!("{path}/{index}"),
-                    names,
+                    reference_names,
                 )
-            }),
-        (Value::String(left), Value::String(right))
-            if names.contains(right.as_str()) && right.contains(left) =>
+            })
+        }
+        (Value::String(builtin), Value::String(program))
+            if reference_names.contains(program.as_str()) && program.contains(builtin) =>
         {
             None
         }
-        _ => (left != right).then_some(path),
+        _ => (builtin != program).then_some(path),
     }
 }
 

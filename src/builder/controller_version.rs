@@ -27,7 +27,7 @@ pub(super) fn detect(task: &BuildTask) -> Result<Option<Version>, ReadError> {
 }
 
 fn detect_in_folder(files: &dyn Files, top: &str) -> Result<Option<Version>, ReadError> {
-    let mut found = Vec::new();
+    let mut versions = Vec::new();
     let mut folders = vec![top.to_owned()];
     while let Some(folder) = folders.pop() {
         for (name, entry) in files.list(&folder)? {
@@ -42,7 +42,7 @@ fn detect_in_folder(files: &dyn Files, top: &str) -> Result<Option<Version>, Rea
                 // Skip `.git` and bare repositories such as `name.git`.
                 Entry::Folder if extension != "git" => folders.push(path),
                 Entry::File { .. } if matches!(extension, "yaml" | "yml") => {
-                    found.extend(versions_in(&likely_text(&files.read(&path)?)));
+                    versions.extend(versions_in(&likely_text(&files.read(&path)?)));
                 }
                 _ => {}
             }
@@ -50,8 +50,8 @@ fn detect_in_folder(files: &dyn Files, top: &str) -> Result<Option<Version>, Rea
     }
 
     // Exactly one version remains if all are equal.
-    found.dedup();
-    Ok(if let [version] = found[..] {
+    versions.dedup();
+    Ok(if let [version] = versions[..] {
         Some(version)
     } else {
         None

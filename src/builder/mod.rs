@@ -65,6 +65,7 @@ pub struct Builder {
     timeout: Duration,
     /// The root's absolute path, if it is built from the file system instead of from Git.
     local_folder: Option<String>,
+    /// The program, looked up on first use. The inner `None` means that none is installed.
     program: OnceCell<Option<KustomizeProgram>>,
     /// Parsed files, by Git blob id.
     cache: Arc<Cache>,
@@ -150,30 +151,27 @@ impl Builder {
     /// Returns notes for the user if the program replaced the built-in builder, if its version is
     /// unknown, or if the output depends on the kustomize version.
     pub fn notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+
         // With `--builder verify`, the program always runs, so only an unknown version is worth a
         // note.
-        let mentions_program =
-            self.choice != BuilderChoice::Verify || self.unknown_program().is_some();
-        let needs_note = |name: &&String| mentions_program && *name != builtin::NAME;
-        let mut notes: Vec<_> = self
-            .used_builders
-            .borrow()
-            .iter()
-            .filter(needs_note)
-            .map(|name| format!("built by {name}"))
-            .collect();
+        if self.choice != BuilderChoice::Verify || self.unknown_program().is_some() {
+            let used_builders = self.used_builders.borrow();
+            let used_programs = used_builders.iter().filter(|name| *name != builtin::NAME);
+            notes.extend(used_programs.map(|name| format!("built by {name}")));
+        }
 
-        let differences: Vec<&str> = self
+        let features: Vec<&str> = self
             .version_dependent_features
             .borrow()
             .iter()
             .copied()
             .collect();
-        if !differences.is_empty() {
+        if !features.is_empty() {
             let version = self.version.get().copied().unwrap_or_default().number();
-            let differences = differences.join(", ");
+            let features = features.join(", ");
             notes.push(format!(
-                "built as kustomize {version} does; other versions treat this differently: {differences}"
+                "built as kustomize {version} does; other versions treat this differently: {features}"
             ));
         }
 
@@ -228,6 +226,7 @@ impl Builder {
         built.with_context(|| format!("failed to build `{root}`"))
     }
 
+    /// Implements `--builder auto`.
     fn build_with_fallback(&self, task: &BuildTask) -> anyhow::Result<BuildOutput> {
         match self.build_builtin(task)? {
             Ok(built) => Ok(built),
@@ -243,7 +242,8 @@ impl Builder {
                 self.build_with_program(task, Some(&reason))?
                     .map_err(Into::into)
             }
-            // A newer kustomize may know the field that is unknown here.
+            // A newer kustomize may know a field that the built-in builder rejects. If the program
+            // fails too, the first error is reported.
             Err(error @ BuildError::Invalid { .. })
                 if self
                     .program()
@@ -257,6 +257,7 @@ impl Builder {
         }
     }
 
+    /// Implements `--builder verify`. If both builders fail, the built-in one's error is returned.
     fn build_and_compare(&self, task: &BuildTask) -> anyhow::Result<BuildOutput> {
         let builtin_result = match self.build_builtin(task)? {
             Ok(built) => Ok(built),
@@ -300,15 +301,16 @@ impl Builder {
     /// Finding the right kustomize version can mean scanning the repository. So this builds as the
     /// default version first, and builds again only if the output depends on the version.
     fn build_builtin(&self, task: &BuildTask) -> anyhow::Result<Result<BuildOutput, BuildError>> {
-        let (mut built, differences) = builtin::build(task, &self.cache, Version::default());
-        if !differences.is_empty() {
+        let (mut built, version_dependent_features) =
+            builtin::build(task, &self.cache, Version::default());
+        if !version_dependent_features.is_empty() {
             let version = self.version_to_emulate(task)?;
             if version != Version::default() {
                 (built, _) = builtin::build(task, &self.cache, version);
             }
             self.version_dependent_features
                 .borrow_mut()
-                .extend(differences);
+                .extend(version_dependent_features);
         }
 
         let built = match built {

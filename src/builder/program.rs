@@ -28,9 +28,15 @@ const VERSION_TIMEOUT: Duration = Duration::from_secs(10);
 /// Follows the name of a version that the built-in builder cannot emulate.
 const UNKNOWN_VERSION_NOTE: &str = "but leeward knows only the output of 5.5 to 5.8";
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum ProgramKind {
+    Kustomize,
+    Kubectl,
+}
+
 #[derive(Debug)]
 pub(super) struct KustomizeProgram {
-    is_kubectl: bool,
+    kind: ProgramKind,
     path: PathBuf,
     /// The kustomize version, queried on first use.
     version: OnceCell<Option<String>>,
@@ -40,30 +46,32 @@ pub(super) struct KustomizeProgram {
 
 impl KustomizeProgram {
     /// Finds `kustomize`, else `kubectl`, in the folders of a `PATH`; `None` if neither is there.
-    pub(super) fn find(path: Option<&OsStr>, timeout: Duration) -> Option<Self> {
-        [(false, "kustomize"), (true, "kubectl")]
-            .into_iter()
-            .find_map(|(is_kubectl, name)| {
-                let mut folders = path.into_iter().flat_map(env::split_paths);
-                let found = folders.find_map(|folder| find_executable(&folder, name))?;
-                // The program runs in another folder. Links are not resolved, because some programs
-                // check their own name.
-                let path = std::path::absolute(&found).unwrap_or(found);
-                Some(Self {
-                    is_kubectl,
-                    path,
-                    version: OnceCell::new(),
-                    timeout,
-                })
+    pub(super) fn find(search_path: Option<&OsStr>, timeout: Duration) -> Option<Self> {
+        [
+            (ProgramKind::Kustomize, "kustomize"),
+            (ProgramKind::Kubectl, "kubectl"),
+        ]
+        .into_iter()
+        .find_map(|(kind, name)| {
+            let mut folders = search_path.into_iter().flat_map(env::split_paths);
+            let executable = folders.find_map(|folder| find_executable(&folder, name))?;
+            // The program runs in another folder. Links are not resolved, because some programs
+            // check their own name.
+            let path = std::path::absolute(&executable).unwrap_or(executable);
+            Some(Self {
+                kind,
+                path,
+                version: OnceCell::new(),
+                timeout,
             })
+        })
     }
 
     /// Returns the command that a user would run to build a folder, without the folder.
     pub(super) fn build_command(&self) -> SuggestedCommand {
-        if self.is_kubectl {
-            SuggestedCommand::kubectl("kustomize")
-        } else {
-            SuggestedCommand::program("kustomize").operand("build")
+        match self.kind {
+            ProgramKind::Kustomize => SuggestedCommand::program("kustomize").operand("build"),
+            ProgramKind::Kubectl => SuggestedCommand::kubectl("kustomize"),
         }
     }
 
@@ -81,15 +89,14 @@ impl KustomizeProgram {
             Restrictor::RootOnly => "LoadRestrictionsRootOnly",
             Restrictor::None => "LoadRestrictionsNone",
         };
+        let subcommand = match self.kind {
+            ProgramKind::Kustomize => "build",
+            ProgramKind::Kubectl => "kustomize",
+        };
         let mut command = Command::new(&self.path);
         command
-            .arg(if self.is_kubectl {
-                "kustomize"
-            } else {
-                "build"
-            })
-            .arg(export.root());
-        command
+            .arg(subcommand)
+            .arg(export.root())
             .arg("--load-restrictor")
             .arg(restrictor)
             .current_dir(export.repository_folder());
@@ -106,10 +113,9 @@ impl KustomizeProgram {
 
     /// Returns the name and version for reports, such as `kubectl kustomize v5.5.0`.
     pub(super) fn describe(&self) -> String {
-        let name = if self.is_kubectl {
-            "kubectl kustomize"
-        } else {
-            "kustomize"
+        let name = match self.kind {
+            ProgramKind::Kustomize => "kustomize",
+            ProgramKind::Kubectl => "kubectl kustomize",
         };
         let version = self.version().unwrap_or("of unknown version");
         if self.known_version().is_some() {
@@ -145,7 +151,7 @@ impl KustomizeProgram {
         let query_version = || {
             let mut command = Command::new(&self.path);
             command.arg("version");
-            if self.is_kubectl {
+            if self.kind == ProgramKind::Kubectl {
                 command.arg("--client");
             }
             let home = tempfile::tempdir().ok()?;
@@ -193,7 +199,7 @@ mod tests {
     #[test]
     fn the_description_points_out_unknown_versions() {
         let program = |version: Option<&str>| KustomizeProgram {
-            is_kubectl: false,
+            kind: ProgramKind::Kustomize,
             path: PathBuf::new(),
             version: version.map(str::to_owned).into(),
             timeout: Duration::ZERO,

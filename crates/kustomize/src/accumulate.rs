@@ -10,8 +10,9 @@ use std::sync::Arc;
 use super::budget::NodeBudget;
 use super::cache::Cache;
 use super::collection::ObjectCollection;
-use super::configuration::{self, TransformerConfig};
+use super::configuration::{self, TransformerConfiguration};
 use super::error::{BuildError, Result, invalid, over_limit, remote};
+use super::field_write::SharedIdSource;
 use super::files::{Entry, Followed};
 use super::json;
 use super::kustomization::KustomizationFile;
@@ -19,6 +20,7 @@ use super::load::{Loader, is_in_or_below, join};
 use super::node::Node;
 use super::object::Object;
 use super::options::{Extent, Options};
+use super::parse::DuplicateKeys;
 use super::remote::{is_always_remote, is_remote};
 use super::variable::{self, VarEntry};
 use super::version::{Version, VersionTracker};
@@ -33,10 +35,9 @@ pub(super) struct Accumulator<'a> {
     pub(super) cache: &'a Cache,
     pub(super) budget: NodeBudget<'a>,
     pub(super) versions: &'a VersionTracker,
-    /// A counter for `Scalar::shared_id`, which links the copies of one label value in an object.
-    pub(super) last_shared_id: Cell<u32>,
-    /// Folders loaded so far.
-    pub(super) folders: Cell<usize>,
+    pub(super) shared_ids: SharedIdSource,
+    /// The number of folders loaded so far.
+    pub(super) loaded_folders: Cell<usize>,
 }
 
 /// A loaded kustomization and its location.
@@ -66,7 +67,7 @@ enum Inclusion {
 pub(super) struct Accumulated {
     pub(super) collection: ObjectCollection,
     /// The transformer configuration, once there is one.
-    configuration: Option<Arc<TransformerConfig>>,
+    configuration: Option<Arc<TransformerConfiguration>>,
     pub(super) variables: Vec<VarEntry>,
 }
 
@@ -83,7 +84,7 @@ impl Accumulated {
 
     fn merge_configuration(
         &mut self,
-        incoming: &Arc<TransformerConfig>,
+        incoming: &Arc<TransformerConfiguration>,
         budget: &NodeBudget<'_>,
     ) -> Result<()> {
         self.configuration = Some(configuration::merge(
@@ -94,7 +95,7 @@ impl Accumulated {
         Ok(())
     }
 
-    pub(super) fn configuration(&self) -> Arc<TransformerConfig> {
+    pub(super) fn configuration(&self) -> Arc<TransformerConfiguration> {
         self.configuration
             .clone()
             .unwrap_or_else(configuration::defaults)
@@ -105,19 +106,19 @@ impl Accumulator<'_> {
     /// Loads the kustomization in `root`. `parents` is the chain of folders that include it.
     pub(super) fn load_target(&self, root: &str, parents: &[String]) -> Result<BuildTarget> {
         let limit = self.options.limits.folders;
-        self.folders.set(self.folders.get() + 1);
-        if self.folders.get() > limit {
+        self.loaded_folders.set(self.loaded_folders.get() + 1);
+        if self.loaded_folders.get() > limit {
             return Err(over_limit(format!("{limit} kustomizations")).in_file(root));
         }
 
-        let mut found = Vec::new();
+        let mut kustomization_files = Vec::new();
         for name in FILE_NAMES {
             let resolved = self
                 .loader
                 .find(root, name)?
                 .filter(|resolved| matches!(resolved.entry, Entry::File { .. }));
             match resolved.map(|resolved| self.loader.load_resolved(root, resolved)) {
-                Some(Ok(loaded)) => found.push(loaded),
+                Some(Ok(loaded)) => kustomization_files.push(loaded),
                 // As in kustomize, a link that `--load-restrictor` forbids counts as a missing
                 // file.
                 None | Some(Err(BuildError::Invalid { .. })) => {}
@@ -125,8 +126,8 @@ impl Accumulator<'_> {
             }
         }
 
-        let [loaded] = found.as_slice() else {
-            let count = if found.is_empty() {
+        let [loaded] = kustomization_files.as_slice() else {
+            let count = if kustomization_files.is_empty() {
                 "no"
             } else {
                 "more than one"
@@ -186,12 +187,13 @@ impl Accumulator<'_> {
         accumulated: &mut Accumulated,
     ) -> Result<()> {
         let mut combined = configuration::defaults();
-        let mut from_files = TransformerConfig::default();
+        let mut from_files = TransformerConfiguration::default();
         for path in &target.kustomization.configurations {
             let loaded = self.loader.load(&target.root, path)?;
-            let rejects_duplicate_keys = true;
-            from_files = json::read(&loaded.bytes, rejects_duplicate_keys, &self.budget)
-                .and_then(|data| from_files.merged(&TransformerConfig::read(&data)?, &self.budget))
+            from_files = json::read(&loaded.bytes, DuplicateKeys::Reject, &self.budget)
+                .and_then(|data| {
+                    from_files.merged(&TransformerConfiguration::read(&data)?, &self.budget)
+                })
                 .map_err(|error| error.in_file(&loaded.path))?;
         }
 
@@ -266,7 +268,8 @@ impl Accumulator<'_> {
         if path.split('/').any(has_inner_dots)
             && self
                 .versions
-                .supports(Version::V5_8_3, "a path with `..` inside a name")
+                .record_use("a path with `..` inside a name")
+                .is_at_least(Version::V5_8_3)
         {
             return Err(invalid(format!("`{path}` has `..` inside a name")));
         }
@@ -305,17 +308,14 @@ impl Accumulator<'_> {
             _ => {}
         }
 
-        let run = |accumulated: &mut Accumulated| {
-            self.run(&child, accumulated)
-                .map_err(|error| error.in_file(&child.file))
-        };
+        let in_child_file = |error: BuildError| error.in_file(&child.file);
         if inclusion == Inclusion::Base {
             let mut base = Accumulated::default();
-            run(&mut base)?;
+            self.run(&child, &mut base).map_err(in_child_file)?;
             return accumulated.add_base(base, &self.budget);
         }
 
-        run(accumulated)?;
+        self.run(&child, accumulated).map_err(in_child_file)?;
         // kustomize now merges the component's result into an empty accumulator. That has two
         // effects: overlapping field specs are dropped from the configuration, and duplicate ids
         // are an error.

@@ -21,12 +21,10 @@ use super::order::default_sort_key;
 /// many comparisons of field specs cost as much as one YAML node.
 const COMPARISONS_PER_NODE: usize = 64;
 
-type SharedConfiguration = Arc<TransformerConfig>;
-
 /// The configuration of one kustomization.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub(super) struct TransformerConfig {
+pub(super) struct TransformerConfiguration {
     pub(super) name_prefix: Vec<FieldSpec>,
     pub(super) name_suffix: Vec<FieldSpec>,
     pub(super) namespace: Vec<FieldSpec>,
@@ -52,45 +50,68 @@ pub(super) struct NameReference {
 }
 
 impl NameReference {
-    pub(super) fn target(&self) -> [&str; 3] {
+    /// Returns the group, version and kind of the objects that are referred to.
+    pub(super) fn target_gvk(&self) -> [&str; 3] {
         [&self.group, &self.version, &self.kind]
     }
 }
 
-static DEFAULTS: LazyLock<Arc<TransformerConfig>> = LazyLock::new(|| {
+static DEFAULTS: LazyLock<Arc<TransformerConfiguration>> = LazyLock::new(|| {
     let table = include_str!("tables/configuration.json");
-    let mut defaults: TransformerConfig =
+    let mut defaults: TransformerConfiguration =
         serde_json::from_str(table).expect("the table is a configuration");
     defaults.sort();
     // Merging into an empty configuration drops overlapping specs, as it does for all later
     // configurations.
     let merged =
-        TransformerConfig::default().merged(&defaults, &NodeBudget::new(&Limits::default()));
+        TransformerConfiguration::default().merged(&defaults, &NodeBudget::new(&Limits::default()));
     Arc::new(merged.expect("the table has no conflicts"))
 });
 
-pub(super) fn defaults() -> Arc<TransformerConfig> {
+pub(super) fn defaults() -> Arc<TransformerConfiguration> {
     Arc::clone(&DEFAULTS)
 }
 
 /// Merges `incoming` into the current configuration, if there is one.
 pub(super) fn merge(
-    current: Option<&SharedConfiguration>,
-    incoming: &SharedConfiguration,
+    current: Option<&Arc<TransformerConfiguration>>,
+    incoming: &Arc<TransformerConfiguration>,
     budget: &NodeBudget<'_>,
-) -> Result<SharedConfiguration> {
+) -> Result<Arc<TransformerConfiguration>> {
     // Fast path: merging the defaults with themselves changes nothing.
-    let are_defaults = |current: &SharedConfiguration| Arc::ptr_eq(current, &DEFAULTS);
+    let are_defaults = |current: &Arc<TransformerConfiguration>| Arc::ptr_eq(current, &DEFAULTS);
     if are_defaults(incoming) && current.is_none_or(are_defaults) {
         return Ok(Arc::clone(incoming));
     }
-    current
-        .map_or(&TransformerConfig::default(), Arc::as_ref)
-        .merged(incoming, budget)
-        .map(Arc::new)
+
+    let merged = match current {
+        Some(current) => current.merged(incoming, budget)?,
+        None => TransformerConfiguration::default().merged(incoming, budget)?,
+    };
+    Ok(Arc::new(merged))
 }
 
-impl TransformerConfig {
+/// Refuses a name reference whose update could change the id of its object, because references are
+/// resolved with an index of the ids.
+fn check_keeps_id(spec: &FieldSpec) -> Result<()> {
+    let path: Vec<&str> = spec.path.iter().map(String::as_str).collect();
+    let may_change_id = match path[..] {
+        // A top-level field could be `kind` or `metadata`. Only `subjects` is known to be safe.
+        [top_level_field] => top_level_field != "subjects",
+        ["metadata", "name" | "namespace"] => true,
+        _ => false,
+    };
+
+    if may_change_id {
+        return Err(unsupported(format!(
+            "the path `{}` in `nameReference`",
+            path.join("/")
+        )));
+    }
+    Ok(())
+}
+
+impl TransformerConfiguration {
     pub(super) fn spec_lists_mut(&mut self) -> [&mut Vec<FieldSpec>; 10] {
         [
             &mut self.name_prefix,
@@ -108,7 +129,7 @@ impl TransformerConfig {
 
     /// Reads a file of `configurations`.
     pub(super) fn read(data: &Value) -> Result<Self> {
-        let mut configuration: Self = decode(data, "")?;
+        let mut configuration: Self = decode(data)?;
         for list in configuration.spec_lists_mut() {
             list.iter().try_for_each(FieldSpec::check)?;
         }
@@ -119,18 +140,7 @@ impl TransformerConfig {
             .flat_map(|reference| &reference.field_specs)
         {
             spec.check()?;
-            // References are resolved with an index of object ids, so updating one must not change
-            // an id. A top-level field could be `kind` or `metadata`. Only `subjects` is known to
-            // be safe.
-            let path: Vec<&str> = spec.path.iter().map(String::as_str).collect();
-            let is_id_field = matches!(path[..], ["metadata", "name" | "namespace"]);
-            let is_unsafe_top_level_field = path.len() == 1 && path != ["subjects"];
-            if is_id_field || is_unsafe_top_level_field {
-                return Err(unsupported(format!(
-                    "the path `{}` in `nameReference`",
-                    path.join("/")
-                )));
-            }
+            check_keeps_id(spec)?;
         }
 
         configuration.sort();
@@ -170,7 +180,7 @@ impl TransformerConfig {
             match merged
                 .name_reference
                 .iter_mut()
-                .find(|current| current.target() == reference.target())
+                .find(|current| current.target_gvk() == reference.target_gvk())
             {
                 Some(current) => {
                     field_spec::merge(&mut current.field_specs, &reference.field_specs)?;
@@ -190,6 +200,6 @@ impl TransformerConfig {
             list.sort_by_cached_key(|spec| default_sort_key(spec.gvk_parts()));
         }
         self.name_reference
-            .sort_by_cached_key(|reference| default_sort_key(reference.target()));
+            .sort_by_cached_key(|reference| default_sort_key(reference.target_gvk()));
     }
 }

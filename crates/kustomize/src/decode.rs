@@ -13,17 +13,25 @@ use serde_json::Value;
 use super::error::{BuildError, Result, invalid, unsupported};
 use super::json::type_name;
 
-/// Decodes a value. `field_path` names it in error messages.
-pub(super) fn decode<T: DeserializeOwned>(value: &Value, field_path: &str) -> Result<T> {
+/// Decodes a whole document.
+pub(super) fn decode<T: DeserializeOwned>(document: &Value) -> Result<T> {
     T::deserialize(GoDecoder {
-        value,
-        field_path: field_path.to_owned(),
+        value: document,
+        field_path: String::new(),
         ignores_unknown_fields: false,
     })
 }
 
 /// Like [`decode`], but ignores unknown fields.
-pub(super) fn decode_lenient<T: DeserializeOwned>(value: &Value, field_path: &str) -> Result<T> {
+pub(super) fn decode_lenient<T: DeserializeOwned>(document: &Value) -> Result<T> {
+    decode_field_lenient(document, "")
+}
+
+/// Like [`decode_lenient`], for a value that error messages call `field_path`.
+pub(super) fn decode_field_lenient<T: DeserializeOwned>(
+    value: &Value,
+    field_path: &str,
+) -> Result<T> {
     T::deserialize(GoDecoder {
         value,
         field_path: field_path.to_owned(),
@@ -33,6 +41,7 @@ pub(super) fn decode_lenient<T: DeserializeOwned>(value: &Value, field_path: &st
 
 struct GoDecoder<'a> {
     value: &'a Value,
+    /// The path of `value` for error messages. It is empty for a whole document.
     field_path: String,
     ignores_unknown_fields: bool,
 }

@@ -10,13 +10,21 @@ use super::key_order;
 use super::node::{Map, Node};
 use super::number;
 use super::resolve::Dialect;
-use super::scalar_form::{ScalarForm, choose_form, is_printable, preferred_form};
+use super::scalar_form::{ScalarForm, ScalarRole, choose_form, is_printable, preferred_form};
 
 /// Lines are folded at spaces past this column.
 const FOLD_COLUMN: usize = 80;
 
 /// go-yaml writes a longer key in the explicit form `? key`, which this emitter does not support.
 const MAX_KEY_BYTES: usize = 128;
+
+/// Where a node stands in its document.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Position {
+    Root,
+    ListItem,
+    MapValue,
+}
 
 /// The output so far and the state of its last line.
 struct Emitter {
@@ -39,7 +47,7 @@ pub(super) fn emit_document(node: &Node) -> Result<String> {
         after_whitespace: true,
         in_indentation: true,
     };
-    emitter.write_node(node, RoundTrip::Block, false)?;
+    emitter.write_node(node, RoundTrip::Block, Position::Root)?;
     // End the last line.
     emitter.indent = Some(0);
     emitter.write_indent();
@@ -48,14 +56,14 @@ pub(super) fn emit_document(node: &Node) -> Result<String> {
 }
 
 impl Emitter {
-    /// Writes a node; `in_mapping` says whether it is the value of a key.
+    /// Writes a node.
     ///
     /// kustomize converts each object to YAML and then to JSON before it prints it, which can
     /// change scalars. `round_trip` is the style of that intermediate YAML.
-    fn write_node(&mut self, node: &Node, round_trip: RoundTrip, in_mapping: bool) -> Result<()> {
+    fn write_node(&mut self, node: &Node, round_trip: RoundTrip, position: Position) -> Result<()> {
         match node {
             Node::Scalar(scalar) => match json::from_scalar(scalar, round_trip)? {
-                serde_json::Value::String(text) => self.write_string(&text, false),
+                serde_json::Value::String(text) => self.write_string(&text, ScalarRole::Value),
                 // kustomize parses the number once more, which turns `-0` into the integer 0.
                 serde_json::Value::Number(value) if value.as_f64() == Some(0.0) => {
                     self.write_token("0");
@@ -68,7 +76,8 @@ impl Emitter {
             Node::List(list) if list.items.is_empty() => self.write_token("[]"),
             Node::Map(map) if map.entries.is_empty() => self.write_token("{}"),
             Node::List(list) => {
-                let follows_key = in_mapping && !self.in_indentation;
+                let follows_key = position == Position::MapValue && !self.in_indentation;
+                // A list is not indented under its key.
                 let outer = if follows_key {
                     self.indent
                 } else {
@@ -77,7 +86,7 @@ impl Emitter {
                 for item in &list.items {
                     self.write_indent();
                     self.write_list_dash();
-                    self.write_node(item, round_trip.inside(list.is_flow), false)?;
+                    self.write_node(item, round_trip.inside(list.is_flow), Position::ListItem)?;
                 }
                 self.indent = outer;
             }
@@ -101,9 +110,9 @@ impl Emitter {
             if key.len() > MAX_KEY_BYTES || key.contains('\r') {
                 return Err(unsupported("a key of more than 128 bytes or several lines"));
             }
-            self.write_string(&key, true);
+            self.write_string(&key, ScalarRole::Key);
             self.write_attached(":");
-            self.write_node(value, round_trip, true)?;
+            self.write_node(value, round_trip, Position::MapValue)?;
         }
 
         self.indent = outer;
@@ -111,7 +120,7 @@ impl Emitter {
     }
 
     /// Writes a string, quoted if it would not read back as one.
-    fn write_string(&mut self, text: &str, is_key: bool) {
+    fn write_string(&mut self, text: &str, role: ScalarRole) {
         let outer = self.increase_indent();
         let preferred = if text.contains('\n') {
             ScalarForm::Literal
@@ -119,19 +128,19 @@ impl Emitter {
             preferred_form(text, Dialect::V2)
         };
 
-        match choose_form(text, preferred, is_key) {
-            ScalarForm::Plain => self.write_inline(text, "", !is_key),
-            ScalarForm::SingleQuoted => self.write_inline(text, "'", !is_key),
-            ScalarForm::DoubleQuoted => self.write_inline(text, "\"", !is_key),
+        match choose_form(text, preferred, role) {
+            ScalarForm::Plain => self.write_inline(text, "", role),
+            ScalarForm::SingleQuoted => self.write_inline(text, "'", role),
+            ScalarForm::DoubleQuoted => self.write_inline(text, "\"", role),
             ScalarForm::Literal => self.write_literal(text),
         }
 
         self.indent = outer;
     }
 
-    /// Writes a string between `quote`s, which is empty for plain style. `may_fold` allows line
-    /// breaks at spaces.
-    fn write_inline(&mut self, text: &str, quote: &str, may_fold: bool) {
+    /// Writes a string between `quote`s, which is empty for plain style. A long value is folded
+    /// at spaces, but a key never is.
+    fn write_inline(&mut self, text: &str, quote: &str, role: ScalarRole) {
         self.write_token(quote);
         let has_nothing_to_fold = self.column + text.len() < FOLD_COLUMN || !text.contains(' ');
         if quote.is_empty() && has_nothing_to_fold {
@@ -151,7 +160,8 @@ impl Emitter {
             let needs_escape =
                 escapes_all || !is_printable(character) || matches!(character, '\n' | '"' | '\\');
             let starts_inner_gap = character == ' ' && !after_space && !is_last;
-            let wants_fold = may_fold && starts_inner_gap && self.column > FOLD_COLUMN;
+            let wants_fold =
+                role == ScalarRole::Value && starts_inner_gap && self.column > FOLD_COLUMN;
 
             if is_double_quoted && needs_escape {
                 self.put(&escape_char(character));
@@ -257,20 +267,30 @@ impl Emitter {
     }
 }
 
-/// Characters with a short escape sequence. The same position in `ESCAPE_LETTERS` has the letter
-/// after the backslash.
-const ESCAPED_CHARS: &str = "\0\u{7}\u{8}\t\n\u{B}\u{C}\r\u{1B}\"\\\u{85}\u{A0}\u{2028}\u{2029}";
-const ESCAPE_LETTERS: &str = "0abtnvfre\"\\N_LP";
-
+/// Returns the escape sequence for a character in double quotes.
 fn escape_char(character: char) -> String {
-    let short_escape = ESCAPED_CHARS
-        .chars()
-        .zip(ESCAPE_LETTERS.chars())
-        .find(|(escaped, _)| *escaped == character);
-    match (short_escape, u32::from(character)) {
-        (Some((_, short)), _) => format!("\\{short}"),
-        (None, code @ 0..=0xFF) => format!("\\x{code:02X}"),
-        (None, code @ 0x100..=0xFFFF) => format!("\\u{code:04X}"),
-        (None, code) => format!("\\U{code:08X}"),
-    }
+    let short_escape = match character {
+        '\0' => '0',
+        '\u{7}' => 'a',
+        '\u{8}' => 'b',
+        '\t' => 't',
+        '\n' => 'n',
+        '\u{B}' => 'v',
+        '\u{C}' => 'f',
+        '\r' => 'r',
+        '\u{1B}' => 'e',
+        '"' | '\\' => character,
+        '\u{85}' => 'N',
+        '\u{A0}' => '_',
+        '\u{2028}' => 'L',
+        '\u{2029}' => 'P',
+        _ => {
+            return match u32::from(character) {
+                code @ 0..=0xFF => format!("\\x{code:02X}"),
+                code @ 0x100..=0xFFFF => format!("\\u{code:04X}"),
+                code => format!("\\U{code:08X}"),
+            };
+        }
+    };
+    format!("\\{short_escape}")
 }

@@ -16,16 +16,22 @@ enum ByteOrder {
     Big,
 }
 
+/// A UTF-16 encoding, with or without a byte order mark.
+enum Utf16 {
+    WithMark(ByteOrder),
+    WithoutMark(ByteOrder),
+}
+
 /// Returns the text of a file, without its byte order mark.
 ///
 /// # Errors
 /// Returns the reason why kustomize cannot read the file.
 pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, &'static str> {
     match detect_utf16(bytes) {
-        Some((order, has_mark)) if has_mark => from_utf16(&bytes[UTF16_MARK_BYTES..], order)
+        Some(Utf16::WithMark(order)) => from_utf16(&bytes[UTF16_MARK_BYTES..], order)
             .map(Cow::Owned)
             .ok_or("not valid UTF-16"),
-        Some(_) => Err("UTF-16 without a byte order mark"),
+        Some(Utf16::WithoutMark(_)) => Err("UTF-16 without a byte order mark"),
         None => std::str::from_utf8(strip_utf8_mark(bytes))
             .map(Cow::Borrowed)
             .map_err(|_| "not UTF-8 text"),
@@ -35,10 +41,11 @@ pub fn text(bytes: &[u8]) -> Result<Cow<'_, str>, &'static str> {
 /// Decodes a file on a best-effort basis, even if kustomize would reject it. Use it only to search
 /// for text.
 pub fn likely_text(bytes: &[u8]) -> Cow<'_, str> {
-    let decoded = detect_utf16(bytes).and_then(|(order, has_mark)| {
-        let start = if has_mark { UTF16_MARK_BYTES } else { 0 };
-        from_utf16(&bytes[start..], order)
-    });
+    let decoded = match detect_utf16(bytes) {
+        Some(Utf16::WithMark(order)) => from_utf16(&bytes[UTF16_MARK_BYTES..], order),
+        Some(Utf16::WithoutMark(order)) => from_utf16(bytes, order),
+        None => None,
+    };
     decoded.map_or_else(
         || String::from_utf8_lossy(strip_utf8_mark(bytes)),
         Cow::Owned,
@@ -47,7 +54,7 @@ pub fn likely_text(bytes: &[u8]) -> Cow<'_, str> {
 
 /// Returns a text in the encoding of another file.
 pub fn encoded_like(file: &[u8], text: &str) -> Vec<u8> {
-    let Some((order, _)) = detect_utf16(file) else {
+    let Some(Utf16::WithMark(order) | Utf16::WithoutMark(order)) = detect_utf16(file) else {
         return text.as_bytes().to_vec();
     };
 
@@ -71,14 +78,13 @@ pub fn is_utf16(bytes: &[u8]) -> bool {
     detect_utf16(bytes).is_some()
 }
 
-/// Returns the byte order of a UTF-16 file and whether it has a byte order mark. Without a mark,
-/// this assumes that the first character is ASCII.
-fn detect_utf16(bytes: &[u8]) -> Option<(ByteOrder, bool)> {
+/// Detects UTF-16. Without a byte order mark, this assumes that the first character is ASCII.
+fn detect_utf16(bytes: &[u8]) -> Option<Utf16> {
     match bytes {
-        [0xFF, 0xFE, ..] => Some((ByteOrder::Little, true)),
-        [0xFE, 0xFF, ..] => Some((ByteOrder::Big, true)),
-        [1..=255, 0, ..] => Some((ByteOrder::Little, false)),
-        [0, 1..=255, ..] => Some((ByteOrder::Big, false)),
+        [0xFF, 0xFE, ..] => Some(Utf16::WithMark(ByteOrder::Little)),
+        [0xFE, 0xFF, ..] => Some(Utf16::WithMark(ByteOrder::Big)),
+        [1..=255, 0, ..] => Some(Utf16::WithoutMark(ByteOrder::Little)),
+        [0, 1..=255, ..] => Some(Utf16::WithoutMark(ByteOrder::Big)),
         _ => None,
     }
 }
@@ -109,7 +115,7 @@ mod tests {
         let with_mark = |mark: &[u8], text: &[u8]| [mark, text].concat();
         let latin = text
             .chars()
-            .map(|code_unit| u8::try_from(u32::from(code_unit)).unwrap())
+            .map(|character| u8::try_from(u32::from(character)).unwrap())
             .collect();
         let accepted = [
             text.into(),

@@ -26,10 +26,10 @@ pub(super) fn find_matches(
     let mut matcher = PathMatcher {
         default_value,
         address: NodeAddress::new(),
-        found: Vec::new(),
+        matches: Vec::new(),
     };
     matcher.visit(node, path)?;
-    Ok(matcher.found)
+    Ok(matcher.matches)
 }
 
 struct PathMatcher {
@@ -37,14 +37,14 @@ struct PathMatcher {
     default_value: Option<Node>,
     /// The address of the current node.
     address: NodeAddress,
-    found: Vec<NodeAddress>,
+    matches: Vec<NodeAddress>,
 }
 
 impl PathMatcher {
     /// Follows the rest of a path.
     fn visit(&mut self, node: &mut Node, path: &[String]) -> Result<()> {
         let Some((part, rest)) = path.split_first() else {
-            self.found.push(self.address.clone());
+            self.matches.push(self.address.clone());
             return Ok(());
         };
 
@@ -146,18 +146,18 @@ impl PathMatcher {
         value: &str,
         rest: &[String],
     ) -> Result<()> {
-        let wanted = pattern::compile("", value, "")?;
+        let value_pattern = pattern::compile(value)?;
         // `[=value]` selects scalar elements, and kustomize ignores the rest of the path.
         let rest = if name.is_empty() { &[] } else { rest };
-        let matches_before = self.found.len();
+        let matches_before = self.matches.len();
         let count = items(node)?.len();
         for index in 0..count {
-            if element_matches(&items(node)?[index], name, &wanted)? {
+            if element_matches(&items(node)?[index], name, &value_pattern)? {
                 self.visit_child(node, index, rest)?;
             }
         }
 
-        let has_match = self.found.len() > matches_before;
+        let has_match = self.matches.len() > matches_before;
         if has_match || self.default_value.is_none() {
             return Ok(());
         }
@@ -171,7 +171,7 @@ impl PathMatcher {
             });
         }
 
-        if !element_matches(&new, name, &wanted)? {
+        if !element_matches(&new, name, &value_pattern)? {
             return Err(unsupported(format!(
                 "an element created for the pattern `{value}`"
             )));
@@ -188,7 +188,7 @@ impl PathMatcher {
 
 /// Whether the YAML text of the field `name` matches a pattern. An empty name means the element
 /// itself.
-fn element_matches(item: &Node, name: &str, wanted: &Regex) -> Result<bool> {
+fn element_matches(item: &Node, name: &str, value_pattern: &Regex) -> Result<bool> {
     let Some(field) = (if name.is_empty() {
         Some(item)
     } else {
@@ -200,7 +200,7 @@ fn element_matches(item: &Node, name: &str, wanted: &Regex) -> Result<bool> {
     if let Node::Scalar(scalar) = field {
         let text = &*scalar.value;
         if scalar.style == Style::Plain && is_never_quoted(text) {
-            return Ok(wanted.is_match(text));
+            return Ok(value_pattern.is_match(text));
         }
 
         // We do not know how kustomize would quote the value, so all three ways must give the same
@@ -211,7 +211,7 @@ fn element_matches(item: &Node, name: &str, wanted: &Regex) -> Result<bool> {
             format!("'{text}'"),
         ];
         let [matches_plain, matches_double, matches_single] =
-            forms.map(|form| wanted.is_match(&form));
+            forms.map(|form| value_pattern.is_match(&form));
         let all_forms_agree = matches_plain == matches_double && matches_plain == matches_single;
         let needs_no_escapes = text
             .chars()

@@ -6,13 +6,14 @@
 //! A scalar is *shared* if kustomize has one node in several fields, such as a common label in both
 //! `metadata` and a selector. Here those are copies with the same non-zero `Scalar::shared_id`.
 
+use std::cell::Cell;
 use std::sync::Arc;
 
 use super::budget::NodeBudget;
 use super::error::{BuildError, Result, invalid};
 use super::node::{Map, Node, Scalar, Style, Tag};
 use super::options::Limits;
-use super::parse;
+use super::parse::{self, DuplicateKeys};
 use super::resolve::{Dialect, ResolvedScalar, resolve};
 
 /// Returns the map at `key`, created when absent.
@@ -156,11 +157,10 @@ fn is_ambiguous(text: &str) -> bool {
     }
 
     let limits = Limits::default();
-    let rejects_duplicate_keys = false;
     let parsed = parse::document(
         text,
         Dialect::V2,
-        rejects_duplicate_keys,
+        DuplicateKeys::Allow,
         &NodeBudget::new(&limits),
     );
     match parsed {
@@ -169,6 +169,20 @@ fn is_ambiguous(text: &str) -> bool {
             scalar.style == Style::Plain && is_non_string(&scalar.value)
         }
         Err(_) => false,
+    }
+}
+
+/// Hands out the values of `Scalar::shared_id` during one build.
+#[derive(Debug, Default)]
+pub(super) struct SharedIdSource {
+    last_id: Cell<u32>,
+}
+
+impl SharedIdSource {
+    /// Returns an unused id. The first is 1, because 0 marks a scalar that is not shared.
+    pub(super) fn next_id(&self) -> u32 {
+        self.last_id.set(self.last_id.get().wrapping_add(1));
+        self.last_id.get()
     }
 }
 
@@ -221,13 +235,13 @@ impl SharedWrites {
         }
 
         node.each_scalar(&mut |scalar| {
-            if let Some(last) = self
+            if let Some(write) = self
                 .pending
                 .iter()
                 .rev()
-                .find(|last| last.shared_id == scalar.shared_id)
+                .find(|write| write.shared_id == scalar.shared_id)
             {
-                scalar.clone_from(last);
+                scalar.clone_from(write);
             }
         });
 

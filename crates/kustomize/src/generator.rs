@@ -12,7 +12,7 @@ use super::budget::string_cost;
 use super::collection::ObjectCollection;
 use super::error::{Result, invalid};
 use super::field_write::{lookup_or_create_map, string_node};
-use super::generator_behavior::add_generated;
+use super::generator_behavior::{Behavior, add_generated};
 use super::generator_data::{self, DataPair};
 use super::node::{Map, Node, Scalar, Style, Tag};
 use super::object::{BEHAVIOR, ENABLED, NEEDS_HASH, Object, StringMap};
@@ -55,7 +55,7 @@ pub(super) struct Generator {
 impl GeneratorOptions {
     /// Merges in the kustomization's `generatorOptions`. Own labels and annotations win. A flag is
     /// on if either sets it.
-    pub(super) fn add(&mut self, shared: &Self) {
+    pub(super) fn inherit(&mut self, shared: &Self) {
         for (entries, shared) in [
             (&mut self.labels, &shared.labels),
             (&mut self.annotations, &shared.annotations),
@@ -93,7 +93,7 @@ impl Accumulator<'_> {
         )?;
 
         add_generated(
-            generator.behavior(),
+            Behavior::parse(&generator.behavior),
             collection,
             generator.build_object(kind, &pairs, &target.file)?,
             self.options.limits.objects,
@@ -103,16 +103,6 @@ impl Accumulator<'_> {
 }
 
 impl Generator {
-    /// Returns `merge`, `replace` or `create`. Like kustomize, it treats unknown values as
-    /// `create`.
-    fn behavior(&self) -> &str {
-        if matches!(self.behavior.as_str(), "merge" | "replace") {
-            &self.behavior
-        } else {
-            "create"
-        }
-    }
-
     /// Builds the object. Internal annotations record its behavior and whether it gets a hash
     /// suffix.
     fn build_object(&self, kind: &str, pairs: &[DataPair], file: &str) -> Result<Object> {
@@ -189,7 +179,10 @@ impl Generator {
             annotations.insert(NEEDS_HASH.into(), ENABLED.into());
         }
 
-        annotations.insert(BEHAVIOR.into(), self.behavior().into());
+        annotations.insert(
+            BEHAVIOR.into(),
+            Behavior::parse(&self.behavior).as_str().into(),
+        );
         let mut object = Object::new(node, file.to_owned());
         object.set_metadata_map("annotations", &annotations)?;
         Ok(object)

@@ -12,18 +12,44 @@ use super::node::{Node, Scalar};
 use super::object::{NEEDS_HASH, Object, StringMap, string_map_node};
 use super::version::{Version, VersionTracker};
 
-/// Adds a generated object to the collection. `behavior` is `create`, `merge` or `replace`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Behavior {
+    Create,
+    Merge,
+    Replace,
+}
+
+impl Behavior {
+    /// Like kustomize, this treats an unknown value as `create`.
+    pub(super) fn parse(text: &str) -> Self {
+        match text {
+            "merge" => Self::Merge,
+            "replace" => Self::Replace,
+            _ => Self::Create,
+        }
+    }
+
+    pub(super) fn as_str(self) -> &'static str {
+        match self {
+            Self::Create => "create",
+            Self::Merge => "merge",
+            Self::Replace => "replace",
+        }
+    }
+}
+
+/// Adds a generated object to the collection, which may hold at most `max_objects`.
 pub(super) fn add_generated(
-    behavior: &str,
+    behavior: Behavior,
     collection: &mut ObjectCollection,
     mut object: Object,
-    limit: usize,
+    max_objects: usize,
     versions: &VersionTracker,
 ) -> Result<()> {
     let id = object.id();
-    let must_be_new = behavior == "create";
+    let must_be_new = behavior == Behavior::Create;
     match collection.find_indexed_by_id(&id).as_slice() {
-        [] if must_be_new => collection.append(vec![object], limit),
+        [] if must_be_new => collection.append(vec![object], max_objects),
         [] => Err(invalid(format!(
             "`{id}` is not there, so nothing can be merged or replaced"
         ))),
@@ -33,28 +59,8 @@ pub(super) fn add_generated(
         [index] => {
             let old = &mut collection.objects[*index];
             inherit_metadata(&mut object, old)?;
-            if behavior == "merge" {
-                let mut data = read_data(old, "data");
-                let string_data = if object.kind() == "Secret" {
-                    read_data(old, "stringData")
-                } else {
-                    StringMap::default()
-                };
-
-                // Newer versions move the old Secret's `stringData` into `data`. Older ones drop
-                // it.
-                if !string_data.is_empty()
-                    && versions.supports(Version::V5_8_3, "`stringData` of a Secret that is merged")
-                {
-                    data.extend(
-                        string_data
-                            .into_iter()
-                            .map(|(key, text)| (key, base64_lines(text.as_bytes()).into())),
-                    );
-                }
-
-                merge_data(&mut object, data, "data");
-                merge_data(&mut object, read_data(old, "binaryData"), "binaryData");
+            if behavior == Behavior::Merge {
+                inherit_data(&mut object, old, versions);
             }
 
             if !object.id().equals(&old.id()) {
@@ -92,6 +98,26 @@ fn inherit_metadata(object: &mut Object, old: &Object) -> Result<()> {
 
     object.set_name(old.name())?;
     object.set_namespace(old.namespace())
+}
+
+/// Copies the data of `old` to its replacement. The new entries win.
+fn inherit_data(object: &mut Object, old: &Object, versions: &VersionTracker) {
+    let mut old_data = read_data(old, "data");
+    let old_string_data = read_data(old, "stringData");
+    if object.kind() == "Secret" && !old_string_data.is_empty() {
+        // Newer versions move the old Secret's `stringData` into `data`. Older ones drop it.
+        let version = versions.record_use("`stringData` of a Secret that is merged");
+        if version.is_at_least(Version::V5_8_3) {
+            old_data.extend(
+                old_string_data
+                    .into_iter()
+                    .map(|(key, text)| (key, base64_lines(text.as_bytes()).into())),
+            );
+        }
+    }
+
+    merge_data(object, old_data, "data");
+    merge_data(object, read_data(old, "binaryData"), "binaryData");
 }
 
 /// Returns a top-level map such as `data`. Null values become empty strings.

@@ -48,18 +48,21 @@ pub(super) fn set_images(
     // Matches `NAME[:TAG][@ALGORITHM:DIGEST]`.
     let optional_tag = r"(:[a-zA-Z0-9_.{}-]*)?";
     let optional_digest = r"(@[a-zA-Z0-9]+([.+_-][a-zA-Z0-9]+)*:[a-zA-Z0-9_.{}-]*)?";
-    let pattern = pattern::compile(
+    let pattern = pattern::compile_between(
         "^",
         &image.name,
         &format!("{optional_tag}{optional_digest}$"),
     )?;
     let is_match = |text: &str| {
+        // Older versions recognize only `sha256` digests.
         let is_sha256_or_no_digest = text
             .split_once('@')
             .is_none_or(|(_, digest)| digest.starts_with("sha256:"));
         pattern.is_match(text)
             && (is_sha256_or_no_digest
-                || versions.supports(Version::V5_8_3, "an image digest other than `sha256`"))
+                || versions
+                    .record_use("an image digest other than `sha256`")
+                    .is_at_least(Version::V5_8_3))
     };
 
     let mut set = |node: &mut Node| set_image(node, image, &is_match);
@@ -84,7 +87,10 @@ pub(super) fn set_images(
             let is_covered_by_specs = specs.iter().any(|spec| *spec.path == *path);
             if !is_covered_by_specs {
                 let is_volume_match = |text: &str| {
-                    is_match(text) && versions.supports(since, "an image that is a volume")
+                    is_match(text)
+                        && versions
+                            .record_use("an image that is a volume")
+                            .is_at_least(since)
                 };
                 descend(&mut object.node, &path, CreateMode::Nothing, &mut |node| {
                     set_image(node, image, &is_volume_match)
@@ -147,19 +153,19 @@ fn set_image(node: &mut Node, image: &ImageEntry, is_match: &dyn Fn(&str) -> boo
         digest.clear();
     }
 
-    let mut out = if image.new_name.is_empty() {
+    let mut reference = if image.new_name.is_empty() {
         name
     } else {
         image.new_name.clone()
     };
     for (separator, part) in [(':', tag), ('@', digest)] {
         if !part.is_empty() {
-            out.push(separator);
-            out.push_str(&part);
+            reference.push(separator);
+            reference.push_str(&part);
         }
     }
 
-    set_scalar(node, &out, Tag::None)
+    set_scalar(node, &reference, Tag::None)
 }
 
 /// Splits an image into name, tag and digest; a colon before the first slash is a port.

@@ -14,9 +14,9 @@ use super::error::{Result, invalid, unsupported};
 use super::folded;
 use super::node::{List, Map, Node, Scalar, Style, Tag};
 use super::number;
-use super::parse;
+use super::parse::{self, DuplicateKeys};
 use super::resolve::{Dialect, ResolvedScalar, resolve};
-use super::scalar_form::{ScalarForm, allows_block, choose_form, preferred_form};
+use super::scalar_form::{ScalarForm, ScalarRole, allows_block, choose_form, preferred_form};
 
 /// Whether and how kustomize writes a node as YAML before it decodes it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,12 +44,16 @@ impl RoundTrip {
 }
 
 /// Parses the first document of a file as go-yaml v2 does. Returns null if there is none.
-/// A duplicate key is an error if `is_strict`. Otherwise the last one wins.
-pub(super) fn read(bytes: &[u8], is_strict: bool, budget: &NodeBudget<'_>) -> Result<Value> {
+/// If duplicate keys are allowed, the last one wins.
+pub(super) fn read(
+    bytes: &[u8],
+    duplicate_keys: DuplicateKeys,
+    budget: &NodeBudget<'_>,
+) -> Result<Value> {
     let node = parse::document(
         &documents::decode_text(bytes)?,
         Dialect::V2,
-        is_strict,
+        duplicate_keys,
         budget,
     )?;
     node.map_or(Ok(Value::Null), |node| {
@@ -215,6 +219,7 @@ fn round_trip_block(scalar: &Scalar) -> Result<String> {
 
 /// Refuses characters that kustomize's final YAML parse rejects or treats as line breaks.
 fn check_characters(text: &str) -> Result<()> {
+    // Fast path: all the characters below are U+007F or higher.
     if text.bytes().all(|byte| byte < 0x7F) {
         return Ok(());
     }
@@ -263,7 +268,7 @@ fn value_to_node(value: &Value, syntax: Syntax) -> Node {
         let style = match text {
             _ if is_json => Style::Quoted,
             text if text.contains('\n') => Style::Literal,
-            text if choose_form(text, preferred_form(text, Dialect::V3), false)
+            text if choose_form(text, preferred_form(text, Dialect::V3), ScalarRole::Value)
                 == ScalarForm::Plain =>
             {
                 Style::Plain

@@ -9,6 +9,7 @@ use super::budget::NodeBudget;
 use super::error::{BuildError, Result, invalid, over_limit, unsupported};
 use super::json::{self, RoundTrip, type_name};
 use super::node::Node;
+use super::parse::DuplicateKeys;
 
 /// A decoded patch.
 #[derive(Debug, Clone)]
@@ -41,7 +42,7 @@ impl JsonPatch {
                     ))
                 })?
             }
-            text => json::read(text.as_bytes(), false, budget)?,
+            text => json::read(text.as_bytes(), DuplicateKeys::Allow, budget)?,
         };
 
         let operations = match value {
@@ -89,8 +90,8 @@ impl JsonPatch {
         let mut document = json::from_node(node, RoundTrip::Block)?;
         for operation in &self.operations {
             self.apply_operation(&mut document, operation)?;
-            // Repeated copies can grow exponentially. Other operations add no more than their own
-            // size.
+            // Check the size after each copy, because repeated copies can grow exponentially. Other
+            // operations add no more than their own size.
             if operation["op"] == "copy" {
                 to_bounded_node(&document)?;
             }

@@ -17,6 +17,7 @@ use super::image::ImageEntry;
 use super::json;
 use super::label::LabelEntry;
 use super::order::SortOptions;
+use super::parse::DuplicateKeys;
 use super::patch::PatchEntry;
 use super::replacement::Replacement;
 use super::replica::Replica;
@@ -80,28 +81,9 @@ struct KustomizationMetadata {
 }
 
 pub(super) fn read(bytes: &[u8], budget: &NodeBudget<'_>) -> Result<KustomizationFile> {
-    let rejects_duplicate_keys = false;
-    let data = json::read(bytes, rejects_duplicate_keys, budget)?;
-    let mut kustomization: KustomizationFile = decode(&data, "")?;
-    for (name, value) in [
-        ("openapi", &kustomization.openapi),
-        ("crds", &kustomization.crds),
-        ("helmGlobals", &kustomization.helm_globals),
-        ("helmCharts", &kustomization.helm_charts),
-        (
-            "helmChartInflationGenerator",
-            &kustomization.helm_chart_inflation_generator,
-        ),
-        ("validators", &kustomization.validators),
-        ("buildMetadata", &kustomization.build_metadata),
-    ] {
-        let is_unset = value.is_null() || value.as_array().is_some_and(Vec::is_empty);
-        let is_empty_map =
-            name == "openapi" && value.as_object().is_some_and(serde_json::Map::is_empty);
-        if !is_unset && !is_empty_map {
-            return Err(unsupported(name));
-        }
-    }
+    let data = json::read(bytes, DuplicateKeys::Allow, budget)?;
+    let mut kustomization: KustomizationFile = decode(&data)?;
+    kustomization.check_unsupported_fields()?;
 
     let has_content = data.as_object().is_some_and(|fields| {
         fields
@@ -126,7 +108,7 @@ pub(super) fn read(bytes: &[u8], budget: &NodeBudget<'_>) -> Result<Kustomizatio
         .iter_mut()
         .chain(&mut kustomization.secret_generator)
     {
-        generator.options.add(&kustomization.generator_options);
+        generator.options.inherit(&kustomization.generator_options);
     }
 
     kustomization.check_kind()?;
@@ -169,6 +151,35 @@ fn counts_as_content(name: &str, value: &Value) -> bool {
 impl KustomizationFile {
     pub(super) fn is_component(&self) -> bool {
         self.kind == "Component"
+    }
+
+    /// Fails if a field that this builder lacks is set and not empty.
+    fn check_unsupported_fields(&self) -> Result<()> {
+        for (name, value) in [
+            ("openapi", &self.openapi),
+            ("crds", &self.crds),
+            ("helmGlobals", &self.helm_globals),
+            ("helmCharts", &self.helm_charts),
+            (
+                "helmChartInflationGenerator",
+                &self.helm_chart_inflation_generator,
+            ),
+            ("validators", &self.validators),
+            ("buildMetadata", &self.build_metadata),
+        ] {
+            let is_empty = match value {
+                Value::Null => true,
+                Value::Array(items) => items.is_empty(),
+                // `openapi` is a map of settings, so `{}` is its empty value.
+                Value::Object(settings) if name == "openapi" => settings.is_empty(),
+                _ => false,
+            };
+            if !is_empty {
+                return Err(unsupported(name));
+            }
+        }
+
+        Ok(())
     }
 
     fn check_kind(&self) -> Result<()> {

@@ -1,16 +1,19 @@
 //! The transformer for `labels`, `commonLabels` and `commonAnnotations`.
+//!
+//! A field spec names a map that gets the entries, such as `spec/selector/matchLabels` of a
+//! `Deployment`.
 
-use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
 use super::collection::ObjectCollection;
-use super::configuration::TransformerConfig;
+use super::configuration::TransformerConfiguration;
 use super::error::{Result, invalid, unsupported};
-use super::field_spec::{CreateMode, FieldSpec, merge};
-use super::field_write::{SharedWrites, quote_if_ambiguous, wrong_kind};
+use super::field_spec::{self, CreateMode, FieldSpec};
+use super::field_write::{SharedIdSource, SharedWrites, quote_if_ambiguous, wrong_kind};
 use super::node::{Node, Scalar};
+use super::object::Object;
 use super::version::{Version, VersionTracker};
 
 /// The labels of the persistent volume claims that a `StatefulSet` creates.
@@ -30,61 +33,80 @@ pub(super) struct LabelEntry {
 }
 
 impl LabelEntry {
-    /// Returns the fields that get the labels. `has_claims` is whether any `StatefulSet` has volume
-    /// claim templates.
+    /// Returns the fields that get the labels.
     pub(super) fn specs(
         &self,
-        configuration: &TransformerConfig,
-        has_claims: bool,
+        configuration: &TransformerConfiguration,
+        collection: &ObjectCollection,
         versions: &VersionTracker,
     ) -> Result<Vec<FieldSpec>> {
-        if self.include_volume_claim_templates.is_some()
-            && !versions.supports(Version::V5_8_3, "`includeVolumeClaimTemplates`")
-        {
-            return Err(invalid(
-                "unknown field `includeVolumeClaimTemplates` in `labels`",
-            ));
+        if self.include_volume_claim_templates.is_some() {
+            let version = versions.record_use("`includeVolumeClaimTemplates`");
+            if !version.is_at_least(Version::V5_8_3) {
+                return Err(invalid(
+                    "unknown field `includeVolumeClaimTemplates` in `labels`",
+                ));
+            }
         }
 
         let mut specs = self.fields.clone();
-        merge(&mut specs, &configuration.labels)?;
+        field_spec::merge(&mut specs, &configuration.labels)?;
         if self.include_selectors {
-            merge(&mut specs, &configuration.common_labels)?;
-        } else {
-            let templates = &configuration.template_labels;
-            let (claim_specs, pod_specs): (Vec<_>, Vec<_>) = templates
-                .iter()
-                .cloned()
-                .partition(|spec| spec.path.join("/") == CLAIM_LABELS);
-            if self.include_templates {
-                merge(&mut specs, &pod_specs)?;
-            }
-
-            // `includeTemplates` used to cover volume claim templates too. Those are immutable, so
-            // newer versions label them only with `includeVolumeClaimTemplates`.
-            let includes_claims = self.include_volume_claim_templates == Some(true)
-                || (self.include_templates
-                    && has_claims
-                    && !versions
-                        .supports(Version::V5_8_3, "`includeTemplates` for claim templates"))
-                || (self.include_templates && !has_claims);
-            if includes_claims {
-                merge(&mut specs, &claim_specs)?;
-            }
-
-            let path = ["metadata".to_owned(), "labels".to_owned()].into();
-            merge(
-                &mut specs,
-                &[FieldSpec {
-                    path,
-                    create: true,
-                    ..FieldSpec::default()
-                }],
-            )?;
+            // The fields of `commonLabels` cover metadata and templates as well as selectors.
+            field_spec::merge(&mut specs, &configuration.common_labels)?;
+            return Ok(specs);
         }
 
+        let (claim_specs, pod_specs): (Vec<_>, Vec<_>) = configuration
+            .template_labels
+            .iter()
+            .cloned()
+            .partition(|spec| spec.path.join("/") == CLAIM_LABELS);
+        if self.include_templates {
+            field_spec::merge(&mut specs, &pod_specs)?;
+        }
+        if self.includes_claim_templates(collection, versions) {
+            field_spec::merge(&mut specs, &claim_specs)?;
+        }
+
+        let metadata_labels = FieldSpec {
+            path: ["metadata".to_owned(), "labels".to_owned()].into(),
+            create: true,
+            ..FieldSpec::default()
+        };
+        field_spec::merge(&mut specs, &[metadata_labels])?;
         Ok(specs)
     }
+
+    /// Whether volume claim templates get the labels.
+    fn includes_claim_templates(
+        &self,
+        collection: &ObjectCollection,
+        versions: &VersionTracker,
+    ) -> bool {
+        if self.include_volume_claim_templates == Some(true) {
+            return true;
+        }
+        if !self.include_templates {
+            return false;
+        }
+        // Without claim templates, the version does not matter and must not be recorded as if it
+        // did.
+        if !collection.objects.iter().any(has_claim_templates) {
+            return true;
+        }
+
+        // `includeTemplates` used to cover claim templates too. Those are immutable, so newer
+        // versions label them only with `includeVolumeClaimTemplates`.
+        let version = versions.record_use("`includeTemplates` for claim templates");
+        !version.is_at_least(Version::V5_8_3)
+    }
+}
+
+fn has_claim_templates(object: &Object) -> bool {
+    let spec = object.node.get("spec");
+    object.kind() == "StatefulSet"
+        && spec.is_some_and(|spec| spec.get("volumeClaimTemplates").is_some())
 }
 
 /// Adds labels or annotations to the maps that `specs` select.
@@ -92,7 +114,7 @@ pub(super) fn add_entries(
     collection: &mut ObjectCollection,
     pairs: &BTreeMap<String, String>,
     specs: &[FieldSpec],
-    last_shared_id: &Cell<u32>,
+    shared_ids: &SharedIdSource,
 ) -> Result<()> {
     for object in &mut collection.objects {
         for (key, value) in pairs {
@@ -100,9 +122,8 @@ pub(super) fn add_entries(
             // kustomize puts the same node into all these maps, so a later write to one of them
             // changes all. To imitate that, our copies get a common id, and `SharedWrites` repeats
             // a write on all copies.
-            last_shared_id.set(last_shared_id.get().wrapping_add(1));
             let entry = Scalar {
-                shared_id: last_shared_id.get(),
+                shared_id: shared_ids.next_id(),
                 ..Scalar::string(value)
             };
             let mut shared_writes = SharedWrites::default();
@@ -110,14 +131,18 @@ pub(super) fn add_entries(
             for spec in specs {
                 let is_metadata = spec.path.first().is_some_and(|part| part == "metadata");
                 let mut set = |node: &mut Node| {
-                    if node.is_null() && is_metadata {
-                        // kustomize attaches the entry to the null node, and it reappears after a
-                        // later write to the metadata.
-                        return Err(unsupported(
+                    // A field is still null here if its spec lacks `create`. kustomize attaches the
+                    // entry to the null node, where the output does not show it.
+                    if !node.is_null() {
+                        set_entry(node, key, &entry, &mut shared_writes)
+                    } else if is_metadata {
+                        // In `metadata`, a later write would make the hidden entry appear.
+                        Err(unsupported(
                             "an entry added to a field of `metadata` that is null",
-                        ));
+                        ))
+                    } else {
+                        Ok(())
                     }
-                    set_entry(node, key, &entry, &mut shared_writes)
                 };
 
                 spec.apply(&gvk, &mut object.node, CreateMode::Map, &mut set)?;
@@ -136,9 +161,6 @@ fn set_entry(
     entry: &Scalar,
     shared_writes: &mut SharedWrites,
 ) -> Result<()> {
-    if node.is_null() {
-        return Ok(());
-    }
     let Node::Map(map) = node else {
         return Err(wrong_kind("a mapping", node));
     };

@@ -29,10 +29,20 @@ static REQUIREMENT: LazyLock<Regex> = LazyLock::new(|| {
 #[derive(Debug)]
 struct LabelRequirement {
     key: String,
-    /// A comparison, `!` if the label must be absent, or empty if it must exist.
-    operator: String,
-    /// Never empty: a requirement without a value has one empty string.
-    values: Vec<String>,
+    condition: Condition,
+}
+
+/// What a requirement demands of its label.
+#[derive(Debug)]
+enum Condition {
+    Exists,
+    Absent,
+    /// `=`, `==` or `in`.
+    In(Vec<String>),
+    /// `!=` or `notin`, which also accept a missing label.
+    NotIn(Vec<String>),
+    GreaterThan(i64),
+    LessThan(i64),
 }
 
 #[derive(Debug, Default)]
@@ -49,31 +59,39 @@ impl LabelSelector {
 
         let mut requirements = Vec::new();
         while !rest.is_empty() {
-            let found = REQUIREMENT.captures(rest).ok_or_else(syntax_error)?;
+            let captures = REQUIREMENT.captures(rest).ok_or_else(syntax_error)?;
             // Returns the text of the first of these groups that matched, or an empty string.
             let capture = |groups: &[&str]| {
                 groups
                     .iter()
-                    .find_map(|group| found.name(group))
+                    .find_map(|group| captures.name(group))
                     .map_or("", |part| part.as_str())
                     .to_owned()
             };
 
-            let operator = capture(&["not", "set_operator", "operator"]);
-            let values: Vec<String> = capture(&["set", "value"])
-                .split(',')
-                .map(|value| value.trim().to_owned())
-                .collect();
-            if matches!(operator.as_str(), ">" | "<") && values[0].parse::<i64>().is_err() {
-                return Err(syntax_error());
-            }
+            let operand = capture(&["set", "value"]);
+            // An empty operand counts as one empty value, so `a=` selects a label that is empty.
+            let values = || {
+                operand
+                    .split(',')
+                    .map(|value| value.trim().to_owned())
+                    .collect()
+            };
+            let number = || operand.parse::<i64>().map_err(|_| syntax_error());
+            let condition = match capture(&["not", "set_operator", "operator"]).as_str() {
+                "" => Condition::Exists,
+                "!" => Condition::Absent,
+                "!=" | "notin" => Condition::NotIn(values()),
+                ">" => Condition::GreaterThan(number()?),
+                "<" => Condition::LessThan(number()?),
+                _ => Condition::In(values()),
+            };
 
             requirements.push(LabelRequirement {
                 key: capture(&["absent_key", "key"]),
-                operator,
-                values,
+                condition,
             });
-            rest = &rest[found[0].len()..];
+            rest = &rest[captures[0].len()..];
         }
 
         Ok(Self(requirements))
@@ -88,22 +106,16 @@ impl LabelSelector {
 impl LabelRequirement {
     fn matches(&self, labels: &StringMap) -> bool {
         let value = labels.get(self.key.as_str()).map(|value| &**value);
-        let is_listed = value.is_some_and(|value| self.values.iter().any(|wanted| wanted == value));
+        let is_in = |values: &[String]| values.iter().any(|listed| value == Some(listed.as_str()));
         let number = value.and_then(|value| value.parse::<i64>().ok());
-        let limit = self.values[0].parse::<i64>().ok();
 
-        match self.operator.as_str() {
-            "" => value.is_some(),
-            "!" => value.is_none(),
-            "!=" | "notin" => !is_listed,
-            ">" => number
-                .zip(limit)
-                .is_some_and(|(number, limit)| number > limit),
-            "<" => number
-                .zip(limit)
-                .is_some_and(|(number, limit)| number < limit),
-            // `=`, `==` and `in`.
-            _ => is_listed,
+        match &self.condition {
+            Condition::Exists => value.is_some(),
+            Condition::Absent => value.is_none(),
+            Condition::In(values) => is_in(values),
+            Condition::NotIn(values) => !is_in(values),
+            Condition::GreaterThan(limit) => number.is_some_and(|number| number > *limit),
+            Condition::LessThan(limit) => number.is_some_and(|number| number < *limit),
         }
     }
 }

@@ -104,6 +104,7 @@ pub use version::Version;
 
 use accumulate::{Accumulated, Accumulator, BuildTarget};
 use error::{Result, invalid, over_limit};
+use field_write::SharedIdSource;
 use load::Loader;
 use version::VersionTracker;
 
@@ -167,8 +168,8 @@ fn run_build(
         cache,
         budget: budget::NodeBudget::new(&options.limits),
         versions,
-        last_shared_id: Cell::new(0),
-        folders: Cell::new(0),
+        shared_ids: SharedIdSource::default(),
+        loaded_folders: Cell::new(0),
     };
 
     let target = BuildTarget {
@@ -176,10 +177,10 @@ fn run_build(
         ..accumulator.load_target(&root, &[])?
     };
     let mut accumulated = Accumulated::default();
-    let built = accumulator
+    accumulator
         .run(&target, &mut accumulated)
-        .and_then(|()| finish(&accumulator, &target, &mut accumulated));
-    built.map_err(|error| error.in_file(&target.file))?;
+        .and_then(|()| finish(&accumulator, &target, &mut accumulated))
+        .map_err(|error| error.in_file(&target.file))?;
     let mut objects = accumulated.collection.objects;
     let text = emit_objects(&mut objects, options.limits.total_bytes)?;
 

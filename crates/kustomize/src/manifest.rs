@@ -5,6 +5,7 @@ use serde_json::Value;
 use super::budget::NodeBudget;
 use super::error::BuildError;
 use super::options::Limits;
+use super::parse::DuplicateKeys;
 use super::{documents, json};
 
 /// Returns the non-empty documents of the file at `path`, with lists replaced by their items.
@@ -25,8 +26,7 @@ fn read_documents(bytes: &[u8]) -> Result<Vec<Value>, BuildError> {
 
     let mut objects = Vec::new();
     for document in documents::split(&text)? {
-        let rejects_duplicate_keys = false;
-        let value = json::read(document.as_bytes(), rejects_duplicate_keys, &budget)?;
+        let value = json::read(document.as_bytes(), DuplicateKeys::Allow, &budget)?;
         flatten_lists(value, &mut objects);
     }
     Ok(objects)

@@ -32,11 +32,15 @@ pub(super) fn merge(
         fill_missing_values(&mut all_values);
     }
 
+    let Some(first_values) = all_values.first() else {
+        return Ok(std::mem::take(target));
+    };
+    // The used keys are the same for every element.
+    let (used_keys, _) = select_used_keys(&all_values, first_values, keys);
+
     let mut items = Vec::new();
-    // The used keys depend only on `all_values`, so every iteration finds the same ones.
-    let mut last_keys: Vec<&str> = Vec::new();
     for values in &all_values {
-        let (used_keys, used_values) = select_used_keys(&all_values, values, keys);
+        let (_, used_values) = select_used_keys(&all_values, values, keys);
         merge_element(
             merger,
             target,
@@ -46,15 +50,9 @@ pub(super) fn merge(
             &used_keys,
             &used_values,
         )?;
-
-        last_keys = used_keys;
     }
 
-    if all_values.is_empty() {
-        return Ok(std::mem::take(target));
-    }
-
-    append_target_elements(&mut items, target, &last_keys);
+    append_target_elements(&mut items, target, &used_keys);
     Ok(items)
 }
 
@@ -120,19 +118,21 @@ fn merge_element(
             }),
     };
 
-    let (mut value, is_merged_in_place) = match merger.walk(
+    let outcome = merger.walk(
         target_index.map(|index| &mut target[index]),
         element_patch,
         schema,
-    )? {
-        MergeOutcome::Removed => (None, false),
-        MergeOutcome::Kept => (target_index.map(|index| target[index].clone()), true),
-        MergeOutcome::Replaced(node) => (Some(node), false),
+    )?;
+    let is_merged_in_place = matches!(outcome, MergeOutcome::Kept);
+    let mut element = match outcome {
+        MergeOutcome::Removed => None,
+        MergeOutcome::Kept => target_index.map(|index| target[index].clone()),
+        MergeOutcome::Replaced(node) => Some(node),
     };
 
     let is_removed =
         |node: &Node| node.is_null() || node.as_map().is_some_and(|map| map.entries.is_empty());
-    let Some(node) = value.as_mut().filter(|node| !is_removed(node)) else {
+    let Some(node) = element.as_mut().filter(|node| !is_removed(node)) else {
         remove_elements(target, keys, values);
         return Ok(());
     };

@@ -44,25 +44,24 @@ pub(super) fn update_references(
 ) -> Result<()> {
     let index = CandidateIndex::new(collection);
     for (referrer, object) in index.all.iter().zip(&mut collection.objects) {
-        let original = &referrer.original().gvk;
-        let namespaces = service_account_namespaces(object)?;
-        let role = role_ref_kind(&object.node);
+        let original_gvk = &referrer.original().gvk;
+        let subject_namespaces = service_account_namespaces(object)?;
+        let role_ref_gvk = role_ref_kind(&object.node);
         for reference in references {
             for spec in reference
                 .field_specs
                 .iter()
-                .filter(|spec| spec.applies_to(original))
+                .filter(|spec| spec.applies_to(original_gvk))
             {
                 let is_role_name = spec
                     .path
                     .ends_with(&["roleRef".to_owned(), "name".to_owned()]);
-                let role = if is_role_name { role.as_ref() } else { None };
                 let resolver = ReferenceResolver {
                     index: &index,
                     referrer,
-                    namespaces: &namespaces,
-                    target: reference.target(),
-                    role,
+                    subject_namespaces: &subject_namespaces,
+                    target_gvk: reference.target_gvk(),
+                    role_ref_gvk: role_ref_gvk.as_ref().filter(|_| is_role_name),
                 };
 
                 descend(
@@ -184,11 +183,11 @@ struct ReferenceResolver<'a> {
     /// The object that contains the field.
     referrer: &'a ReferenceCandidate,
     /// The other namespaces that the referrer can refer to, through its service account subjects.
-    namespaces: &'a HashSet<String>,
+    subject_namespaces: &'a HashSet<String>,
     /// The group, version and kind that the field refers to.
-    target: [&'a str; 3],
+    target_gvk: [&'a str; 3],
     /// The kind in `roleRef`, if the field is `roleRef.name`.
-    role: Option<&'a Gvk>,
+    role_ref_gvk: Option<&'a Gvk>,
 }
 
 impl ReferenceResolver<'_> {
@@ -198,7 +197,7 @@ impl ReferenceResolver<'_> {
         referrer.is_cluster_scoped
             || other.is_cluster_scoped
             || other.effective_namespace() == referrer.effective_namespace()
-            || self.namespaces.contains(&*other.namespace)
+            || self.subject_namespaces.contains(&*other.namespace)
     }
 
     /// Returns the reachable objects that previously had this name.
@@ -321,7 +320,7 @@ impl ReferenceResolver<'_> {
         let had_kind = |gvk: [&str; 3]| had_id(&|previous| is_selected(previous.gvk.parts(), gvk));
 
         let had_name = had_id(&|previous| *previous.name == *name);
-        let fits_role_ref = self.role.is_none_or(|role| had_kind(role.parts()));
+        let fits_role_ref = self.role_ref_gvk.is_none_or(|role| had_kind(role.parts()));
         // `can_reach` admits every object in the namespace of a subject. Of those, only service
         // accounts can be referred to from another namespace.
         let is_visible = referrer.is_cluster_scoped
@@ -329,7 +328,7 @@ impl ReferenceResolver<'_> {
             || &*id.gvk.kind == "ServiceAccount"
             || referrer.effective_namespace() == id.effective_namespace();
 
-        had_name && had_kind(self.target) && fits_role_ref && is_visible
+        had_name && had_kind(self.target_gvk) && fits_role_ref && is_visible
     }
 }
 

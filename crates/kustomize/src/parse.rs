@@ -22,6 +22,13 @@ const MAX_REINDENTED: usize = 16;
 /// The anchor id that saphyr reports for a node without an anchor.
 const NO_ANCHOR: usize = 0;
 
+/// What to do with a mapping that has a key twice.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum DuplicateKeys {
+    Allow,
+    Reject,
+}
+
 /// A collection whose end has not been parsed yet.
 struct OpenCollection {
     node: Node,
@@ -34,14 +41,14 @@ struct OpenCollection {
 struct TreeBuilder<'a> {
     /// The version of go-yaml to imitate.
     dialect: Dialect,
-    rejects_duplicate_keys: bool,
+    duplicate_keys: DuplicateKeys,
     budget: &'a NodeBudget<'a>,
     /// Open collections, outermost first.
     open: Vec<OpenCollection>,
     /// Finished nodes by anchor id.
     anchors: HashMap<usize, Node>,
     /// Nodes copied for aliases so far.
-    copied: usize,
+    alias_nodes: usize,
     /// The finished document.
     root: Option<Node>,
 }
@@ -53,13 +60,13 @@ struct TreeBuilder<'a> {
 pub(super) fn document(
     text: &str,
     dialect: Dialect,
-    rejects_duplicate_keys: bool,
+    duplicate_keys: DuplicateKeys,
     budget: &NodeBudget<'_>,
 ) -> Result<Option<Node>> {
     let mut text = Cow::Borrowed(text);
     let mut last_fixed: Option<usize> = None;
     for _ in 0..=MAX_REINDENTED {
-        let error = match try_parse(&text, dialect, rejects_duplicate_keys, budget)? {
+        let error = match try_parse(&text, dialect, duplicate_keys, budget)? {
             Ok(document) => return Ok(document),
             Err(error) => error,
         };
@@ -121,18 +128,16 @@ fn indent_quoted(text: &str, index: usize) -> Option<String> {
 fn try_parse(
     text: &str,
     dialect: Dialect,
-    rejects_duplicate_keys: bool,
+    duplicate_keys: DuplicateKeys,
     budget: &NodeBudget<'_>,
 ) -> Result<Result<Option<Node>, ScanError>> {
-    let open = Vec::new();
-    let anchors = HashMap::new();
     let mut builder = TreeBuilder {
         dialect,
-        rejects_duplicate_keys,
+        duplicate_keys,
         budget,
-        open,
-        anchors,
-        copied: 0,
+        open: Vec::new(),
+        anchors: HashMap::new(),
+        alias_nodes: 0,
         root: None,
     };
 
@@ -173,7 +178,7 @@ fn try_parse(
             Event::Alias(anchor) => builder.expand_alias(anchor)?,
             Event::MappingStart(anchor, tag) => {
                 check_tag(tag, "map")?;
-                let is_flow = is_bracket(&chars[start..end]);
+                let is_flow = starts_with_bracket(&chars[start..end]);
                 builder.enter(
                     Node::Map(Map {
                         entries: Vec::new(),
@@ -184,7 +189,7 @@ fn try_parse(
             }
             Event::SequenceStart(anchor, tag) => {
                 check_tag(tag, "seq")?;
-                let is_flow = is_bracket(&chars[start..end]);
+                let is_flow = starts_with_bracket(&chars[start..end]);
                 builder.enter(
                     Node::List(List {
                         items: Vec::new(),
@@ -202,7 +207,7 @@ fn try_parse(
 }
 
 /// Whether a collection starts with a bracket, after any anchor and tag.
-fn is_bracket(chars: &[char]) -> bool {
+fn starts_with_bracket(chars: &[char]) -> bool {
     let text: String = chars.iter().collect();
     let first = text
         .split_whitespace()
@@ -259,7 +264,7 @@ impl TreeBuilder<'_> {
 
         if let Node::Map(map) = node {
             let map = merge_key::expand(map, self.dialect)?;
-            if self.rejects_duplicate_keys {
+            if self.duplicate_keys == DuplicateKeys::Reject {
                 check_duplicates(&map)?;
             }
             node = Node::Map(map);
@@ -321,8 +326,8 @@ impl TreeBuilder<'_> {
 
     /// Counts nodes made by anchors and aliases.
     fn count_copy(&mut self, nodes: usize) -> Result<()> {
-        self.copied = self.copied.saturating_add(nodes);
-        if self.copied > self.budget.limits.alias_nodes {
+        self.alias_nodes = self.alias_nodes.saturating_add(nodes);
+        if self.alias_nodes > self.budget.limits.alias_nodes {
             return Err(over_limit(format!(
                 "{} nodes from aliases",
                 self.budget.limits.alias_nodes
@@ -421,7 +426,15 @@ mod tests {
     #[test]
     fn refuses_a_flow_key_whose_colon_is_on_another_line() {
         let limits = Limits::default();
-        let read = |text| document(text, Dialect::V3, true, &NodeBudget::new(&limits)).map(|_| ());
+        let read = |text| {
+            document(
+                text,
+                Dialect::V3,
+                DuplicateKeys::Reject,
+                &NodeBudget::new(&limits),
+            )
+            .map(|_| ())
+        };
         let refused = Err(unsupported(
             "a key in brackets whose colon is not on its line",
         ));
@@ -444,7 +457,7 @@ mod tests {
             let node = document(
                 text,
                 Dialect::V3,
-                true,
+                DuplicateKeys::Reject,
                 &NodeBudget::new(&Limits::default()),
             )
             .unwrap()

@@ -106,11 +106,11 @@ impl Accumulator<'_> {
         patch: &'a PatchEntry,
     ) -> Result<LoadedPatch<'a>> {
         let (text, source) = self.patch_text(target, patch.text.trim(), &patch.path)?;
-        let step = self
+        let apply = self
             .parse_patch(&text, patch, &source)
             .map_err(|error| error.in_file(&source))?;
         Ok(Box::new(move |collection| {
-            step(collection).map_err(|error| error.in_file(&source))
+            apply(collection).map_err(|error| error.in_file(&source))
         }))
     }
 
@@ -205,8 +205,12 @@ impl Accumulator<'_> {
             (_, Err(error)) if is_fatal(&error) => Err(error),
             (Ok(resources), Ok(json)) if resources.nodes.is_empty() || json.is_empty() => {
                 let description = "a patch without content";
-                let is_allowed = self.versions.supports(Version::V5_8_1, description);
-                if is_allowed {
+                // Newer versions skip an empty patch.
+                if self
+                    .versions
+                    .record_use(description)
+                    .is_at_least(Version::V5_8_1)
+                {
                     Ok(Box::new(|_| Ok(())))
                 } else {
                     Err(invalid(description))
@@ -272,15 +276,15 @@ impl Accumulator<'_> {
             // A deleted object stays in the collection as an empty node until the whole entry is
             // applied. Older versions of kustomize crash on that node when they apply the next
             // patch.
-            let has_deleted = collection
+            let has_deleted_object = collection
                 .objects
                 .iter()
                 .any(|object| object.node.is_empty());
-            if has_deleted
-                && !self.versions.supports(
-                    Version::V5_7,
-                    "a patch that follows one that deletes an object",
-                )
+            if has_deleted_object
+                && !self
+                    .versions
+                    .record_use("a patch that follows one that deletes an object")
+                    .is_at_least(Version::V5_7)
             {
                 return Err(invalid(
                     "a patch follows one that deletes an object, in the same entry of `patches`",

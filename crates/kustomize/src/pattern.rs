@@ -28,9 +28,14 @@ static PORTABLE_SYNTAX: LazyLock<Regex> = LazyLock::new(|| {
     .expect("the pattern is constant")
 });
 
+/// Compiles a Go pattern that may match anywhere in a string.
+pub(super) fn compile(pattern: &str) -> Result<Regex> {
+    compile_between("", pattern, "")
+}
+
 /// Compiles a Go pattern with a size limit. `before` and `after` are trusted Rust patterns that
 /// surround it.
-pub(super) fn compile(before: &str, pattern: &str, after: &str) -> Result<Regex> {
+pub(super) fn compile_between(before: &str, pattern: &str, after: &str) -> Result<Regex> {
     let unsupported_error = || unsupported(format!("the regular expression `{pattern}`"));
     let has_flags_or_special_group = pattern.contains("(?");
     if has_flags_or_special_group || !PORTABLE_SYNTAX.is_match(pattern) {
@@ -60,7 +65,7 @@ pub(super) fn full_matcher(pattern: &str) -> Result<impl Fn(&str) -> bool + '_> 
     let compiled = if is_plain {
         None
     } else {
-        Some(compile("^(?:", pattern, ")$")?)
+        Some(compile_between("^(?:", pattern, ")$")?)
     };
     // In a plain pattern, only the dot is special. It matches any character but a line break.
     let char_matches =
@@ -91,6 +96,22 @@ mod tests {
             assert!(full_matcher(pattern).unwrap()(text), "{pattern}");
         }
 
+        for pattern in [
+            "(?i)a",
+            "a{2}",
+            r"\pL",
+            r"\\d",
+            "[a&&b]",
+            "[[:alpha:]]",
+            "[",
+            "a--[b--c]",
+        ] {
+            assert!(compile(pattern).is_err(), "{pattern}");
+        }
+    }
+
+    #[test]
+    fn plain_patterns_match_like_compiled_ones() {
         for (pattern, text, is_match) in [
             ("", "abc", true),
             ("a.c", "abc", true),
@@ -103,19 +124,6 @@ mod tests {
                 is_match,
                 "{pattern} {text}"
             );
-        }
-
-        for pattern in [
-            "(?i)a",
-            "a{2}",
-            r"\pL",
-            r"\\d",
-            "[a&&b]",
-            "[[:alpha:]]",
-            "[",
-            "a--[b--c]",
-        ] {
-            assert!(compile("", pattern, "").is_err(), "{pattern}");
         }
     }
 }

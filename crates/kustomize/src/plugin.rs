@@ -11,7 +11,7 @@ use serde::Deserialize;
 
 use super::accumulate::{Accumulated, Accumulator, BuildTarget};
 use super::collection::ObjectCollection;
-use super::configuration::TransformerConfig;
+use super::configuration::TransformerConfiguration;
 use super::decode::decode_lenient;
 use super::error::{Result, invalid, unsupported};
 use super::field_spec::FieldSpec;
@@ -44,11 +44,11 @@ impl Accumulator<'_> {
     /// Loads the configuration objects of plugins. Inline entries come before those from files and
     /// folders.
     fn load_plugins(&self, target: &BuildTarget, entries: &[String]) -> Result<Vec<Object>> {
-        let mut found = Accumulated::default();
+        let mut plugins = Accumulated::default();
         let mut paths = Vec::new();
         for entry in entries {
             match self.parse_inline(entry)? {
-                Some(resources) => found.collection.append(
+                Some(resources) => plugins.collection.append(
                     into_objects(resources, &target.file),
                     self.options.limits.objects,
                 )?,
@@ -57,19 +57,19 @@ impl Accumulator<'_> {
         }
 
         for path in paths {
-            self.add_resource(target, path, &mut found)?;
+            self.add_resource(target, path, &mut plugins)?;
         }
 
-        let external = found
+        let external_plugin = plugins
             .collection
             .objects
             .iter()
             .find(|object| object.api_version() != "builtin");
-        match external {
+        match external_plugin {
             Some(object) => {
                 Err(unsupported(format!("the plugin `{}`", object.kind())).in_file(&object.origin))
             }
-            None => Ok(found.collection.objects),
+            None => Ok(plugins.collection.objects),
         }
     }
 
@@ -122,10 +122,10 @@ fn read_settings(plugin: &Object) -> Result<serde_json::Value> {
 
 /// Converts a transformer into an equivalent kustomization, and a configuration with its field
 /// specs.
-fn convert_transformer(plugin: &Object) -> Result<(KustomizationFile, TransformerConfig)> {
+fn convert_transformer(plugin: &Object) -> Result<(KustomizationFile, TransformerConfiguration)> {
     let mut data = read_settings(plugin)?;
     let mut kustomization = KustomizationFile::default();
-    let mut configuration = TransformerConfig::default();
+    let mut configuration = TransformerConfiguration::default();
     if let kind @ ("PatchTransformer" | "PatchJson6902Transformer") = plugin.kind() {
         // `PatchJson6902Transformer` calls its inline patch `jsonOp`.
         if let Some(text) = data
@@ -135,7 +135,7 @@ fn convert_transformer(plugin: &Object) -> Result<(KustomizationFile, Transforme
             data["patch"] = text;
         }
 
-        let patch: PatchEntry = decode_lenient(&data, "")?;
+        let patch: PatchEntry = decode_lenient(&data)?;
         patch.check()?;
         if kind == "PatchTransformer" {
             kustomization.patches.push(patch);
@@ -146,7 +146,7 @@ fn convert_transformer(plugin: &Object) -> Result<(KustomizationFile, Transforme
         return Ok((kustomization, configuration));
     }
 
-    let fields: TransformerFields = decode_lenient(&data, "")?;
+    let fields: TransformerFields = decode_lenient(&data)?;
     match plugin.kind() {
         "PatchStrategicMergeTransformer" => {
             kustomization.patches_strategic_merge = fields.paths;
@@ -200,7 +200,7 @@ fn convert_generator(plugin: &Object) -> Result<(&'static str, Generator)> {
         "SecretGenerator" => "Secret",
         other => return Err(unsupported(format!("the generator `{other}`"))),
     };
-    let mut generator: Generator = decode_lenient(&read_settings(plugin)?, "")?;
+    let mut generator: Generator = decode_lenient(&read_settings(plugin)?)?;
     if generator.name.is_empty() {
         plugin.name().clone_into(&mut generator.name);
     }

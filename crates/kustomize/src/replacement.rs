@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::budget::NodeBudget;
 use super::collection::ObjectCollection;
-use super::decode::decode_lenient;
+use super::decode::decode_field_lenient;
 use super::error::{BuildError, Result, invalid, over_limit, unsupported};
 use super::field_match::find_matches;
 use super::field_path::{NodeAddress, lookup, node_at, node_at_mut, split};
@@ -20,7 +20,7 @@ use super::id::Id;
 use super::json::{self, RoundTrip, type_name};
 use super::node::{List, Node, Scalar};
 use super::object::Object;
-use super::parse;
+use super::parse::{self, DuplicateKeys};
 use super::resolve::Dialect;
 use super::selector::{ObjectSelector, SelectorPatterns};
 use super::version::{Version, VersionTracker};
@@ -87,8 +87,8 @@ enum SourceValue {
 /// Reads a file of replacements.
 pub(super) fn read_file(data: &Value) -> Result<Vec<Replacement>> {
     match data {
-        Value::Array(_) => decode_lenient(data, "replacements"),
-        Value::Object(_) => Ok(vec![decode_lenient(data, "replacements")?]),
+        Value::Array(_) => decode_field_lenient(data, "replacements"),
+        Value::Object(_) => Ok(vec![decode_field_lenient(data, "replacements")?]),
         other => Err(invalid(format!(
             "a file of replacements holds {}",
             type_name(other)
@@ -126,7 +126,9 @@ impl Replacement {
         versions: &VersionTracker,
     ) -> Result<()> {
         if self.source_value.is_some()
-            && !versions.supports(Version::V5_7, "`sourceValue` in `replacements`")
+            && !versions
+                .record_use("`sourceValue` in `replacements`")
+                .is_at_least(Version::V5_7)
         {
             return Err(invalid("unknown field `sourceValue` in `replacements`"));
         }
@@ -152,7 +154,7 @@ impl Replacement {
                 .ok_or_else(|| invalid("a target has no `select`"))?;
             let select_patterns = select.patterns()?;
             let reject_patterns = target
-                .rejected()
+                .rejects_by_id()
                 .map(ObjectSelector::patterns)
                 .collect::<Result<Vec<_>>>()?;
 
@@ -181,16 +183,16 @@ impl ReplacementSource {
             &self.namespace,
         );
         let is_match = |object_index: &usize| {
-            ids(&collection.objects[*object_index])
+            namespaced_ids(&collection.objects[*object_index])
                 .iter()
                 .any(|id| selector.is_match(id))
         };
-        let found: Vec<usize> = (0..collection.objects.len()).filter(is_match).collect();
+        let source_indices: Vec<usize> = (0..collection.objects.len()).filter(is_match).collect();
 
-        let [object_index] = found.as_slice() else {
+        let [object_index] = source_indices.as_slice() else {
             return Err(invalid(format!(
                 "{} objects are selected as source of a replacement",
-                found.len()
+                source_indices.len()
             )));
         };
 
@@ -236,7 +238,7 @@ fn not_a_scalar() -> BuildError {
 }
 
 /// Returns the previous and current ids of an object. Replacements treat all of them as namespaced.
-fn ids(object: &Object) -> Vec<Id> {
+fn namespaced_ids(object: &Object) -> Vec<Id> {
     object
         .all_ids()
         .into_iter()
@@ -249,7 +251,7 @@ fn ids(object: &Object) -> Vec<Id> {
 
 impl ReplacementTarget {
     /// Returns the entries of `reject` that select by id.
-    fn rejected(&self) -> impl Iterator<Item = &ObjectSelector> {
+    fn rejects_by_id(&self) -> impl Iterator<Item = &ObjectSelector> {
         self.reject
             .iter()
             .flatten()
@@ -276,18 +278,25 @@ impl ReplacementTarget {
             return Ok(false);
         }
 
-        let ids = ids(object);
-        let is_match = |selector: &ObjectSelector| ids.iter().any(|id| selector.is_match(id));
-        let by_text = is_match(select) && !self.rejected().any(is_match);
-        let fits = |patterns: &SelectorPatterns<'_>| ids.iter().any(|id| patterns.is_match(id));
-        let by_pattern = fits(select_patterns) && !reject_patterns.iter().any(fits);
-        // `supports` also records that the output depends on the version, so ask only if it does.
-        if by_text == by_pattern {
-            return Ok(by_text);
+        let ids = namespaced_ids(object);
+        let matches_literally =
+            |selector: &ObjectSelector| ids.iter().any(|id| selector.is_match(id));
+        let matches_patterns =
+            |patterns: &SelectorPatterns<'_>| ids.iter().any(|id| patterns.is_match(id));
+        let is_selected_literally =
+            matches_literally(select) && !self.rejects_by_id().any(matches_literally);
+        let is_selected_by_pattern =
+            matches_patterns(select_patterns) && !reject_patterns.iter().any(matches_patterns);
+        if is_selected_literally == is_selected_by_pattern {
+            return Ok(is_selected_literally);
         }
-        let uses_patterns =
-            versions.supports(Version::V5_8_1, "patterns in the targets of `replacements`");
-        Ok(if uses_patterns { by_pattern } else { by_text })
+
+        let version = versions.record_use("patterns in the targets of `replacements`");
+        Ok(if version.is_at_least(Version::V5_8_1) {
+            is_selected_by_pattern
+        } else {
+            is_selected_literally
+        })
     }
 
     /// Writes the value to each of `field_paths` in one object.
@@ -319,10 +328,9 @@ impl ReplacementTarget {
             let target_node = &collection.objects[object_index].node;
             let embedded = EmbeddedDocument::find(target_node, &split(path), budget)?;
             if let Some(embedded) = embedded
-                && versions.supports(
-                    Version::V5_8_1,
-                    "a replacement inside JSON or YAML that is a text",
-                )
+                && versions
+                    .record_use("a replacement inside JSON or YAML that is a text")
+                    .is_at_least(Version::V5_8_1)
             {
                 let value = source_value.value(collection)?.clone();
                 let text =
@@ -444,11 +452,12 @@ impl EmbeddedDocument {
                 continue;
             };
 
-            let data = match parse::document(&scalar.value, Dialect::V3, false, budget) {
-                Ok(Some(data @ (Node::Map(_) | Node::List(_)))) => data,
-                Err(error @ BuildError::Limit { .. }) => return Err(error),
-                _ => return Ok(None),
-            };
+            let data =
+                match parse::document(&scalar.value, Dialect::V3, DuplicateKeys::Allow, budget) {
+                    Ok(Some(data @ (Node::Map(_) | Node::List(_)))) => data,
+                    Err(error @ BuildError::Limit { .. }) => return Err(error),
+                    _ => return Ok(None),
+                };
             return Ok(Some(Self {
                 address,
                 text: Arc::clone(&scalar.value),
@@ -482,8 +491,11 @@ impl EmbeddedDocument {
             )));
         }
 
+        // Older versions ignore the delimiter inside a document.
         let uses_delimiter = !options.delimiter.is_empty()
-            && versions.supports(Version::V5_8_3, "a delimiter inside a text");
+            && versions
+                .record_use("a delimiter inside a text")
+                .is_at_least(Version::V5_8_3);
         for address in addresses {
             match (node_at_mut(&mut data, &address), value) {
                 (Some(Node::Scalar(target)), Node::Scalar(value)) if uses_delimiter => {

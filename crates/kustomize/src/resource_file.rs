@@ -2,8 +2,8 @@
 //!
 //! Each object needs a kind and a name. Lists are unwrapped in two steps, as in kustomize:
 //!
-//! 1. `add_document` unwraps a `List` that is the only document of its file. The items keep their
-//!    YAML form.
+//! 1. `add_only_document` unwraps a `List` that is the only document of its file. The items keep
+//!    their YAML form.
 //! 2. `flatten_lists` unwraps every remaining kind that ends in `List`, such as `ConfigMapList`.
 //!    These items pass through JSON, and come after all other objects.
 
@@ -16,7 +16,7 @@ use super::documents;
 use super::error::{Result, invalid, over_limit, unsupported};
 use super::json::{self, RoundTrip};
 use super::node::Node;
-use super::parse;
+use super::parse::{self, DuplicateKeys};
 use super::resolve::Dialect;
 
 #[derive(Debug, Clone)]
@@ -41,13 +41,12 @@ pub(super) fn parse_resource_text(text: &str, budget: &NodeBudget<'_>) -> Result
 
     let documents = documents::split(text)?;
     let mut nodes = Vec::new();
-    let is_only_document = documents.len() == 1;
-    let rejects_duplicate_keys = true;
     for document in &documents {
         // kustomize reads resources with go-yaml v3, in which `yes` and `on` are strings.
-        if let Some(node) = parse::document(document, Dialect::V3, rejects_duplicate_keys, budget)?
-        {
-            add_document(node, is_only_document, &mut nodes)?;
+        match parse::document(document, Dialect::V3, DuplicateKeys::Reject, budget)? {
+            Some(node) if documents.len() == 1 => add_only_document(node, &mut nodes)?,
+            Some(node) if !node.is_empty() => nodes.push(node),
+            _ => {}
         }
     }
 
@@ -67,16 +66,15 @@ fn has_schema_comment(text: &str) -> bool {
     })
 }
 
-/// Adds a document to `nodes` unless it is empty. If the only document of a file is a `List`, adds
-/// its items instead.
-fn add_document(mut node: Node, is_only_document: bool, nodes: &mut Vec<Node>) -> Result<()> {
+/// Adds the only document of a file to `nodes`, unless it is empty. If it is a `List`, adds its
+/// items instead.
+fn add_only_document(mut node: Node, nodes: &mut Vec<Node>) -> Result<()> {
     // kustomize recognizes a wrapper by either field. `functionConfig` holds the settings in the
     // input of a KRM function (a plugin). A `List` with that field and no `items` adds nothing.
-    let should_unwrap =
-        is_only_document && (node.get("items").is_some() || node.get("functionConfig").is_some());
+    let is_wrapper = node.get("items").is_some() || node.get("functionConfig").is_some();
     match node.get("kind").map_or("", Node::text) {
-        "ResourceList" if should_unwrap => return Err(unsupported("kind `ResourceList`")),
-        "List" if should_unwrap => match node.as_map_mut().and_then(|map| map.remove("items")) {
+        "ResourceList" if is_wrapper => return Err(unsupported("kind `ResourceList`")),
+        "List" if is_wrapper => match node.as_map_mut().and_then(|map| map.remove("items")) {
             Some(Node::List(list)) => {
                 nodes.extend(list.items.into_iter().filter(|item| !item.is_empty()));
             }
@@ -133,8 +131,7 @@ fn flatten_lists(nodes: Vec<Node>, budget: &NodeBudget<'_>) -> Result<Vec<Node>>
                 let mut elements = Vec::new();
                 for item in items.iter().filter(|item| !item.is_null()) {
                     // kustomize parses each item as if it were a file of its own.
-                    let is_only_document = true;
-                    add_document(json::to_node(item), is_only_document, &mut elements)?;
+                    add_only_document(json::to_node(item), &mut elements)?;
                 }
                 elements.iter().try_for_each(check_metadata)?;
                 queue.extend(elements);

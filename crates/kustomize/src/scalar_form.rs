@@ -19,6 +19,13 @@ pub(super) enum ScalarForm {
     Literal,
 }
 
+/// Whether a scalar is the key of a mapping, which has to stay on one line.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ScalarRole {
+    Key,
+    Value,
+}
+
 /// Returns go-yaml's preferred form for a single-line string: plain, unless a parser could read it
 /// as another type.
 pub(super) fn preferred_form(text: &str, dialect: Dialect) -> ScalarForm {
@@ -40,7 +47,7 @@ pub(super) fn preferred_form(text: &str, dialect: Dialect) -> ScalarForm {
 }
 
 /// Returns `preferred` if `text` can be written in that form, and otherwise a quoted form.
-pub(super) fn choose_form(text: &str, preferred: ScalarForm, is_key: bool) -> ScalarForm {
+pub(super) fn choose_form(text: &str, preferred: ScalarForm, role: ScalarRole) -> ScalarForm {
     // Only double quotes have escapes. Other forms could lose a space next to a line break.
     let needs_escapes = text.contains(" \n") || !text.chars().all(is_printable);
     if needs_escapes {
@@ -52,7 +59,9 @@ pub(super) fn choose_form(text: &str, preferred: ScalarForm, is_key: bool) -> Sc
         ScalarForm::Plain | ScalarForm::SingleQuoted if !text.contains("\n ") => {
             ScalarForm::SingleQuoted
         }
-        ScalarForm::Literal if !text.is_empty() && !text.ends_with(' ') && !is_key => {
+        ScalarForm::Literal
+            if !text.is_empty() && !text.ends_with(' ') && role == ScalarRole::Value =>
+        {
             ScalarForm::Literal
         }
         _ => ScalarForm::DoubleQuoted,
@@ -71,16 +80,15 @@ fn needs_quotes(text: &str) -> bool {
 pub(super) fn allows_block(text: &str) -> bool {
     // `choose_form` follows v2, so hide the tabs behind an ordinary letter.
     let without_tabs = text.replace('\t', "x");
-    let is_key = false;
-    choose_form(&without_tabs, ScalarForm::Literal, is_key) == ScalarForm::Literal
+    choose_form(&without_tabs, ScalarForm::Literal, ScalarRole::Value) == ScalarForm::Literal
 }
 
 /// Whether a character can be written without an escape.
 pub(super) fn is_printable(character: char) -> bool {
     // The gaps are control characters, surrogates, the byte order mark, and all above U+FFFD.
     matches!(
-                character,
-                '\n' | ' '..='~' | '\u{A0}'..='\u{D7FF}' | '\u{E000}'..='\u{FEFE}' | '\u{FF00}'..='\u{FFFD}'
+        character,
+        '\n' | ' '..='~' | '\u{A0}'..='\u{D7FF}' | '\u{E000}'..='\u{FEFE}' | '\u{FF00}'..='\u{FFFD}'
     )
 }
 

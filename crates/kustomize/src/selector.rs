@@ -30,14 +30,14 @@ type StringMatcher<'a> = Box<dyn Fn(&str) -> bool + 'a>;
 /// The parts of a selector as patterns.
 pub(super) struct SelectorPatterns<'a> {
     /// Group, version and kind.
-    kind: [StringMatcher<'a>; 3],
+    gvk: [StringMatcher<'a>; 3],
     name: StringMatcher<'a>,
     namespace: StringMatcher<'a>,
 }
 
 impl SelectorPatterns<'_> {
-    fn has_kind(&self, id: &Id) -> bool {
-        self.kind
+    fn matches_gvk(&self, id: &Id) -> bool {
+        self.gvk
             .iter()
             .zip(id.gvk.parts())
             .all(|(is_match, part)| is_match(part))
@@ -45,7 +45,7 @@ impl SelectorPatterns<'_> {
 
     /// Whether an id matches. A missing namespace is not treated as `default`.
     pub(super) fn is_match(&self, id: &Id) -> bool {
-        self.has_kind(id) && (self.name)(&id.name) && (self.namespace)(&id.namespace)
+        self.matches_gvk(id) && (self.name)(&id.name) && (self.namespace)(&id.namespace)
     }
 }
 
@@ -78,7 +78,7 @@ impl ObjectSelector {
             (matches_namespace(original.effective_namespace())
                 || matches_namespace(current.effective_namespace()))
                 && (matches_name(&original.name) || matches_name(&current.name))
-                && patterns.has_kind(&current)
+                && patterns.matches_gvk(&current)
                 && matches_labels(object)
         };
 
@@ -93,7 +93,7 @@ impl ObjectSelector {
             pattern::full_matcher(pattern).map(|matcher| Box::new(matcher) as StringMatcher<'_>)
         };
         Ok(SelectorPatterns {
-            kind: [
+            gvk: [
                 compile(&self.group)?,
                 compile(&self.version)?,
                 compile(&self.kind)?,

@@ -8,7 +8,7 @@
 use super::error::Result;
 use super::field_write::{SharedWrites, quote_if_ambiguous, wrong_kind};
 use super::merge_directive::{PatchDirective, take_from_list, take_from_map};
-use super::merge_list::merge;
+use super::merge_list;
 use super::node::{List, Map, Node, Scalar, Style};
 use super::schema::MergeSchema;
 
@@ -21,6 +21,23 @@ pub(super) enum PatchSource<'a, T> {
     SameNode,
     /// The patch has this value for the node.
     Present(&'a mut T),
+}
+
+/// The document that has a node which the other document lacks.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Side {
+    Target,
+    Patch,
+}
+
+impl Side {
+    /// Returns the patch for a node that only this side has.
+    fn patch_source<'a, T>(self) -> PatchSource<'a, T> {
+        match self {
+            Self::Target => PatchSource::Absent,
+            Self::Patch => PatchSource::SameNode,
+        }
+    }
 }
 
 /// The result of merging one node.
@@ -82,8 +99,8 @@ impl Merger {
             (Some(_), PatchSource::Absent | PatchSource::SameNode) if !target_has_value => {
                 Ok(MergeOutcome::Removed)
             }
-            (Some(target), PatchSource::Absent) => self.walk_alone(target, false, schema),
-            (Some(target), PatchSource::SameNode) => self.walk_alone(target, true, schema),
+            (Some(target), PatchSource::Absent) => self.walk_alone(target, Side::Target, schema),
+            (Some(target), PatchSource::SameNode) => self.walk_alone(target, Side::Patch, schema),
             (_, PatchSource::Present(patch_node)) if patch_node.is_null() => {
                 Ok(MergeOutcome::Removed)
             }
@@ -96,7 +113,7 @@ impl Merger {
                 self.merge_lists(list, PatchSource::SameNode, schema)
             }
             (_, PatchSource::Present(patch_node)) => {
-                match self.walk_alone(patch_node, true, schema)? {
+                match self.walk_alone(patch_node, Side::Patch, schema)? {
                     MergeOutcome::Removed => Ok(MergeOutcome::Removed),
                     _ => Ok(MergeOutcome::Replaced(patch_node.clone())),
                 }
@@ -104,43 +121,31 @@ impl Merger {
         }
     }
 
-    /// Walks a node that exists only in the patch (`is_patch`), or only in the target.
+    /// Walks a node that exists on only one side. Only the patch can hold directives.
     fn walk_alone(
         &mut self,
         node: &mut Node,
-        is_patch: bool,
+        side: Side,
         schema: Option<MergeSchema>,
     ) -> Result<MergeOutcome> {
         match (node, schema.and_then(MergeSchema::merge_keys)) {
             (Node::Map(map), _) => {
-                if is_patch && take_from_map(map)? == PatchDirective::Delete {
+                if side == Side::Patch && take_from_map(map)? == PatchDirective::Delete {
                     return Ok(MergeOutcome::Removed);
                 }
 
-                self.merge_fields(
-                    map,
-                    if is_patch {
-                        PatchSource::SameNode
-                    } else {
-                        PatchSource::Absent
-                    },
-                    schema,
-                )?;
+                self.merge_fields(map, side.patch_source(), schema)?;
             }
             (Node::List(list), Some(keys)) => {
-                if is_patch && take_from_list(&mut list.items)? == PatchDirective::Delete {
+                if side == Side::Patch && take_from_list(&mut list.items)? == PatchDirective::Delete
+                {
                     return Ok(MergeOutcome::Removed);
                 }
 
-                let patch = if is_patch {
-                    PatchSource::SameNode
-                } else {
-                    PatchSource::Absent
-                };
-                list.items = merge(
+                list.items = merge_list::merge(
                     self,
                     &mut list.items,
-                    patch,
+                    side.patch_source(),
                     schema.and_then(MergeSchema::elements),
                     &keys,
                 )?;
@@ -214,7 +219,7 @@ impl Merger {
             return Ok(MergeOutcome::Replaced(Node::List(target.clone())));
         };
 
-        let items = merge(
+        let items = merge_list::merge(
             self,
             &mut target.items,
             patch,

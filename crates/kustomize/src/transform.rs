@@ -4,7 +4,7 @@ use super::accumulate::{Accumulator, BuildTarget};
 use super::affix::{Affix, add_affix};
 use super::budget::string_cost;
 use super::collection::ObjectCollection;
-use super::configuration::TransformerConfig;
+use super::configuration::TransformerConfiguration;
 use super::error::Result;
 use super::image::set_images;
 use super::json;
@@ -12,8 +12,9 @@ use super::kustomization::KustomizationFile;
 use super::label::add_entries;
 use super::namespace::set_namespace;
 use super::options::Extent;
+use super::parse::DuplicateKeys;
 use super::patch::LoadedPatch;
-use super::replacement::{Replacement, read_file};
+use super::replacement::{self, Replacement};
 use super::replica::set_replicas;
 
 impl Accumulator<'_> {
@@ -25,7 +26,7 @@ impl Accumulator<'_> {
         &self,
         target: &BuildTarget,
         collection: &mut ObjectCollection,
-        configuration: &TransformerConfig,
+        configuration: &TransformerConfiguration,
     ) -> Result<()> {
         let BuildTarget {
             kustomization,
@@ -42,6 +43,7 @@ impl Accumulator<'_> {
             patches.push(self.load_patch(target, patch)?);
         }
 
+        // `patchesJson6902` runs later, after names and labels have changed.
         let mut json_patches = Vec::new();
         if *extent == Extent::Whole {
             for patch in &kustomization.patches_json6902 {
@@ -75,34 +77,22 @@ impl Accumulator<'_> {
             &configuration.name_suffix,
         )?;
 
-        let has_claim_templates = collection.objects.iter().any(|object| {
-            object.kind() == "StatefulSet"
-                && object
-                    .node
-                    .get("spec")
-                    .and_then(|spec| spec.get("volumeClaimTemplates"))
-                    .is_some()
-        });
         for label in &kustomization.labels {
-            add_entries(
-                collection,
-                &label.pairs,
-                &label.specs(configuration, has_claim_templates, self.versions)?,
-                &self.last_shared_id,
-            )?;
+            let specs = label.specs(configuration, collection, self.versions)?;
+            add_entries(collection, &label.pairs, &specs, &self.shared_ids)?;
         }
 
         add_entries(
             collection,
             &kustomization.common_labels,
             &configuration.common_labels,
-            &self.last_shared_id,
+            &self.shared_ids,
         )?;
         add_entries(
             collection,
             &kustomization.common_annotations,
             &configuration.common_annotations,
-            &self.last_shared_id,
+            &self.shared_ids,
         )?;
 
         apply_patches(&json_patches, collection)?;
@@ -129,9 +119,9 @@ impl Accumulator<'_> {
                 continue;
             }
             let loaded = self.loader.load(&target.root, &entry.path)?;
-            let data = json::read(&loaded.bytes, false, &self.budget);
+            let data = json::read(&loaded.bytes, DuplicateKeys::Allow, &self.budget);
             replacements.extend(
-                data.and_then(|data| read_file(&data))
+                data.and_then(|data| replacement::read_file(&data))
                     .map_err(|error| error.in_file(&loaded.path))?,
             );
         }

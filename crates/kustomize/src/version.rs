@@ -49,6 +49,10 @@ impl Version {
             Self::V5_8_3 => "5.8.3",
         }
     }
+
+    pub(super) fn is_at_least(self, other: Self) -> bool {
+        self >= other
+    }
 }
 
 /// The version that a build imitates, and the version-dependent features that its input has used.
@@ -65,11 +69,13 @@ impl VersionTracker {
         }
     }
 
-    /// Returns whether the version is at least `since`, and records `feature`. Call it only if the
-    /// output depends on it.
-    pub(super) fn supports(&self, since: Version, feature: &'static str) -> bool {
+    /// Records that the input uses `feature`, and returns the version to imitate.
+    ///
+    /// The user is told about each recorded feature, so call this only once it is certain that the
+    /// result depends on the version.
+    pub(super) fn record_use(&self, feature: &'static str) -> Version {
         self.differences.borrow_mut().insert(feature);
-        self.version >= since
+        self.version
     }
 
     /// Returns the recorded features.
