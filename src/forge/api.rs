@@ -17,7 +17,7 @@ pub(super) struct ProjectClient {
     /// `OWNER/NAME`. On GitLab, it includes all subgroups.
     pub(super) name: String,
     /// The percent-encoded path of the project, relative to the API root.
-    pub(super) path: String,
+    pub(super) api_path: String,
 }
 
 impl ProjectClient {
@@ -62,7 +62,7 @@ impl ProjectClient {
 
     fn resolve_path(&self, path: &str) -> String {
         path.strip_prefix('/')
-            .map_or_else(|| format!("{}/{path}", self.path), str::to_owned)
+            .map_or_else(|| format!("{}/{path}", self.api_path), str::to_owned)
     }
 }
 
@@ -79,13 +79,13 @@ pub(super) trait Api: Sync {
 
     /// Lists the pull requests from branch `head`, newest first, without those from forks.
     ///
-    /// All open ones are returned. A forge may use `base` to narrow the search for closed and
-    /// merged ones.
+    /// All open ones are returned. A forge may leave out closed and merged ones unless their target
+    /// branch is given as `base`.
     fn list_pulls(
         &self,
         client: &ProjectClient,
         head: &str,
-        base: &str,
+        base: Option<&str>,
     ) -> Result<Vec<PullRequest>, ApiError>;
 
     /// Opens a pull request. Fails with a conflict if the branch already has one.
@@ -118,13 +118,19 @@ pub(super) trait Api: Sync {
         )
     }
 
-    /// Closes a pull request or opens it again.
-    fn set_open(&self, client: &ProjectClient, number: u64, is_open: bool) -> Result<(), ApiError> {
-        let state = if is_open { "open" } else { "closed" };
+    fn close(&self, client: &ProjectClient, number: u64) -> Result<(), ApiError> {
         client.send(
             Method::PATCH,
             &format!("pulls/{number}"),
-            &json!({"state": state}),
+            &json!({"state": "closed"}),
+        )
+    }
+
+    fn reopen(&self, client: &ProjectClient, number: u64) -> Result<(), ApiError> {
+        client.send(
+            Method::PATCH,
+            &format!("pulls/{number}"),
+            &json!({"state": "open"}),
         )
     }
 
@@ -250,6 +256,7 @@ pub(super) fn parse_pull(item: &Value, draft_prefixes: &[&str]) -> Result<PullRe
 
 /// Parses a comment. Returns `None` for a system note, which the forge generates itself.
 pub(super) fn parse_comment(item: &Value) -> Result<Option<Comment>, ApiError> {
+    // GitLab calls the field `author`.
     let user = item.get("user").unwrap_or(&item["author"]);
     let comment = Comment {
         id: number_field(item, "id")?,
@@ -260,6 +267,7 @@ pub(super) fn parse_comment(item: &Value) -> Result<Option<Comment>, ApiError> {
     Ok(if is_system_note { None } else { Some(comment) })
 }
 
+/// Parses a user. GitHub and Gitea have `login`, and GitLab has `username`.
 pub(super) fn parse_author(user: &Value) -> Author {
     let name = user["login"]
         .as_str()

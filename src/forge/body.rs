@@ -16,6 +16,9 @@ use sha2::{Digest as _, Sha256};
 
 use super::types::{Marker, PullRequestSpec};
 
+/// The number of bytes of a SHA-256 hash that the closing marker keeps.
+const DIGEST_BYTES: usize = 6;
+
 /// Digests of the content that leeward generated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Digests {
@@ -127,27 +130,27 @@ fn find_section(text: &str, marker: &Marker) -> Option<Section> {
         .match_indices(&opening)
         .map(|(offset, _)| offset)
         .find(|offset| starts_line(text, *offset))?;
-    let inside = start + opening.len();
+    let content_start = start + opening.len();
     let closing = closing_prefix(marker);
-    let close = text[inside..]
+    let closing_start = text[content_start..]
         .rmatch_indices(&closing)
-        .map(|(offset, _)| inside + offset)
+        .map(|(offset, _)| content_start + offset)
         .find(|offset| starts_line(text, *offset));
 
-    if let Some(close) = close
-        && let Some(length) = text[close..].find("-->")
+    if let Some(closing_start) = closing_start
+        && let Some(length) = text[closing_start..].find("-->")
     {
-        let end = close + length + "-->".len();
+        let end = closing_start + length + "-->".len();
         return Some(Section {
             start,
             end,
-            digests: parse_digests(&text[close + closing.len()..end]),
+            digests: parse_digests(&text[closing_start + closing.len()..end]),
         });
     }
 
     Some(Section {
         start,
-        end: inside,
+        end: content_start,
         digests: None,
     })
 }
@@ -175,7 +178,7 @@ fn digest(text: &str) -> String {
     let digest = Sha256::digest(text.replace("\r\n", "\n").trim().as_bytes());
     digest
         .iter()
-        .take(6)
+        .take(DIGEST_BYTES)
         .fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
 }
 

@@ -1,5 +1,5 @@
-//! Closes the pull requests of a withdrawn branch. This includes those of other users, which cannot
-//! be merged without the branch either.
+//! Closes the pull requests of a branch that `leeward withdraw` deletes. This includes those of
+//! other users, which cannot be merged without the branch either.
 
 use anyhow::Context as _;
 
@@ -36,7 +36,7 @@ impl Forge {
             .into_iter()
             .filter(|pull| pull.state.is_open())
         {
-            self.api().set_open(&self.client, pull.number, false)?;
+            self.api().close(&self.client, pull.number)?;
             first_closed = first_closed.or(Some(PullRequest {
                 state: PullRequestState::Closed,
                 ..pull

@@ -2,6 +2,8 @@
 //!
 //! leeward recognizes its comments by their author and a hidden marker at the start. Comments of
 //! other users, and comments that only quote a marker, are never changed.
+//!
+//! A report has a *kind*, such as `preview`, and is split into *parts* of one comment each.
 
 use anyhow::Context as _;
 use reqwest::Method;
@@ -24,6 +26,12 @@ enum CommentOperation {
     Delete(u64),
 }
 
+enum OperationOutcome {
+    Done,
+    /// After this error, it is unknown whether the comment was created.
+    Unconfirmed(ApiError),
+}
+
 impl Forge {
     /// Creates, updates and deletes the comments of `kind` on a pull request until they match
     /// `parts`.
@@ -31,46 +39,51 @@ impl Forge {
     /// Each part must start with its marker, `<!-- leeward:KIND part=N of=M -->`.
     pub fn sync_comments(
         &self,
-        number: u64,
+        pull_number: u64,
         kind: &str,
         parts: &[String],
     ) -> anyhow::Result<CommentCounts> {
         let parts: Vec<String> = parts.iter().map(|part| self.api().sanitize(part)).collect();
         self.validate_parts(&parts, kind)?;
         let result = self
-            .reconcile_comments(number, kind, &parts)
+            .reconcile_comments(pull_number, kind, &parts)
             .map_err(|error| self.to_failure(error));
-        result.with_context(|| format!("failed to update the comments on pull request {number}"))
+        result
+            .with_context(|| format!("failed to update the comments on pull request {pull_number}"))
     }
 
     fn reconcile_comments(
         &self,
-        number: u64,
+        pull_number: u64,
         kind: &str,
         parts: &[String],
     ) -> Result<CommentCounts, ApiError> {
         let mut counts = CommentCounts::default();
         let mut unconfirmed_creation = None;
         for _ in 0..MAX_PASSES {
-            let items = self.client.list(&self.api().comments_path(number), &[])?;
+            let items = self
+                .client
+                .list(&self.api().comments_path(pull_number), &[])?;
             let comments: Vec<Comment> = items
                 .iter()
                 .filter_map(|item| parse_comment(item).transpose())
                 .collect::<Result<_, _>>()?;
-            let steps = plan_steps(&comments, self.token_user()?, kind, parts);
+            let operations = plan_operations(&comments, self.token_user()?, kind, parts);
 
             // The new listing settles what the previous pass left in doubt.
             unconfirmed_creation = None;
-            for step in &steps {
-                let lost_response = self.apply_step(number, step, &mut counts)?;
-                unconfirmed_creation = unconfirmed_creation.or(lost_response);
+            for operation in &operations {
+                let outcome = self.apply_operation(pull_number, operation, &mut counts)?;
+                if let OperationOutcome::Unconfirmed(error) = outcome {
+                    unconfirmed_creation.get_or_insert(error);
+                }
             }
 
             // A new comment needs another pass, because a concurrent run may have created a
             // duplicate.
-            if !steps
+            if !operations
                 .iter()
-                .any(|step| matches!(step, CommentOperation::Create(_)))
+                .any(|operation| matches!(operation, CommentOperation::Create(_)))
             {
                 break;
             }
@@ -82,33 +95,32 @@ impl Forge {
         }
     }
 
-    /// Applies one step. Returns `Ok(Some(error))` if it is unknown whether a comment was created.
-    fn apply_step(
+    fn apply_operation(
         &self,
-        number: u64,
-        step: &CommentOperation,
+        pull_number: u64,
+        operation: &CommentOperation,
         counts: &mut CommentCounts,
-    ) -> Result<Option<ApiError>, ApiError> {
+    ) -> Result<OperationOutcome, ApiError> {
         let api = self.api();
         let client = &self.client;
-        let result = match step {
+        let result = match operation {
             CommentOperation::Create(text) => client
-                .create(&api.comments_path(number), &json!({"body": text}))
+                .create(&api.comments_path(pull_number), &json!({"body": text}))
                 .map(drop),
             CommentOperation::Update { id, text } => {
-                let (method, path) = api.comment_endpoint(number, *id);
+                let (method, path) = api.comment_endpoint(pull_number, *id);
                 client.send(method, &path, &json!({"body": text}))
             }
             CommentOperation::Delete(id) => {
-                let (_edit_method, path) = api.comment_endpoint(number, *id);
+                let (_edit_method, path) = api.comment_endpoint(pull_number, *id);
                 client.send(Method::DELETE, &path, &Value::Null)
             }
         };
 
-        match (result, step) {
+        match (result, operation) {
             // The next pass shows whether the comment exists.
             (Err(error), CommentOperation::Create(_)) if error.is_uncertain() => {
-                return Ok(Some(error));
+                return Ok(OperationOutcome::Unconfirmed(error));
             }
             // Another run has already deleted it.
             (Err(error), CommentOperation::Delete(_)) if error.kind == ApiErrorKind::NotFound => {}
@@ -118,7 +130,7 @@ impl Forge {
             (Ok(()), CommentOperation::Delete(_)) => counts.removed += 1,
         }
 
-        Ok(None)
+        Ok(OperationOutcome::Done)
     }
 
     /// Refuses parts that are too long for the forge or lack the right marker.
@@ -145,7 +157,7 @@ impl Forge {
     }
 }
 
-fn plan_steps(
+fn plan_operations(
     comments: &[Comment],
     token_user: &TokenUser,
     kind: &str,
@@ -158,7 +170,7 @@ fn plan_steps(
         .filter_map(|comment| Some((part_number(&comment.body, kind)?, comment)))
         .collect();
     own_comments.sort_by_key(|(_, comment)| comment.id);
-    let mut steps = Vec::new();
+    let mut operations = Vec::new();
 
     for (index, part) in parts.iter().enumerate() {
         match own_comments
@@ -168,23 +180,23 @@ fn plan_steps(
             Some(position) => {
                 let (_, comment) = own_comments.remove(position);
                 if !is_same_text(&comment.body, part) {
-                    steps.push(CommentOperation::Update {
+                    operations.push(CommentOperation::Update {
                         id: comment.id,
                         text: part.clone(),
                     });
                 }
             }
-            None => steps.push(CommentOperation::Create(part.clone())),
+            None => operations.push(CommentOperation::Create(part.clone())),
         }
     }
 
     // The remaining comments are surplus parts or newer duplicates.
-    steps.extend(
+    operations.extend(
         own_comments
             .iter()
             .map(|(_, comment)| CommentOperation::Delete(comment.id)),
     );
-    steps
+    operations
 }
 
 /// Returns the part number if `text` starts with a marker of `kind`.

@@ -31,14 +31,7 @@ impl Project {
         requested_kind: Option<ForgeKind>,
         environment: &ForgeEnvironment,
     ) -> Result<Self, Failure> {
-        let address = GitAddress::parse(remote).and_then(|address| {
-            Some((
-                Url::parse(&format!("{}://{}", address.scheme, address.authority())).ok()?,
-                address.path,
-            ))
-        });
-
-        let Some((remote_origin, path)) = address else {
+        let Some((remote_origin, path)) = split_remote_url(remote) else {
             return Err(external(
                 "the remote is a local folder or not an address, so it has no forge",
             )
@@ -149,6 +142,14 @@ impl Project {
             kind => format!("export {variable}=TOKEN # {}", kind.profile().permissions),
         }
     }
+}
+
+/// Splits a remote URL into the origin of the web server and the path. An SSH remote counts as
+/// HTTPS on the default port.
+fn split_remote_url(remote: &str) -> Option<(Url, String)> {
+    let address = GitAddress::parse(remote)?;
+    let origin = Url::parse(&format!("{}://{}", address.scheme, address.authority())).ok()?;
+    Some((origin, address.path))
 }
 
 fn set_url_hint() -> SuggestedCommand {

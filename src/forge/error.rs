@@ -221,14 +221,18 @@ fn collect_messages(value: &Value, parts: &mut Vec<String>) {
     }
 }
 
-/// Suggests a fix for an error. `variable` is the environment variable that supplied the token.
-pub(super) fn default_hint(error: &ApiError, project: &Project, variable: &str) -> Option<Hint> {
+/// Suggests a fix for an error. `token_variable` is the name of the variable that has the token.
+pub(super) fn default_hint(
+    error: &ApiError,
+    project: &Project,
+    token_variable: &str,
+) -> Option<Hint> {
     let path = &project.path;
     let web = &project.web_url;
     let github_reports =
         |text| project.kind == ForgeKind::GitHub && error.failure.message.contains(text);
     let advice = match error.kind {
-        ApiErrorKind::Unauthorized => project.export_token_command(variable),
+        ApiErrorKind::Unauthorized => project.export_token_command(token_variable),
         ApiErrorKind::Forbidden if github_reports("not permitted to create") => {
             format!(
                 "{web}/{path}/settings/actions: allow GitHub Actions to create and approve pull requests"
@@ -236,12 +240,12 @@ pub(super) fn default_hint(error: &ApiError, project: &Project, variable: &str) 
         }
         ApiErrorKind::Forbidden if github_reports("SAML") => {
             format!(
-                "{web}/settings/tokens: authorise the token of `{variable}` for the organisation"
+                "{web}/settings/tokens: authorise the token of `{token_variable}` for the organisation"
             )
         }
         ApiErrorKind::Forbidden | ApiErrorKind::NotFound => {
             format!(
-                "give the token of `{variable}` on `{path}`: {}",
+                "give the token of `{token_variable}` on `{path}`: {}",
                 project.kind.profile().permissions
             )
         }

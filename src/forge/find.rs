@@ -20,6 +20,8 @@ use super::types::{Author, Marker, PullRequest, PullRequestSpec};
 const MAX_OPEN_POLLS: u32 = 4;
 /// The number of polls for another run to add the labels, a little over one second in total.
 const MAX_LABEL_POLLS: u32 = 2;
+/// The delay before the first poll. It doubles with each further one.
+const INITIAL_DELAY_MS: u64 = 400;
 
 /// The user that the token belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,11 +60,10 @@ impl Forge {
 
     /// Returns the open pull request of a branch, whoever opened it.
     pub fn find_open_pull(&self, head: &str) -> anyhow::Result<Option<PullRequest>> {
-        // The base matters only in the search for closed pull requests.
-        let any_base = "";
+        // Only the search for closed pull requests needs a base.
         let pulls = self
             .api()
-            .list_pulls(&self.client, head, any_base)
+            .list_pulls(&self.client, head, None)
             .map_err(|error| self.to_failure(error));
         let pulls =
             pulls.with_context(|| format!("failed to look for the pull request of `{head}`"))?;
@@ -101,7 +102,7 @@ impl Forge {
         marker: &Marker,
     ) -> Result<Vec<PullRequest>, ApiError> {
         let token_user = self.token_user()?;
-        let mut pulls = self.api().list_pulls(&self.client, head, base)?;
+        let mut pulls = self.api().list_pulls(&self.client, head, Some(base))?;
         for pull in &mut pulls {
             pull.is_ours = has_marker(&pull.body, marker) && token_user.is_author(&pull.author);
         }
@@ -116,7 +117,7 @@ impl Forge {
         base: &str,
         marker: &Marker,
     ) -> Result<Option<PullRequest>, ApiError> {
-        let (open, finished): (Vec<_>, Vec<_>) = self
+        let (open, closed_or_merged): (Vec<_>, Vec<_>) = self
             .list_pulls(head, base, marker)?
             .into_iter()
             .partition(|pull| pull.state.is_open());
@@ -126,7 +127,7 @@ impl Forge {
                 .min_by_key(|pull| (!pull.is_ours, pull.number)));
         }
 
-        Ok(finished
+        Ok(closed_or_merged
             .into_iter()
             .filter(|pull| has_marker(&pull.body, marker))
             .max_by_key(|pull| pull.number))
@@ -194,8 +195,8 @@ pub(super) fn missing_names(wanted: &[String], existing: &[String]) -> Vec<Strin
 /// Sleeps with exponential backoff. Jitter keeps concurrent runs from giving up at the same moment.
 fn back_off(attempt: u32) {
     let _wait = tracing::info_span!("wait for the pull request of another run");
-    let jitter_ms = getrandom::u32().unwrap_or_default() % 400;
+    let jitter_ms = u64::from(getrandom::u32().unwrap_or_default()) % INITIAL_DELAY_MS;
     std::thread::sleep(Duration::from_millis(
-        400 * 2_u64.pow(attempt) + u64::from(jitter_ms),
+        INITIAL_DELAY_MS * 2_u64.pow(attempt) + jitter_ms,
     ));
 }

@@ -27,13 +27,16 @@ impl Api for Gitea {
         &self,
         client: &ProjectClient,
         head: &str,
-        base: &str,
+        base: Option<&str>,
     ) -> Result<Vec<PullRequest>, ApiError> {
         let open = list_in_state(client, head, "open")?;
 
         // There can be thousands of closed pull requests, so list them only if the branch has had
-        // one. An empty `base` means that the caller wants only open ones.
-        if open.is_empty() && !base.is_empty() && has_any_pull(client, head, base)? {
+        // one. Without `base`, that cannot be looked up.
+        if open.is_empty()
+            && let Some(base) = base
+            && has_any_pull(client, head, base)?
+        {
             return list_in_state(client, head, "closed");
         }
         Ok(open)

@@ -17,7 +17,7 @@ impl Api for GitHub {
         &self,
         client: &ProjectClient,
         head: &str,
-        _base: &str,
+        _base: Option<&str>,
     ) -> Result<Vec<PullRequest>, ApiError> {
         let qualified_head = format!("{}:{head}", client.owner());
         let query = [

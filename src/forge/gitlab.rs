@@ -30,7 +30,7 @@ impl Api for GitLab {
         &self,
         client: &ProjectClient,
         head: &str,
-        _base: &str,
+        _base: Option<&str>,
     ) -> Result<Vec<PullRequest>, ApiError> {
         let query = [
             ("source_branch", head),
@@ -38,12 +38,13 @@ impl Api for GitLab {
             ("order_by", "created_at"),
             ("sort", "desc"),
         ];
-        let found = client.list("merge_requests", &query)?;
+        let items = client.list("merge_requests", &query)?;
+        // A fork can have a branch with the same name.
         let is_from_branch = |item: &&Value| {
             item["source_branch"] == head && item["source_project_id"] == item["target_project_id"]
         };
 
-        found
+        items
             .iter()
             .filter(is_from_branch)
             .map(parse_merge_request)
@@ -85,12 +86,12 @@ impl Api for GitLab {
         )
     }
 
-    fn set_open(&self, client: &ProjectClient, number: u64, is_open: bool) -> Result<(), ApiError> {
-        update_merge_request(
-            client,
-            number,
-            &json!({"state_event": if is_open { "reopen" } else { "close" }}),
-        )
+    fn close(&self, client: &ProjectClient, number: u64) -> Result<(), ApiError> {
+        update_merge_request(client, number, &json!({"state_event": "close"}))
+    }
+
+    fn reopen(&self, client: &ProjectClient, number: u64) -> Result<(), ApiError> {
+        update_merge_request(client, number, &json!({"state_event": "reopen"}))
     }
 
     fn request_reviewers(
@@ -100,7 +101,7 @@ impl Api for GitLab {
         reviewers: &[String],
     ) -> Result<(), ApiError> {
         let user_id = |name: &String| {
-            let found = client.get(&format!(
+            let users = client.get(&format!(
                 "/users?username={}",
                 percent::encode_segment(name)
             ))?;
@@ -111,7 +112,7 @@ impl Api for GitLab {
                 )
             };
 
-            number_field(found.get(0).ok_or_else(unknown)?, "id")
+            number_field(users.get(0).ok_or_else(unknown)?, "id")
         };
 
         // `reviewer_ids` replaces the list, so it has to include the current reviewers.
@@ -209,6 +210,7 @@ fn parse_merge_request(item: &Value) -> Result<PullRequest, ApiError> {
             .collect(),
         reviewers: string_fields(&item["reviewers"], "username"),
         author: parse_author(&item["author"]),
+        // `Forge::list_pulls` sets this, because it knows the user of the token.
         is_ours: false,
     })
 }

@@ -57,8 +57,9 @@ pub(super) enum Idempotence {
 struct Request<'a> {
     method: Method,
     url: Url,
+    /// `Null` sends no body.
     body: &'a Value,
-    is_idempotent: bool,
+    idempotence: Idempotence,
 }
 
 #[derive(Debug)]
@@ -72,8 +73,8 @@ pub(super) struct ForgeResponse {
     /// Whether an earlier request with the same token succeeded.
     pub(super) token_worked_before: bool,
     pub(super) has_next_page: bool,
-    /// The number of items on all pages, or 0 if the forge does not report it.
-    pub(super) total_items: usize,
+    /// The number of items on all pages, if the forge reports it.
+    pub(super) total_items: Option<usize>,
     pub(super) body: Vec<u8>,
 }
 
@@ -124,7 +125,7 @@ impl HttpClient {
             method,
             url: self.url(path),
             body,
-            is_idempotent: idempotence == Idempotence::Idempotent,
+            idempotence,
         };
 
         error::parse_response(
@@ -151,7 +152,7 @@ impl HttpClient {
                 method: Method::GET,
                 url,
                 body: &Value::Null,
-                is_idempotent: true,
+                idempotence: Idempotence::Idempotent,
             };
 
             let response = self.send_with_retries(&request)?;
@@ -164,11 +165,14 @@ impl HttpClient {
                 ));
             };
 
-            let is_empty = items.is_empty();
+            let is_page_empty = items.is_empty();
             all_items.extend(items);
 
             // Gitea's label lists have no `Link` header, only a total count.
-            let is_below_total = !is_empty && all_items.len() < response.total_items;
+            let is_below_total = !is_page_empty
+                && response
+                    .total_items
+                    .is_some_and(|total| all_items.len() < total);
             let has_more = response.has_next_page || is_below_total;
             if !has_more {
                 return Ok(all_items);
@@ -201,7 +205,7 @@ impl HttpClient {
                         break outcome;
                     }
 
-                    let delay = retry::retry_delay(&outcome, request.is_idempotent, retries);
+                    let delay = retry::retry_delay(&outcome, request.idempotence, retries);
                     let is_in_time = |delay: &Duration| {
                         Instant::now()
                             .checked_add(*delay)
@@ -263,9 +267,7 @@ impl HttpClient {
             .unwrap_or_default()
             .trim();
         let has_next_page = header("link").is_some_and(|link| link.contains("rel=\"next\""));
-        let total = header("x-total-count")
-            .and_then(|count| count.parse().ok())
-            .unwrap_or_default();
+        let total_items = header("x-total-count").and_then(|count| count.parse().ok());
         let code = response.status().as_u16();
         let media_type = media_type.to_ascii_lowercase();
         let wait = retry::requested_wait(header);
@@ -299,7 +301,7 @@ impl HttpClient {
             is_rate_limited: rate_limit.is_exceeded,
             token_worked_before,
             has_next_page,
-            total_items: total,
+            total_items,
             body,
         })
     }
@@ -363,12 +365,13 @@ fn build_client(
         .referer(false)
         .connect_timeout(CONNECT_TIMEOUT.min(request_timeout));
 
-    // Loopback addresses bypass the proxy, and plain HTTP has to work without CA certificates.
+    // A proxy cannot reach this machine's loopback addresses.
     let builder = if api.host_str().is_some_and(is_loopback) {
         builder.no_proxy()
     } else {
         builder
     };
+    // Plain HTTP has to work without CA certificates, so load none.
     let builder = if api.scheme() == "http" {
         builder.tls_certs_only([])
     } else {

@@ -60,11 +60,15 @@ impl Forge {
     ) -> Result<Self, Failure> {
         let http = HttpClient::new(&project, &token, request_timeout)?;
         let name = project.path.clone();
-        let path = project.kind.profile().api.project_path(&project.path);
+        let api_path = project.kind.profile().api.project_path(&project.path);
         Ok(Self {
             project,
             token,
-            client: ProjectClient { http, name, path },
+            client: ProjectClient {
+                http,
+                name,
+                api_path,
+            },
             token_user: OnceCell::new(),
         })
     }

@@ -71,8 +71,8 @@ impl Forge {
             Some(pull) if pull.state == PullRequestState::Closed && pull.is_ours => {
                 self.reopen(pull, spec, marker)
             }
-            // An earlier run opened the finished pull request, so there is no concurrent run to
-            // wait for.
+            // The closed or merged pull request is from an earlier run, so there is no concurrent
+            // run to wait for.
             Some(_) => self.open(spec, marker),
             None => match self.wait_for_other_run(spec, marker)? {
                 Some(pull) => self.update(pull, spec, marker, PullRequestAction::Nothing),
@@ -90,7 +90,7 @@ impl Forge {
         spec: &PullRequestSpec,
         marker: &Marker,
     ) -> Result<PullRequestOutcome, ApiError> {
-        match self.api().set_open(&self.client, pull.number, true) {
+        match self.api().reopen(&self.client, pull.number) {
             Ok(()) => self.update(
                 PullRequest {
                     state: PullRequestState::Open,
@@ -114,14 +114,14 @@ impl Forge {
         marker: &Marker,
     ) -> Result<PullRequestOutcome, ApiError> {
         let title = self.format_title(&spec.title, spec.is_draft);
-        let rendered = PullRequestSpec {
+        let spec_to_send = PullRequestSpec {
             title,
             body: body::new_description(spec, marker),
             ..spec.clone()
         };
-        let mut attempts = 0;
+        let mut failed_attempts = 0;
         let mut pull = loop {
-            let error = match self.api().create(&self.client, &rendered) {
+            let error = match self.api().create(&self.client, &spec_to_send) {
                 Ok(pull) => break self.close_if_duplicate(pull, spec, marker)?,
                 Err(error) => error,
             };
@@ -132,7 +132,7 @@ impl Forge {
                 return Err(error);
             }
 
-            attempts += 1;
+            failed_attempts += 1;
             match self
                 .find_current(&spec.head, &spec.base, marker)
                 .map(|found| found.filter(|pull| pull.state.is_open()))
@@ -144,7 +144,7 @@ impl Forge {
                 // Only the response was lost.
                 Ok(Some(pull)) => break pull,
                 // The request had no effect, so a retry cannot create a duplicate.
-                Ok(None) if !already_exists && attempts < MAX_CREATE_ATTEMPTS => {}
+                Ok(None) if !already_exists && failed_attempts < MAX_CREATE_ATTEMPTS => {}
                 _ => return Err(error),
             }
         };
@@ -175,7 +175,7 @@ impl Forge {
             .min_by_key(|pull| pull.number);
         match oldest {
             Some(oldest) if oldest.number < created.number && oldest.base == created.base => {
-                self.api().set_open(&self.client, created.number, false)?;
+                self.api().close(&self.client, created.number)?;
                 Ok(oldest)
             }
             _ => Ok(PullRequest {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::error::{ApiError, ApiErrorKind, Retry};
-use super::http::ForgeResponse;
+use super::http::{ForgeResponse, Idempotence};
 
 /// Enough retries to outlast a restart of about ten seconds.
 pub(super) const MAX_RETRIES: u32 = 6;
@@ -21,13 +21,16 @@ const MAX_INTERNAL_ERROR_RETRIES: u32 = 3;
 const INITIAL_DELAY: Duration = Duration::from_millis(200);
 /// GitHub's recommended wait after a secondary rate limit that specifies no time.
 const SECONDARY_LIMIT_WAIT: Duration = Duration::from_mins(1);
+/// How much of a response is searched for the message of a rate limit.
+const MAX_SEARCHED_BODY_BYTES: usize = 4096;
 
 /// Returns the delay before the next attempt, or `None` if the request must not be retried.
 pub(super) fn retry_delay(
     outcome: &Result<ForgeResponse, ApiError>,
-    is_idempotent: bool,
+    idempotence: Idempotence,
     retries: u32,
 ) -> Option<Duration> {
+    let is_idempotent = idempotence == Idempotence::Idempotent;
     let (should_retry, wait) = match outcome {
         Ok(response) => {
             let should_retry = match response.code {
@@ -105,7 +108,8 @@ pub(super) fn detect_rate_limit(code: u16, wait: Option<Duration>, body: &[u8]) 
         };
     }
 
-    let body_text = String::from_utf8_lossy(&body[..body.len().min(4096)]).to_ascii_lowercase();
+    let body_text = String::from_utf8_lossy(&body[..body.len().min(MAX_SEARCHED_BODY_BYTES)])
+        .to_ascii_lowercase();
     let is_secondary =
         body_text.contains("secondary rate limit") || body_text.contains("abuse detection");
     RateLimit {

@@ -1,6 +1,7 @@
 //! Chooses the API token for a forge from the environment.
 //!
-//! A token for another forge or host is never used, even if it is the only one that is set.
+//! The variables of another kind of forge are not used, even if no others are set. Variables such
+//! as `GITLAB_HOST` and `GITHUB_SERVER_URL` tell which host a token is meant for.
 
 use std::fmt;
 
@@ -59,6 +60,8 @@ fn token_variables(project: &Project, environment: &ForgeEnvironment) -> Vec<&'s
 
     match project.kind {
         ForgeKind::GitHub if is_github_cloud(&host) => vec!["GH_TOKEN", "GITHUB_TOKEN"],
+        // The general variables may hold a token for github.com, so a self-hosted server gets them
+        // only if the environment names that server.
         ForgeKind::GitHub if is_ci_host || names_this_host(&"GH_HOST") => {
             vec![
                 "GH_ENTERPRISE_TOKEN",
@@ -75,6 +78,7 @@ fn token_variables(project: &Project, environment: &ForgeEnvironment) -> Vec<&'s
         }
         ForgeKind::GitLab => vec!["GITLAB_TOKEN"],
         ForgeKind::Gitea if point_to_other_host(&["GITEA_SERVER_URL"]) => vec![],
+        // Gitea's runners put their job token in GitHub's variable.
         ForgeKind::Gitea if is_ci_host => vec!["GITEA_TOKEN", "FORGEJO_TOKEN", "GITHUB_TOKEN"],
         ForgeKind::Gitea => vec!["GITEA_TOKEN", "FORGEJO_TOKEN"],
     }

@@ -32,12 +32,12 @@ impl Repository {
         } else {
             remotes.iter().find(|name| *name == "origin")
         };
-        let default = match main_remote {
+        let default_branch = match main_remote {
             Some(remote) => self.default_branch(remote)?,
             None => None,
         };
-        let is_default = match (&branch, &default) {
-            (Some(branch), Some(default)) => Some(branch == default),
+        let is_default = match (&branch, &default_branch) {
+            (Some(branch), Some(default_branch)) => Some(branch == default_branch),
             _ => None,
         };
 
@@ -95,17 +95,17 @@ fn remote_addresses(repository: &git2::Repository) -> anyhow::Result<Vec<String>
     let mut addresses = Vec::new();
 
     for name in names.iter_bytes().map(String::from_utf8_lossy) {
-        let configured =
+        let configured_urls =
             ["url", "pushurl"].map(|key| config.get_string(&format!("remote.{name}.{key}")).ok());
-        let rewritten = repository
+        let rewritten_url = repository
             .find_remote(&name)
             .ok()
             .and_then(|remote| remote.url().ok().map(str::to_owned));
 
         addresses.extend(
-            configured
+            configured_urls
                 .into_iter()
-                .chain([rewritten])
+                .chain([rewritten_url])
                 .flatten()
                 .map(|url| without_user(&url).into_owned()),
         );

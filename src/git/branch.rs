@@ -1,5 +1,8 @@
 //! Reads and moves proposal branches, which are named `leeward/<incident>/<stage>`.
 //!
+//! A branch has up to one local copy and one *published* copy per remote, which is its
+//! remote-tracking branch. The *base* is the commit that the proposal is to be merged into.
+//!
 //! A branch moves only by compare-and-swap, so a concurrent update is never lost. Lock files are
 //! never removed.
 
@@ -64,11 +67,11 @@ impl Repository {
 
                 // Local branches are listed first. A published copy replaces the tip found so far,
                 // unless that tip already contains it.
-                let is_newer = match tips.get(branch) {
-                    None => true,
-                    Some(known) => !self.is_ancestor(&tip, known)?,
+                let is_contained = match tips.get(branch) {
+                    Some(earlier_tip) => self.is_ancestor(&tip, earlier_tip)?,
+                    None => false,
                 };
-                if is_newer {
+                if !is_contained {
                     tips.insert(branch.to_owned(), tip);
                 }
             }
@@ -107,7 +110,7 @@ impl Repository {
         let unmerged = match (local_tip, published) {
             // Do not bring back commits that a user removed with a force push.
             (Some(local), Some(published))
-                if self.has_dropped_commits(branch, local.id, published.id)? =>
+                if self.has_commits_removed_by_force_push(branch, local.id, published.id)? =>
             {
                 Some(published)
             }
@@ -190,7 +193,7 @@ impl Repository {
     /// Refuses an invalid proposal branch name, or one that conflicts with a branch: Git cannot
     /// have both `a` and `a/b`.
     pub(super) fn refuse_invalid_branch(&self, branch: &str) -> anyhow::Result<()> {
-        if !branch.starts_with("leeward/")
+        if !is_proposal_branch(branch)
             || !git2::Reference::is_valid_name(&format!("refs/heads/{branch}"))
         {
             return Err(refused(format!(
@@ -278,6 +281,8 @@ impl Repository {
         reflog_message: &str,
     ) -> anyhow::Result<()> {
         let name = format!("refs/heads/{branch}");
+        // libgit2 reads the zero id as "must not exist". Its `force` argument allows replacing the
+        // reference, but the old id is compared all the same.
         let old = expected.unwrap_or(Oid::ZERO_SHA1);
         let Err(error) = self
             .raw
@@ -343,19 +348,19 @@ impl Repository {
     /// Returns the main work tree, if there is one, and all linked work trees.
     fn work_trees(&self) -> anyhow::Result<Vec<WorkTree>> {
         let common = self.raw.commondir();
-        let mut found = Vec::new();
+        let mut work_trees = Vec::new();
         if let Some(path) = self.raw.workdir() {
-            found.push(WorkTree {
+            work_trees.push(WorkTree {
                 git_folder: common.to_owned(),
                 // Collecting the components removes the trailing slash.
                 path: path.components().collect(),
             });
         }
 
-        let linked = common.join("worktrees");
-        let context = || format!("failed to list `{}`", linked.display());
-        let entries = match std::fs::read_dir(&linked) {
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(found),
+        let linked_folder = common.join("worktrees");
+        let context = || format!("failed to list `{}`", linked_folder.display());
+        let entries = match std::fs::read_dir(&linked_folder) {
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(work_trees),
             entries => entries.with_context(context)?,
         };
 
@@ -367,14 +372,18 @@ impl Repository {
                 .join(link.trim_end())
                 .parent()
                 .map(Path::to_owned);
-            found.push(WorkTree {
+            work_trees.push(WorkTree {
                 git_folder,
                 path: work_tree.unwrap_or_default(),
             });
         }
 
-        Ok(found)
+        Ok(work_trees)
     }
+}
+
+pub(super) fn is_proposal_branch(branch: &str) -> bool {
+    branch.starts_with("leeward/")
 }
 
 /// Returns the incident of a branch `leeward/<incident>/<stage>`.

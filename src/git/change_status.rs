@@ -1,5 +1,7 @@
 //! Finds the commit that merged a change into the base branch, or the one that removed it again.
 //!
+//! The *change* is what leeward proposed for an incident. An *edit* is any modification of a file.
+//!
 //! The search follows the content of one file along the first-parent history, so it works the same
 //! for merge commits, squashes and rebases. The boundary of a shallow clone is never reported as
 //! the origin of a change.
@@ -54,10 +56,10 @@ pub struct DeletedFile {
 pub(super) struct FirstParentHistory {
     /// The commits, the newest first.
     commits: Vec<Oid>,
-    /// For each file, the indexes in `commits` of the commits that changed it.
-    changes: HashMap<diff::TreePath, Vec<usize>>,
+    /// For each file, the indexes in `commits` of the commits that edited it.
+    edits_by_file: HashMap<diff::TreePath, Vec<usize>>,
     /// Earlier results of `describe_transition`.
-    results: HashMap<Transition, ChangeStatus>,
+    statuses: HashMap<Transition, ChangeStatus>,
 }
 
 /// A commit that added or removed the change of an incident.
@@ -83,15 +85,15 @@ impl Repository {
         let history = &mut *self.cached_history(base)?;
         let is_present = self.commit_has_change(history.commits[0], file, contains_change)?;
 
-        // Visit the commits that touched `file`, newest first, until one of them added or removed
+        // Visit the commits that edited `file`, newest first, until one of them added or removed
         // the change. Older history is loaded only when the cached commits run out.
-        let mut change_index = 0;
+        let mut edit_index = 0;
         loop {
-            let next_change = history
-                .changes
+            let next_edit = history
+                .edits_by_file
                 .get(file.as_bytes())
-                .and_then(|positions| positions.get(change_index));
-            let Some(&position) = next_change else {
+                .and_then(|positions| positions.get(edit_index));
+            let Some(&position) = next_edit else {
                 let found_older_commit = self.extend_history(history)?;
                 if found_older_commit {
                     continue;
@@ -104,22 +106,22 @@ impl Repository {
             let was_present_before = self.commit_has_change(parent, file, contains_change)?;
             let is_unrelated_edit = was_present_before == is_present;
             if is_unrelated_edit {
-                change_index += 1;
+                edit_index += 1;
                 continue;
             }
 
             // One commit can cover a thousand clusters, so its long message is parsed only once.
-            let key = Transition {
+            let transition = Transition {
                 commit,
                 adds_change: is_present,
                 incident: incident.to_owned(),
             };
-            if let Some(status) = history.results.get(&key) {
+            if let Some(status) = history.statuses.get(&transition) {
                 return Ok(status.clone());
             }
 
-            let status = self.describe_transition(is_present, parent, commit, incident)?;
-            history.results.insert(key, status.clone());
+            let status = self.describe_transition(&transition, parent)?;
+            history.statuses.insert(transition, status.clone());
             return Ok(status);
         }
     }
@@ -141,8 +143,8 @@ impl Repository {
     /// limit.
     fn extend_history(&self, history: &mut FirstParentHistory) -> anyhow::Result<bool> {
         let position = history.commits.len() - 1;
-        let last = history.commits[position];
-        let Some(parent) = self.first_parent(last)? else {
+        let oldest = history.commits[position];
+        let Some(parent) = self.first_parent(oldest)? else {
             return Ok(false);
         };
         if position >= MAX_SEARCH_DEPTH {
@@ -150,9 +152,13 @@ impl Repository {
         }
 
         let before = self.read_commit(parent)?.tree_id();
-        let after = self.read_commit(last)?.tree_id();
+        let after = self.read_commit(oldest)?.tree_id();
         for path in diff_trees(&self.raw, Some(before), Some(after))?.into_keys() {
-            history.changes.entry(path).or_default().push(position);
+            history
+                .edits_by_file
+                .entry(path)
+                .or_default()
+                .push(position);
         }
 
         history.commits.push(parent);
@@ -203,17 +209,14 @@ impl Repository {
         })
     }
 
-    /// Returns the result for commit `id`, which added the change if `is_present`, and otherwise
-    /// removed it.
+    /// Returns the status that results from a transition. `parent` is its commit's first parent.
     fn describe_transition(
         &self,
-        is_present: bool,
+        transition: &Transition,
         parent: Oid,
-        id: Oid,
-        incident: &str,
     ) -> anyhow::Result<ChangeStatus> {
-        let commit = self.read_commit(id)?;
-        if !is_present {
+        let commit = self.read_commit(transition.commit)?;
+        if !transition.adds_change {
             return Ok(ChangeStatus::Reverted(Commit::from_raw(&commit)));
         }
 
@@ -225,9 +228,9 @@ impl Repository {
         }
 
         let merge = Some(Commit::from_raw(&commit));
-        for candidate in self.walk_commits(id, &[parent])? {
+        for candidate in self.walk_commits(transition.commit, &[parent])? {
             let candidate = candidate?;
-            if belongs_to_incident(&candidate, incident) {
+            if belongs_to_incident(&candidate, &transition.incident) {
                 return Ok(ChangeStatus::Merged {
                     commit: Some(Commit::from_raw(&candidate)),
                     merge,
@@ -249,11 +252,11 @@ impl Repository {
         name: &str,
         since: Timestamp,
     ) -> anyhow::Result<Vec<DeletedFile>> {
-        let mut found = Vec::new();
-        let mut last = base.oid()?;
+        let mut deleted_files = Vec::new();
+        let mut current = base.oid()?;
         for _ in 0..MAX_DELETION_SEARCH_DEPTH {
-            let commit = self.read_commit(last)?;
-            let Some(parent) = self.first_parent(last)? else {
+            let commit = self.read_commit(current)?;
+            let Some(parent) = self.first_parent(current)? else {
                 break;
             };
             if commit.time().seconds() < since.as_second() {
@@ -277,17 +280,17 @@ impl Repository {
                     .with_context(|| format!("failed to read `{path}` of commit `{parent}`"))?
                     .content()
                     .to_vec();
-                found.push(DeletedFile {
+                deleted_files.push(DeletedFile {
                     commit: Commit::from_raw(&commit),
                     path,
                     bytes,
                 });
             }
 
-            last = parent;
+            current = parent;
         }
 
-        Ok(found)
+        Ok(deleted_files)
     }
 
     fn commit_has_change(

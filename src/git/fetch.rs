@@ -18,6 +18,30 @@ use crate::suggestion::{Hint, SuggestedCommand};
 /// The number of attempts for a fetch that collides with another process.
 const FETCH_ATTEMPTS: u32 = 5;
 
+/// The start of every fetch command. An empty `--refmap` stops the configured refspecs from
+/// updating other references.
+const FETCH_COMMAND: [&str; 5] = [
+    "fetch",
+    "--quiet",
+    "--no-tags",
+    "--no-write-fetch-head",
+    "--refmap=",
+];
+
+/// A branch to fetch.
+#[derive(Debug, Clone, Copy)]
+enum WantedBranch<'a> {
+    Named(&'a str),
+    /// The remote's default branch, whose name only the remote knows.
+    RemoteDefault,
+}
+
+impl<'a> WantedBranch<'a> {
+    fn named_or_default(name: Option<&'a str>) -> Self {
+        name.map_or(Self::RemoteDefault, Self::Named)
+    }
+}
+
 /// The state of a branch on the remote.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct FetchedBranch {
@@ -133,26 +157,24 @@ impl Remote<'_> {
         let base = base
             .map(str::to_owned)
             .or(self.repository.default_branch(&self.name)?);
+        let wanted_base = WantedBranch::named_or_default(base.as_deref());
         // `catch` separates local errors, which `?` returns, from those of the remote.
-        let listing = RemoteError::catch(self.fetch_changed(&self.name, &[base.as_deref()]))?;
+        let listing = RemoteError::catch(self.fetch_changed(&self.name, &[wanted_base]))?;
         let Ok(RemoteRefs { default_branch, .. }) = listing else {
             return Ok(base);
         };
 
         let refspec = format!(
             "+refs/heads/leeward/*:{}",
-            self.tracking_ref(&self.push_destination, "leeward/*")
+            self.tracking_ref(&self.push_remote_name, "leeward/*")
         );
-        let mut args = vec![
-            "fetch",
-            "--quiet",
-            "--no-tags",
-            "--no-write-fetch-head",
-            "--refmap=",
+        let mut args = FETCH_COMMAND.to_vec();
+        args.extend([
             "--prune",
             "--",
-        ];
-        args.extend([self.push_destination.as_str(), refspec.as_str()]);
+            self.push_remote_name.as_str(),
+            refspec.as_str(),
+        ]);
 
         // The exit status is ignored, because this fetch can collide with another process. The
         // branch to push is fetched again before the push.
@@ -182,7 +204,8 @@ impl Remote<'_> {
         let mut result = RemoteError::catch(self.fetch_branch_once(branch, base))?;
         for attempt in 1..FETCH_ATTEMPTS {
             // Retry if another process locked or moved a tracking reference, or deleted the branch
-            // after it was listed. These errors have no kind of their own and count as `Broken`.
+            // after it was listed. These errors have no kind of their own and count as
+            // `InterruptedOrUnknown`.
             let Err(RemoteError {
                 kind: RemoteErrorKind::InterruptedOrUnknown,
                 ..
@@ -203,15 +226,16 @@ impl Remote<'_> {
         let base = base
             .map(str::to_owned)
             .or(self.repository.default_branch(&self.name)?);
-        // `push_destination` is a remote name too. It names a temporary remote if the push URL
-        // differs from the fetch URL, and this remote otherwise.
-        let has_single_url = self.push_destination == self.name;
+        let wanted_base = WantedBranch::named_or_default(base.as_deref());
+
+        // A push URL that differs from the fetch URL has a temporary remote of its own.
+        let has_single_url = self.push_remote_name == self.name;
         let refs = if has_single_url {
-            self.fetch_changed(&self.name, &[Some(branch), base.as_deref()])?
+            self.fetch_changed(&self.name, &[WantedBranch::Named(branch), wanted_base])?
                 .refs
         } else {
-            self.fetch_changed(&self.name, &[base.as_deref()])?;
-            self.fetch_changed(&self.push_destination, &[Some(branch)])?
+            self.fetch_changed(&self.name, &[wanted_base])?;
+            self.fetch_changed(&self.push_remote_name, &[WantedBranch::Named(branch)])?
                 .refs
         };
 
@@ -220,12 +244,12 @@ impl Remote<'_> {
             .any(|(name, _)| *name == format!("refs/heads/{branch}"));
         if !branch_exists {
             self.repository
-                .delete_tracking_ref(&self.tracking_ref(&self.push_destination, branch))?;
+                .delete_tracking_ref(&self.tracking_ref(&self.push_remote_name, branch))?;
         }
 
         // The branch may have moved since it was listed, so read the fetched reference.
         let tip = if branch_exists {
-            self.tracked_tip(&self.tracking_ref(&self.push_destination, branch))?
+            self.tracked_tip(&self.tracking_ref(&self.push_remote_name, branch))?
         } else {
             None
         };
@@ -233,42 +257,45 @@ impl Remote<'_> {
         // `refs` has only `HEAD` and the requested branches. If none of them exists, a full listing
         // shows whether the remote has any branch.
         let may_be_empty = tip.is_none() && refs.is_empty();
-        let heads = ["ls-remote", "--heads", "--", self.push_destination.as_str()];
+        let list_all_branches = ["ls-remote", "--heads", "--", self.push_remote_name.as_str()];
 
         Ok(FetchedBranch {
             tip,
-            is_remote_empty: may_be_empty && self.query(&heads)?.trim().is_empty(),
+            is_remote_empty: may_be_empty && self.query(&list_all_branches)?.trim().is_empty(),
         })
     }
 
-    /// Lists `branches` (`None` for the default branch), fetches those that changed, and returns
-    /// the listing.
+    /// Lists `branches`, fetches those that changed, and returns the listing.
     fn fetch_changed(
         &self,
         remote_name: &str,
-        branches: &[Option<&str>],
+        branches: &[WantedBranch<'_>],
     ) -> anyhow::Result<RemoteRefs> {
         let names: Vec<String> = branches
             .iter()
-            .flatten()
-            .map(|branch| format!("refs/heads/{branch}"))
+            .filter_map(|wanted| match wanted {
+                WantedBranch::Named(branch) => Some(format!("refs/heads/{branch}")),
+                // Every listing includes `HEAD`.
+                WantedBranch::RemoteDefault => None,
+            })
             .collect();
-        let RemoteRefs {
-            refs,
-            default_branch: head,
-        } = self.list(remote_name, &names)?;
+        let listing = self.list(remote_name, &names)?;
+        let default_branch = listing.default_branch.as_deref();
         let mut refspecs = Vec::new();
 
-        for branch in branches
-            .iter()
-            .filter_map(|branch| branch.or(head.as_deref()))
-        {
-            // A default branch that was requested as `None` is listed only under the name `HEAD`.
+        for wanted in branches {
+            let branch = match (*wanted, default_branch) {
+                (WantedBranch::Named(branch), _) | (WantedBranch::RemoteDefault, Some(branch)) => {
+                    branch
+                }
+                (WantedBranch::RemoteDefault, None) => continue,
+            };
+            // Unless it was requested by name, the default branch is listed only as `HEAD`.
             let is_this_branch = |name: &str| {
                 name == format!("refs/heads/{branch}")
-                    || (name == "HEAD" && head.as_deref() == Some(branch))
+                    || (name == "HEAD" && default_branch == Some(branch))
             };
-            let Some((_, tip)) = refs.iter().find(|(name, _)| is_this_branch(name)) else {
+            let Some((_, tip)) = listing.refs.iter().find(|(name, _)| is_this_branch(name)) else {
                 continue;
             };
 
@@ -279,10 +306,7 @@ impl Remote<'_> {
         }
 
         self.fetch_refspecs(remote_name, refspecs)?;
-        Ok(RemoteRefs {
-            refs,
-            default_branch: head,
-        })
+        Ok(listing)
     }
 
     fn fetch_refspecs(&self, remote_name: &str, mut refspecs: Vec<String>) -> anyhow::Result<()> {
@@ -292,17 +316,8 @@ impl Remote<'_> {
             return Ok(());
         }
 
-        // An empty `--refmap` stops the configured refspecs from updating other references.
-        let mut args = vec![
-            "fetch",
-            "--quiet",
-            "--no-tags",
-            "--no-write-fetch-head",
-            "--refmap=",
-            "--",
-            remote_name,
-        ];
-
+        let mut args = FETCH_COMMAND.to_vec();
+        args.extend(["--", remote_name]);
         args.extend(refspecs.iter().map(String::as_str));
         self.query(&args).map(drop)
     }

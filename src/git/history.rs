@@ -115,13 +115,13 @@ impl Repository {
 
     /// Returns whether the history of `tip` contains `id`.
     pub(super) fn history_contains(&self, tip: Oid, id: Oid) -> anyhow::Result<bool> {
-        let found = tip == id
+        let is_contained = tip == id
             || self
                 .raw
                 .graph_descendant_of(tip, id)
                 .map_err(git_error)
                 .with_context(|| history_error_context(tip))?;
-        Ok(found)
+        Ok(is_contained)
     }
 
     pub(super) fn merge_base_id(&self, first: Oid, second: Oid) -> anyhow::Result<Option<Oid>> {
@@ -170,9 +170,9 @@ impl Repository {
         Ok(history)
     }
 
-    /// Returns whether `base` contains the commit for which the branch was last planned, or `true`
-    /// if that is unknown.
-    pub(super) fn was_planned_on(
+    /// Returns whether `base` contains the commit in the branch's newest [`BASE_TRAILER`], or
+    /// `true` if that commit is unknown.
+    pub(super) fn contains_recorded_base(
         &self,
         base: Oid,
         history: &BranchHistory,
@@ -184,15 +184,13 @@ impl Repository {
         let message =
             String::from_utf8_lossy(self.read_commit(newest)?.message_bytes()).into_owned();
         let trailers = git2::message_trailers_strs(&message).map_err(git_error)?;
-        let planned = trailers
+        let recorded_base = trailers
             .iter()
             .find(|(key, _)| *key == BASE_TRAILER)
             .map(|(_, value)| Oid::from_str(value.trim()));
 
-        match planned {
-            Some(Ok(planned)) if self.raw.find_commit(planned).is_ok() => {
-                self.history_contains(base, planned)
-            }
+        match recorded_base {
+            Some(Ok(id)) if self.raw.find_commit(id).is_ok() => self.history_contains(base, id),
             _ => Ok(true),
         }
     }
@@ -254,7 +252,7 @@ impl Repository {
         {
             let ancestor_tree = Tree::new(&self.raw, self.read_commit(ancestor)?.tree_id());
             let second_tree = Tree::new(&self.raw, second.tree_id());
-            let mut touched = BTreeSet::new();
+            let mut edited_paths = BTreeSet::new();
             for (path, change) in diff {
                 let name = path_text(&path);
                 let automatic_merge = self.merge_file(
@@ -264,11 +262,11 @@ impl Repository {
                     second_tree.find_item(&name)?,
                 )?;
                 if automatic_merge != FileMerge::Clean(change.after) {
-                    touched.insert(path);
+                    edited_paths.insert(path);
                 }
             }
 
-            return Ok(touched);
+            return Ok(edited_paths);
         }
 
         Ok(diff.into_keys().collect())

@@ -21,10 +21,8 @@ pub(super) fn configured_identity(
     now: jiff::Timestamp,
 ) -> anyhow::Result<Signature<'static>> {
     let name = read_field(config, role, "name")?;
-    let email = match read_field(config, role, "email")? {
-        None => env_variable("EMAIL"),
-        found => found,
-    };
+    // Git also falls back to the variable `EMAIL`.
+    let email = read_field(config, role, "email")?.or_else(|| env_variable("EMAIL"));
     let (name, email) = match (name, email) {
         (Some(name), Some(email)) => (name, email),
         (None, _) => return Err(missing_field_error("name", "Jane Doe")),

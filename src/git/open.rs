@@ -73,12 +73,12 @@ impl Repository {
     fn discover(dir: &Path) -> anyhow::Result<Self> {
         let git_folder = git2::Repository::discover_path(dir, NO_CEILING_DIRS)
             .map_err(|error| discovery_error(dir, error))?;
-        let common = common_folder(&git_folder)?;
-        refuse_unsupported(&common.join("config"))?;
-        let current = open_git_folder(&git_folder)?;
-        if !current.is_worktree() {
+        let main_git_folder = common_folder(&git_folder)?;
+        refuse_unsupported(&main_git_folder.join("config"))?;
+        let opened = open_git_folder(&git_folder)?;
+        if !opened.is_worktree() {
             return Ok(Self {
-                raw: current,
+                raw: opened,
                 blobs: BlobCache::default(),
                 history_cache: RefCell::default(),
                 linked_work_tree: None,
@@ -88,10 +88,10 @@ impl Repository {
         // Open the main repository too: libgit2 looks for the `shallow` file in the wrong folder of
         // a linked work tree.
         Ok(Self {
-            raw: open_git_folder(&common)?,
+            raw: open_git_folder(&main_git_folder)?,
             blobs: BlobCache::default(),
             history_cache: RefCell::default(),
-            linked_work_tree: Some(current),
+            linked_work_tree: Some(opened),
         })
     }
 
@@ -237,6 +237,7 @@ fn promisor_remote(config: &Config) -> Result<Option<String>, git2::Error> {
             .and_then(|name| name.strip_suffix(".promisor"))
             .unwrap_or(name);
 
+        // To be safe, a value that is not a boolean counts as `true`.
         if entry
             .value()
             .is_ok_and(|value| Config::parse_bool(value).unwrap_or(true))

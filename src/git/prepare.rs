@@ -70,7 +70,7 @@ pub struct PreparedCommit<'repo> {
     pub(super) base_tree: Oid,
     /// Whether the tree includes changes that users made on the branch.
     pub(super) has_user_changes: bool,
-    /// The paths that may differ from the base: the planned ones and those that users changed.
+    /// The paths that may differ from the base: the requested ones and those that users changed.
     pub(super) allowed_paths: BTreeSet<TreePath>,
 }
 
@@ -220,7 +220,7 @@ impl Repository {
 
         // Each commit of leeward records the base commit that it was made for. The current base has
         // to contain that commit, or the branch was meant for another base.
-        if !self.was_planned_on(base.id(), &history)? {
+        if !self.contains_recorded_base(base.id(), &history)? {
             // A shallow clone may just lack the history that connects the two.
             return Err(if self.raw.is_shallow() {
                 self.unrelated_history_error(request)
@@ -360,8 +360,8 @@ impl Repository {
         Ok(true)
     }
 
-    /// Returns whether the branch still has a change by leeward to a file that is no longer in the
-    /// plan.
+    /// Returns whether the branch still has a change by leeward to a file that is no longer among
+    /// `changes`.
     fn has_stale_files(
         &self,
         trees: MergeTrees,

@@ -71,12 +71,12 @@ impl GitProgram {
     /// Finds `git` in `PATH` and checks its version. An unrecognized version string is accepted.
     pub(super) fn find(repository: &Repository, timeout: Duration) -> anyhow::Result<Self> {
         let folders = absolute_folders(env_variable("PATH"));
-        let found = folders
+        let executable = folders
             .iter()
             .map(|folder| folder.join(format!("git{}", env::consts::EXE_SUFFIX)))
             .find(|path| path.is_file());
         let hint = "install git 2.31 or newer";
-        let Some(path) = found else {
+        let Some(path) = executable else {
             return Err(external("program `git` is not in PATH").hint(hint).into());
         };
 
@@ -85,7 +85,7 @@ impl GitProgram {
             search_path: env::join_paths(&folders).unwrap_or_default(),
             git_folder: repository.work_tree_handle().path().to_owned(),
             folder: repository.folder().to_owned(),
-            variables: no_prompt_variables(&repository.config()?)?,
+            variables: unattended_variables(&repository.config()?)?,
             timeout,
         };
 
@@ -201,14 +201,15 @@ fn path_option(option: &str, path: &Path) -> OsString {
     argument
 }
 
-/// Returns the variables that disable prompts. An askpass program or SSH command that the user
-/// configured is kept.
-fn no_prompt_variables(config: &GitConfig) -> anyhow::Result<Vec<(String, String)>> {
+/// Returns the variables for running Git unattended. They disable prompts, but an askpass program
+/// or SSH command that the user configured is kept.
+fn unattended_variables(config: &GitConfig) -> anyhow::Result<Vec<(String, String)>> {
     let mut variables = vec![
         ("GIT_TERMINAL_PROMPT", "0"),
         ("GCM_INTERACTIVE", "never"),
         ("GIT_OPTIONAL_LOCKS", "0"),
         ("GIT_NO_LAZY_FETCH", "1"),
+        // Errors are classified by their English text.
         ("LC_ALL", "C"),
         ("LANGUAGE", ""),
     ];

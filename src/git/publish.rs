@@ -1,15 +1,15 @@
 //! Publishes a proposal: fetches, creates the commit, pushes, and starts again if another push came
 //! first.
 //!
-//! Each attempt plans the commit anew instead of rebasing it. If the inputs of the plan change
-//! between attempts, publishing stops, because the result would no longer be the change that the
-//! user requested.
+//! Each attempt computes the commit anew instead of rebasing it. Publishing stops if the inputs of
+//! that computation differ between attempts, because the result would no longer be the change that
+//! the user requested.
 
 use std::collections::BTreeMap;
 use std::thread::sleep;
 
 use super::backoff::retry_delay;
-use super::branch::BranchContention;
+use super::branch::{BranchContention, is_proposal_branch};
 use super::hints;
 use super::push::{Attempt, PushOutcome};
 use super::remote::{Remote, RemoteError};
@@ -35,7 +35,8 @@ pub struct PushDestination<'a> {
 #[derive(Debug, Clone)]
 pub struct PushCandidate {
     pub commit: Commit,
-    /// The named inputs of the plan, which must be the same in every attempt.
+    /// What the commit was computed from, by name, such as the text of `leeward.yaml`. It must be
+    /// the same in every attempt.
     pub inputs: BTreeMap<String, String>,
 }
 
@@ -111,7 +112,7 @@ impl Remote<'_> {
             let push = match fetched {
                 Err(error) => PushOutcome::from_error(error),
                 Ok(fetched)
-                    if fetched.is_remote_empty && destination.branch.starts_with("leeward/") =>
+                    if fetched.is_remote_empty && is_proposal_branch(destination.branch) =>
                 {
                     return Err(self.empty_remote_error().into());
                 }
@@ -124,9 +125,9 @@ impl Remote<'_> {
                 )?,
             };
 
-            let is_race = matches!(push, PushOutcome::Moved { .. });
+            let lost_race = matches!(push, PushOutcome::Moved { .. });
             last_attempt = Some((candidate.commit, push, attempt + 1));
-            if !is_race {
+            if !lost_race {
                 break;
             }
         }
@@ -186,10 +187,10 @@ impl Remote<'_> {
     ) -> anyhow::Result<Publication> {
         if push.is_success() {
             self.repository.update_tracking_ref(
-                &self.tracking_ref(&self.push_destination, branch),
+                &self.tracking_ref(&self.push_remote_name, branch),
                 commit.oid()?,
             )?;
-            if branch.starts_with("leeward/") {
+            if is_proposal_branch(branch) {
                 self.repository.sync_local_branch(branch, commit.oid()?)?;
             }
         }

@@ -87,7 +87,7 @@ impl Remote<'_> {
             "--no-verify",
             &lease,
             "--",
-            &self.push_destination,
+            &self.push_remote_name,
             &refspec,
         ])?;
 

@@ -2,6 +2,7 @@
 //!
 //! A lost race is worth retrying and a rejection is not, so the two have to be told apart.
 
+use super::branch::is_proposal_branch;
 use super::hints;
 use crate::suggestion::{Arguments, Hint, SuggestedCommand, placeholder};
 
@@ -105,7 +106,7 @@ impl PushRejection {
     pub(super) fn hint(self, branch: &str) -> Option<Hint> {
         match self {
             // A direct push to a branch such as `main` failed, so suggest a pull request.
-            Self::Protected if !branch.starts_with("leeward/") => {
+            Self::Protected if !is_proposal_branch(branch) => {
                 Some(Arguments::new().switch("--push").switch("--pr").into())
             }
             Self::Protected | Self::BranchName => Some(hints::choose_target_branch()),

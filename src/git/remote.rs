@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use git2::Oid;
 
+use super::branch::is_proposal_branch;
 use super::config::{GitConfig, env_variable};
 use super::error::git_error;
 use super::open::Repository;
@@ -28,10 +29,10 @@ pub struct Remote<'repo> {
     pub(super) name: String,
     /// The remote name to use for pushes: `name`, or a temporary remote if the push URL differs
     /// from the fetch URL.
-    pub(super) push_destination: String,
+    pub(super) push_remote_name: String,
     /// The push URL without credentials.
     url: String,
-    /// Masks credentials in the output of Git.
+    /// Redacts credentials in the output of Git.
     pub(super) redactor: Redactor,
 }
 
@@ -140,7 +141,7 @@ impl Repository {
 
         // `git fetch` and `git ls-remote` use only the fetch URL. To read a different push URL,
         // define a temporary remote for it.
-        let push_destination = if fetch_urls.first() == Some(url) {
+        let push_remote_name = if fetch_urls.first() == Some(url) {
             name.clone()
         } else {
             let temporary = format!("leeward-{name}");
@@ -152,7 +153,7 @@ impl Repository {
             repository: self,
             program,
             name,
-            push_destination,
+            push_remote_name,
             url: without_user(url).into_owned(),
             redactor,
         })
@@ -213,14 +214,14 @@ impl Repository {
         };
 
         // If the default is ambiguous, replace the hint of the refusal with one for `--remote`.
-        let chosen = self
-            .default_remote()
-            .map_err(|error| match error.downcast::<Failure>() {
-                Ok(failure) => failure.hint(hint()).into(),
-                Err(error) => error,
-            })?;
+        let default_remote =
+            self.default_remote()
+                .map_err(|error| match error.downcast::<Failure>() {
+                    Ok(failure) => failure.hint(hint()).into(),
+                    Err(error) => error,
+                })?;
 
-        match chosen {
+        match default_remote {
             Some(name) => Ok(name),
             None if names.is_empty() => {
                 Err(refused("the repository has no remote").hint(hint()).into())
@@ -247,7 +248,7 @@ impl Remote<'_> {
     /// A separate push URL can have its own `main`, which must not overwrite the `main` of the
     /// fetch URL. So its branches go under `refs/leeward`, except for leeward's proposal branches.
     pub(super) fn tracking_ref(&self, remote_name: &str, branch: &str) -> String {
-        let folder = if remote_name == self.name || branch.starts_with("leeward/") {
+        let folder = if remote_name == self.name || is_proposal_branch(branch) {
             "refs/remotes"
         } else {
             "refs/leeward"
@@ -271,14 +272,14 @@ impl Remote<'_> {
         args.extend(names.iter().map(String::as_str));
         let output = self.query(&args)?;
         let mut refs = Vec::new();
-        let mut head = None;
+        let mut default_branch = None;
         // A line is `ID<tab>NAME`, or `ref: refs/heads/main<tab>HEAD` for the default branch.
         for (id, name) in output.lines().filter_map(|line| line.split_once('\t')) {
             if name == "HEAD"
                 && let Some(target) = id.strip_prefix("ref: ")
             {
                 // The name comes from the server and becomes part of a refspec, so validate it.
-                head = match target.strip_prefix("refs/heads/") {
+                default_branch = match target.strip_prefix("refs/heads/") {
                     Some(branch) if git2::Reference::is_valid_name(target) => {
                         Some(branch.to_owned())
                     }
@@ -296,7 +297,7 @@ impl Remote<'_> {
 
         Ok(RemoteRefs {
             refs,
-            default_branch: head,
+            default_branch,
         })
     }
 
@@ -304,7 +305,7 @@ impl Remote<'_> {
     pub(super) fn tip(&self, branch: &str) -> anyhow::Result<Option<Oid>> {
         let name = format!("refs/heads/{branch}");
         let refs = self
-            .list(&self.push_destination, std::slice::from_ref(&name))?
+            .list(&self.push_remote_name, std::slice::from_ref(&name))?
             .refs;
         Ok(refs
             .into_iter()
@@ -358,7 +359,8 @@ fn credentials<'a>(
     for user in urls.filter_map(|url| user_info(url)) {
         let secret = match user.split_once(':') {
             Some((_, password)) if !["", "x-oauth-basic"].contains(&password) => password,
-            // Without a real password, the user name may be a token.
+            // Without a real password, the user name may be a token. `x-oauth-basic` is GitHub's
+            // placeholder password for that case.
             _ => user
                 .trim_end_matches(":x-oauth-basic")
                 .trim_end_matches(':'),
@@ -369,7 +371,7 @@ fn credentials<'a>(
     // `git` is the usual SSH user name, not a token.
     secrets.retain(|secret| secret != "git");
 
-    // In a header such as `Authorization: Bearer TOKEN`, every word after the name is masked.
+    // In a header such as `Authorization: Bearer TOKEN`, every word after the name is redacted.
     let headers = config.headers()?;
     secrets.extend(
         headers

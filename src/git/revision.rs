@@ -6,6 +6,7 @@
 use anyhow::Context as _;
 use git2::{ErrorClass, ErrorCode, ObjectType, Oid};
 
+use super::branch::is_proposal_branch;
 use super::error::git_error;
 use super::hints;
 use super::open::Repository;
@@ -86,6 +87,7 @@ impl Repository {
 
         let mut head =
             head.with_context(|| format!("failed to resolve revision `{}`", name.escape_debug()))?;
+        // Name the default after the checked-out branch instead of `HEAD`.
         if let (None, Some(branch)) = (rev, self.head_branch()?) {
             head.name = branch;
         }
@@ -102,23 +104,23 @@ impl Repository {
 
     /// Resolves `rev` locally. Tries `REMOTE/rev` only if the name is unknown locally.
     fn resolve_local_or_remote(&self, rev: &str) -> anyhow::Result<Base> {
-        let local = self.resolve_local(rev);
-        let is_unknown = local.is_err()
+        let local_result = self.resolve_local(rev);
+        let is_unknown = local_result.is_err()
             && self.raw.revparse_single(rev).is_err_and(|error| {
                 error.code() == ErrorCode::InvalidSpec || is_unknown_name(&error)
             });
         let may_be_remote_branch =
             is_unknown && git2::Reference::is_valid_name(&format!("refs/heads/{rev}"));
         if !may_be_remote_branch {
-            return local;
+            return local_result;
         }
         let Ok(Some(remote)) = self.default_remote() else {
-            return local;
+            return local_result;
         };
 
         match self.base_from_reference(&format!("refs/remotes/{remote}/{rev}"))? {
             Some(base) => Ok(base),
-            None => local,
+            None => local_result,
         }
     }
 
@@ -189,7 +191,7 @@ impl Repository {
             .upstream_remote()?
             .filter(|remote| names.contains(remote));
         let origin = names.iter().find(|name| *name == "origin");
-        let chosen = match (upstream, origin, names.as_slice()) {
+        let remote = match (upstream, origin, names.as_slice()) {
             (_, _, []) => return Ok(None),
             (Some(upstream), _, _) => upstream,
             (None, Some(origin), _) => origin.clone(),
@@ -204,9 +206,9 @@ impl Repository {
 
         let is_mirror = self.raw.is_bare()
             && self
-                .reference_names(&format!("refs/remotes/{chosen}/*"))?
+                .reference_names(&format!("refs/remotes/{remote}/*"))?
                 .is_empty();
-        Ok(if is_mirror { None } else { Some(chosen) })
+        Ok(if is_mirror { None } else { Some(remote) })
     }
 
     /// Returns the names of the remotes, sorted.
@@ -304,7 +306,7 @@ impl Repository {
     fn local_base(&self) -> anyhow::Result<Base> {
         let Some(branch) = self
             .head_branch()?
-            .filter(|branch| !branch.starts_with("leeward/"))
+            .filter(|branch| !is_proposal_branch(branch))
         else {
             let [main, master] = ["main", "master"]
                 .map(|name| self.base_from_reference(&format!("refs/heads/{name}")));

@@ -77,19 +77,13 @@ impl Repository {
             return Ok(None);
         }
 
-        let mut inputs = [
-            MergeFileInput::new(),
-            MergeFileInput::new(),
-            MergeFileInput::new(),
-        ];
-        for (input, blob) in inputs.iter_mut().zip([&ancestor, &ours, &theirs]) {
-            input.content(blob.content());
-        }
-
+        let mut ancestor_input = MergeFileInput::new();
+        let mut our_input = MergeFileInput::new();
+        let mut their_input = MergeFileInput::new();
         let result = git2::merge_file(
-            &inputs[0],
-            &inputs[1],
-            &inputs[2],
+            ancestor_input.content(ancestor.content()),
+            our_input.content(ours.content()),
+            their_input.content(theirs.content()),
             Some(&mut MergeFileOptions::new()),
         )?;
 

@@ -32,6 +32,7 @@ impl Repository {
 
     /// Points a tracking reference at `tip`. A concurrent update by another process wins.
     pub(super) fn update_tracking_ref(&self, name: &str, tip: Oid) -> anyhow::Result<()> {
+        // libgit2 reads the zero id as "must not exist".
         let before = self
             .reference(name)?
             .and_then(|reference| reference.target())
@@ -73,10 +74,10 @@ impl Repository {
             return Ok(());
         };
 
-        let can_move = self.history_contains(published, local)?
+        let loses_no_user_work = self.history_contains(published, local)?
             || self.has_only_leeward_commits(local, &[published], incident_from_branch(branch))?
-            || self.has_dropped_commits(branch, local, published)?;
-        if can_move && self.refuse_checked_out(branch).is_ok() {
+            || self.has_commits_removed_by_force_push(branch, local, published)?;
+        if loses_no_user_work && self.refuse_checked_out(branch).is_ok() {
             // A failure is harmless, because the next run builds on the published commit anyway.
             drop(self.move_branch(branch, Some(local), published, "leeward: as published"));
         }
@@ -87,7 +88,7 @@ impl Repository {
     /// Returns whether the local branch is ahead of `published` because a force push removed
     /// commits from the remote. Returns `false` if it also has a user's commit that was never
     /// published.
-    pub(super) fn has_dropped_commits(
+    pub(super) fn has_commits_removed_by_force_push(
         &self,
         branch: &str,
         local: Oid,
@@ -96,11 +97,11 @@ impl Repository {
         for former_tip in self.former_remote_tips(branch)? {
             // `shared` is the newest local commit that the remote had at that time. If the remote
             // no longer has it, a force push removed it.
-            let was_dropped = match self.merge_base_id(former_tip, local)? {
+            let was_removed = match self.merge_base_id(former_tip, local)? {
                 Some(shared) => !self.history_contains(published, shared)?,
                 None => false,
             };
-            if was_dropped
+            if was_removed
                 && self.has_only_leeward_commits(
                     local,
                     &[published, former_tip],

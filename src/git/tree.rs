@@ -24,9 +24,10 @@ pub(super) const REGULAR_FILE: i32 = 0o100_000;
 pub(super) const FOLDER: i32 = 0o040_000;
 pub(super) const LINK: i32 = 0o120_000;
 pub(super) const SUBMODULE: i32 = 0o160_000;
+
+pub(super) const NEW_FILE_MODE: i32 = 0o100_644;
 /// No operating system creates a longer link target.
 const MAX_LINK_BYTES: usize = 4096;
-pub(super) const NEW_FILE_MODE: i32 = 0o100_644;
 
 /// An entry of a Git tree without its name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,12 +67,12 @@ pub struct Tree<'repo> {
 impl Repository {
     /// Returns the files of a commit.
     pub fn tree(&self, commit: &Commit) -> anyhow::Result<Tree<'_>> {
-        let top = self.read_commit(commit.oid()?)?.tree_id();
+        let root_tree_id = self.read_commit(commit.oid()?)?.tree_id();
         let tree = Tree {
             blobs: self.blobs.clone(),
-            ..Tree::new(&self.raw, top)
+            ..Tree::new(&self.raw, root_tree_id)
         };
-        tree.read_folder(top, "").with_context(|| {
+        tree.read_folder(root_tree_id, "").with_context(|| {
             format!("failed to read the files of commit `{}`", commit.short_id())
         })?;
         Ok(tree)
@@ -79,10 +80,10 @@ impl Repository {
 }
 
 impl<'repo> Tree<'repo> {
-    pub(super) fn new(raw: &'repo git2::Repository, top: Oid) -> Self {
+    pub(super) fn new(raw: &'repo git2::Repository, root_tree_id: Oid) -> Self {
         Self {
             raw,
-            root_tree_id: top,
+            root_tree_id,
             blobs: BlobCache::default(),
             folders: RefCell::default(),
         }

@@ -1,6 +1,9 @@
 //! Preserves the changes that users committed to a proposal branch when leeward updates that
 //! branch.
 //!
+//! *Planned* changes are those that leeward is about to commit. The *base* is the commit that the
+//! branch is to be merged into.
+//!
 //! Each changed file is merged onto the new base in memory. A conflict is refused and left for the
 //! user to resolve.
 
@@ -14,9 +17,12 @@ use super::write::{TreeChanges, can_hold_file};
 use crate::failure::{Failure, refused};
 use crate::suggestion::SuggestedCommand;
 
-// The two endings of the message "commit X changes PATH, and so does ...".
-const BASE_CONFLICT: &str = "the base: merge it into the branch by hand";
-const LEEWARD_CONFLICT: &str = "leeward: revert it on the branch";
+/// What a user's change conflicts with.
+#[derive(Debug, Clone, Copy)]
+enum ConflictWith {
+    Base,
+    Leeward,
+}
 
 /// The ids of the three trees in a merge of a proposal branch and its base.
 #[derive(Debug, Clone, Copy)]
@@ -39,15 +45,15 @@ impl Repository {
         &self,
         trees: MergeTrees,
         history: &BranchHistory,
-        changes: &TreeChanges,
+        planned: &TreeChanges,
     ) -> anyhow::Result<()> {
-        let last_generated = history
+        let last_generated_commit = history
             .last_generated
             .map(|id| self.read_commit(id))
             .transpose()?;
         let last_generated = Tree::new(
             &self.raw,
-            last_generated.map_or(trees.ancestor, |commit| commit.tree_id()),
+            last_generated_commit.map_or(trees.ancestor, |commit| commit.tree_id()),
         );
         let ancestor = Tree::new(&self.raw, trees.ancestor);
         let base = Tree::new(&self.raw, trees.base);
@@ -56,7 +62,7 @@ impl Repository {
         for (commit, path) in history.user_edits() {
             let before = if history.generated_paths.contains(path) {
                 &last_generated
-            } else if changes.contains_key(path) {
+            } else if planned.contains_key(path) {
                 &ancestor
             } else {
                 // leeward does not write this file, so the edit is safe.
@@ -72,9 +78,9 @@ impl Repository {
             }
 
             // A file that leeward no longer changes goes back to its content in the base.
-            let planned = changes.get(path).copied().unwrap_or(in_base);
+            let planned_item = planned.get(path).copied().unwrap_or(in_base);
             if self.merge_file(&name, ancestor.find_item(&name)?, in_base, on_branch)?
-                != FileMerge::Clean(planned)
+                != FileMerge::Clean(planned_item)
             {
                 return Err(edited_file_error(commit, &name).into());
             }
@@ -108,7 +114,7 @@ impl Repository {
                 .keys()
                 .any(|planned_path| paths_overlap(planned_path, &path))
             {
-                return Err(conflict_error(history, &path, LEEWARD_CONFLICT).into());
+                return Err(conflict_error(history, &path, ConflictWith::Leeward).into());
             }
 
             match self.merge_file(&name, change.before, in_base, change.after)? {
@@ -117,7 +123,7 @@ impl Repository {
                     user_changes.insert(path, item);
                 }
                 FileMerge::Conflict => {
-                    return Err(conflict_error(history, &path, BASE_CONFLICT).into());
+                    return Err(conflict_error(history, &path, ConflictWith::Base).into());
                 }
             }
         }
@@ -148,7 +154,7 @@ impl Repository {
             .map(|(path, _)| path)
         {
             if !can_hold_file(&remaining, &path_text(path))? {
-                return Err(conflict_error(history, path, BASE_CONFLICT).into());
+                return Err(conflict_error(history, path, ConflictWith::Base).into());
             }
         }
 
@@ -164,7 +170,7 @@ fn edited_file_error(commit: &Commit, path: &str) -> Failure {
     refused(message).hint(SuggestedCommand::git("show").operand(commit.short_id()))
 }
 
-fn conflict_error(history: &BranchHistory, path: &TreePath, ending: &str) -> Failure {
+fn conflict_error(history: &BranchHistory, path: &TreePath, other_side: ConflictWith) -> Failure {
     let commit = history
         .user_commits
         .iter()
@@ -174,8 +180,12 @@ fn conflict_error(history: &BranchHistory, path: &TreePath, ending: &str) -> Fai
         || "the branch".to_owned(),
         |commit| format!("commit `{}`", commit.short_id()),
     );
+    let (other_author, advice) = match other_side {
+        ConflictWith::Base => ("the base", "merge it into the branch by hand"),
+        ConflictWith::Leeward => ("leeward", "revert it on the branch"),
+    };
     let message = format!(
-        "{subject} changes `{}`, and so does {ending}",
+        "{subject} changes `{}`, and so does {other_author}: {advice}",
         path_text(path)
     );
 

@@ -58,7 +58,7 @@ impl Repository {
         self.refuse_locked(branch)?;
 
         // Check the local branch first and delete it last, so that a refusal changes nothing.
-        let local = match self.tip(&format!("refs/heads/{branch}"))? {
+        let local_tip = match self.tip(&format!("refs/heads/{branch}"))? {
             Some(tip) => self.deletable_tip(branch, tip, base, hints::rename_branch(branch))?,
             None => None,
         };
@@ -72,13 +72,13 @@ impl Repository {
             },
             None => (None, None),
         };
-        if let Some(local) = &local {
-            self.delete_local_branch(branch, local)
+        if let Some(tip) = &local_tip {
+            self.delete_local_branch(branch, tip)
                 .with_context(|| format!("failed to remove branch `{branch}`"))?;
         }
 
         Ok(BranchDeletion {
-            local_tip: local,
+            local_tip,
             remote_tip,
             failure,
         })
@@ -129,16 +129,16 @@ impl Repository {
 
     /// Deletes a local branch and its configuration if it still points to `expected`.
     fn delete_local_branch(&self, branch: &str, expected: &Commit) -> anyhow::Result<()> {
-        let mut found = self
+        let mut local_branch = self
             .raw
             .find_branch(branch, BranchType::Local)
             .map_err(git_error)?;
-        if found.get().target() != Some(expected.oid()?) {
+        if local_branch.get().target() != Some(expected.oid()?) {
             let message = "somebody moved it in the meantime; nothing was removed here";
             return Err(external(message).hint("run the command again").into());
         }
         // libgit2 fails if the branch moved after it was read.
-        Ok(found.delete().map_err(git_error)?)
+        Ok(local_branch.delete().map_err(git_error)?)
     }
 }
 
@@ -176,7 +176,7 @@ impl Remote<'_> {
                 PushOutcome::Moved { .. } => {}
                 push if push.is_success() => {
                     self.repository
-                        .delete_tracking_ref(&self.tracking_ref(&self.push_destination, branch))?;
+                        .delete_tracking_ref(&self.tracking_ref(&self.push_remote_name, branch))?;
                     return Ok(RemoteDeletion::Deleted(commit));
                 }
                 push => return Ok(RemoteDeletion::Failed { push, tip }),

@@ -20,7 +20,7 @@ fn part(number: usize, total: usize, text: &str) -> String {
 
 /// Plans the updates of the `preview` comments, as the user `bot`.
 fn plan(comments: &[Comment], parts: &[String]) -> Vec<CommentOperation> {
-    plan_steps(
+    plan_operations(
         comments,
         &TokenUser::Named("bot".to_owned()),
         "preview",
@@ -37,7 +37,7 @@ fn creates_missing_updates_changed_and_deletes_surplus_comments() {
         comment(4, "bot", &part(3, 3, "three")),
     ];
 
-    // An unchanged report needs no step.
+    // An unchanged report needs no operation.
     assert_eq!(
         plan(
             &existing,
@@ -109,7 +109,7 @@ fn ignores_comments_of_other_users_and_other_kinds() {
 }
 
 #[test]
-fn ignores_line_endings_and_trailing_whitespace() {
+fn ignores_line_endings_trailing_whitespace_and_the_case_of_the_author() {
     let existing = [comment(1, "BOT", &part(1, 1, "one\r\ntwo"))];
     assert_eq!(plan(&existing, &[part(1, 1, "one\ntwo\n")]), []);
 }

@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// Returns the error for a response. The token that has to be masked is `c4nary-c4nary`.
+/// Returns the error for a response. The token that has to be redacted is `c4nary-c4nary`.
 fn parse_error(code: u16, media_type: &str, body: &str) -> ApiError {
     let response = ForgeResponse {
         code,
@@ -11,7 +11,7 @@ fn parse_error(code: u16, media_type: &str, body: &str) -> ApiError {
         is_rate_limited: code == 429,
         token_worked_before: false,
         has_next_page: false,
-        total_items: 0,
+        total_items: None,
         body: body.into(),
     };
 
