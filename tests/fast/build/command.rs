@@ -64,7 +64,6 @@ fn a_build_by_the_external_program_is_noted_on_stderr() {
     let bin = repo.temp_dir().join("bin").display().to_string();
 
     // By default, the program runs only for what the built-in builder does not support.
-
     let plain = leeward(&repo, &bin, &["build", "plain"]);
     assert_eq!(
         plain,
@@ -105,8 +104,8 @@ fn a_build_by_the_external_program_is_noted_on_stderr() {
         (external.code, external.stderr.as_str()),
         (0, "note: built by kustomize v5.6.0\n")
     );
-    // `verify` runs both builders, and says nothing if they agree.
 
+    // `verify` runs both builders, and prints no note if they agree.
     let both = leeward(&repo, &bin, &["build", "plain", "--builder", "verify"]);
     assert_eq!(
         both,
@@ -302,6 +301,7 @@ fn errors_show_the_users_paths_instead_of_temporary_ones() {
         "error: failed to build `plain`\ncaused by: plain/nope.yaml is not there\n"
     );
 
+    // The built-in builder shows the user's paths too.
     repo.write("plain/kustomization.yaml", "resources: [y.yaml]\n");
     let run = leeward(&repo, &bin, &["build", "plain"]);
     assert!(
@@ -354,6 +354,7 @@ fn folders_that_cannot_be_built_are_refused_by_name() {
 #[test]
 fn an_unsupported_format_or_timeout_is_a_usage_error() {
     let repo = TestRepo::empty();
+    // `build` and the other commands that have a single output format.
     for args in [
         &["build", "."][..],
         &["schema"],
@@ -376,10 +377,12 @@ fn an_unsupported_format_or_timeout_is_a_usage_error() {
         );
     }
 
+    // The error itself is printed in the requested format.
     let run = repo.leeward_with_env(&["schema"], &[("LEEWARD_FORMAT", "json")]);
     let failure: serde_json::Value = serde_json::from_str(&run.stdout).unwrap();
     assert_eq!((run.code, &failure["kind"]), (USAGE, &"Failure".into()));
 
+    // The second timeout is `u64::MAX`.
     for seconds in ["0", "18446744073709551615"] {
         let run = repo.leeward(&["build", ".", "--timeout", seconds]);
         assert!(

@@ -32,34 +32,37 @@ const OBJECT: &str = "apiVersion: v1\nkind: A\nmetadata:\n  name: x\n";
 
 #[test]
 fn the_error_says_how_the_builders_disagree() {
-    let good = [
+    let valid_files = [
         ("kustomization.yaml", "resources: [x.yaml]\n"),
         ("x.yaml", OBJECT),
     ];
     assert_eq!(
-        comparison_error(&good, "echo 'Error: not today' >&2; exit 1"),
+        comparison_error(&valid_files, "echo 'Error: not today' >&2; exit 1"),
         "failed to build `.`: the two builders differ: only the program fails, not today"
     );
 
-    let bad = [
+    let duplicate_resource = [
         ("kustomization.yaml", "resources: [x.yaml, x.yaml]\n"),
         ("x.yaml", OBJECT),
     ];
-    let text = comparison_error(&bad, "printf 'kind: A\\nmetadata: {name: x}\\n'");
+    let text = comparison_error(
+        &duplicate_resource,
+        "printf 'kind: A\\nmetadata: {name: x}\\n'",
+    );
     assert!(
         text.contains("the two builders differ: only the built-in builder fails, `"),
         "{text}"
     );
 
     // If both fail, the error of the built-in builder is reported.
-    let text = comparison_error(&bad, "echo 'Error: not today' >&2; exit 1");
+    let text = comparison_error(&duplicate_resource, "echo 'Error: not today' >&2; exit 1");
     assert!(
         !text.contains("differ") && !text.contains("not today"),
         "{text}"
     );
 
     let text = comparison_error(
-        &good,
+        &valid_files,
         "printf 'apiVersion: v1\\nkind: A\\nmetadata:\\n  name: y\\n'",
     );
     assert!(

@@ -237,19 +237,22 @@ fn invalid_or_unsafe_input_is_refused_with_a_clear_error() {
 #[test]
 fn a_program_that_hangs_or_prints_too_much_is_killed() {
     let folder = tempfile::tempdir().unwrap();
-    for (script, expected) in [
-        ("exec sleep 600", "did not finish within 0.3 s"),
-        ("exec cat /dev/zero", "printed more than"),
+    for (script, timeout, expected) in [
+        (
+            "exec sleep 600",
+            Duration::from_millis(300),
+            "did not finish within 0.3 s",
+        ),
+        (
+            "exec cat /dev/zero",
+            Duration::from_secs(20),
+            "printed more than 256 MiB",
+        ),
     ] {
         let program = folder.path().join("kustomize");
         crate::support::script::write_script(&program, script);
-        let deadline = if script.contains("sleep") {
-            Duration::from_millis(300)
-        } else {
-            Duration::from_secs(20)
-        };
         let builder = Builder::new(BuilderChoice::Binary, Some(folder.path().as_os_str()))
-            .with_timeout(deadline);
+            .with_timeout(timeout);
         let files = memory_tree(&[("kustomization.yaml", "resources: []")]);
 
         let error = builder

@@ -1,5 +1,5 @@
 //! Tests how the adapter finds the base, the commit that a proposal starts from: by default and
-//! from `--base`.
+//! from `--base`. Also tests how it describes the base branch and lists the proposal branches.
 //!
 //! `base(None)` chooses the default. `assert_fails` takes the kind of error, its hint, and parts of
 //! its message.

@@ -138,9 +138,11 @@ fn refuses_a_branch_that_is_checked_out_anywhere() {
     );
     assert_eq!(before, repo.work_tree_snapshot());
 
-    let same = file_changes(&[("a", Some("a\n"))]);
-    propose(&repo.open(), "main", &same).expect("the branch does not need to move");
+    // Proposing the same files again is fine, because the branch stays where it is.
+    let same_changes = file_changes(&[("a", Some("a\n"))]);
+    propose(&repo.open(), "main", &same_changes).expect("the branch does not need to move");
 
+    // The branch is checked out in a linked work tree instead.
     repo.git(&["switch", "-q", "--detach"]);
     let linked = repo.temp_dir().join("linked");
     repo.git(&["worktree", "add", "-q", linked.to_str().unwrap(), BRANCH]);
@@ -174,6 +176,7 @@ fn refuses_a_branch_that_is_checked_out_anywhere() {
 fn refuses_a_branch_that_is_being_rebased() {
     let repo = sample_repo();
     propose(&repo.open(), "main", &file_changes(&[("a", Some("a\n"))])).unwrap();
+    // During a rebase, Git keeps the name of the branch in this file.
     repo.write(
         ".git/rebase-merge/head-name",
         &format!("refs/heads/{BRANCH}\n"),
@@ -261,6 +264,7 @@ fn takes_author_and_committer_from_git_settings_and_environment() {
         ["refused", "git config --global user.email jane@example.org"]
     );
 
+    // The name comes from the global file, and the address from a setting in the environment.
     run_child(
         propose_command(&[], &repo.path())
             .env("GIT_CONFIG_GLOBAL", &global)

@@ -10,18 +10,14 @@ use leeward::git::BranchUpdate;
 
 use crate::git::fixture::{
     BRANCH, Changes, KUSTOMIZATION, OVERLAY, TestRepoExt as _, assert_fails,
-    changes_for_kustomization, file_changes, propose, sample_changes, sample_repo,
+    changes_for_kustomization, changes_with_overlay, file_changes, propose, sample_changes,
+    sample_repo,
 };
 use crate::support::repo::TestRepo;
 
 /// Returns the sample changes with different content in the overlay file.
 fn revised_changes() -> Changes {
-    let mut changes = sample_changes();
-    changes.extend(file_changes(&[(
-        OVERLAY,
-        Some("kind: Incident\nstage: other\n"),
-    )]));
-    changes
+    changes_with_overlay("kind: Incident\nstage: other\n")
 }
 
 fn repo_with_proposal() -> TestRepo {
@@ -136,6 +132,7 @@ fn an_amended_leeward_commit_counts_as_manual() {
         "{outcome:?}"
     );
 
+    // The base moves. The file that the amend added survives the merge.
     let kustomization = "namePrefix: x-\nresources:\n  - cr.yaml\n";
     repo.write(KUSTOMIZATION, kustomization);
     repo.commit("prefix");
@@ -160,6 +157,7 @@ fn an_amended_leeward_commit_counts_as_manual() {
         &["does not overwrite it"],
     );
 
+    // Reverting the amended commit, as the error advises, allows the update.
     repo.git(&["switch", "-q", BRANCH]);
     repo.git(&["revert", "--no-edit", &manual_commit]);
     repo.git(&["switch", "-q", "main"]);

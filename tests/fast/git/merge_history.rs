@@ -9,7 +9,7 @@ use crate::git::fixture::{
 use crate::support::repo::TestRepo;
 
 /// Looks up the sample proposal in the history of `main`.
-fn merge_state(repo: &Repository) -> ChangeStatus {
+fn status_in_main(repo: &Repository) -> ChangeStatus {
     let base = repo.base(Some("main")).unwrap().commit;
     // The proposal counts as present while its file `OVERLAY` has this content.
     repo.change_status(&base, OVERLAY, INCIDENT, &|bytes| {
@@ -21,7 +21,7 @@ fn merge_state(repo: &Repository) -> ChangeStatus {
 /// Returns the commit that added the proposal to `main`, and its merge commit. Panics if it is not
 /// merged.
 fn commit_and_merge_ids(repo: &TestRepo) -> (Option<String>, Option<String>) {
-    match merge_state(&repo.open()) {
+    match status_in_main(&repo.open()) {
         ChangeStatus::Merged { commit, merge } => {
             (commit.map(|commit| commit.id), merge.map(|merge| merge.id))
         }
@@ -32,7 +32,7 @@ fn commit_and_merge_ids(repo: &TestRepo) -> (Option<String>, Option<String>) {
 #[test]
 fn finds_the_proposal_and_its_merge_below_later_commits() {
     let repo = sample_repo();
-    assert_eq!(merge_state(&repo.open()), ChangeStatus::NeverMerged);
+    assert_eq!(status_in_main(&repo.open()), ChangeStatus::NeverMerged);
 
     let (_, proposal) = propose(&repo.open(), "main", &sample_changes()).unwrap();
     repo.write("docs/between.md", "x\n");
@@ -60,10 +60,13 @@ fn finds_the_proposal_and_its_merge_below_later_commits() {
 
 #[test]
 fn a_fast_forward_a_squash_and_a_root_commit_have_no_merge_commit() {
-    let forward = sample_repo();
-    let (_, proposal) = propose(&forward.open(), "main", &sample_changes()).unwrap();
-    forward.git(&["merge", "-q", "--ff-only", BRANCH]);
-    assert_eq!(commit_and_merge_ids(&forward), (Some(proposal.id), None));
+    let fast_forwarded = sample_repo();
+    let (_, proposal) = propose(&fast_forwarded.open(), "main", &sample_changes()).unwrap();
+    fast_forwarded.git(&["merge", "-q", "--ff-only", BRANCH]);
+    assert_eq!(
+        commit_and_merge_ids(&fast_forwarded),
+        (Some(proposal.id), None)
+    );
 
     let squashed = sample_repo();
     propose(&squashed.open(), "main", &sample_changes()).unwrap();
@@ -71,10 +74,10 @@ fn a_fast_forward_a_squash_and_a_root_commit_have_no_merge_commit() {
     let id = squashed.commit("squashed");
     assert_eq!(commit_and_merge_ids(&squashed), (Some(id), None));
 
-    let first = TestRepo::empty();
-    first.write(OVERLAY, "kind: Incident\n");
-    let id = first.commit("first");
-    assert_eq!(commit_and_merge_ids(&first), (Some(id), None));
+    let root_only = TestRepo::empty();
+    root_only.write(OVERLAY, "kind: Incident\n");
+    let id = root_only.commit("first");
+    assert_eq!(commit_and_merge_ids(&root_only), (Some(id), None));
 }
 
 #[test]
@@ -87,7 +90,7 @@ fn finds_a_revert_and_the_revert_of_that_revert() {
     repo.write("docs/later.md", "x\n");
     repo.commit("later");
 
-    match merge_state(&repo.open()) {
+    match status_in_main(&repo.open()) {
         ChangeStatus::Reverted(commit) => {
             assert_eq!(
                 (commit.id, commit.summary.as_str()),
@@ -97,6 +100,7 @@ fn finds_a_revert_and_the_revert_of_that_revert() {
         other => panic!("{other:?}"),
     }
 
+    // `HEAD~1` is the revert.
     repo.git(&["revert", "--no-edit", "HEAD~1"]);
     assert_eq!(
         commit_and_merge_ids(&repo),
@@ -119,6 +123,8 @@ fn the_oldest_commit_of_a_shallow_clone_is_not_mistaken_for_the_merge() {
         .with_local_settings();
     // The proposal is merged, but both commits are beyond the clone's history.
     assert_eq!(commit_and_merge_ids(&shallow), (None, None));
+
+    // Looking up a commit beyond the history, or an invalid id, finds nothing.
     assert_eq!(shallow.open().commit_by_id(&repo.rev_parse("main~3")), None);
     assert_eq!(repo.open().commit_by_id("no id"), None);
 }

@@ -56,6 +56,7 @@ fn opens_a_subfolder_a_bare_repository_and_linked_work_trees() {
         "origin/main"
     );
 
+    // A linked work tree has its own `HEAD`.
     let linked = repo.temp_dir().join("linked");
     repo.git(&[
         "worktree",
@@ -140,17 +141,17 @@ fn needs_the_full_history_only_to_change_a_branch() {
         "{outcome:?}"
     );
 
-    let other = file_changes(&[(OVERLAY, Some("other\n"))]);
+    let other_changes = file_changes(&[(OVERLAY, Some("other\n"))]);
     let hint = Some("git fetch --unshallow");
     assert_fails(
-        propose(&shallow.open(), "origin/main", &other),
+        propose(&shallow.open(), "origin/main", &other_changes),
         FailureKind::Refused,
         hint,
         &["shallow"],
     );
 
     shallow.git(&["fetch", "-q", "--unshallow"]);
-    let (outcome, _) = propose(&shallow.open(), "origin/main", &other).unwrap();
+    let (outcome, _) = propose(&shallow.open(), "origin/main", &other_changes).unwrap();
     assert!(matches!(outcome, BranchUpdate::Merge { .. }), "{outcome:?}");
     shallow.assert_fsck_passes();
 }
@@ -161,6 +162,7 @@ fn refuses_to_change_a_branch_that_a_shallow_clone_shows_in_part() {
     propose(&repo.open(), "main", &sample_changes()).unwrap();
     repo.write("docs/README.md", "moved\n");
     repo.commit("moved");
+    // After this merge, the proposal is at depth 2, where the clone cuts off its history.
     repo.git(&["switch", "-q", BRANCH]);
     repo.git(&["merge", "-q", "--no-edit", "main"]);
     repo.git(&["switch", "-q", "main"]);
@@ -174,10 +176,10 @@ fn refuses_to_change_a_branch_that_a_shallow_clone_shows_in_part() {
         "{outcome:?}"
     );
 
-    let other = file_changes(&[(OVERLAY, Some("other\n"))]);
+    let other_changes = file_changes(&[(OVERLAY, Some("other\n"))]);
     let hint = Some("git fetch --unshallow");
     assert_fails(
-        propose(&shallow.open(), "origin/main", &other),
+        propose(&shallow.open(), "origin/main", &other_changes),
         FailureKind::Refused,
         hint,
         &["shallow"],
@@ -210,6 +212,7 @@ fn refuses_a_partial_clone_until_all_objects_are_fetched() {
         .with_local_settings();
     assert_refused_then_run_hint(&partial, &["partial clone", "`origin`"]);
 
+    // All three files of the sample repository are there now.
     let repository = partial.open();
     let commit = repository.base(None).unwrap().commit;
     let tree = repository.tree(&commit).unwrap();

@@ -32,7 +32,7 @@ struct History {
     /// The kustomization on the base, without the line that leeward adds.
     kustomization: String,
     /// The files that people committed to the proposal branch, by path.
-    notes: BTreeMap<String, String>,
+    manual_files: BTreeMap<String, String>,
     step: u64,
 }
 
@@ -63,21 +63,24 @@ impl History {
             }
             Event::EditKustomization => {
                 self.kustomization = format!("# {}\nresources:\n  - cr.yaml\n", self.step);
-                let proposed = self.repo.show("main", KUSTOMIZATION).contains("components");
-                let tail = if proposed {
+                let base_has_proposal =
+                    self.repo.show("main", KUSTOMIZATION).contains("components");
+                let leeward_line = if base_has_proposal {
                     "components: [recovery/minio-a]\n"
                 } else {
                     ""
                 };
-                self.repo
-                    .write(KUSTOMIZATION, &format!("{}{tail}", self.kustomization));
+                self.repo.write(
+                    KUSTOMIZATION,
+                    &format!("{}{leeward_line}", self.kustomization),
+                );
                 self.repo.commit("kustomization");
             }
             Event::CommitToBranch => {
                 let path = format!("notes/{}.md", random.below(3));
                 let text = format!("step {}\n", self.step);
                 self.repo.commit_on(BRANCH, &path, &text);
-                self.notes.insert(path, text);
+                self.manual_files.insert(path, text);
             }
             Event::MergeBaseIntoBranch => {
                 self.repo.git(&["switch", "-q", BRANCH]);
@@ -93,7 +96,7 @@ impl History {
                 // branch's edits are gone with it.
                 self.merge(&["--squash"]);
                 self.repo.git(&["branch", "-q", "-D", BRANCH]);
-                self.notes
+                self.manual_files
                     .retain(|path, _| self.repo.path().join(path).exists());
             }
         }
@@ -137,10 +140,14 @@ impl History {
         }
         self.assert_contents(&commit.id, &proposed, &outcome);
 
-        let (again, same) = propose(&self.repo.open(), "main", &proposed).unwrap();
+        let (second_outcome, second_commit) =
+            propose(&self.repo.open(), "main", &proposed).unwrap();
         assert_eq!(
-            (again, &same),
-            (BranchUpdate::AlreadyProposed(same.clone()), &commit)
+            (second_outcome, &second_commit),
+            (
+                BranchUpdate::AlreadyProposed(second_commit.clone()),
+                &commit
+            )
         );
     }
 
@@ -156,7 +163,7 @@ impl History {
             );
         }
 
-        for (path, text) in &self.notes {
+        for (path, text) in &self.manual_files {
             assert_eq!(self.repo.show(id, path), *text, "{path} {outcome:?}");
         }
 
@@ -169,7 +176,7 @@ impl History {
             {
                 let is_proposed = proposed.keys().any(|key| key.as_str() == path);
                 assert!(
-                    is_proposed || self.notes.contains_key(path),
+                    is_proposed || self.manual_files.contains_key(path),
                     "{path} {outcome:?}"
                 );
             }
@@ -186,7 +193,7 @@ fn proposals_keep_all_commits_in_random_histories() {
         let mut history = History {
             repo: sample_repo(),
             kustomization,
-            notes: BTreeMap::new(),
+            manual_files: BTreeMap::new(),
             step: 0,
         };
 

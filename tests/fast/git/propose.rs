@@ -192,6 +192,7 @@ fn merges_the_base_when_it_moved_and_the_files_differ() {
     let (outcome, _) = propose(&repo.open(), "main", &updated).unwrap();
     assert_eq!(outcome, BranchUpdate::AlreadyProposed(merge.clone()));
 
+    // The base moves a second time, and the next merge builds on the first.
     repo.write(KUSTOMIZATION, "resources: []\n");
     repo.commit("less");
     propose(
@@ -225,7 +226,7 @@ fn starts_again_when_its_branch_is_merged() {
 }
 
 #[test]
-fn builds_on_the_remote_branch_if_the_local_one_is_missing_or_behind() {
+fn builds_on_the_remote_branch_unless_that_would_lose_a_manual_commit() {
     let repo = sample_repo();
     let (_, first) = propose(&repo.open(), "main", &sample_changes()).unwrap();
     let clone = repo.clone_to("clone", &[]).with_local_settings();
@@ -286,6 +287,7 @@ fn builds_on_the_remote_branch_if_the_local_one_is_missing_or_behind() {
         &["have diverged"],
     );
 
+    // Follow the hint, without its first word `git`.
     clone.git(&hint.split(' ').skip(1).collect::<Vec<_>>());
     propose(&clone.open(), "origin/main", &other).unwrap();
     clone.assert_fsck_passes();

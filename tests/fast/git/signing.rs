@@ -56,7 +56,7 @@ fn signs_with_an_ssh_key_as_configured() {
     assert_eq!(repo.git(&["log", "-1", "--format=%G?", BRANCH]), "G");
     repo.assert_fsck_passes();
 
-    // Next, a command prints the public key and an agent holds the private key.
+    // Without any key, signing is refused.
     repo.git(&["branch", "-D", BRANCH]);
     repo.git(&["config", "--unset", "user.signingkey"]);
     assert_fails(
@@ -66,6 +66,7 @@ fn signs_with_an_ssh_key_as_configured() {
         &["`user.signingkey` is not set"],
     );
 
+    // Next, a command prints the public key and an agent holds the private key.
     let public_key = key.with_extension("pub");
     repo.git(&[
         "config",
@@ -124,7 +125,7 @@ fn signing_flags_override_the_git_settings() {
 
 #[test_with::executable(gpg)]
 #[test]
-fn signs_with_gpg() {
+fn signs_with_gpg_and_reports_an_unknown_key() {
     let repo = sample_repo();
     // The path must be short, because the agent's socket is created in it.
     let home = tempfile::Builder::new()
@@ -163,6 +164,7 @@ fn signs_with_gpg() {
     repo.git(&["verify-commit", BRANCH]);
     repo.assert_fsck_passes();
 
+    // gpg does not have this key.
     repo.git(&["branch", "-D", BRANCH]);
     repo.git(&["config", "user.signingkey", "DEADBEEF"]);
     let fragments = ["failed to sign the commit", "gpg failed to sign the data"];
@@ -207,6 +209,7 @@ fn a_signing_failure_is_reported_and_creates_no_branch() {
         &["/nonexistent/gpg"],
     );
 
+    // The last two settings have invalid values.
     repo.git(&["config", "gpg.format", "pgp"]);
     assert_fails(
         propose(&repo.open(), "main", &sample_changes()),

@@ -1,4 +1,4 @@
-//! Tests reading the files of a commit without a work tree.
+//! Tests reading the files of a commit without a work tree, and comparing two commits.
 
 use std::fmt::Write as _;
 use std::process::Command;
@@ -165,7 +165,7 @@ fn a_file_whose_name_is_not_utf8_can_be_read_by_its_listed_name() {
 }
 
 #[test]
-fn lists_the_paths_that_differ_between_two_commits() {
+fn finds_the_changed_paths_and_the_merge_base_of_two_commits() {
     let repo = sample_repo();
     let first = repo.open().base(None).unwrap().commit;
     repo.git(&["rm", "-q", "-r", "docs"]);

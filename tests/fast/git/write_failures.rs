@@ -75,6 +75,7 @@ fn reports_a_read_only_repository() {
         propose_command(&[], &repo.path())
     };
 
+    // First the objects are read-only, and then only the branches.
     run_shell(
         &repo.path(),
         "find .git/objects -type d -exec chmod a-w {} +",
@@ -151,13 +152,13 @@ fn reports_a_full_disk() {
 #[test]
 fn the_next_run_makes_the_same_commit_after_a_kill() {
     let (_, expected) = propose(&sample_repo().open(), "main", &sample_changes()).unwrap();
-    let mut killed = 0;
-    let mut locked = 0;
+    let mut killed_runs = 0;
+    let mut stale_locks = 0;
     let mut round: u64 = 0;
 
     // Try 20 growing delays. If the child always finished first, go on with shorter and shorter
     // ones.
-    while round < 20 || (killed == 0 && round < 60) {
+    while round < 20 || (killed_runs == 0 && round < 60) {
         let repo = sample_repo();
         let before = repo.work_tree_snapshot();
         let mut child = propose_command(&[], &repo.path())
@@ -174,7 +175,7 @@ fn the_next_run_makes_the_same_commit_after_a_kill() {
         round += 1;
         child.kill().unwrap();
         if !child.wait().unwrap().success() {
-            killed += 1;
+            killed_runs += 1;
         }
 
         assert_eq!(before, repo.work_tree_snapshot());
@@ -183,7 +184,7 @@ fn the_next_run_makes_the_same_commit_after_a_kill() {
         // leeward never removes a stale lock itself, so do what its hint tells the user.
         let lock = repo.path().join(format!(".git/refs/heads/{BRANCH}.lock"));
         if lock.exists() {
-            locked += 1;
+            stale_locks += 1;
             std::fs::remove_file(&lock).unwrap();
         }
 
@@ -202,9 +203,11 @@ fn the_next_run_makes_the_same_commit_after_a_kill() {
     }
 
     assert!(
-        killed > 0,
+        killed_runs > 0,
         "every run of {round} ended before it could be killed"
     );
 
-    eprintln!("{round} rounds: {killed} killed before the end, {locked} holding the lock");
+    eprintln!(
+        "{round} rounds: {killed_runs} killed before the end, {stale_locks} holding the lock"
+    );
 }

@@ -90,6 +90,7 @@ fn takes_a_credential_from_an_askpass_program() {
         run_child(push_command(&[], &setup.local.path()).env("GIT_ASKPASS", &askpass)).value();
     assert_eq!(result, "Pushed");
 
+    // The program can also be set in the configuration.
     let setup = setup_requiring_token();
     setup
         .local
@@ -366,6 +367,7 @@ fn runs_ssh_in_batch_mode_unless_the_user_configured_a_command() {
         "{lines}"
     );
 
+    // Push the branch again, this time with the user's own command.
     std::fs::remove_file(&log).unwrap();
     setup
         .origin

@@ -29,6 +29,7 @@ fn on_first_push(action: ServerAction) -> impl FnMut(&Request) -> ServerAction +
 #[test]
 fn a_push_with_a_truncated_response_is_confirmed_by_reading_the_remote() {
     let setup = PushSetup::with_http_remote();
+    // The response is cut at several lengths. Each round needs a new text, or nothing is pushed.
     for (n, bytes) in [0, 12, 150, 300].into_iter().enumerate() {
         setup
             .server()
@@ -204,6 +205,7 @@ fn distinguishes_wrong_credentials_from_a_wrong_url() {
         "{publication:?}"
     );
 
+    // The server is up, but has no repository at these URLs.
     for url in [
         setup.server().url("nowhere.git"),
         setup.server().url("bare.git/deeper"),

@@ -1,5 +1,5 @@
 //! Tests pushes that the server rejects. leeward quotes the server, classifies the reason and gives
-//! a matching hint.
+//! a matching hint. A push from a shallow clone is rejected only if the server lacks its history.
 
 use leeward::git::{PushDestination, PushOutcome, PushRejection};
 
@@ -140,7 +140,7 @@ fn a_rejected_shallow_update_suggests_unshallowing() {
 }
 
 #[test]
-fn a_shallow_clone_publishes() {
+fn a_shallow_clone_publishes_to_a_remote_that_has_its_history() {
     let setup = PushSetup::with_http_remote();
     setup.push_as_colleague("main", "docs/README.md", "second\n");
     let shallow = setup

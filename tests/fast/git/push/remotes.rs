@@ -111,7 +111,7 @@ fn create_remote(setup: &PushSetup, name: &str, args: &[&str]) -> TestRepo {
 }
 
 #[test]
-fn reads_and_writes_the_branch_at_the_push_url() {
+fn uses_the_push_url_and_refuses_several() {
     let setup = PushSetup::with_file_remote();
     let fork = create_remote(
         &setup,
@@ -139,6 +139,7 @@ fn reads_and_writes_the_branch_at_the_push_url() {
     assert_push(&setup.publish("one\n").unwrap(), &PushOutcome::AlreadyThere);
     assert_push(&setup.publish("two\n").unwrap(), &PushOutcome::Pushed);
 
+    // A second push URL is refused.
     setup.local.git(&[
         "remote",
         "set-url",
@@ -282,6 +283,7 @@ fn publishes_from_a_bare_clone_a_linked_work_tree_and_a_clone_of_one_branch() {
         "the branch was fetched all the same"
     );
 
+    // The bare clone is a mirror. It has no remote-tracking branches, so it has no default remote.
     let mirror = create_remote(
         &setup,
         "mirror.git",
