@@ -35,24 +35,26 @@ pub(crate) struct ObjectComparison {
     pub(crate) object: String,
     /// The predicted action, such as `change` or `create`.
     pub(crate) action: String,
-    /// The accuracy without a dry run.
-    pub(crate) predicted: Accuracy,
+    /// The accuracy of a plain preview.
+    pub(crate) without_dry_run: Accuracy,
     /// The accuracy with `--dry-run server`.
     pub(crate) with_dry_run: Accuracy,
     /// Whether the object changed at all.
-    pub(crate) changed: bool,
+    pub(crate) has_changed: bool,
 }
 
 /// Returns a comparison for each object that the scenario has in Git, before or after the change.
+///
+/// `without_dry_run` and `with_dry_run` hold the preview of each folder.
 pub(crate) fn compare_scenario(
     scenario: &FidelityScenario,
-    previews: &BTreeMap<String, Value>,
+    without_dry_run: &BTreeMap<String, Value>,
     with_dry_run: &BTreeMap<String, Value>,
     before: &LiveObjectMap,
     after: &LiveObjectMap,
 ) -> Vec<ObjectComparison> {
     let objects = scenario.before.values().chain(scenario.after.values());
-    let keys: BTreeSet<(String, String)> = objects
+    let kinds_and_names: BTreeSet<(String, String)> = objects
         .map(|object| {
             (
                 object["kind"].as_str().unwrap().to_owned(),
@@ -62,11 +64,11 @@ pub(crate) fn compare_scenario(
         .collect();
 
     let mut comparisons = Vec::new();
-    for (kind, name) in keys {
+    for (kind, name) in kinds_and_names {
         let key = (scenario.namespace.clone(), kind.clone(), name.clone());
         let old = before.get(&key);
         let actual = after.get(&key);
-        let prediction = find_prediction(previews, scenario, &kind, &name);
+        let prediction = find_prediction(without_dry_run, scenario, &kind, &name);
         comparisons.push(ObjectComparison {
             folder: scenario.folder.clone(),
             object: format!("{kind}/{name}"),
@@ -74,13 +76,13 @@ pub(crate) fn compare_scenario(
                 .as_str()
                 .unwrap_or("not named")
                 .to_owned(),
-            predicted: rate_prediction(prediction, old, actual),
+            without_dry_run: rate_prediction(prediction, old, actual),
             with_dry_run: rate_prediction(
                 find_prediction(with_dry_run, scenario, &kind, &name),
                 old,
                 actual,
             ),
-            changed: old.map(|old| strip_server_fields(old.clone()))
+            has_changed: old.map(|old| strip_server_fields(old.clone()))
                 != actual.map(|actual| strip_server_fields(actual.clone())),
         });
     }
@@ -108,43 +110,49 @@ fn find_prediction<'a>(
 
 /// Compares a prediction with the object before (`old`) and after (`actual`) the merge.
 fn rate_prediction(prediction: &Value, old: Option<&Value>, actual: Option<&Value>) -> Accuracy {
-    let action = prediction["action"].as_str().unwrap_or_default();
     if prediction.is_null() {
         return Accuracy::Differs(vec!["the preview does not name the object".to_owned()]);
     }
-
-    if action == "cannot-tell" {
-        return Accuracy::CannotTell(
-            prediction["trouble"]["fact"]
-                .as_str()
-                .unwrap_or_default()
-                .to_owned(),
-        );
+    if prediction["action"] == "cannot-tell" {
+        let reason = prediction["trouble"]["fact"].as_str().unwrap_or_default();
+        return Accuracy::CannotTell(reason.to_owned());
+    }
+    let stays_absent = prediction["action"] == "unchanged" && old.is_none() && actual.is_none();
+    if stays_absent {
+        return Accuracy::Equal;
     }
 
+    let mut differences = find_differences(prediction, old, actual);
+    differences.extend(unchanged_masked_fields(prediction, old, actual));
+
+    let (unsure, wrong): (Vec<String>, Vec<String>) = differences
+        .into_iter()
+        .partition(|difference| is_marked_unsure(prediction, difference));
+    if !wrong.is_empty() {
+        Accuracy::Differs(wrong)
+    } else if !unsure.is_empty() {
+        Accuracy::CannotTell(unsure.join(", "))
+    } else {
+        Accuracy::Equal
+    }
+}
+
+/// Applies the prediction to `old`, and describes each difference from `actual`.
+fn find_differences(
+    prediction: &Value,
+    old: Option<&Value>,
+    actual: Option<&Value>,
+) -> Vec<String> {
+    let action = prediction["action"].as_str().unwrap_or_default();
     let predicted = match (action, old) {
         ("delete", _) => None,
         ("create", _) | (_, None) => Some(apply_changes(json!({}), prediction)),
         (_, Some(old)) => Some(apply_changes(old.clone(), prediction)),
     };
-    let stays_absent = action == "unchanged" && old.is_none() && actual.is_none();
-    if stays_absent {
-        return Accuracy::Equal;
-    }
+    let mut findings = prediction["findings"].as_array().into_iter().flatten();
+    let is_new = action == "create" || findings.any(|finding| finding["id"] == "recreates-object");
 
-    let unsure_pointers: Vec<&str> = prediction["unsure"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .filter_map(|part| part["pointer"].as_str())
-        .collect();
     let mut differences = Vec::new();
-    let findings = prediction["findings"].as_array().into_iter().flatten();
-    let is_new = action == "create"
-        || findings
-            .into_iter()
-            .any(|finding| finding["id"] == "recreates-object");
-
     match (
         predicted.map(strip_server_fields),
         actual.cloned().map(strip_server_fields),
@@ -156,25 +164,15 @@ fn rate_prediction(prediction: &Value, old: Option<&Value>, actual: Option<&Valu
         (Some(_), None) => differences.push("the object is gone".to_owned()),
         (None, Some(_)) => differences.push("the object is there".to_owned()),
     }
+    differences
+}
 
-    differences.extend(unchanged_masked_fields(prediction, old, actual));
-
-    // A difference does not count as wrong if the preview marked its field as unsure.
-    let is_within =
-        |path: &String, pointer: &str| path == pointer || path.starts_with(&format!("{pointer}/"));
-    let is_sure = |path: &String| {
-        !unsure_pointers
-            .iter()
-            .any(|pointer| is_within(path, pointer))
-    };
-    let (wrong, excused): (Vec<String>, Vec<String>) = differences.into_iter().partition(is_sure);
-    if !wrong.is_empty() {
-        Accuracy::Differs(wrong)
-    } else if !excused.is_empty() {
-        Accuracy::CannotTell(excused.join(", "))
-    } else {
-        Accuracy::Equal
-    }
+/// Returns whether a difference is within a field that the preview said it could not predict.
+fn is_marked_unsure(prediction: &Value, difference: &str) -> bool {
+    let unsure_fields = prediction["unsure"].as_array().into_iter().flatten();
+    unsure_fields
+        .filter_map(|field| field["pointer"].as_str())
+        .any(|pointer| difference == pointer || difference.starts_with(&format!("{pointer}/")))
 }
 
 /// Returns the secret fields, shown as `***`, that were predicted to change but did not.

@@ -9,9 +9,12 @@ use super::ControllerMode;
 use super::scenario::{FidelityScenario, is_full_run};
 use crate::support::json::merge_patch;
 use crate::testbed::Testbed;
-use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy};
-use crate::testbed::flux::ApplyResults;
+use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy, application};
+use crate::testbed::flux::{ApplyResults, kustomization};
 use crate::testbed::gitea::{FileTree, GiteaRepo};
+
+/// For each folder, whether `argocd app diff` shows a difference, or why the command failed.
+pub(crate) type ArgocdDiffs = BTreeMap<String, Result<bool, String>>;
 
 /// A repository with all scenarios, deployed by one controller.
 pub(crate) struct DeployedScenarios<'a> {
@@ -59,6 +62,7 @@ impl<'a> DeployedScenarios<'a> {
             .map(|scenario| deployment.owner(scenario))
             .collect();
 
+        // `preview` finds the controller and its settings in these manifests.
         for (owner, scenario) in owners.iter().zip(scenarios) {
             files.insert(
                 format!("owners/{}.json", scenario.folder),
@@ -66,7 +70,7 @@ impl<'a> DeployedScenarios<'a> {
             );
         }
 
-        let first = deployment.repository.push(&files, "before").unwrap();
+        let initial_commit = deployment.repository.push(&files, "before").unwrap();
         match controller {
             ControllerMode::Flux => testbed
                 .flux()
@@ -75,14 +79,14 @@ impl<'a> DeployedScenarios<'a> {
             _ => testbed.argo().deploy(&owners).unwrap(),
         }
 
-        let applied = deployment.reconcile(&first);
-        let refused: Vec<_> = applied
+        let applied = deployment.reconcile(&initial_commit);
+        let failures: Vec<_> = applied
             .iter()
             .filter(|(_, outcome)| outcome.is_err())
             .collect();
         assert!(
-            refused.is_empty(),
-            "the initial state was not applied: {refused:?}"
+            failures.is_empty(),
+            "the initial state was not applied: {failures:?}"
         );
 
         deployment
@@ -92,34 +96,24 @@ impl<'a> DeployedScenarios<'a> {
     /// it.
     fn owner(&self, scenario: &FidelityScenario) -> Value {
         let folder = scenario.folder.as_str();
+        let argo = |mode, policy| application(&self.repository, folder, mode, policy);
         let mut owner = match self.controller {
-            ControllerMode::Flux => crate::testbed::flux::kustomization(&self.repository, folder),
-            ControllerMode::Argo => crate::testbed::argocd::application(
-                &self.repository,
-                folder,
-                ArgoApplyMode::ClientSide,
-                ArgoSyncPolicy::Automated,
-            ),
-            ControllerMode::ArgoServerSide => crate::testbed::argocd::application(
-                &self.repository,
-                folder,
-                ArgoApplyMode::ServerSide,
-                ArgoSyncPolicy::Automated,
-            ),
-            ControllerMode::ArgoHealing => crate::testbed::argocd::application(
-                &self.repository,
-                folder,
-                ArgoApplyMode::ClientSide,
-                ArgoSyncPolicy::SelfHealed,
-            ),
+            ControllerMode::Flux => kustomization(&self.repository, folder),
+            ControllerMode::Argo => argo(ArgoApplyMode::ClientSide, ArgoSyncPolicy::Automated),
+            ControllerMode::ArgoServerSide => {
+                argo(ArgoApplyMode::ServerSide, ArgoSyncPolicy::Automated)
+            }
+            ControllerMode::ArgoHealing => {
+                argo(ArgoApplyMode::ClientSide, ArgoSyncPolicy::SelfHealed)
+            }
         };
 
         let apply_mode_options = owner
             .pointer("/spec/syncPolicy/syncOptions")
             .cloned()
             .unwrap_or_default();
-        if scenario.spec.is_object() {
-            merge_patch(&mut owner["spec"], &scenario.spec);
+        if let Some(patch) = &scenario.owner_spec_patch {
+            merge_patch(&mut owner["spec"], patch);
         }
 
         // The patch replaces lists, so add the option that selects the apply mode again.
@@ -188,32 +182,34 @@ impl<'a> DeployedScenarios<'a> {
         self.repository.push(&files, "after").unwrap();
     }
 
-    /// Returns for each folder whether `argocd app diff` shows a difference. Empty except in a full
-    /// run with Argo CD.
-    pub(crate) fn argocd_diffs(&self, scenarios: &[FidelityScenario]) -> BTreeMap<String, bool> {
+    /// Runs `argocd app diff` on each folder, to compare it with `preview`. Does nothing except in
+    /// a full run with Argo CD.
+    pub(crate) fn argocd_diffs(&self, scenarios: &[FidelityScenario]) -> ArgocdDiffs {
         if self.controller == ControllerMode::Flux || !is_full_run() {
             return BTreeMap::new();
         }
 
-        let has_diff = |scenario: &FidelityScenario| {
+        let diff_folder = |scenario: &FidelityScenario| {
             let diff = self.testbed.argo().diff(
                 &self.repository,
                 &scenario.folder,
                 self.repository.folder(),
             );
-            diff.ok()
-                .map(|text| (scenario.folder.clone(), !text.trim().is_empty()))
+            (
+                scenario.folder.clone(),
+                diff.map(|text| !text.trim().is_empty()),
+            )
         };
 
-        scenarios.iter().filter_map(has_diff).collect()
+        scenarios.iter().map(diff_folder).collect()
     }
 
     /// Merges the branch and waits until the controller has applied it.
     pub(crate) fn merge(&self) -> ApplyResults {
         self.repository.merge("change", "after").unwrap();
         self.repository.git(&["fetch", "-q", "origin"]).unwrap();
-        let merged = self.repository.git(&["rev-parse", "origin/main"]).unwrap();
-        self.reconcile(&merged)
+        let merge_commit = self.repository.git(&["rev-parse", "origin/main"]).unwrap();
+        self.reconcile(&merge_commit)
     }
 }
 

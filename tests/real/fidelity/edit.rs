@@ -14,7 +14,7 @@ pub(crate) fn apply_edits(
     controller: ControllerMode,
     scenario: &FidelityScenario,
 ) {
-    for edit in &scenario.edits {
+    for edit in &scenario.live_edits {
         apply_edit(testbed, scenario, edit)
             .map_err(|error| format!("{} ({}): {error}", scenario.name, controller.name()))
             .unwrap();
@@ -23,30 +23,29 @@ pub(crate) fn apply_edits(
 
 /// Performs one edit: `do` is the operation, `on` the object, and `as` the field manager.
 fn apply_edit(testbed: &Testbed, scenario: &FidelityScenario, edit: &Value) -> Result<(), String> {
-    let cluster = testbed.kubernetes();
+    let kubernetes = testbed.kubernetes();
     let text = |key: &str| edit[key].as_str().unwrap_or_default();
     let target = scenario.before.get(text("on"));
-    let name = target.map(|object| {
+    // `KIND/NAME` for kubectl. `create` has no existing target, and does not use it.
+    let resource = target.map_or_else(String::new, |object| {
         format!(
             "{}/{}",
             qualified_kind(object),
             object["metadata"]["name"].as_str().unwrap()
         )
     });
-    // `create` has no existing target, and does not use the name.
-    let name = name.unwrap_or_default();
     let manager_flag = format!("--field-manager={}", text("as"));
     let namespace_args = ["-n", scenario.namespace.as_str()];
     match text("do") {
         "merge" | "json" | "strategic" => {
             let body = edit["body"].to_string();
             let patch_type = format!("--type={}", text("do"));
-            let mut args = vec!["patch", &name, &patch_type, &manager_flag, "-p", &body];
+            let mut args = vec!["patch", &resource, &patch_type, &manager_flag, "-p", &body];
             let subresource = format!("--subresource={}", text("subresource"));
             if edit.get("subresource").is_some() {
                 args.push(&subresource);
             }
-            cluster
+            kubernetes
                 .kubectl(&[&args[..], &namespace_args].concat())
                 .map(drop)
         }
@@ -58,7 +57,7 @@ fn apply_edit(testbed: &Testbed, scenario: &FidelityScenario, edit: &Value) -> R
             body["metadata"]["name"] = target["metadata"]["name"].clone();
             body["metadata"]["namespace"] = json!(scenario.namespace);
 
-            cluster
+            kubernetes
                 .kubectl_with_input(
                     &[
                         "apply",
@@ -75,30 +74,30 @@ fn apply_edit(testbed: &Testbed, scenario: &FidelityScenario, edit: &Value) -> R
         "create" => {
             let mut body = edit["body"].clone();
             body["metadata"]["namespace"] = json!(scenario.namespace);
-            cluster
+            kubernetes
                 .kubectl_with_input(&["create", &manager_flag, "-f", "-"], &body.to_string())
                 .map(drop)
         }
-        "delete" => cluster
-            .kubectl(&[&["delete", &name][..], &namespace_args].concat())
+        "delete" => kubernetes
+            .kubectl(&[&["delete", &resource][..], &namespace_args].concat())
             .map(drop),
-        "own" => set_owner(testbed, scenario, &name, &manager_flag, text("owner")),
+        "own" => set_owner(testbed, scenario, &resource, &manager_flag, text("owner")),
         other => Err(format!("unknown operation `{other}`")),
     }
 }
 
-/// Gives the object `name` an owner reference to `owner`.
+/// Gives `resource` an owner reference to the scenario's object `owner_key`.
 fn set_owner(
     testbed: &Testbed,
     scenario: &FidelityScenario,
-    name: &str,
+    resource: &str,
     manager_flag: &str,
-    owner: &str,
+    owner_key: &str,
 ) -> Result<(), String> {
-    let cluster = testbed.kubernetes();
-    let owner = &scenario.before[owner];
+    let kubernetes = testbed.kubernetes();
+    let owner = &scenario.before[owner_key];
     let owner_name = owner["metadata"]["name"].as_str().unwrap();
-    let live = cluster.get(&[
+    let live = kubernetes.get(&[
         &qualified_kind(owner),
         owner_name,
         "-n",
@@ -112,10 +111,10 @@ fn set_owner(
         "uid": live["metadata"]["uid"],
     });
     let body = json!({"metadata": {"ownerReferences": [reference]}}).to_string();
-    cluster
+    kubernetes
         .kubectl(&[
             "patch",
-            name,
+            resource,
             "--type=merge",
             manager_flag,
             "-p",

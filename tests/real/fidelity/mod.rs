@@ -85,16 +85,16 @@ fn run(testbed: &Testbed, controller: ControllerMode) {
 
     deployment.propose(&scenarios);
     let before = read_live_objects(testbed, &scenarios);
-    let previews = preview(testbed, &deployment, &[]);
+    let without_dry_run = preview(testbed, &deployment, &[]);
     let with_dry_run = preview(testbed, &deployment, &["--dry-run", "server"]);
     let argocd_diffs = deployment.argocd_diffs(&scenarios);
 
-    let outcomes = deployment.merge();
+    let apply_results = deployment.merge();
     let after = read_live_objects(testbed, &scenarios);
     let comparisons: Vec<ObjectComparison> = scenarios
         .iter()
         .flat_map(|scenario| {
-            compare::compare_scenario(scenario, &previews, &with_dry_run, &before, &after)
+            compare::compare_scenario(scenario, &without_dry_run, &with_dry_run, &before, &after)
         })
         .collect();
 
@@ -102,7 +102,7 @@ fn run(testbed: &Testbed, controller: ControllerMode) {
         controller,
         &scenarios,
         &comparisons,
-        &outcomes,
+        &apply_results,
         &argocd_diffs,
     );
 
@@ -153,6 +153,7 @@ fn preview(
 
 /// Reads the live objects of all scenarios.
 fn read_live_objects(testbed: &Testbed, scenarios: &[FidelityScenario]) -> LiveObjectMap {
+    // Every kind that the scenarios use.
     let kinds = "pxc,configmap,pvc,service,deployment,secret,role,cronjob,pdb";
     let list = testbed
         .kubernetes()

@@ -42,9 +42,9 @@ pub(crate) struct FidelityScenario {
     /// The objects in Git after the change.
     pub(crate) after: BTreeMap<String, Value>,
     /// The edits of the live cluster.
-    pub(crate) edits: Vec<Value>,
-    /// A patch for the `spec` of the `Kustomization` or `Application`.
-    pub(crate) spec: Value,
+    pub(crate) live_edits: Vec<Value>,
+    /// A patch for the `spec` of the `Kustomization` or `Application` that deploys the folder.
+    pub(crate) owner_spec_patch: Option<Value>,
 }
 
 /// Returns the scenarios to run with a controller.
@@ -129,7 +129,7 @@ fn parse_scenario(
         namespace,
         before,
         after,
-        edits: entry["live"].as_array().cloned().unwrap_or_default(),
-        spec: entry[patch_key].clone(),
+        live_edits: entry["live"].as_array().cloned().unwrap_or_default(),
+        owner_spec_patch: entry.get(patch_key).cloned(),
     }
 }

@@ -1,9 +1,8 @@
 //! Prints how accurate the previews were, and fails the test if one was wrong.
 
-use std::collections::BTreeMap;
-
 use super::ControllerMode;
 use super::compare::{Accuracy, ObjectComparison};
+use super::deploy::ArgocdDiffs;
 use super::scenario::{FidelityScenario, is_full_run};
 use crate::testbed::flux::ApplyResults;
 
@@ -14,23 +13,23 @@ pub(crate) fn print(
     controller: ControllerMode,
     scenarios: &[FidelityScenario],
     comparisons: &[ObjectComparison],
-    outcomes: &ApplyResults,
-    argocd_diffs: &BTreeMap<String, bool>,
+    apply_results: &ApplyResults,
+    argocd_diffs: &ArgocdDiffs,
 ) {
     let count = |matches: &dyn Fn(&Accuracy) -> bool| {
         comparisons
             .iter()
-            .filter(|comparison| matches(&comparison.predicted))
+            .filter(|comparison| matches(&comparison.without_dry_run))
             .count()
     };
     let equal = count(&|accuracy| *accuracy == Accuracy::Equal);
-    let unknown = count(&|accuracy| matches!(accuracy, Accuracy::CannotTell(_)));
+    let unpredictable = count(&|accuracy| matches!(accuracy, Accuracy::CannotTell(_)));
     let name = controller.name();
     println!(
-        "{name}: {} scenarios, {} objects: {equal} as predicted, {unknown} not predictable, {} wrong",
+        "{name}: {} scenarios, {} objects: {equal} as predicted, {unpredictable} not predictable, {} wrong",
         scenarios.len(),
         comparisons.len(),
-        comparisons.len() - equal - unknown,
+        comparisons.len() - equal - unpredictable,
     );
 
     for scenario in scenarios {
@@ -39,7 +38,8 @@ pub(crate) fn print(
             .filter(|comparison| comparison.folder == scenario.folder)
             .collect();
         let is_inexact = objects.iter().any(|comparison| {
-            comparison.predicted != Accuracy::Equal || comparison.with_dry_run != Accuracy::Equal
+            comparison.without_dry_run != Accuracy::Equal
+                || comparison.with_dry_run != Accuracy::Equal
         });
 
         if is_inexact || is_full_run() {
@@ -47,7 +47,7 @@ pub(crate) fn print(
                 "{name} {} {}: {}",
                 scenario.folder,
                 scenario.name,
-                describe_outcome(outcomes, scenario)
+                describe_outcome(apply_results, scenario)
             );
             for comparison in objects {
                 println!("    {}", format_comparison(comparison));
@@ -59,8 +59,8 @@ pub(crate) fn print(
 }
 
 /// Describes whether the controller applied a scenario.
-fn describe_outcome(outcomes: &ApplyResults, scenario: &FidelityScenario) -> String {
-    match outcomes.get(&scenario.folder) {
+fn describe_outcome(apply_results: &ApplyResults, scenario: &FidelityScenario) -> String {
+    match apply_results.get(&scenario.folder) {
         Some(Err(reason)) => format!(
             "refused by the controller: {}",
             reason.lines().next().unwrap_or_default()
@@ -75,31 +75,42 @@ fn format_comparison(comparison: &ObjectComparison) -> String {
         Accuracy::CannotTell(reason) => format!("cannot tell ({reason})"),
         Accuracy::Differs(paths) => format!("DIFFERS at {}", paths.join(", ")),
     };
-    let predicted = describe(&comparison.predicted);
+    let without_dry_run = describe(&comparison.without_dry_run);
     let with_dry_run = describe(&comparison.with_dry_run);
 
-    if predicted == with_dry_run {
-        format!("{} {}: {predicted}", comparison.object, comparison.action)
+    if without_dry_run == with_dry_run {
+        format!(
+            "{} {}: {without_dry_run}",
+            comparison.object, comparison.action
+        )
     } else {
         format!(
-            "{} {}: {predicted}; with a dry run {with_dry_run}",
+            "{} {}: {without_dry_run}; with a dry run {with_dry_run}",
             comparison.object, comparison.action
         )
     }
 }
 
-/// Prints the scenarios in which `argocd app diff` or leeward was wrong about whether anything
-/// changes.
+/// Prints the scenarios in which `argocd app diff` failed, or in which it or leeward was wrong
+/// about whether anything changes.
 #[expect(clippy::print_stdout, reason = "the docs quote these figures")]
 fn print_argocd_disagreements(
     name: &str,
     scenarios: &[FidelityScenario],
     comparisons: &[ObjectComparison],
-    argocd_diffs: &BTreeMap<String, bool>,
+    argocd_diffs: &ArgocdDiffs,
 ) {
     for scenario in scenarios {
-        let Some(argocd_predicts_change) = argocd_diffs.get(&scenario.folder) else {
-            continue;
+        let argocd_predicts_change = match argocd_diffs.get(&scenario.folder) {
+            Some(Ok(has_diff)) => *has_diff,
+            Some(Err(error)) => {
+                println!(
+                    "{name} {} {}: `argocd app diff` failed: {error}",
+                    scenario.folder, scenario.name
+                );
+                continue;
+            }
+            None => continue,
         };
 
         let objects = || {
@@ -107,12 +118,12 @@ fn print_argocd_disagreements(
                 .iter()
                 .filter(|comparison| comparison.folder == scenario.folder)
         };
-        let changed = objects().any(|comparison| comparison.changed);
+        let has_changed = objects().any(|comparison| comparison.has_changed);
         let leeward_predicts_change = objects().any(|comparison| comparison.action != "unchanged");
 
-        if *argocd_predicts_change != changed || leeward_predicts_change != changed {
+        if argocd_predicts_change != has_changed || leeward_predicts_change != has_changed {
             println!(
-                "{name} {} {}: changed {changed}, `argocd app diff` says {argocd_predicts_change}, leeward says {leeward_predicts_change}",
+                "{name} {} {}: changed {has_changed}, `argocd app diff` says {argocd_predicts_change}, leeward says {leeward_predicts_change}",
                 scenario.folder, scenario.name
             );
         }
@@ -124,7 +135,7 @@ pub(crate) fn assert_accurate(comparisons: &[ObjectComparison]) {
     let wrong: Vec<String> = comparisons
         .iter()
         .filter(|comparison| {
-            [&comparison.predicted, &comparison.with_dry_run]
+            [&comparison.without_dry_run, &comparison.with_dry_run]
                 .iter()
                 .any(|accuracy| matches!(accuracy, Accuracy::Differs(_)))
         })
@@ -139,14 +150,14 @@ pub(crate) fn assert_accurate(comparisons: &[ObjectComparison]) {
         wrong.join("\n")
     );
 
-    let unknown = comparisons
+    let unpredictable = comparisons
         .iter()
-        .filter(|comparison| matches!(comparison.predicted, Accuracy::CannotTell(_)))
+        .filter(|comparison| matches!(comparison.without_dry_run, Accuracy::CannotTell(_)))
         .count();
-    // Fewer than 1 in 20. A run with at most 20 objects allows none.
+    // A run with at most 20 objects allows none.
     assert!(
-        unknown * 20 < comparisons.len().max(20),
-        "{unknown} of {} objects were not predictable",
+        unpredictable * 20 < comparisons.len().max(20),
+        "{unpredictable} of {} objects were not predictable",
         comparisons.len()
     );
 }
