@@ -13,7 +13,7 @@ use crate::testbed::pxc_cluster::object_name;
 use crate::testbed::s3_server::S3Options;
 use crate::testbed::wait::wait_until;
 use crate::verify_failures::recovery::{
-    FailoverEnv, GitOpsController, INCIDENT, TARGET_SECRET, test_backup_name,
+    FailoverEnv, GitOpsController, TARGET_SECRET, test_backup_name,
 };
 
 /// Flags of `verify` that create a test backup, check its objects, and request a refresh from the
@@ -32,8 +32,8 @@ pub(crate) fn completes_a_failover_with_argo_cd(testbed: &Testbed) {
     env.merge_protect();
 
     // Argo CD has not refreshed yet, so it reports the previous commit as Synced.
-    let early = env.verify(&["--timeout", "0"]);
-    early.assert_check(
+    let before_refresh = env.verify(&["--timeout", "0"]);
+    before_refresh.assert_check(
         FOUND,
         "applied",
         "waiting",
@@ -71,7 +71,7 @@ pub(crate) fn completes_a_failover_with_argo_cd(testbed: &Testbed) {
     assert_eq!(
         (&pitr["enabled"], &pitr["storageName"]),
         (&json!(true), &json!("minio-b-binlogs")),
-        "{INCIDENT}"
+        "{pitr}"
     );
 }
 
@@ -111,6 +111,7 @@ fn assert_restore_starts(env: &FailoverEnv<'_>) {
         );
 
         let jobs = env.pxc.list("/apis/batch/v1", "jobs")?;
+        // The Job is named after the Restore, whose name starts with `restore-new-`.
         let is_restore_job =
             |job: &&Value| object_name(job).starts_with("restore-job-restore-new-");
         jobs.iter()
@@ -123,7 +124,7 @@ fn assert_restore_starts(env: &FailoverEnv<'_>) {
     let variables = job["spec"]["template"]["spec"]["containers"][0]["env"]
         .as_array()
         .unwrap();
-    let value = |name: &str| {
+    let env_value = |name: &str| {
         variables
             .iter()
             .find(|variable| variable["name"] == name)
@@ -133,7 +134,7 @@ fn assert_restore_starts(env: &FailoverEnv<'_>) {
 
     // The bucket on the new storage is named after the namespace.
     assert!(
-        value("S3_BUCKET_URL")
+        env_value("S3_BUCKET_URL")
             .as_str()
             .unwrap()
             .starts_with(&format!("{}/pxc/db/", env.pxc.namespace)),

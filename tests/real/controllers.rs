@@ -1,5 +1,7 @@
 //! Checks the behaviour of Flux and Argo CD that other tests rely on: applying commits, and undoing
 //! manual edits.
+//!
+//! Each folder of a repository is deployed to the namespace of the same name.
 
 use std::time::Duration;
 
@@ -13,7 +15,7 @@ use crate::testbed::wait::wait_until;
 
 /// Returns the files of a kustomization with the `ConfigMap` `from-git`, whose entry `key` holds
 /// `value`.
-pub(crate) fn config_map(folder: &str, namespace: &str, value: &str) -> FileTree {
+pub(crate) fn config_map_files(folder: &str, namespace: &str, value: &str) -> FileTree {
     let map = json!({
         "apiVersion": "v1",
         "kind": "ConfigMap",
@@ -26,7 +28,7 @@ pub(crate) fn config_map(folder: &str, namespace: &str, value: &str) -> FileTree
         .into()
 }
 
-/// Returns the live value of the `ConfigMap` that [`config_map`] defines.
+/// Returns the live value of the `ConfigMap` that [`config_map_files`] defines.
 fn live_value(testbed: &Testbed, namespace: &str) -> String {
     testbed
         .kubernetes()
@@ -37,52 +39,62 @@ fn live_value(testbed: &Testbed, namespace: &str) -> String {
         .to_owned()
 }
 
-pub(crate) fn flux_applies_valid_folders_and_reports_a_broken_one(testbed: &Testbed) {
-    let cluster = testbed.kubernetes();
-    let flux = testbed.flux();
-    let repository = testbed.gitea().create_repository("flux").unwrap();
-    let folders = ["flux-a", "flux-b", "flux-broken"];
-    for folder in folders {
-        cluster.create_namespace(folder).unwrap();
-    }
-
-    let mut files: FileTree = folders
-        .iter()
-        .flat_map(|folder| config_map(folder, folder, "one"))
-        .collect();
-    files.insert(
-        "flux-broken/map.yaml".to_owned(),
-        "kind: ConfigMap\n".to_owned(),
-    );
-    let first = repository.push(&files, "before").unwrap();
-
-    flux.deploy_folders(&repository, &folders, &json!({}))
-        .unwrap();
-    let applied = flux.reconcile(&repository, &first).unwrap();
-    let refused = applied["flux-broken"].as_ref().unwrap_err();
-    assert!(refused.contains("kustomize build failed"), "{refused}");
-    assert_eq!((&applied["flux-a"], &applied["flux-b"]), (&Ok(()), &Ok(())));
-
-    // Flux undoes a manual edit.
-    cluster
+/// Sets that value to `edited`, as a user would with `kubectl`.
+fn edit_live_value(testbed: &Testbed, namespace: &str) {
+    let patch = r#"{"data":{"key":"edited"}}"#;
+    testbed
+        .kubernetes()
         .kubectl(&[
             "patch",
             "configmap",
             "from-git",
             "-n",
-            "flux-a",
+            namespace,
             "-p",
-            r#"{"data":{"key":"hand"}}"#,
+            patch,
         ])
         .unwrap();
+}
 
-    flux.reconcile(&repository, &first).unwrap();
+pub(crate) fn flux_applies_valid_folders_and_reports_a_broken_one(testbed: &Testbed) {
+    let kubernetes = testbed.kubernetes();
+    let flux = testbed.flux();
+    let repository = testbed.gitea().create_repository("flux").unwrap();
+    let folders = ["flux-a", "flux-b", "flux-broken"];
+    for folder in folders {
+        kubernetes.create_namespace(folder).unwrap();
+    }
+
+    let mut files: FileTree = folders
+        .iter()
+        .flat_map(|folder| config_map_files(folder, folder, "one"))
+        .collect();
+    files.insert(
+        "flux-broken/map.yaml".to_owned(),
+        "kind: ConfigMap\n".to_owned(),
+    );
+    let first_commit = repository.push(&files, "before").unwrap();
+
+    flux.deploy_folders(&repository, &folders, &json!({}))
+        .unwrap();
+    let applied = flux.reconcile(&repository, &first_commit).unwrap();
+    let build_error = applied["flux-broken"].as_ref().unwrap_err();
+    assert!(
+        build_error.contains("kustomize build failed"),
+        "{build_error}"
+    );
+    assert_eq!((&applied["flux-a"], &applied["flux-b"]), (&Ok(()), &Ok(())));
+
+    // Flux undoes a manual edit.
+    edit_live_value(testbed, "flux-a");
+
+    flux.reconcile(&repository, &first_commit).unwrap();
     assert_eq!(live_value(testbed, "flux-a"), "one");
 
-    let second = repository
-        .push(&config_map("flux-b", "flux-b", "two"), "after")
+    let second_commit = repository
+        .push(&config_map_files("flux-b", "flux-b", "two"), "after")
         .unwrap();
-    flux.reconcile(&repository, &second).unwrap();
+    flux.reconcile(&repository, &second_commit).unwrap();
     assert_eq!(
         (live_value(testbed, "flux-a"), live_value(testbed, "flux-b")),
         ("one".to_owned(), "two".to_owned())
@@ -90,20 +102,20 @@ pub(crate) fn flux_applies_valid_folders_and_reports_a_broken_one(testbed: &Test
 }
 
 pub(crate) fn argo_cd_syncs_in_both_apply_modes_and_self_heals(testbed: &Testbed) {
-    let cluster = testbed.kubernetes();
+    let kubernetes = testbed.kubernetes();
     let argo = testbed.argo();
     let repository = testbed.gitea().create_repository("argo").unwrap();
     let folders = ["argo-client", "argo-server", "argo-healed"];
     let [client_side, server_side, self_healed] = folders;
     for folder in folders {
-        cluster.create_namespace(folder).unwrap();
+        kubernetes.create_namespace(folder).unwrap();
     }
 
     let files: FileTree = folders
         .iter()
-        .flat_map(|folder| config_map(folder, folder, "one"))
+        .flat_map(|folder| config_map_files(folder, folder, "one"))
         .collect();
-    let first = repository.push(&files, "before").unwrap();
+    let first_commit = repository.push(&files, "before").unwrap();
 
     argo.deploy_folders(
         &repository,
@@ -127,36 +139,29 @@ pub(crate) fn argo_cd_syncs_in_both_apply_modes_and_self_heals(testbed: &Testbed
         ArgoSyncPolicy::SelfHealed,
     )
     .unwrap();
-    let synced = argo.sync(&repository, &first).unwrap();
+    let synced = argo.sync(&repository, &first_commit).unwrap();
 
     assert_eq!(
         synced,
         folders.map(|folder| (folder.to_owned(), Ok(()))).into()
     );
 
-    let second = repository
-        .push(&config_map("argo-server", "argo-server", "two"), "after")
+    let second_commit = repository
+        .push(
+            &config_map_files("argo-server", "argo-server", "two"),
+            "after",
+        )
         .unwrap();
-    let compared = argo.refresh_status(&repository).unwrap();
-    let statuses = folders.map(|folder| compared[folder].as_str());
+    let sync_status = argo.refresh_status(&repository).unwrap();
+    let statuses = folders.map(|folder| sync_status[folder].as_str());
     assert_eq!(statuses, ["Synced", "OutOfSync", "Synced"]);
-    argo.sync(&repository, &second).unwrap();
+    argo.sync(&repository, &second_commit).unwrap();
     let values = folders.map(|folder| live_value(testbed, folder));
     assert_eq!(values, ["one", "two", "one"]);
 
     // Only the Application with self-healing undoes a manual edit.
     for folder in [client_side, self_healed] {
-        cluster
-            .kubectl(&[
-                "patch",
-                "configmap",
-                "from-git",
-                "-n",
-                folder,
-                "-p",
-                r#"{"data":{"key":"hand"}}"#,
-            ])
-            .unwrap();
+        edit_live_value(testbed, folder);
     }
 
     let healed = wait_until(Duration::from_secs(30), || {
@@ -167,16 +172,16 @@ pub(crate) fn argo_cd_syncs_in_both_apply_modes_and_self_heals(testbed: &Testbed
     });
 
     assert_eq!(healed, Ok(()));
-    assert_eq!(live_value(testbed, client_side), "hand");
+    assert_eq!(live_value(testbed, client_side), "edited");
 }
 
 pub(crate) fn argo_cd_diffs_a_local_checkout(testbed: &Testbed) {
-    let cluster = testbed.kubernetes();
+    let kubernetes = testbed.kubernetes();
     let argo = testbed.argo();
     let repository = testbed.gitea().create_repository("differs").unwrap();
-    cluster.create_namespace("differs").unwrap();
-    let first = repository
-        .push(&config_map("differs", "differs", "one"), "before")
+    kubernetes.create_namespace("differs").unwrap();
+    let first_commit = repository
+        .push(&config_map_files("differs", "differs", "one"), "before")
         .unwrap();
     argo.deploy_folders(
         &repository,
@@ -186,7 +191,7 @@ pub(crate) fn argo_cd_diffs_a_local_checkout(testbed: &Testbed) {
     )
     .unwrap();
 
-    argo.sync(&repository, &first).unwrap();
+    argo.sync(&repository, &first_commit).unwrap();
 
     // `argocd-server` may see the sync a moment later.
     let no_diff = wait_until(Duration::from_secs(30), || {
@@ -198,28 +203,28 @@ pub(crate) fn argo_cd_diffs_a_local_checkout(testbed: &Testbed) {
     no_diff.unwrap();
     std::fs::write(
         repository.folder().join("differs/map.yaml"),
-        config_map("differs", "differs", "two")["differs/map.yaml"].as_bytes(),
+        config_map_files("differs", "differs", "two")["differs/map.yaml"].as_bytes(),
     )
     .unwrap();
     let difference = argo
         .diff(&repository, "differs", repository.folder())
         .unwrap();
-    let changed: Vec<&str> = difference
+    let changed_lines: Vec<&str> = difference
         .lines()
         .filter(|line| line.starts_with(['<', '>']))
         .collect();
 
-    assert_eq!(changed, ["<   key: one", ">   key: two"]);
+    assert_eq!(changed_lines, ["<   key: one", ">   key: two"]);
 }
 
 pub(crate) fn flux_removes_a_manually_added_storage_and_argo_cd_keeps_it(testbed: &Testbed) {
-    let cluster = testbed.kubernetes();
-    pxc_objects::install_crds(cluster);
+    let kubernetes = testbed.kubernetes();
+    pxc_objects::install_crds(kubernetes);
 
     let repository = testbed.gitea().create_repository("added").unwrap();
     let folders = ["added-flux", "added-client", "added-server"];
-    let [flux, argo_client_side, argo_server_side] = folders;
-    let files = |size: u8| -> FileTree {
+    let [flux_folder, argo_client_side, argo_server_side] = folders;
+    let clusters_of_size = |size: u8| -> FileTree {
         let folder_files = |folder: &str| {
             let mut sample = pxc_objects::sample_cluster(folder);
             sample["spec"]["pxc"]["size"] = json!(size);
@@ -231,13 +236,13 @@ pub(crate) fn flux_removes_a_manually_added_storage_and_argo_cd_keeps_it(testbed
     };
 
     for folder in folders {
-        cluster.create_namespace(folder).unwrap();
+        kubernetes.create_namespace(folder).unwrap();
     }
 
-    let before = repository.push(&files(3), "before").unwrap();
+    let first_commit = repository.push(&clusters_of_size(3), "before").unwrap();
     testbed
         .flux()
-        .deploy_folders(&repository, &[flux], &json!({}))
+        .deploy_folders(&repository, &[flux_folder], &json!({}))
         .unwrap();
     testbed
         .argo()
@@ -259,15 +264,18 @@ pub(crate) fn flux_removes_a_manually_added_storage_and_argo_cd_keeps_it(testbed
         )
         .unwrap();
 
-    testbed.flux().reconcile(&repository, &before).unwrap();
-    testbed.argo().sync(&repository, &before).unwrap();
+    testbed
+        .flux()
+        .reconcile(&repository, &first_commit)
+        .unwrap();
+    testbed.argo().sync(&repository, &first_commit).unwrap();
 
-    let added = json!({
+    let add_storage = json!({
         "spec": {"backup": {"storages": {"second": pxc_objects::storage("http://second")}}},
     })
     .to_string();
     for folder in folders {
-        cluster
+        kubernetes
             .kubectl(&[
                 "patch",
                 "pxc",
@@ -276,21 +284,24 @@ pub(crate) fn flux_removes_a_manually_added_storage_and_argo_cd_keeps_it(testbed
                 folder,
                 "--type=merge",
                 "-p",
-                &added,
+                &add_storage,
             ])
             .unwrap();
     }
 
     // An unrelated change, the cluster's size, makes each controller apply the object again.
-    let after = repository.push(&files(5), "after").unwrap();
-    testbed.flux().reconcile(&repository, &after).unwrap();
-    testbed.argo().sync(&repository, &after).unwrap();
+    let second_commit = repository.push(&clusters_of_size(5), "after").unwrap();
+    testbed
+        .flux()
+        .reconcile(&repository, &second_commit)
+        .unwrap();
+    testbed.argo().sync(&repository, &second_commit).unwrap();
     let keeps_added_storage = |folder: &str| {
-        let live = cluster.get(&["pxc", "db", "-n", folder]).unwrap();
+        let live = kubernetes.get(&["pxc", "db", "-n", folder]).unwrap();
         assert_eq!(live["spec"]["pxc"]["size"], 5);
         live["spec"]["backup"]["storages"].get("second").is_some()
     };
-    assert!(!keeps_added_storage(flux));
+    assert!(!keeps_added_storage(flux_folder));
     assert!(keeps_added_storage(argo_client_side));
     assert!(keeps_added_storage(argo_server_side));
 }

@@ -20,8 +20,9 @@ use crate::testbed::{program, pxc_objects};
 
 /// The namespace of the cluster.
 const NAMESPACE: &str = "copied";
-/// The credentials for the old storage. At first they cannot read every object.
-const READER: [&str; 2] = ["reader", "sesame-only-on-loopback"];
+/// The user that reads the old storage. At first it cannot read every object.
+const READER_ACCESS_KEY: &str = "reader";
+const READER_SECRET_KEY: &str = "sesame-only-on-loopback";
 
 /// A chunk that only the backup of day 21 has.
 const SECOND_CHUNK: &str = "ibdata1.00000000000000000001";
@@ -36,7 +37,7 @@ fn backup(day: &str, old: &S3Server) -> Value {
     let verifies_tls = day != "20";
     let mut s3 = storage(old, "pxc-a/c1", "old-keys")["s3"].take();
     if !verifies_tls {
-        s3["caBundle"].take();
+        s3["caBundle"] = Value::Null;
     }
 
     json!({
@@ -77,7 +78,7 @@ pub(crate) fn storage(server: &S3Server, bucket: &str, secret: &str) -> Value {
 /// server has no MD5 for it.
 fn upload_backups(old: &S3Server) {
     let chunk = |text: &str| text.repeat(4000).into_bytes();
-    let folder = old.folder("filled");
+    let folder = old.folder("to-upload");
     let write = |key: &str, bytes: &[u8]| {
         let file = folder.join(key);
         std::fs::create_dir_all(file.parent().unwrap()).unwrap();
@@ -122,7 +123,7 @@ fn upload_backups(old: &S3Server) {
     .unwrap();
 }
 
-/// Lets [`READER`] read every object except `denied_key`.
+/// Sets the policy `reads`, which lets its user read every object except `denied_key`.
 fn allow_all_except(old: &S3Server, denied_key: &str) {
     let allow = json!({"Effect": "Allow", "Action": ["s3:*"], "Resource": ["arn:aws:s3:::*"]});
     let deny = json!({
@@ -134,16 +135,16 @@ fn allow_all_except(old: &S3Server, denied_key: &str) {
 }
 
 /// Creates the cluster with its Secrets and Backups.
-fn create_cluster(cluster: &ControlPlane, old: &S3Server, new: &S3Server, ca: &str) {
+fn create_cluster(kubernetes: &ControlPlane, old: &S3Server, new: &S3Server, ca: &str) {
     let secret = |name: &str, data: Value| {
         let metadata = json!({"name": name, "namespace": NAMESPACE});
         json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": data})
             .to_string()
     };
-    let keys = |[access, secret]: [&str; 2]| {
+    let credentials = |access_key: &str, secret_key: &str| {
         json!({
-            "AWS_ACCESS_KEY_ID": access,
-            "AWS_SECRET_ACCESS_KEY": secret,
+            "AWS_ACCESS_KEY_ID": access_key,
+            "AWS_SECRET_ACCESS_KEY": secret_key,
         })
     };
     let mut sample = pxc_objects::sample_cluster(NAMESPACE);
@@ -160,26 +161,29 @@ fn create_cluster(cluster: &ControlPlane, old: &S3Server, new: &S3Server, ca: &s
         "pitr": {"enabled": true, "storageName": "new-binlogs"},
     });
 
-    cluster.create_namespace(NAMESPACE).unwrap();
+    kubernetes.create_namespace(NAMESPACE).unwrap();
     let secrets = [
-        secret("old-keys", keys(READER)),
-        secret("new-keys", keys([ROOT_USER, ROOT_SECRET])),
+        secret(
+            "old-keys",
+            credentials(READER_ACCESS_KEY, READER_SECRET_KEY),
+        ),
+        secret("new-keys", credentials(ROOT_USER, ROOT_SECRET)),
     ];
     for object in secrets
         .into_iter()
         .chain([secret("old-ca", json!({"ca.crt": ca})), sample.to_string()])
     {
-        cluster.apply(&object).unwrap();
+        kubernetes.apply(&object).unwrap();
     }
 
     for day in ["20", "21", "22"] {
-        pxc_objects::create_backup(cluster, &backup(day, old));
+        pxc_objects::create_backup(kubernetes, &backup(day, old));
     }
 }
 
 /// Runs `copy.sh` with tracing, and asserts that it prints no secret key.
 pub(crate) fn run_copy_script(testbed: &Testbed, folder: &Path) -> Output {
-    let folders = ["rclone", "kubectl"].map(|name| {
+    let program_folders = ["rclone", "kubectl"].map(|name| {
         program::path(name)
             .unwrap()
             .parent()
@@ -188,48 +192,51 @@ pub(crate) fn run_copy_script(testbed: &Testbed, folder: &Path) -> Output {
             .to_string()
     });
 
-    let path = [folders.join(":"), search_path()].join(":");
+    let path = [program_folders.join(":"), search_path()].join(":");
     let mut sh = testbed.command("sh");
     sh.args(["-x", "copy.sh"])
         .current_dir(folder)
         .env("PATH", path)
         .env("KUBECONFIG", testbed.kubernetes().kubeconfig());
     let output = sh.output().unwrap();
-    let messages = format!("{output:?}");
+    let printed = format!("{output:?}");
 
     assert!(
-        [ROOT_SECRET, READER[1]]
+        [ROOT_SECRET, READER_SECRET_KEY]
             .iter()
-            .all(|key| !messages.contains(key)),
-        "{messages}"
+            .all(|secret_key| !printed.contains(secret_key)),
+        "{printed}"
     );
 
     output
 }
 
-/// Lists the copied objects that start with `prefix`, relative to the folder `copies`.
-fn list_copies(new: &S3Server, copies: &str, prefix: &str) -> Vec<String> {
-    let objects = new.objects("pxc-b", &format!("{copies}/{prefix}")).unwrap();
+/// Lists the copied objects that start with `prefix`, relative to `copy_folder`.
+fn list_copies(new: &S3Server, copy_folder: &str, prefix: &str) -> Vec<String> {
+    let objects = new
+        .objects("pxc-b", &format!("{copy_folder}/{prefix}"))
+        .unwrap();
     objects
         .into_iter()
-        .map(|(key, _)| key[copies.len() + 1..].to_owned())
+        .map(|(key, _)| key[copy_folder.len() + 1..].to_owned())
         .collect()
 }
 
 /// Compares the objects of a backup with their copies byte for byte, and returns how many there
 /// are.
-fn assert_copies_match(old: &S3Server, new: &S3Server, copies: &str, name: &str) -> usize {
+fn assert_copies_match(old: &S3Server, new: &S3Server, copy_folder: &str, name: &str) -> usize {
     let originals = old.objects("pxc-a", &format!("c1/{name}")).unwrap();
-    let keys = originals
+    let keys: Vec<String> = originals
         .into_iter()
         .map(|(key, _)| key["c1/".len()..].to_owned())
-        .filter(|key| !key.contains("fuller"));
-    let keys: Vec<String> = keys.collect();
+        // Skip the unrelated object that shares the backup's prefix.
+        .filter(|key| !key.contains("fuller"))
+        .collect();
 
-    assert_eq!(keys, list_copies(new, copies, name));
+    assert_eq!(keys, list_copies(new, copy_folder, name));
     for key in &keys {
         let from = format!("it/pxc-a/c1/{key}");
-        let to = format!("it/pxc-b/{copies}/{key}");
+        let to = format!("it/pxc-b/{copy_folder}/{key}");
         assert_eq!(
             old.mc(&["cat", &from]).unwrap(),
             new.mc(&["cat", &to]).unwrap(),
@@ -279,22 +286,23 @@ fn write_copy_script(testbed: &Testbed, folder: &Path) {
 }
 
 pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbed) {
-    let cluster = testbed.kubernetes();
-    pxc_objects::install_crds(cluster);
+    let kubernetes = testbed.kubernetes();
+    pxc_objects::install_crds(kubernetes);
     let folder = testbed.folder("copied");
     let (old, new) = start_storages(testbed);
 
     let unreadable = format!("c1/{}/{SECOND_CHUNK}", backup_prefix("21"));
     allow_all_except(&old, &unreadable);
-    old.create_user(READER[0], READER[1], "reads").unwrap();
+    old.create_user(READER_ACCESS_KEY, READER_SECRET_KEY, "reads")
+        .unwrap();
     create_cluster(
-        cluster,
+        kubernetes,
         &old,
         &new,
         &std::fs::read_to_string(testbed.folder("copied-pki").join("ca.crt")).unwrap(),
     );
 
-    let uid = cluster
+    let uid = kubernetes
         .kubectl(&[
             "get",
             "pxc/c1",
@@ -304,12 +312,13 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
         ])
         .unwrap();
 
-    let copies = format!("c1/copies/copied/c1/{uid}/old");
+    // The script copies to `PREFIX/copies/NAMESPACE/CLUSTER/UID/STORAGE` in the new bucket.
+    let copy_folder = format!("c1/copies/copied/c1/{uid}/old");
     write_copy_script(testbed, &folder);
 
     // The backup of day 21 has an unreadable chunk, and that of day 22 is being deleted. Neither
     // may get its `.md5`.
-    cluster
+    kubernetes
         .kubectl(&[
             "delete",
             "pxc-backup",
@@ -320,36 +329,36 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
         ])
         .unwrap();
 
-    let first = run_copy_script(testbed, &folder);
-    assert_eq!(first.status.code(), Some(1), "{first:?}");
+    let first_run = run_copy_script(testbed, &folder);
+    assert_eq!(first_run.status.code(), Some(1), "{first_run:?}");
     for (day, is_complete) in [("20", true), ("21", false), ("22", false)] {
         let name = backup_prefix(day);
         let restore = folder.join(format!("restores/copied/c1/{uid}/b{day}.yaml"));
-        let keys = list_copies(&new, &copies, &name);
+        let keys = list_copies(&new, &copy_folder, &name);
         assert_eq!(
             keys.contains(&format!("{name}.md5")),
             is_complete,
-            "{keys:?} {first:?}"
+            "{keys:?} {first_run:?}"
         );
         assert!(
             keys.contains(&format!("{name}/ibdata1.00000000000000000000")),
-            "{keys:?} {first:?}"
+            "{keys:?} {first_run:?}"
         );
-        assert_eq!(restore.exists(), is_complete, "{first:?}");
+        assert_eq!(restore.exists(), is_complete, "{first_run:?}");
     }
 
     // With full read access, a second run completes the backup of day 21.
     allow_all_except(&old, "no-such-object");
-    let second = run_copy_script(testbed, &folder);
-    let messages = String::from_utf8_lossy(&second.stderr).into_owned();
+    let second_run = run_copy_script(testbed, &folder);
+    let stderr = String::from_utf8_lossy(&second_run.stderr).into_owned();
     assert!(
-        messages.contains("b22 is being deleted") && messages.contains("\n1 not copied"),
-        "{second:?}"
+        stderr.contains("b22 is being deleted") && stderr.contains("\n1 not copied"),
+        "{second_run:?}"
     );
 
     for (day, object_count) in [("20", 5), ("21", 6)] {
         assert_eq!(
-            assert_copies_match(&old, &new, &copies, &backup_prefix(day)),
+            assert_copies_match(&old, &new, &copy_folder, &backup_prefix(day)),
             object_count
         );
 
@@ -357,7 +366,7 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
             .join(format!("restores/copied/c1/{uid}/b{day}.yaml"))
             .display()
             .to_string();
-        cluster
+        kubernetes
             .kubectl(&[
                 "create",
                 "--dry-run=server",
@@ -369,21 +378,21 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
     }
 
     assert_eq!(
-        list_copies(&new, &copies, "binlog_"),
+        list_copies(&new, &copy_folder, "binlog_"),
         ["binlog_1763800000_a", "binlog_1763800000_a-gtid-set"]
     );
     assert_eq!(
         new.objects("pxc-b", "c1/binlogs").unwrap(),
         [],
-        "the collector's location"
+        "the copied binlogs must stay out of the folder that the collector writes to"
     );
 
-    finish_deleting_day_22(cluster);
+    finish_deleting_day_22(kubernetes);
 }
 
 /// Removes the Backup's finalizer, because no operator runs here to do so.
-fn finish_deleting_day_22(cluster: &ControlPlane) {
-    cluster
+fn finish_deleting_day_22(kubernetes: &ControlPlane) {
+    kubernetes
         .kubectl(&[
             "patch",
             "pxc-backup",

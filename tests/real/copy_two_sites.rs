@@ -33,9 +33,9 @@ fn write_backup(minio: &S3Server, folder: &str, site: &str) {
     }
 }
 
-/// Creates a key that may access objects below the folders, but no object with the name of a
-/// folder.
-fn create_prefix_key(testbed: &Testbed, minio: &S3Server) {
+/// Creates the Secret `keys`. Its credentials allow `eu/*`, `us/*` and `new/*`, but not the
+/// object `eu` itself, for example.
+fn create_restricted_credentials(testbed: &Testbed, minio: &S3Server) {
     let folders = ["eu", "us", "new"].map(|folder| format!("arn:aws:s3:::pxc/{folder}/*"));
     let statements = json!([
         {"Effect": "Allow", "Action": ["s3:ListBucket"], "Resource": ["arn:aws:s3:::pxc"]},
@@ -64,7 +64,8 @@ fn copy_site(testbed: &Testbed, minio: &S3Server, site: &str, folder: &Path) -> 
     });
     kubernetes.apply(&cluster.to_string()).unwrap();
 
-    write_backup(minio, site, site);
+    let old_folder = site;
+    write_backup(minio, old_folder, site);
     pxc_objects::create_backup(kubernetes, &succeeded_backup(&cluster, "old"));
 
     // `bed` is the context in the testbed's kubeconfig.
@@ -113,21 +114,26 @@ pub(crate) fn each_restore_reads_the_data_of_its_own_cluster(testbed: &Testbed) 
     testbed.kubernetes().create_namespace(NAMESPACE).unwrap();
     let minio = testbed.start_s3("copied-sites-minio", S3Options::default());
     minio.create_bucket("pxc").unwrap();
-    create_prefix_key(testbed, &minio);
+    create_restricted_credentials(testbed, &minio);
 
     // An earlier release has already copied the backup of `us`. Only `us` may reuse that copy.
     write_backup(&minio, LEGACY_FOLDER, "us");
 
-    let restores = SITES.map(|site| copy_site(testbed, &minio, site, &testbed.folder(NAMESPACE)));
+    let restore_folders =
+        SITES.map(|site| copy_site(testbed, &minio, site, &testbed.folder(NAMESPACE)));
 
-    for (site, restores) in SITES.into_iter().zip(restores) {
-        let backup = read_field(&restores.join("old.yaml"), "/spec/backupSource/destination")
-            .replace("s3://", "");
+    for (site, restore_folder) in SITES.into_iter().zip(restore_folders) {
+        let backup = read_field(
+            &restore_folder.join("old.yaml"),
+            "/spec/backupSource/destination",
+        )
+        .replace("s3://", "");
         let binlogs = read_field(
-            &restores.join("binlogs-old.yaml"),
+            &restore_folder.join("binlogs-old.yaml"),
             "/pitr/backupSource/s3/bucket",
         );
 
+        // `it` is the alias under which `mc` knows the server.
         for object in [
             format!("it/{backup}/ibdata1.0"),
             format!("it/{binlogs}/binlog_1"),

@@ -145,11 +145,11 @@ pub(crate) fn a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it(t
     let kubernetes = testbed.kubernetes();
     pxc_objects::install_crds(kubernetes);
 
-    // Git leaves `suspend` unset for the first, sets it to false for the second, and has no
-    // Kustomization for the third.
+    // In Git, the Kustomization of `direct-unset` has no `suspend`, and that of `direct-false` has
+    // `suspend: false`. That of `direct-unknown` exists only in the cluster.
     let namespaces = ["direct-unset", "direct-false", "direct-unknown"];
     let repository = testbed.gitea().create_repository("direct").unwrap();
-    let [unset, mut explicit, unknown] =
+    let [unset, mut explicit, not_in_git] =
         namespaces.map(|folder| kustomization(&repository, folder));
     explicit["spec"]["suspend"] = false.into();
     let parent = kustomization(&repository, "parent");
@@ -159,20 +159,20 @@ pub(crate) fn a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it(t
         files.insert(format!("parent/{name}.yaml"), manifest.to_string());
     }
 
-    let first = repository.push(&files, "first").unwrap();
+    let first_commit = repository.push(&files, "first").unwrap();
     testbed
         .flux()
-        .deploy(&repository, &[parent, unknown])
+        .deploy(&repository, &[parent, not_in_git])
         .unwrap();
     assert_clusters(testbed, &namespaces, "minio", 3);
 
-    let reconcile = |revision: &str| {
+    let reconcile_parent = |revision: &str| {
         assert_eq!(
             testbed.flux().reconcile(&repository, revision).unwrap()["parent"],
             Ok(())
         );
     };
-    let suspended = || {
+    let children_suspended = || {
         ["direct.direct-unset", "direct.direct-false"].map(|name| {
             kubernetes.get(&["ks", name, "-n", "flux-system"]).unwrap()["spec"]["suspend"] == true
         })
@@ -181,9 +181,9 @@ pub(crate) fn a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it(t
     // Control: the parent undoes a plain `kubectl patch`.
     let plain_suspend = r#"kubectl patch ks direct.direct-unset direct.direct-false -n flux-system --type merge -p '{"spec":{"suspend":true}}'"#;
     run_successfully(testbed, &repository, plain_suspend);
-    reconcile(&first);
-    assert_eq!(suspended(), [false, false]);
-    reconcile(&first);
+    reconcile_parent(&first_commit);
+    assert_eq!(children_suspended(), [false, false]);
+    reconcile_parent(&first_commit);
 
     // A script for a site that deploys another folder changes nothing here.
     let single_cluster_script = run_successfully(
@@ -191,48 +191,45 @@ pub(crate) fn a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it(t
         &repository,
         &format!("{PLAN} --cluster direct-unset/db"),
     );
+    let other_site_script = single_cluster_script.replace("=./direct-unset", "=./other-site");
     assert!(
-        !run_script(
-            testbed,
-            &repository,
-            &single_cluster_script.replace("=./direct-unset", "=./other-site")
-        )
-        .status
-        .success()
+        !run_script(testbed, &repository, &other_site_script)
+            .status
+            .success()
     );
-    assert_eq!(suspended(), [false, false]);
+    assert_eq!(children_suspended(), [false, false]);
 
     let script = run_successfully(testbed, &repository, PLAN);
     run_successfully(testbed, &repository, &script);
     // The suspension and the patch must survive repeated reconciliations of the parent.
     for _ in 0..2 {
-        reconcile(&first);
-        assert_eq!(suspended(), [true, true]);
+        reconcile_parent(&first_commit);
+        assert_eq!(children_suspended(), [true, true]);
         assert_clusters(testbed, &namespaces, "new", 3);
     }
 
-    let merged = merge_proposal(testbed, &repository, &script, &namespaces);
-    reconcile(&merged);
+    let merge_commit = merge_proposal(testbed, &repository, &script, &namespaces);
+    reconcile_parent(&merge_commit);
     assert_clusters(testbed, &namespaces, "new", 3);
 
     run_later_steps(testbed, &repository, &script, "kubectl ");
-    reconcile(&merged);
+    reconcile_parent(&merge_commit);
     assert_clusters(testbed, &namespaces, "new", 5);
 
     // The parent manages its children again.
     run_successfully(testbed, &repository, plain_suspend);
-    reconcile(&merged);
-    assert_eq!(suspended(), [false, false]);
+    reconcile_parent(&merge_commit);
+    assert_eq!(children_suspended(), [false, false]);
 }
 
 pub(crate) fn an_app_of_apps_keeps_the_suspension_until_the_later_steps_lift_it(testbed: &Testbed) {
     let kubernetes = testbed.kubernetes();
     pxc_objects::install_crds(kubernetes);
 
-    let skip = "argocd.argoproj.io/skip-reconcile";
+    let skip_annotation = "argocd.argoproj.io/skip-reconcile";
     let namespaces = ["apps-unset", "apps-false"];
     let repository = testbed.gitea().create_repository("apps").unwrap();
-    let create = |folder: &str| {
+    let application_for = |folder: &str| {
         application(
             &repository,
             folder,
@@ -241,24 +238,31 @@ pub(crate) fn an_app_of_apps_keeps_the_suspension_until_the_later_steps_lift_it(
         )
     };
 
-    // The script must suspend the second parent too, because it would reset its child's annotation.
-    let parents = ["running", "suspended"].map(create);
-    let [mut unset, mut explicit] = namespaces.map(create);
-    explicit["metadata"]["annotations"][skip] = "false".into();
+    // Each child has its own parent. Git sets the annotation of `apps-false`, so its parent would
+    // reset it, and the script must suspend that parent too. The other parent keeps running.
+    let [running_parent, suspended_parent] = ["running", "suspended"].map(application_for);
+    let [mut unset, mut explicit] = namespaces.map(application_for);
+    explicit["metadata"]["annotations"][skip_annotation] = "false".into();
 
     let mut files = create_clusters(testbed, &namespaces);
     files.insert("running/child.yaml".to_owned(), unset.to_string());
     files.insert("suspended/child.yaml".to_owned(), explicit.to_string());
-    files.insert("bootstrap/running.yaml".to_owned(), parents[0].to_string());
+    files.insert(
+        "bootstrap/running.yaml".to_owned(),
+        running_parent.to_string(),
+    );
     files.insert(
         "bootstrap/suspended.yaml".to_owned(),
-        parents[1].to_string(),
+        suspended_parent.to_string(),
     );
-    let first = repository.push(&files, "first").unwrap();
-    testbed.argo().deploy(&parents).unwrap();
+    let first_commit = repository.push(&files, "first").unwrap();
+    testbed
+        .argo()
+        .deploy(&[running_parent, suspended_parent])
+        .unwrap();
 
     assert_clusters(testbed, &namespaces, "minio", 3);
-    testbed.argo().sync(&repository, &first).unwrap();
+    testbed.argo().sync(&repository, &first_commit).unwrap();
 
     let script = run_successfully(testbed, &repository, PLAN);
     run_successfully(testbed, &repository, &script);
@@ -278,7 +282,10 @@ pub(crate) fn an_app_of_apps_keeps_the_suspension_until_the_later_steps_lift_it(
 
     for name in ["apps.apps-unset", "apps.apps-false"] {
         let live: Value = kubernetes.get(&["app", name, "-n", "argocd"]).unwrap();
-        assert_eq!(live["metadata"]["annotations"][skip], "true", "{name}");
+        assert_eq!(
+            live["metadata"]["annotations"][skip_annotation], "true",
+            "{name}"
+        );
     }
     assert_clusters(testbed, &namespaces, "new", 3);
 

@@ -1,6 +1,8 @@
 //! Runs the commands that `leeward key` prints for putting a new key into a Secret, with the real
 //! `sops`, `kubeseal` and `kubectl`. Flux and the Sealed Secrets controller then deliver the key to
 //! the cluster.
+//!
+//! "Key" means the S3 credentials. The keys that SOPS encrypts with are "age keys".
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -32,18 +34,18 @@ const POD_WRAPPER: &str = r#"mount -t tmpfs none /run && mkdir -p /run/secrets/k
 /// Starts the Sealed Secrets controller and returns it with its certificate.
 fn start_sealed_secrets(
     testbed: &Testbed,
-    cluster: &ControlPlane,
+    kubernetes: &ControlPlane,
 ) -> Result<(ServerProcess, String), String> {
-    cluster.install_crds(&[&program::assets("sealed-secrets")
+    kubernetes.install_crds(&[&program::assets("sealed-secrets")
         .ok_or("no definitions")?
         .join("helm/sealed-secrets/crds")])?;
-    cluster.create_namespace(CONTROLLER_NAMESPACE)?;
+    kubernetes.create_namespace(CONTROLLER_NAMESPACE)?;
     let account = json!({
         "apiVersion": "v1",
         "kind": "ServiceAccount",
         "metadata": {"name": CONTROLLER_NAMESPACE, "namespace": CONTROLLER_NAMESPACE},
     });
-    let role = json!({
+    let binding = json!({
         "apiVersion": "rbac.authorization.k8s.io/v1",
         "kind": "ClusterRoleBinding",
         "metadata": {"name": CONTROLLER_NAMESPACE},
@@ -60,12 +62,12 @@ fn start_sealed_secrets(
             },
         ],
     });
-    cluster.apply(&format!("{account}\n---\n{role}"))?;
+    kubernetes.apply(&format!("{account}\n---\n{binding}"))?;
 
-    let files = testbed.folder("account");
+    let account_files = testbed.folder("account");
     std::fs::write(
-        files.join("token"),
-        cluster.kubectl(&[
+        account_files.join("token"),
+        kubernetes.kubectl(&[
             "create",
             "token",
             CONTROLLER_NAMESPACE,
@@ -75,7 +77,7 @@ fn start_sealed_secrets(
     )
     .unwrap();
 
-    std::fs::copy(cluster.ca_file(), files.join("ca.crt")).unwrap();
+    std::fs::copy(kubernetes.ca_file(), account_files.join("ca.crt")).unwrap();
 
     let port = free_port();
     let mut pod = testbed.command("unshare");
@@ -85,10 +87,10 @@ fn start_sealed_secrets(
         format!("--listen-addr=127.0.0.1:{port}"),
         format!("--listen-metrics-addr=127.0.0.1:{}", free_port()),
     ]);
-    pod.env("ACCOUNT", &files)
+    pod.env("ACCOUNT", &account_files)
         .env("POD_NAMESPACE", CONTROLLER_NAMESPACE);
     pod.env("KUBERNETES_SERVICE_HOST", "127.0.0.1")
-        .env("KUBERNETES_SERVICE_PORT", cluster.api_port().to_string());
+        .env("KUBERNETES_SERVICE_PORT", kubernetes.api_port().to_string());
 
     let mut controller = testbed.start_process("sealed-secrets", pod)?;
     let mut certificate = String::new();
@@ -154,8 +156,8 @@ fn prepare_repository(
 
     for namespace in NAMESPACES {
         testbed.kubernetes().create_namespace(namespace).unwrap();
-        let mut object = pxc_objects::sample_cluster(namespace);
-        let storage = &mut object["spec"]["backup"]["storages"]["minio"];
+        let mut cluster = pxc_objects::sample_cluster(namespace);
+        let storage = &mut cluster["spec"]["backup"]["storages"]["minio"];
         *storage = pxc_objects::storage(endpoint);
         storage["s3"]["bucket"] = json!(format!("backups/{namespace}"));
         let resources: &[&str] = if namespace == UNMANAGED {
@@ -163,7 +165,7 @@ fn prepare_repository(
         } else {
             &["cluster.yaml", "keys.yaml"]
         };
-        files.insert(format!("{namespace}/cluster.yaml"), object.to_string());
+        files.insert(format!("{namespace}/cluster.yaml"), cluster.to_string());
 
         files.insert(
             format!("{namespace}/kustomization.yaml"),
@@ -175,10 +177,10 @@ fn prepare_repository(
 }
 
 /// Waits until the Secret of every cluster holds `access_key`.
-fn wait_for_key(cluster: &ControlPlane, access_key: &str) {
+fn wait_for_key(kubernetes: &ControlPlane, access_key: &str) {
     for namespace in NAMESPACES {
         let result = wait_until(Duration::from_mins(1), || {
-            let secret = cluster.get(&["secret", "keys", "-n", namespace])?;
+            let secret = kubernetes.get(&["secret", "keys", "-n", namespace])?;
             let has_key = secret["data"]["AWS_ACCESS_KEY_ID"] == STANDARD.encode(access_key);
             if has_key {
                 Ok(())
@@ -197,12 +199,12 @@ fn store_old_keys(testbed: &Testbed, work_tree: &Path) {
     let seal =
         format!("kubeseal --format yaml --cert {SEALED}/sealed-secrets.pem > {SEALED}/keys.yaml");
     let apply = "kubectl apply -f -".to_owned();
-    let keys =
+    let literals =
         "--from-literal=AWS_ACCESS_KEY_ID=old --from-literal=AWS_SECRET_ACCESS_KEY=old-secret";
 
     for (namespace, store) in [(SOPS, encrypt), (SEALED, seal), (UNMANAGED, apply)] {
         let create = format!(
-            "kubectl create secret generic keys {keys} -n {namespace} --dry-run=client -o yaml"
+            "kubectl create secret generic keys {literals} -n {namespace} --dry-run=client -o yaml"
         );
         run_shell(testbed, work_tree, &format!("{create} | {store}"));
     }
@@ -220,13 +222,13 @@ fn create_age_key_for_flux(testbed: &Testbed, folder: &Path) -> String {
 }
 
 pub(crate) fn delivers_a_key_with_sops_sealed_secrets_and_kubectl(testbed: &Testbed) {
-    let cluster = testbed.kubernetes();
+    let kubernetes = testbed.kubernetes();
     let flux = testbed.flux();
-    pxc_objects::install_crds(cluster);
+    pxc_objects::install_crds(kubernetes);
 
     let minio = testbed.start_s3("published", S3Options::default());
     minio.create_bucket("backups").unwrap();
-    let (_controller, certificate) = start_sealed_secrets(testbed, cluster).unwrap();
+    let (_controller, certificate) = start_sealed_secrets(testbed, kubernetes).unwrap();
 
     let folder = testbed.folder("published-keys");
     let recipient = create_age_key_for_flux(testbed, &folder);
@@ -242,6 +244,7 @@ pub(crate) fn delivers_a_key_with_sops_sealed_secrets_and_kubectl(testbed: &Test
     store_old_keys(testbed, work_tree);
 
     let push_and_reconcile = |message: &str| {
+        // `push` also commits the files that the commands wrote.
         let commit = repository.push(&FileTree::new(), message).unwrap();
         let applied = flux.reconcile(&repository, &commit).unwrap();
         assert!(applied.values().all(Result::is_ok), "{applied:?}");
@@ -250,7 +253,7 @@ pub(crate) fn delivers_a_key_with_sops_sealed_secrets_and_kubectl(testbed: &Test
     flux.deploy_folders(&repository, &NAMESPACES, &decryption)
         .unwrap();
     push_and_reconcile("the old keys");
-    wait_for_key(cluster, "old");
+    wait_for_key(kubernetes, "old");
 
     let new_key_file = folder.join("new.env");
     let mut leeward = testbed.leeward(work_tree);
@@ -300,18 +303,19 @@ pub(crate) fn delivers_a_key_with_sops_sealed_secrets_and_kubectl(testbed: &Test
 
     push_and_reconcile("the new keys");
 
-    let text = std::fs::read_to_string(&new_key_file).unwrap();
+    let new_key_text = std::fs::read_to_string(&new_key_file).unwrap();
     let value = |name: &str| {
-        text.lines()
+        new_key_text
+            .lines()
             .find_map(|line| line.strip_prefix(name)?.strip_prefix('='))
             .unwrap()
     };
-    wait_for_key(cluster, value("AWS_ACCESS_KEY_ID"));
+    wait_for_key(kubernetes, value("AWS_ACCESS_KEY_ID"));
     all_output += &repository.git(&["log", "-p", "--all"]).unwrap();
-    let secret = value("AWS_SECRET_ACCESS_KEY");
+    let secret_key = value("AWS_SECRET_ACCESS_KEY");
 
     assert!(
-        !all_output.contains(secret) && !all_output.contains(&STANDARD.encode(secret)),
+        !all_output.contains(secret_key) && !all_output.contains(&STANDARD.encode(secret_key)),
         "a secret is shown"
     );
 }
@@ -325,6 +329,7 @@ struct SopsSite {
     encrypted_regex: &'static str,
 }
 
+/// Returns one site for each form in which SOPS can hold the key.
 fn list_sops_sites(access_key: &str, secret_key: &str) -> Vec<SopsSite> {
     let plain = json!({"AWS_ACCESS_KEY_ID": access_key, "AWS_SECRET_ACCESS_KEY": secret_key});
     let encoded = json!({
@@ -340,6 +345,7 @@ fn list_sops_sites(access_key: &str, secret_key: &str) -> Vec<SopsSite> {
         })
     };
 
+    // This Secret has more than the key, and the rest must survive.
     let mut labelled = secret("data", &encoded);
     labelled["metadata"]["labels"] = json!({"team": "shop"});
     labelled["data"]["other"] = "eA==".into();
@@ -387,7 +393,8 @@ fn write_encrypted_sites(testbed: &Testbed, work_tree: &Path, endpoint: &str) {
         cluster["spec"]["backup"]["storages"] = json!({"minio": pxc_objects::storage(endpoint)});
         cluster["spec"]["backup"]["storages"]["minio"]["s3"]["bucket"] =
             format!("backups/{name}").into();
-        let sources = match file {
+        // The last lines of the kustomization, which bring in the Secret.
+        let secret_source = match file {
             "keys.env" => {
                 "secretGenerator: [{name: keys, envs: [keys.env], options: {disableNameSuffixHash: true}}]".to_owned()
             }
@@ -402,16 +409,16 @@ fn write_encrypted_sites(testbed: &Testbed, work_tree: &Path, endpoint: &str) {
         write(&format!("{name}/cluster.yaml"), &cluster.to_string());
         write(
             &format!("{name}/kustomization.yaml"),
-            &format!("namespace: shop\nresources:\n- cluster.yaml\n{sources}\n"),
+            &format!("namespace: shop\nresources:\n- cluster.yaml\n{secret_source}\n"),
         );
         write(&format!("{name}/{file}"), &content.to_string());
-        let rules =
+        let sops_flags =
             format!("--age $(age-keygen -y ../{name}.age) --encrypted-regex '{encrypted_regex}'");
 
         run_shell(
             testbed,
             work_tree,
-            &format!("sops encrypt {rules} --input-type json --in-place {name}/{file}"),
+            &format!("sops encrypt {sops_flags} --input-type json --in-place {name}/{file}"),
         );
     }
 }
@@ -470,11 +477,11 @@ pub(crate) fn sops_commands_change_only_the_key_in_the_file_of_each_site(testbed
             .iter()
             .find(|delivery| delivery["root"] == name)
             .unwrap();
-        let private_key = format!("export SOPS_AGE_KEY_FILE=../{name}.age;");
+        let export_age_key = format!("export SOPS_AGE_KEY_FILE=../{name}.age;");
 
         for command in delivery["commands"].as_array().unwrap() {
             // The Secret of `bare` holds nothing but the key, so replacing it needs no decryption.
-            let setup = if name == "bare" { "" } else { &private_key };
+            let setup = if name == "bare" { "" } else { &export_age_key };
             run_shell(
                 testbed,
                 &work_tree,
@@ -485,7 +492,7 @@ pub(crate) fn sops_commands_change_only_the_key_in_the_file_of_each_site(testbed
         let decrypted = run_shell(
             testbed,
             &work_tree,
-            &format!("{private_key} sops decrypt --output-type json {name}/{file}"),
+            &format!("{export_age_key} sops decrypt --output-type json {name}/{file}"),
         );
         assert_eq!(
             serde_json::from_str::<Value>(&decrypted).unwrap(),
@@ -493,14 +500,18 @@ pub(crate) fn sops_commands_change_only_the_key_in_the_file_of_each_site(testbed
             "{delivery}"
         );
 
-        let stored = run_shell(
+        let file_and_build = run_shell(
             testbed,
             &work_tree,
             &format!("cat {name}/{file} && kubectl kustomize {name}"),
         );
-        assert!(stored.contains("\nkind: Secret\n"), "{stored}");
         assert!(
-            !stored.contains(secret_key) && !stored.contains(&STANDARD.encode(secret_key)),
+            file_and_build.contains("\nkind: Secret\n"),
+            "{file_and_build}"
+        );
+        assert!(
+            !file_and_build.contains(secret_key)
+                && !file_and_build.contains(&STANDARD.encode(secret_key)),
             "{name}"
         );
     }

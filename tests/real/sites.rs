@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::support::exit_code::{FOUND, REFUSED};
+use crate::support::exit_code::{FOUND, REFUSED, SUCCESS};
 use crate::support::two_sites::{
     CONTEXTS, NO_CONTEXTS, SITES, files, merge_kubeconfigs, succeeded_backup,
 };
@@ -92,10 +92,13 @@ impl TwoSiteIncident<'_> {
 
     /// Proposes a stage, merges it, and waits until both sites have applied it.
     #[track_caller]
-    fn merge(&self, stage: &str, flags: &str) {
+    fn merge(&self, stage: &str, flags: &[&str]) {
         self.run(
-            0,
-            &format!("propose --incident outage --stage {stage} {flags}"),
+            SUCCESS,
+            &format!(
+                "propose --incident outage --stage {stage} {}",
+                flags.join(" ")
+            ),
         );
         self.repository
             .git(&[
@@ -127,7 +130,7 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(testbed: &Te
     repository
         .git(&["config", "user.email", "bot@example.test"])
         .unwrap();
-    let start = repository.push(&files(CONTEXTS), "Add two sites").unwrap();
+    let first_commit = repository.push(&files(CONTEXTS), "Add two sites").unwrap();
     let [eu, us] = SITES.map(|root| FluxSite::start(&repository, root));
 
     let sites = [&eu, &us];
@@ -145,7 +148,7 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(testbed: &Te
     incident.wait_for_flux();
     let original = sites.map(FluxSite::backup_spec);
 
-    incident.merge("protect", "--storage old");
+    incident.merge("protect", &["--storage", "old"]);
     // Both clusters have the same name and move to the same bucket. Each needs its own path there,
     // or their backups and binlogs would mix.
     for storage in ["new", "new-binlogs"] {
@@ -174,7 +177,7 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(testbed: &Te
     for (stage, storage) in [("resume", "new"), ("failback", "old")] {
         eu.back_up_to(storage);
         incident.run(
-            0,
+            SUCCESS,
             &format!("plan --stage {stage} --context eu --cluster eu:shop/db"),
         );
         incident.run(
@@ -183,7 +186,7 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(testbed: &Te
         );
 
         us.back_up_to(storage);
-        incident.merge(stage, "");
+        incident.merge(stage, &[]);
         for spec in sites.map(FluxSite::backup_spec) {
             assert_eq!(spec["schedule"][0]["storageName"], storage);
             assert_eq!(spec["pitr"]["storageName"], format!("{storage}-binlogs"));
@@ -197,7 +200,7 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(testbed: &Te
     std::fs::write(&without_contexts, &files(NO_CONTEXTS)["leeward.yaml"]).unwrap();
     for config in ["leeward.yaml", without_contexts.to_str().unwrap()] {
         incident.run(
-            0,
+            SUCCESS,
             &format!("plan --stage cleanup --context eu --config {config} --cluster eu:shop/db"),
         );
         incident.run(
@@ -207,7 +210,7 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(testbed: &Te
     }
 
     us.delete_backup_on("new");
-    incident.merge("cleanup", "");
+    incident.merge("cleanup", &[]);
     assert_eq!(sites.map(FluxSite::backup_spec), original);
-    assert_eq!(repository.git(&["diff", &start]).unwrap(), "");
+    assert_eq!(repository.git(&["diff", &first_commit]).unwrap(), "");
 }

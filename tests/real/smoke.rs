@@ -4,21 +4,21 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::controllers::config_map;
+use crate::controllers::config_map_files;
 use crate::testbed::Testbed;
 use crate::testbed::pxc_objects;
 use crate::testbed::s3_server::{Drives, S3Options, wait_for_quorum_loss};
 use crate::testbed::wait::wait_until;
 
 pub(crate) fn api_server_accepts_the_crds_and_a_cluster(testbed: &Testbed) {
-    let cluster = testbed.kubernetes();
-    pxc_objects::install_crds(cluster);
+    let kubernetes = testbed.kubernetes();
+    pxc_objects::install_crds(kubernetes);
 
-    cluster.create_namespace("takes-a-cluster").unwrap();
+    kubernetes.create_namespace("takes-a-cluster").unwrap();
     let sample = pxc_objects::sample_cluster("takes-a-cluster");
-    cluster.apply(&sample.to_string()).unwrap();
+    kubernetes.apply(&sample.to_string()).unwrap();
 
-    let live = cluster
+    let live = kubernetes
         .get(&["pxc", "db", "-n", "takes-a-cluster"])
         .unwrap();
     let mut defaulted = sample["spec"].clone();
@@ -27,6 +27,7 @@ pub(crate) fn api_server_accepts_the_crds_and_a_cluster(testbed: &Testbed) {
     assert_eq!(live["spec"], defaulted);
     assert_eq!(live["metadata"]["managedFields"][0]["manager"], "kubectl");
 
+    // The binary under test starts in the testbed.
     let output = testbed
         .leeward(&testbed.folder("takes-a-cluster"))
         .arg("--version")
@@ -42,11 +43,11 @@ pub(crate) fn api_server_accepts_the_crds_and_a_cluster(testbed: &Testbed) {
 /// `kwok` depends on such watches. With an old etcd they fail, and pods start up to a minute late.
 pub(crate) fn api_server_serves_a_watch_without_a_resource_version(testbed: &Testbed) {
     let watch = "/api/v1/namespaces?watch=true&timeoutSeconds=2";
-    let cluster = testbed.kubernetes();
+    let kubernetes = testbed.kubernetes();
 
     // A busy server may send no event before the watch ends.
     let result = wait_until(Duration::from_mins(1), || {
-        let events = cluster.kubectl(&["get", "--raw", watch])?;
+        let events = kubernetes.kubectl(&["get", "--raw", watch])?;
         if events.starts_with(r#"{"type":"ADDED""#) {
             Ok(())
         } else {
@@ -57,18 +58,18 @@ pub(crate) fn api_server_serves_a_watch_without_a_resource_version(testbed: &Tes
 }
 
 pub(crate) fn controller_manager_finishes_deleting_a_namespace(testbed: &Testbed) {
-    let cluster = testbed.kubernetes();
-    cluster.wait_for_controllers().unwrap();
-    cluster.create_namespace("goes").unwrap();
-    cluster
+    let kubernetes = testbed.kubernetes();
+    kubernetes.wait_for_controllers().unwrap();
+    kubernetes.create_namespace("goes").unwrap();
+    kubernetes
         .kubectl(&["create", "configmap", "inside", "-n", "goes"])
         .unwrap();
 
-    cluster
+    kubernetes
         .kubectl(&["delete", "namespace", "goes", "--wait=false"])
         .unwrap();
     let gone = wait_until(Duration::from_secs(30), || {
-        match cluster.get(&["namespace", "goes"]) {
+        match kubernetes.get(&["namespace", "goes"]) {
             Err(error) if error.contains("NotFound") => Ok(error),
             other => Err(format!("{other:?}")),
         }
@@ -79,11 +80,11 @@ pub(crate) fn controller_manager_finishes_deleting_a_namespace(testbed: &Testbed
 pub(crate) fn gitea_accepts_a_push_and_merges_a_pull_request(testbed: &Testbed) {
     let repository = testbed.gitea().create_repository("merges").unwrap();
     repository
-        .push(&config_map("map", "x", "one"), "first")
+        .push(&config_map_files("map", "x", "one"), "first")
         .unwrap();
     repository.git(&["checkout", "-q", "-b", "change"]).unwrap();
     let head = repository
-        .push(&config_map("map", "x", "two"), "second")
+        .push(&config_map_files("map", "x", "two"), "second")
         .unwrap();
 
     let number = repository.merge("change", "A change").unwrap();
@@ -123,8 +124,8 @@ pub(crate) fn minio_enforces_policies_and_keeps_objects_across_a_restart(testbed
         .create_user("writer", "writers-secret", "writes")
         .unwrap();
     minio.put("pxc", "c1/first", b"one").unwrap();
-    let put = |key: &str, object: &str| {
-        let mut mc = minio.client(key, "writers-secret").unwrap();
+    let can_upload = |access_key: &str, object: &str| {
+        let mut mc = minio.client(access_key, "writers-secret").unwrap();
         mc.args(["pipe", object])
             .stdin(std::process::Stdio::null())
             .output()
@@ -134,9 +135,9 @@ pub(crate) fn minio_enforces_policies_and_keeps_objects_across_a_restart(testbed
     };
 
     // `it` is the alias under which `mc` knows the server.
-    assert!(put("writer", "it/pxc/c1/second"));
-    assert!(!put("writer", "it/pxc/c2/third"));
-    assert!(!put("nobody", "it/pxc/c1/x"));
+    assert!(can_upload("writer", "it/pxc/c1/second"));
+    assert!(!can_upload("writer", "it/pxc/c2/third"));
+    assert!(!can_upload("nobody", "it/pxc/c1/x"));
 
     minio.restart().unwrap();
     let objects = minio.objects("pxc", "c1/").unwrap();
@@ -163,13 +164,17 @@ pub(crate) fn minio_rejects_writes_without_quorum_or_space(testbed: &Testbed) {
     wait_for_quorum_loss(&four_drives).unwrap();
     assert!(four_drives.put("pxc", "x", b"one").is_err());
 
-    let waiting = testbed.start_s3("smoke-waiting", with_drives(Drives::Missing));
-    assert!(wait_for_quorum_loss(&waiting).is_ok() && waiting.create_bucket("pxc").is_err());
+    let without_peer = testbed.start_s3("smoke-waiting", with_drives(Drives::Missing));
+    assert!(
+        wait_for_quorum_loss(&without_peer).is_ok() && without_peer.create_bucket("pxc").is_err()
+    );
 
     // 96 MiB do not fit on the small drive of 64 MiB.
-    let small = testbed.start_s3("smoke-small", with_drives(Drives::Small));
-    small.create_bucket("pxc").unwrap();
-    let error = small.put("pxc", "large", &vec![0; 96 << 20]).unwrap_err();
+    let small_drive = testbed.start_s3("smoke-small", with_drives(Drives::Small));
+    small_drive.create_bucket("pxc").unwrap();
+    let error = small_drive
+        .put("pxc", "large", &vec![0; 96 << 20])
+        .unwrap_err();
     assert!(
         error.contains("free drive threshold") || error.contains("no space left"),
         "{error}"

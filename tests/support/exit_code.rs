@@ -1,5 +1,7 @@
 //! leeward's exit codes, as listed in `docs/command-line.md`.
 
+/// The command did what was asked.
+pub(crate) const SUCCESS: i32 = 0;
 /// The command worked and found something: a difference, a failed check or a refused key.
 pub(crate) const FOUND: i32 = 1;
 /// The command line is invalid.

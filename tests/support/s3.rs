@@ -71,6 +71,7 @@ impl S3State {
         } else if is_signed(request) {
             Response::new(200, "")
         } else {
+            // MinIO denies anonymous access by default.
             Response::new(403, "")
         }
     }

@@ -1,7 +1,27 @@
 //! Compares two OpenAPI schemas node by node, to check the schemas that are embedded in leeward
 //! against their source.
 
+use std::fmt::Debug;
+
 use leeward::preview::schema::SchemaNode;
+
+/// Returns the properties of a node itself, without its children, in a form that can be compared
+/// and printed.
+fn attributes(node: &SchemaNode) -> impl PartialEq + Debug + use<'_> {
+    (
+        ("type", node.shape.value_type),
+        ("nullable", node.nullable),
+        (
+            "preserves unknown fields",
+            node.shape.preserves_unknown_fields,
+        ),
+        ("is a resource", node.shape.is_resource),
+        ("server merge", &node.server_merge),
+        ("map", node.shape.map),
+        ("client merge", &node.client_merge),
+        ("default", &node.default),
+    )
+}
 
 /// Describes the first difference between two schema trees, or returns `None` if they are equal.
 ///
@@ -14,26 +34,6 @@ pub(crate) fn first_schema_difference(
     node_count: &mut usize,
 ) -> Option<String> {
     *node_count += 1;
-    let attributes = |node: &SchemaNode| {
-        let flags = [
-            node.nullable,
-            node.shape.preserves_unknown_fields,
-            node.shape.is_resource,
-        ];
-        let merge_rules = (
-            node.server_merge.clone(),
-            node.shape.map,
-            node.client_merge.clone(),
-        );
-
-        (
-            node.shape.value_type,
-            flags,
-            merge_rules,
-            node.default.clone(),
-        )
-    };
-
     let field_names = |node: &SchemaNode| {
         node.fields()
             .map(|(name, _)| name.to_owned())

@@ -1,4 +1,4 @@
-//! Helpers for comparing leeward's text output.
+//! Helpers for tests of leeward's text output: showing all details, and ignoring line wraps.
 
 use crate::support::repo::TestRepo;
 

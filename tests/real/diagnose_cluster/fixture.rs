@@ -89,7 +89,7 @@ impl PxcCluster<'_> {
     pub(super) fn run_leeward(&self, args: &[&str]) -> DiagnoseOutput {
         let mut command = self.testbed.command(env!("CARGO_BIN_EXE_leeward"));
         let output = command
-            .current_dir(self.testbed.folder("wards"))
+            .current_dir(self.testbed.folder("diagnose-cluster"))
             .args(args)
             .output()
             .unwrap();
@@ -141,26 +141,9 @@ pub(super) fn with_endpoint(address: &str, log: &str) -> String {
     log.replace("https://minio.a.example:9000", &format!("http://{address}"))
 }
 
-/// Reads a log fixture for `cause`. An empty `excerpt` selects the first one.
-pub(super) fn read_log_fixture(cause: &str, excerpt: &str) -> String {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("tests/fixtures/logs/seen")
-        .join(cause);
-    let mut paths: Vec<PathBuf> = std::fs::read_dir(folder)
-        .unwrap()
-        .map(|entry| entry.unwrap().path())
-        .collect();
-    paths.sort();
-    let is_selected = |path: &&PathBuf| {
-        excerpt.is_empty() || path.file_stem().is_some_and(|stem| stem == excerpt)
-    };
-    let texts = paths
-        .iter()
-        .filter(is_selected)
-        .filter_map(|path| std::fs::read_to_string(path).ok());
-
-    texts
-        .into_iter()
-        .next()
-        .unwrap_or_else(|| panic!("no excerpt `{excerpt}` of {cause}"))
+/// Reads the log fixture `CAUSE/NAME.txt`.
+pub(super) fn read_log_fixture(cause: &str, name: &str) -> String {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join(format!("tests/fixtures/logs/seen/{cause}/{name}.txt"));
+    std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }

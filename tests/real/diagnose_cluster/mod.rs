@@ -14,15 +14,15 @@ use crate::testbed::pxc_cluster::PxcCluster;
 use crate::testbed::wait::wait_until;
 use fixture::{read_log_fixture, storage_at, with_endpoint};
 
-/// Each cause with the name of a log fixture for it. An empty name selects the first one.
+/// Each cause with the name of a log fixture for it.
 const CAUSES: [(&str, &str); 8] = [
     ("EndpointUnreachable", "aws-refused-1.19"),
     ("AccessKeyUnknown", "aws-1.17"),
-    ("StorageFull", ""),
-    ("TlsUnknownCa", ""),
-    ("AccessDenied", ""),
-    ("BucketMissing", ""),
-    ("QuorumLost", ""),
+    ("StorageFull", "aws-507"),
+    ("TlsUnknownCa", "aws-self-signed"),
+    ("AccessDenied", "aws-list"),
+    ("BucketMissing", "aws"),
+    ("QuorumLost", "aws-write"),
     ("DatabaseSide", "donor"),
 ];
 
@@ -40,10 +40,10 @@ pub(crate) fn finds_the_cause_in_the_logs_of_failed_pods(testbed: &Testbed) {
         pxc.create_backup(&format!("b{number}"), &format!("s{number}"));
     }
 
-    for (number, (cause, excerpt)) in CAUSES.iter().enumerate() {
+    for (number, (cause, fixture)) in CAUSES.iter().enumerate() {
         pxc.fail_backup(
             &format!("b{number}"),
-            &with_endpoint(&address(number), &read_log_fixture(cause, excerpt)),
+            &with_endpoint(&address(number), &read_log_fixture(cause, fixture)),
         );
     }
 
@@ -96,6 +96,7 @@ pub(crate) fn reports_a_crashing_collector_and_its_effects(testbed: &Testbed) {
     pxc.create_backup("good", "minio");
     pxc.complete_backup("good");
 
+    // `127.0.0.1:1` is the endpoint of the cluster's storages.
     let collector = pxc.operator.wait_for_collector(&pxc.namespace).unwrap();
     pxc.operator
         .set_pod_log(
@@ -141,6 +142,7 @@ pub(crate) fn reports_a_crashing_collector_and_its_effects(testbed: &Testbed) {
 }
 
 pub(crate) fn explains_why_a_pod_cannot_start(testbed: &Testbed) {
+    // No node matches the selector of the first storage, and the Secret of the second is missing.
     let mut unplaced = storage_at("127.0.0.1:2");
     unplaced["nodeSelector"] = json!({"disk": "none"});
     let mut keyless = storage_at("127.0.0.1:3");
@@ -200,9 +202,13 @@ pub(crate) fn saved_evidence_gives_the_same_report_offline(testbed: &Testbed) {
 
     let folder = testbed.folder(&format!("saved-{}", pxc.namespace));
     let saved = folder.join("bundle").display().to_string();
-    let first = pxc.diagnose(&["--save", &saved]);
-    assert_eq!(first.json("/cause"), "AccessKeyUnknown", "{first:?}");
+    let live_report = pxc.diagnose(&["--save", &saved]);
+    assert_eq!(
+        live_report.json("/cause"),
+        "AccessKeyUnknown",
+        "{live_report:?}"
+    );
 
-    let again = pxc.run_leeward(&["diagnose", "--evidence", &saved, "--format", "json"]);
-    assert_eq!(again.stdout, first.stdout);
+    let offline_report = pxc.run_leeward(&["diagnose", "--evidence", &saved, "--format", "json"]);
+    assert_eq!(offline_report.stdout, live_report.stdout);
 }

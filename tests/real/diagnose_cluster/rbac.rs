@@ -13,7 +13,7 @@ use crate::testbed::pxc_cluster::PxcCluster;
 use crate::testbed::wait::wait_until;
 
 /// The shipped RBAC manifests, which use the namespace `pxc`.
-const SHIPPED: &str = include_str!("../../../overlays/rbac/diagnose.yaml");
+const SHIPPED_RBAC: &str = include_str!("../../../overlays/rbac/diagnose.yaml");
 /// The service account in those manifests.
 const ACCOUNT: &str = "leeward-diagnose";
 /// How long an RBAC change may take to become effective.
@@ -50,10 +50,11 @@ pub(crate) fn shipped_role_suffices_and_each_missing_permission_is_named(testbed
         "pitr": {"enabled": false},
     });
     let pxc = PxcCluster::create_ready(testbed, &backup_patch);
-    let cluster = &pxc.operator.kubernetes;
-    cluster.create_namespace("ci").unwrap();
+    let kubernetes = &pxc.operator.kubernetes;
+    kubernetes.create_namespace("ci").unwrap();
 
-    // The operator runs outside the cluster here, and its placeholder Pod has no labels yet.
+    // `diagnose` finds the operator's Pod by its labels. The operator runs outside the cluster
+    // here, and its placeholder Pod has none yet.
     let labels = [
         "app.kubernetes.io/component=operator",
         "app.kubernetes.io/name=percona-xtradb-cluster-operator",
@@ -67,7 +68,7 @@ pub(crate) fn shipped_role_suffices_and_each_missing_permission_is_named(testbed
         "pxc-operator",
     ];
 
-    cluster.kubectl(&[&args[..], &labels].concat()).unwrap();
+    kubernetes.kubectl(&[&args[..], &labels].concat()).unwrap();
 
     pxc.create_backup("one", "minio");
     pxc.fail_backup("one", &read_log_fixture("AccessKeyUnknown", "aws-1.17"));
@@ -75,15 +76,15 @@ pub(crate) fn shipped_role_suffices_and_each_missing_permission_is_named(testbed
         .wait_for_backup(&pxc.namespace, "one", "Failed")
         .unwrap();
 
-    let shipped = SHIPPED.replace(
+    let manifests = SHIPPED_RBAC.replace(
         "namespace: pxc\n",
         &format!("namespace: {}\n", pxc.namespace),
     );
-    cluster.apply(&shipped).unwrap();
+    kubernetes.apply(&manifests).unwrap();
     let account = pxc.service_account_kubeconfig("ci", ACCOUNT);
-    let complete = wait_until(SETTLE_TIMEOUT, || {
+    let complete_report = wait_until(SETTLE_TIMEOUT, || {
         let output = pxc.diagnose_as(&account, &[]);
-        let forbidden = unread_items(&output, "forbidden");
+        let forbidden = forbidden_items(&output);
         if forbidden.is_empty() {
             Ok(output)
         } else {
@@ -91,16 +92,16 @@ pub(crate) fn shipped_role_suffices_and_each_missing_permission_is_named(testbed
         }
     });
 
-    assert_eq!(complete.unwrap().json("/cause"), "AccessKeyUnknown");
+    assert_eq!(complete_report.unwrap().json("/cause"), "AccessKeyUnknown");
 
     // Remove one permission at a time.
     for (verb, resource, description) in PERMISSIONS {
-        cluster
-            .apply(&without_rule(&shipped, verb, resource))
+        kubernetes
+            .apply(&without_rule(&manifests, verb, resource))
             .unwrap();
         if resource == "pods" {
             // This binding allows listing pods in all namespaces.
-            cluster
+            kubernetes
                 .kubectl(&["delete", "clusterrolebinding", "leeward-diagnose-operator"])
                 .unwrap();
         }
@@ -111,9 +112,9 @@ pub(crate) fn shipped_role_suffices_and_each_missing_permission_is_named(testbed
         );
         let reported = wait_until(SETTLE_TIMEOUT, || {
             let output = pxc.diagnose_as(&account, &[]);
-            let forbidden = unread_items(&output, "forbidden");
-            let is_expected = |(unseen, actual_hint): &(String, String)| {
-                unseen.starts_with(description) && *actual_hint == hint
+            let forbidden = forbidden_items(&output);
+            let is_expected = |(actual_description, actual_hint): &(String, String)| {
+                actual_description.starts_with(description) && *actual_hint == hint
             };
             if forbidden.iter().any(is_expected) {
                 Ok(output)
@@ -137,17 +138,17 @@ pub(crate) fn shipped_role_suffices_and_each_missing_permission_is_named(testbed
         );
     }
 
-    cluster.apply(&shipped).unwrap();
+    kubernetes.apply(&manifests).unwrap();
 }
 
-/// Returns the description and the hint of each item that `diagnose` could not read for `reason`.
-fn unread_items(output: &DiagnoseOutput, reason: &str) -> Vec<(String, String)> {
+/// Returns the description and the hint of each item that `diagnose` was forbidden to read.
+fn forbidden_items(output: &DiagnoseOutput) -> Vec<(String, String)> {
     let unseen = output.json("/site/unseen");
     let matching = unseen
         .as_array()
         .into_iter()
         .flatten()
-        .filter(|item| item["reason"] == reason);
+        .filter(|item| item["reason"] == "forbidden");
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     matching
         .map(|item| (text(&item["what"]), text(&item["hint"])))
@@ -155,9 +156,9 @@ fn unread_items(output: &DiagnoseOutput, reason: &str) -> Vec<(String, String)> 
 }
 
 /// Returns the manifests without one rule of the namespaced Role.
-fn without_rule(shipped: &str, verb: &str, resource: &str) -> String {
+fn without_rule(manifests: &str, verb: &str, resource: &str) -> String {
     let (plural, group) = resource.split_once('.').unwrap_or((resource, ""));
-    let mut documents = yaml::parse_documents(shipped).unwrap();
+    let mut documents = yaml::parse_documents(manifests).unwrap();
     for document in documents
         .iter_mut()
         .filter(|document| document["metadata"]["name"] == "leeward-diagnose")

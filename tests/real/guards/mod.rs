@@ -17,6 +17,9 @@ use serde_json::{Value, json};
 use crate::parallel::run_cases;
 use crate::testbed::Testbed;
 
+/// The flags of `leeward plan` that fail over from the storage `minio` to the target `minio-b`.
+const FAILOVER: [&str; 4] = ["--storage", "minio", "--to", "minio-b"];
+
 /// The name of a case and its test function.
 type GuardCase = (&'static str, fn(&Testbed));
 

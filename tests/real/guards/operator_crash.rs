@@ -4,7 +4,7 @@
 
 use serde_json::json;
 
-use super::schedule;
+use super::{FAILOVER, schedule};
 use crate::testbed::Testbed;
 use crate::testbed::pxc_cluster::{PxcCluster, SCHEDULE_TIMEOUT};
 
@@ -15,11 +15,7 @@ const SHORT_CHECKSUM_CRON: &str = "*,52 *,13 * * *";
 pub(crate) fn a_cron_with_a_short_checksum_crashes_the_operator(testbed: &Testbed) {
     let pxc = PxcCluster::create_ready(testbed, &json!({"pitr": {"enabled": false}}));
     let bad_settings = json!({"schedule": [schedule("short", SHORT_CHECKSUM_CRON, "minio")]});
-    pxc.assert_plan_warns(
-        &bad_settings,
-        &["--storage", "minio", "--to", "minio-b"],
-        "cron-hazard",
-    );
+    pxc.assert_plan_warns(&bad_settings, &FAILOVER, "cron-hazard");
 
     pxc.patch_backup_spec(&bad_settings);
     let log = pxc.operator.wait_for_exit(SCHEDULE_TIMEOUT).unwrap();

@@ -3,16 +3,16 @@
 //!
 //! The binlog collector is the pod that uploads binlogs. Each case asserts the finding of
 //! `leeward plan`, and then shows the failure on a live cluster.
+//!
+//! `assert_plan_refuses` and `assert_plan_warns` take a patch for `spec.backup` in Git, the flags
+//! of `leeward plan`, and the id of the expected finding.
 
 use serde_json::json;
 
-use super::{healthy_storage, schedule};
+use super::{FAILOVER, healthy_storage, schedule};
 use crate::testbed::Testbed;
 use crate::testbed::operator::START_TIMEOUT;
 use crate::testbed::pxc_cluster::{PxcCluster, object_name};
-
-/// The arguments for `leeward plan`.
-const FAILOVER: [&str; 4] = ["--storage", "minio", "--to", "minio-b"];
 
 /// A binlog storage that does not exist puts the cluster into state `error`.
 pub(super) fn missing_storage(testbed: &Testbed) {
@@ -154,11 +154,11 @@ pub(super) fn ignored_prefix(testbed: &Testbed) {
 
 /// Waits until the cluster is in state `error`, and asserts a part of its message.
 fn assert_cluster_error(pxc: &PxcCluster<'_>, message: &str) {
-    let broken = pxc.wait_for_state("error");
+    let cluster = pxc.wait_for_state("error");
     assert!(
-        broken["status"]["message"].to_string().contains(message),
+        cluster["status"]["message"].to_string().contains(message),
         "{message}: {}",
-        broken["status"]
+        cluster["status"]
     );
 }
 

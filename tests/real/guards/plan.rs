@@ -75,7 +75,7 @@ impl PxcCluster<'_> {
             self.namespace,
             crate::testbed::sandbox::unique_number()
         ));
-        for (path, text) in files(&manifest) {
+        for (path, text) in repository_files(&manifest) {
             std::fs::create_dir_all(folder.join(path).parent().unwrap()).unwrap();
             std::fs::write(folder.join(path), text).unwrap();
         }
@@ -85,7 +85,10 @@ impl PxcCluster<'_> {
         git::run(&folder, &["commit", "-q", "-m", "first"]);
 
         let args = [&["plan", "--cluster", CLUSTER, "--format", "json"], args].concat();
-        let output = leeward(self.testbed, &folder).args(args).output().unwrap();
+        let output = leeward_command(self.testbed, &folder)
+            .args(args)
+            .output()
+            .unwrap();
         let report = serde_json::from_slice(&output.stdout).unwrap_or_default();
         PlanResult {
             code: output.status.code(),
@@ -115,7 +118,7 @@ impl PlanResult {
 }
 
 /// Returns the files of a repository that holds a cluster in the folder `pxc`.
-pub(crate) fn files(manifest: &Value) -> [(&'static str, String); 3] {
+pub(crate) fn repository_files(manifest: &Value) -> [(&'static str, String); 3] {
     [
         ("leeward.yaml", TARGETS.to_owned()),
         (
@@ -127,7 +130,7 @@ pub(crate) fn files(manifest: &Value) -> [(&'static str, String); 3] {
 }
 
 /// Returns a `leeward` command that runs in `folder`, with a Git identity and without a kubeconfig.
-pub(crate) fn leeward(testbed: &Testbed, folder: &Path) -> Command {
+pub(crate) fn leeward_command(testbed: &Testbed, folder: &Path) -> Command {
     let mut command = testbed.command(env!("CARGO_BIN_EXE_leeward"));
     for role in ["AUTHOR", "COMMITTER"] {
         command

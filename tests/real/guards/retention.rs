@@ -1,9 +1,12 @@
 //! The operator's retention counts backups by schedule name, regardless of their storage.
 //! This is why leeward renames a schedule when it fails it over.
+//!
+//! `assert_plan_refuses` and `assert_plan_warns` take a patch for `spec.backup` in Git, the flags
+//! of `leeward plan`, and the id of the expected finding.
 
 use serde_json::{Value, json};
 
-use super::{failed_storage, healthy_storage, schedule};
+use super::{FAILOVER, failed_storage, healthy_storage, schedule};
 use crate::testbed::Testbed;
 use crate::testbed::pxc_cluster::{PxcCluster, SCHEDULE_TIMEOUT, is_from_schedule, object_name};
 
@@ -15,22 +18,18 @@ pub(super) fn same_name(testbed: &Testbed) {
     let backup_patch = json!({
         "pitr": {"enabled": false},
         "schedule": [
-            schedule("kept", every_minute, "minio"),
-            schedule("moved", every_minute, "third"),
+            schedule("same", every_minute, "minio"),
+            schedule("renamed", every_minute, "third"),
         ],
         "storages": {
             "third": failed_storage("third"),
-            "one": healthy_storage("elsewhere/kept"),
-            "other": healthy_storage("elsewhere/moved"),
+            "one": healthy_storage("elsewhere/same"),
+            "other": healthy_storage("elsewhere/renamed"),
         },
     });
     let pxc = PxcCluster::create_ready(testbed, &backup_patch);
 
-    let plan = pxc.assert_plan_warns(
-        &json!({}),
-        &["--storage", "minio", "--to", "minio-b"],
-        "retention-frozen",
-    );
+    let plan = pxc.assert_plan_warns(&json!({}), &FAILOVER, "retention-frozen");
     let changes = plan.report["clusters"][0]["changes"].as_array().unwrap();
     let moves: Vec<&Value> = changes
         .iter()
@@ -43,21 +42,21 @@ pub(super) fn same_name(testbed: &Testbed) {
         "{moves:?}"
     );
 
-    let [backup_of_kept, backup_of_moved] =
-        [("kept", "minio"), ("moved", "third")].map(|(schedule, storage)| {
+    let [backup_of_same, backup_of_renamed] =
+        [("same", "minio"), ("renamed", "third")].map(|(schedule, storage)| {
             let backup = pxc.wait_for_scheduled_backup(schedule, storage);
             object_name(&pxc.complete_backup(object_name(&backup))).to_owned()
         });
 
-    // Move both by hand, and rename only `moved`. Each schedule retains one backup.
+    // Move both by hand, and give only `renamed` a new name. Each schedule retains one backup.
     pxc.patch_backup_spec(&json!({
         "schedule": [
-            schedule("kept", every_minute, "one"),
-            schedule("moved-inc", every_minute, "other"),
+            schedule("same", every_minute, "one"),
+            schedule("renamed-2", every_minute, "other"),
         ],
     }));
     pxc.wait_until_reconciled();
-    for (schedule, storage) in [("kept", "one"), ("moved-inc", "other")] {
+    for (schedule, storage) in [("same", "one"), ("renamed-2", "other")] {
         pxc.complete_backup(object_name(
             &pxc.wait_for_scheduled_backup(schedule, storage),
         ));
@@ -66,7 +65,7 @@ pub(super) fn same_name(testbed: &Testbed) {
     let is_old_backup_deleted = |backups: &[Value]| {
         backups
             .iter()
-            .any(|backup| object_name(backup) == backup_of_kept && is_terminating(backup))
+            .any(|backup| object_name(backup) == backup_of_same && is_terminating(backup))
             .then_some(())
     };
     pxc.poll_backups(SCHEDULE_TIMEOUT, is_old_backup_deleted);
@@ -76,10 +75,10 @@ pub(super) fn same_name(testbed: &Testbed) {
     let backups = pxc.backups();
     let survivor = backups
         .iter()
-        .find(|backup| object_name(backup) == backup_of_moved)
+        .find(|backup| object_name(backup) == backup_of_renamed)
         .unwrap();
     assert!(
-        is_from_schedule(survivor, "moved") && !is_terminating(survivor),
+        is_from_schedule(survivor, "renamed") && !is_terminating(survivor),
         "{survivor}"
     );
 }

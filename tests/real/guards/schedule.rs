@@ -1,13 +1,13 @@
 //! Schedules whose backups overwrite each other, get lost, or never run.
+//!
+//! `assert_plan_refuses` and `assert_plan_warns` take a patch for `spec.backup` in Git, the flags
+//! of `leeward plan`, and the id of the expected finding.
 
 use serde_json::{Value, json};
 
-use super::{failed_storage, healthy_storage, schedule};
+use super::{FAILOVER, failed_storage, healthy_storage, schedule};
 use crate::testbed::Testbed;
 use crate::testbed::pxc_cluster::{PxcCluster, SCHEDULE_TIMEOUT, is_from_schedule};
-
-/// Selects the failed storage for `leeward plan`.
-const STORAGE: [&str; 2] = ["--storage", "minio"];
 
 /// Two schedules that fire in the same minute on one location create two Backups with the same
 /// destination.
@@ -23,11 +23,7 @@ pub(super) fn same_destination(testbed: &Testbed) {
         "schedule": schedules,
     });
     let pxc = PxcCluster::create_ready(testbed, &backup_patch);
-    pxc.assert_plan_warns(
-        &json!({}),
-        &[&STORAGE[..], &["--to", "minio-b"]].concat(),
-        "place-shared",
-    );
+    pxc.assert_plan_warns(&json!({}), &FAILOVER, "place-shared");
 
     // The destination includes the time in seconds. The two runs can fall into different seconds,
     // so wait for any pair.
@@ -54,10 +50,10 @@ pub(super) fn same_destination(testbed: &Testbed) {
 pub(super) fn same_backup_name(testbed: &Testbed) {
     let every_minute = "* * * * *";
     let target = "the-second-data-centre";
-    let [first, second] = ["a", "b"].map(|name| format!("{target}-{name}"));
+    let [storage_of_a, storage_of_b] = ["a", "b"].map(|name| format!("{target}-{name}"));
     let storages = json!({
-        &first: healthy_storage("a"),
-        &second: healthy_storage("b"),
+        &storage_of_a: healthy_storage("a"),
+        &storage_of_b: healthy_storage("b"),
         target: healthy_storage("second"),
         "third": failed_storage("third"),
     });
@@ -66,22 +62,24 @@ pub(super) fn same_backup_name(testbed: &Testbed) {
         &json!({"pitr": {"enabled": false}, "storages": storages}),
     );
 
-    // leeward refuses a failover that would give these schedules the storages `first` and `second`.
+    // leeward refuses this failover, because it would create the two storages above. They are not
+    // in Git yet.
     let schedules = [
         schedule("a", every_minute, "minio"),
         schedule("b", every_minute, "third"),
     ];
-    let in_git = json!({"schedule": schedules, "storages": {&first: null, &second: null}});
+    let in_git =
+        json!({"schedule": schedules, "storages": {&storage_of_a: null, &storage_of_b: null}});
     pxc.assert_plan_refuses(
         &in_git,
-        &[&STORAGE[..], &["--to", target]].concat(),
+        &["--storage", "minio", "--to", target],
         "backup-name-shared",
     );
 
     // Apply that failover by hand.
     let bad_settings = [
-        schedule("a-inc", every_minute, &first),
-        schedule("b-inc", every_minute, &second),
+        schedule("a-inc", every_minute, &storage_of_a),
+        schedule("b-inc", every_minute, &storage_of_b),
     ];
     pxc.patch_backup_spec(&json!({"schedule": bad_settings}));
     pxc.wait_for_log(&[
@@ -95,22 +93,18 @@ pub(super) fn same_backup_name(testbed: &Testbed) {
 pub(super) fn name_too_long(testbed: &Testbed) {
     let pxc = PxcCluster::create_ready(testbed, &json!({"pitr": {"enabled": false}}));
     // A label value has at most 63 characters, and the operator adds a prefix of 6.
-    let fits = "a".repeat(57);
-    let long = "b".repeat(58);
-    let in_git = json!({"schedule": [schedule(&long, "* * * * *", "minio")]});
-    pxc.assert_plan_refuses(
-        &in_git,
-        &[&STORAGE[..], &["--to", "minio-b"]].concat(),
-        "schedule-name-long",
-    );
+    let longest_valid_name = "a".repeat(57);
+    let too_long_name = "b".repeat(58);
+    let in_git = json!({"schedule": [schedule(&too_long_name, "* * * * *", "minio")]});
+    pxc.assert_plan_refuses(&in_git, &FAILOVER, "schedule-name-long");
     pxc.patch_backup_spec(&json!({
         "schedule": [
-            schedule(&fits, "* * * * *", "minio"),
-            schedule(&long, "* * * * *", "minio-binlogs"),
+            schedule(&longest_valid_name, "* * * * *", "minio"),
+            schedule(&too_long_name, "* * * * *", "minio-binlogs"),
         ],
     }));
     pxc.wait_until_reconciled();
-    pxc.wait_for_scheduled_backup(&fits, "minio");
+    pxc.wait_for_scheduled_backup(&longest_valid_name, "minio");
     pxc.wait_for_log(&[
         "failed to create backup",
         "must be no more than 63",
@@ -119,7 +113,9 @@ pub(super) fn name_too_long(testbed: &Testbed) {
     let backups = pxc.backups();
 
     assert!(
-        backups.iter().all(|backup| is_from_schedule(backup, &fits)),
+        backups
+            .iter()
+            .all(|backup| is_from_schedule(backup, &longest_valid_name)),
         "{}",
         json!(backups)
     );
@@ -135,11 +131,7 @@ pub(super) fn every_syntax(testbed: &Testbed) {
             schedule("next", "* * * * *", "minio"),
         ],
     });
-    pxc.assert_plan_warns(
-        &bad_settings,
-        &[&STORAGE[..], &["--to", "minio-b"]].concat(),
-        "cron-hazard",
-    );
+    pxc.assert_plan_warns(&bad_settings, &FAILOVER, "cron-hazard");
 
     pxc.patch_backup_spec(&bad_settings);
     pxc.wait_for_log(&[
@@ -149,12 +141,13 @@ pub(super) fn every_syntax(testbed: &Testbed) {
     ]);
     pxc.wait_until_reconciled();
 
-    let log = pxc.operator.read_log_from(&mut 0).unwrap();
-    let mut registered = log
+    let mut offset = 0;
+    let log = pxc.operator.read_log_from(&mut offset).unwrap();
+    let mut registrations = log
         .lines()
         .filter(|line| line.contains("updating backup job") && line.contains(&pxc.log_marker()));
     assert!(
-        !registered.any(|line| line.contains("-next\"")),
+        !registrations.any(|line| line.contains("-next\"")),
         "the schedule `next` was registered"
     );
 }

@@ -1,8 +1,11 @@
 //! Storages that are missing, misconfigured, or removed while a Backup uses them.
+//!
+//! `assert_plan_refuses` and `assert_plan_warns` take a patch for `spec.backup` in Git, the flags
+//! of `leeward plan`, and the id of the expected finding.
 
 use serde_json::{Value, json};
 
-use super::{healthy_storage, schedule};
+use super::{FAILOVER, healthy_storage, schedule};
 use crate::support::json::merge_patch;
 use crate::testbed::Testbed;
 use crate::testbed::operator::START_TIMEOUT;
@@ -14,11 +17,7 @@ use crate::testbed::wait::wait_until;
 pub(super) fn missing_storage(testbed: &Testbed) {
     let pxc = PxcCluster::create_ready(testbed, &json!({}));
     let bad_settings = json!({"schedule": [schedule("daily", "0 0 * * *", "gone")]});
-    pxc.assert_plan_refuses(
-        &bad_settings,
-        &["--storage", "minio", "--to", "minio-b"],
-        "storage-dangling",
-    );
+    pxc.assert_plan_refuses(&bad_settings, &FAILOVER, "storage-dangling");
 
     pxc.create_backup("running", "minio");
     let pod = pxc
@@ -30,23 +29,23 @@ pub(super) fn missing_storage(testbed: &Testbed) {
         .unwrap();
 
     pxc.patch_backup_spec(&bad_settings);
-    let broken = pxc.wait_for_state("error");
+    let cluster = pxc.wait_for_state("error");
     let message = "validate cr: storage gone doesn't exist";
     assert_eq!(
-        broken["status"]["message"],
+        cluster["status"]["message"],
         json!([format!("Error: {message}")])
     );
     assert_ne!(
-        broken["status"]["observedGeneration"],
-        broken["metadata"]["generation"]
+        cluster["status"]["observedGeneration"],
+        cluster["metadata"]["generation"]
     );
 
-    let failed = pxc
+    let failed_backup = pxc
         .operator
         .wait_for_backup(&pxc.namespace, "running", "Failed")
         .unwrap();
     assert_eq!(
-        failed["status"]["error"],
+        failed_backup["status"]["error"],
         json!(format!("wrong PXC options: {message}"))
     );
 
@@ -60,11 +59,14 @@ pub(super) fn missing_storage(testbed: &Testbed) {
         .unwrap();
 
     pxc.create_backup("late", "gone");
-    let late = pxc
+    let late_backup = pxc
         .operator
         .wait_for_backup(&pxc.namespace, "late", "Failed")
         .unwrap();
-    assert_eq!(late["status"]["error"], json!("storage gone doesn't exist"));
+    assert_eq!(
+        late_backup["status"]["error"],
+        json!("storage gone doesn't exist")
+    );
 }
 
 /// Removing the storage of a running Backup fails it. With `allowParallel: false`, it then blocks
@@ -73,11 +75,7 @@ pub(super) fn removed_during_backup(testbed: &Testbed) {
     let backup_patch =
         json!({"allowParallel": false, "storages": {"second": healthy_storage("second")}});
     let pxc = PxcCluster::create_ready(testbed, &backup_patch);
-    pxc.assert_plan_warns(
-        &json!({}),
-        &["--storage", "minio", "--to", "minio-b"],
-        "backup-lease",
-    );
+    pxc.assert_plan_warns(&json!({}), &FAILOVER, "backup-lease");
 
     pxc.create_backup("one", "second");
     let pod = pxc
@@ -88,13 +86,13 @@ pub(super) fn removed_during_backup(testbed: &Testbed) {
         .wait_for_backup(&pxc.namespace, "one", "Running")
         .unwrap();
     pxc.patch_backup_spec(&json!({"storages": {"second": null}}));
-    let failed = pxc
+    let failed_backup = pxc
         .operator
         .wait_for_backup(&pxc.namespace, "one", "Failed")
         .unwrap();
 
     assert_eq!(
-        failed["status"]["error"],
+        failed_backup["status"]["error"],
         json!("storage second doesn't exist")
     );
     assert_eq!(pod_phase(&pxc, object_name(&pod)), json!("Running"));
@@ -114,14 +112,18 @@ pub(super) fn removed_during_backup(testbed: &Testbed) {
         "{holder}"
     );
 
-    let two = pxc.poll_backups(START_TIMEOUT, |backups| {
+    let blocked_backup = pxc.poll_backups(START_TIMEOUT, |backups| {
         backups
             .iter()
             .find(|item| object_name(item) == "two")
             .cloned()
     });
 
-    assert_eq!(two["status"].get("state"), None, "{two}");
+    assert_eq!(
+        blocked_backup["status"].get("state"),
+        None,
+        "{blocked_backup}"
+    );
 
     // Deleting the failed Backup releases the lease.
     pxc.delete_backup("one");
@@ -137,11 +139,7 @@ pub(super) fn lease_held(testbed: &Testbed) {
         testbed,
         &json!({"allowParallel": false, "storages": {"second": healthy_storage("second")}}),
     );
-    let plan = pxc.assert_plan_warns(
-        &json!({}),
-        &["--storage", "minio", "--to", "minio-b"],
-        "backup-lease",
-    );
+    let plan = pxc.assert_plan_warns(&json!({}), &FAILOVER, "backup-lease");
 
     pxc.create_backup("one", "minio");
     pxc.operator
@@ -218,26 +216,26 @@ pub(super) fn secret_deleted(testbed: &Testbed) {
 
     pxc.wait_for_log(&["failed to delete backup", "Secret \\\"keys\\\" not found"]);
     let backups = pxc.backups();
-    let stuck = backups
+    let stuck_backup = backups
         .iter()
         .find(|item| object_name(item) == object_name(&backup))
         .unwrap();
     assert!(
-        stuck["metadata"].get("deletionTimestamp").is_some(),
-        "{stuck}"
+        stuck_backup["metadata"].get("deletionTimestamp").is_some(),
+        "{stuck_backup}"
     );
 }
 
 /// The operator accepts an empty bucket, a prefix with a leading slash and a volume without a
 /// claim, but mishandles each.
 pub(super) fn mishandled_settings(testbed: &Testbed) {
-    let s3 = |patch: Value| {
+    let storage_with = |patch: Value| {
         let mut storage = healthy_storage("b");
         merge_patch(&mut storage["s3"], &patch);
         storage
     };
     let storages = json!({
-        "no-bucket": s3(json!({"bucket": null})), "slash": s3(json!({"prefix": "/c1"})),
+        "no-bucket": storage_with(json!({"bucket": null})), "slash": storage_with(json!({"prefix": "/c1"})),
         "no-claim": {"type": "filesystem", "volume": {"emptyDir": {}}},
     });
     let pxc = PxcCluster::create_ready(

@@ -8,6 +8,7 @@ use std::process::Stdio;
 use serde_json::{Value, json};
 
 use super::environment::{BUCKET, IncidentEnv};
+use crate::support::exit_code::SUCCESS;
 use crate::testbed::operator::{CLUSTER, PodExit, START_TIMEOUT};
 use crate::testbed::s3_server::S3Server;
 use crate::testbed::wait::wait_until;
@@ -39,6 +40,7 @@ impl IncidentEnv<'_> {
              xbcloud: Probe failed. Please check your credentials and endpoint settings.\n"
         );
 
+        // The Job retries once, so two pods must fail.
         for _ in 0..2 {
             let pod = operator.wait_for_backup_pod(namespace, name).unwrap();
             operator.set_pod_log(&pod, &lines).unwrap();
@@ -73,7 +75,7 @@ impl IncidentEnv<'_> {
                 &self.cluster_id(),
                 "--read-secrets",
             ],
-            0,
+            SUCCESS,
         );
 
         std::fs::write(self.temp_file("diagnosis.json"), report.to_string()).unwrap();
@@ -85,13 +87,13 @@ impl IncidentEnv<'_> {
         self.verify_with_backup(&self.storage_b, &[])
     }
 
-    /// Runs `verify --test-backup` and simulates that backup on `minio`. Returns the verdict and
+    /// Runs `verify --test-backup` and simulates that backup on `storage`. Returns the verdict and
     /// the Backup's name.
     ///
     /// The verdict is also saved at [`Self::verdict_path`], for the next stage.
     pub(super) fn verify_with_backup(
         &self,
-        minio: &S3Server,
+        storage: &S3Server,
         extra_args: &[&str],
     ) -> (Value, String) {
         let verdict_path = self.verdict_path();
@@ -105,24 +107,15 @@ impl IncidentEnv<'_> {
             "240",
             "--format",
             "json",
+            "--verdict-out",
+            &verdict_path,
+            "--restore-manifest",
+            &restores,
         ];
 
         let earlier_backups = self.pxc.backups();
-        let mut verify = self.leeward(
-            &[
-                &args[..],
-                &[
-                    "--verdict-out",
-                    &verdict_path,
-                    "--restore-manifest",
-                    &restores,
-                ],
-                extra_args,
-            ]
-            .concat(),
-        );
-
-        let verify = verify
+        let verify = self
+            .leeward(&[&args[..], extra_args].concat())
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
@@ -146,7 +139,7 @@ impl IncidentEnv<'_> {
                 .map(str::to_owned)
         });
 
-        let destination = self.upload_backup(minio, &name);
+        let destination = self.upload_backup(storage, &name);
         self.pxc.complete_backup(&name);
 
         let output = verify.wait_with_output().unwrap();
@@ -172,43 +165,13 @@ impl IncidentEnv<'_> {
         self.temp_file("verdict.json").display().to_string()
     }
 
-    /// Checks that a Backup's pod is configured for `minio`, uploads its objects there, and returns
-    /// the destination.
-    pub(super) fn upload_backup(&self, minio: &S3Server, name: &str) -> String {
+    /// Checks that a Backup's pod is configured for `storage`, uploads its objects there, and
+    /// returns the destination.
+    pub(super) fn upload_backup(&self, storage: &S3Server, name: &str) -> String {
         let operator = self.pxc.operator;
         let namespace = &self.pxc.namespace;
         let pod = operator.wait_for_backup_pod(namespace, name).unwrap();
-        let variables = pod["spec"]["containers"][0]["env"].as_array().unwrap();
-        let value = |name: &str| {
-            let found = variables.iter().find(|variable| variable["name"] == name);
-            found
-                .and_then(|variable| variable["value"].as_str())
-                .unwrap_or_default()
-                .to_owned()
-        };
-
-        assert_eq!(
-            value("ENDPOINT"),
-            minio.endpoint(),
-            "the Job goes where the test uploads"
-        );
-
-        let expected_secret = if value("ENDPOINT") == self.storage_b.endpoint() {
-            "minio-b-keys"
-        } else {
-            "minio-a-keys"
-        };
-        for key in ["ACCESS_KEY_ID", "SECRET_ACCESS_KEY"] {
-            let variable = variables
-                .iter()
-                .find(|variable| variable["name"] == key)
-                .unwrap();
-            assert_eq!(
-                variable["valueFrom"]["secretKeyRef"]["name"],
-                json!(expected_secret),
-                "{key}"
-            );
-        }
+        self.assert_pod_uses(storage, &pod);
 
         let destination = wait_until(START_TIMEOUT, || {
             let backup = operator
@@ -227,13 +190,48 @@ impl IncidentEnv<'_> {
         assert!(path.contains(&format!("{CLUSTER}-")), "{destination}");
 
         for (suffix, size) in OBJECTS {
-            minio
+            storage
                 .put(BUCKET, &format!("{path}{suffix}"), &vec![b'x'; size])
                 .unwrap();
         }
 
-        assert_eq!(minio.objects(BUCKET, path).unwrap().len(), OBJECTS.len());
+        assert_eq!(storage.objects(BUCKET, path).unwrap().len(), OBJECTS.len());
 
         destination
+    }
+
+    /// Asserts that a backup pod has the endpoint and the Secret of `storage`.
+    fn assert_pod_uses(&self, storage: &S3Server, pod: &Value) {
+        let variables = pod["spec"]["containers"][0]["env"].as_array().unwrap();
+        let env_value = |name: &str| {
+            let found = variables.iter().find(|variable| variable["name"] == name);
+            found
+                .and_then(|variable| variable["value"].as_str())
+                .unwrap_or_default()
+                .to_owned()
+        };
+
+        assert_eq!(
+            env_value("ENDPOINT"),
+            storage.endpoint(),
+            "the Job goes where the test uploads"
+        );
+
+        let expected_secret = if env_value("ENDPOINT") == self.storage_b.endpoint() {
+            "minio-b-keys"
+        } else {
+            "minio-a-keys"
+        };
+        for name in ["ACCESS_KEY_ID", "SECRET_ACCESS_KEY"] {
+            let variable = variables
+                .iter()
+                .find(|variable| variable["name"] == name)
+                .unwrap();
+            assert_eq!(
+                variable["valueFrom"]["secretKeyRef"]["name"],
+                json!(expected_secret),
+                "{name}"
+            );
+        }
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::support::exit_code::FOUND;
+use crate::support::exit_code::{FOUND, SUCCESS};
 use crate::support::json::merge_patch;
 use crate::testbed::Testbed;
 use crate::testbed::flux::kustomization;
@@ -19,8 +19,9 @@ use crate::testbed::wait::wait_until;
 
 /// The bucket of each storage.
 pub(super) const BUCKET: &str = "pxc";
-/// The access key and secret key of a user with full access.
-const KEY: [&str; 2] = ["backups", "sesame-only-on-loopback"];
+/// The credentials of a user with full access.
+const ACCESS_KEY: &str = "backups";
+const SECRET_KEY: &str = "sesame-only-on-loopback";
 
 /// A schedule on A: its name, its cron expression, and the number of backups to retain.
 pub(super) type ScheduleSpec = (&'static str, &'static str, u8);
@@ -49,95 +50,39 @@ impl<'a> IncidentEnv<'a> {
     /// Starts both storages, deploys a cluster through Flux, and waits until it is ready.
     pub(super) fn start(
         testbed: &'a Testbed,
-        names: [&'static str; 2],
+        [name_a, name_b]: [&'static str; 2],
         options_b: S3Options,
         schedules: &[ScheduleSpec],
     ) -> Self {
         // `start_storage` creates a user only on MinIO.
-        let key_b = if options_b.software == S3Software::Versity {
+        let credentials_b = if options_b.software == S3Software::Versity {
             [ROOT_USER, ROOT_SECRET]
         } else {
-            KEY
+            [ACCESS_KEY, SECRET_KEY]
         };
-        let storage_a = start_storage(testbed, names[0], S3Options::default());
-        let storage_b = start_storage(testbed, names[1], options_b);
+        let storage_a = start_storage(testbed, name_a, S3Options::default());
+        let storage_b = start_storage(testbed, name_b, options_b);
 
         let single_node = json!({"size": 1});
-        let mut backup_patch = json!({
-            "storages": {"minio": null, "minio-a-binlogs": s3(&storage_a, "/binlogs")},
-            "schedule": [],
-            "pitr": {
-                "enabled": true,
-                "storageName": "minio-a-binlogs",
-                "timeBetweenUploads": 60,
-                "timeoutSeconds": 3600,
-            },
-        });
-        for (name, cron, count) in schedules {
-            // Schedules that fire at the same time need separate locations.
-            let suffix = if *name == "daily" {
-                String::new()
-            } else {
-                format!("-{name}")
-            };
-            let retention = json!({"type": "count", "count": count, "deleteFromStorage": true});
-            let schedule = json!({
-                "name": name,
-                "schedule": cron,
-                "storageName": format!("minio-a{suffix}"),
-                "retention": retention,
-            });
-            backup_patch["schedule"]
-                .as_array_mut()
-                .unwrap()
-                .push(schedule);
-
-            backup_patch["storages"][format!("minio-a{suffix}")] =
-                s3(&storage_a, &suffix.replace('-', "/"));
-        }
-
         let flags = json!({"pxcSize": true, "proxySize": true});
         let mut pxc = PxcCluster::new(
             testbed,
             &json!({"pxc": single_node, "haproxy": single_node, "unsafeFlags": flags}),
         );
+        // Replace the manifest's default storages instead of adding to them.
         pxc.manifest["spec"]["backup"]["storages"] = json!({});
-        merge_patch(&mut pxc.manifest["spec"]["backup"], &backup_patch);
-        pxc.manifest["spec"]["backup"]["storages"]
-            .as_object_mut()
-            .unwrap()
-            .remove("minio");
-
-        create_key_secrets(&pxc, key_b);
+        merge_patch(
+            &mut pxc.manifest["spec"]["backup"],
+            &backup_settings(&storage_a, schedules),
+        );
+        create_key_secrets(&pxc, credentials_b);
 
         let repository = testbed
             .gitea()
-            .create_repository(&format!("story-{}", pxc.namespace))
+            .create_repository(&format!("incident-{}", pxc.namespace))
             .unwrap();
-        let source = json!({
-            "apiVersion": "source.toolkit.fluxcd.io/v1",
-            "kind": "GitRepository",
-            "metadata": {"name": repository.name, "namespace": "flux-system"},
-            "spec": {"url": repository.url()},
-        });
-        let files: FileTree = [
-            (
-                "flux/pxc.yaml".to_owned(),
-                format!("{}\n---\n{source}\n", kustomization(&repository, "pxc")),
-            ),
-            ("leeward.yaml".to_owned(), leeward_config(&storage_b)),
-            (
-                "pxc/kustomization.yaml".to_owned(),
-                "resources: [cluster.yaml]\n".to_owned(),
-            ),
-            (
-                "pxc/cluster.yaml".to_owned(),
-                serde_yaml::to_string(&pxc.manifest).unwrap(),
-            ),
-        ]
-        .into();
-
-        let first = repository.push(&files, "first").unwrap();
+        let files = repository_files(&repository, &pxc.manifest, &storage_b);
+        let first_commit = repository.push(&files, "first").unwrap();
 
         let env = Self {
             testbed,
@@ -150,7 +95,7 @@ impl<'a> IncidentEnv<'a> {
             .operator_flux()
             .deploy_folders(&env.repository, &["pxc"], &json!({}))
             .unwrap();
-        env.reconcile(&first);
+        env.reconcile(&first_commit);
         env.pxc.wait_until_reconciled();
         env.fetch();
 
@@ -164,8 +109,11 @@ impl<'a> IncidentEnv<'a> {
 
     /// Counts the Backups and the stored objects. A stopped storage counts as empty.
     pub(super) fn counts(&self) -> Counts {
-        let count_objects =
-            |minio: &S3Server| minio.objects(BUCKET, "").map_or(0, |objects| objects.len());
+        let count_objects = |storage: &S3Server| {
+            storage
+                .objects(BUCKET, "")
+                .map_or(0, |objects| objects.len())
+        };
         Counts {
             backups: self.pxc.backups().len(),
             objects_on_a: count_objects(&self.storage_a),
@@ -208,14 +156,14 @@ impl<'a> IncidentEnv<'a> {
             Some(code),
             "leeward {args:?}: {printed}"
         );
-        // "sesame" is part of the secret key in `KEY`.
+        // "sesame" is part of `SECRET_KEY`.
         assert!(!printed.contains("sesame"), "leeward {args:?}: {printed}");
 
         serde_json::from_slice(&output.stdout).unwrap()
     }
 
-    /// Runs `propose --pr` and returns the number of the new pull request. The first stage includes
-    /// a saved diagnosis.
+    /// Runs `propose --pr` and returns the number of the new pull request. Without `--stage`, it
+    /// passes the report that [`Self::diagnose`] saved, if there is one.
     pub(super) fn open_pull_request(&self, args: &[&str]) -> u64 {
         let diagnosis = self.temp_file("diagnosis.json");
         let mut flags = vec!["--no-sign", "--forge=gitea", "--pr"];
@@ -223,7 +171,7 @@ impl<'a> IncidentEnv<'a> {
             flags.extend(["--diagnosis", diagnosis.to_str().unwrap()]);
         }
 
-        let report = self.run_json(&[&["propose"], args, &flags].concat(), 0);
+        let report = self.run_json(&[&["propose"], args, &flags].concat(), SUCCESS);
         let pull = &report["proposal"]["pull_request"];
         assert_eq!(pull["operation"], json!("created"), "{report:#}");
         pull["number"].as_u64().unwrap()
@@ -274,7 +222,7 @@ impl<'a> IncidentEnv<'a> {
 
     /// Returns the stage of the only incident, which `status` reads from Git.
     pub(super) fn stage(&self) -> Value {
-        let report = self.run_json(&["status"], 0);
+        let report = self.run_json(&["status"], SUCCESS);
         assert_eq!(
             report["incidents"].as_array().map(Vec::len),
             Some(1),
@@ -286,7 +234,7 @@ impl<'a> IncidentEnv<'a> {
     /// Returns the path of a temporary file outside the repository.
     pub(super) fn temp_file(&self, name: &str) -> std::path::PathBuf {
         self.testbed
-            .folder(&format!("story-files-{}", self.pxc.namespace))
+            .folder(&format!("incident-files-{}", self.pxc.namespace))
             .join(name)
     }
 
@@ -317,12 +265,82 @@ impl<'a> IncidentEnv<'a> {
     }
 }
 
-/// Creates the Secrets with the keys of A and B.
-fn create_key_secrets(pxc: &PxcCluster<'_>, key_b: [&str; 2]) {
-    for (name, keys) in [("minio-a-keys", KEY), ("minio-b-keys", key_b)] {
-        let [access_key, secret_key] = keys;
-        let key = format!("--from-literal=AWS_ACCESS_KEY_ID={access_key}");
-        let secret = format!("--from-literal=AWS_SECRET_ACCESS_KEY={secret_key}");
+/// Returns a patch for `spec.backup` that sends the schedules and the binlogs to A.
+fn backup_settings(storage_a: &S3Server, schedules: &[ScheduleSpec]) -> Value {
+    let mut backup_patch = json!({
+        "storages": {"minio-a-binlogs": storage_entry(storage_a, "/binlogs")},
+        "schedule": [],
+        "pitr": {
+            "enabled": true,
+            "storageName": "minio-a-binlogs",
+            "timeBetweenUploads": 60,
+            "timeoutSeconds": 3600,
+        },
+    });
+    for (name, cron, count) in schedules {
+        // Schedules that fire at the same time need separate locations.
+        let (storage_name, prefix) = if *name == "daily" {
+            ("minio-a".to_owned(), String::new())
+        } else {
+            (format!("minio-a-{name}"), format!("/{name}"))
+        };
+        let retention = json!({"type": "count", "count": count, "deleteFromStorage": true});
+        let schedule = json!({
+            "name": name,
+            "schedule": cron,
+            "storageName": storage_name,
+            "retention": retention,
+        });
+        backup_patch["schedule"]
+            .as_array_mut()
+            .unwrap()
+            .push(schedule);
+
+        backup_patch["storages"][storage_name] = storage_entry(storage_a, &prefix);
+    }
+
+    backup_patch
+}
+
+/// Returns the cluster, the Flux objects that deploy it, and `leeward.yaml`.
+fn repository_files(
+    repository: &GiteaRepo<'_>,
+    manifest: &Value,
+    storage_b: &S3Server,
+) -> FileTree {
+    let source = json!({
+        "apiVersion": "source.toolkit.fluxcd.io/v1",
+        "kind": "GitRepository",
+        "metadata": {"name": repository.name, "namespace": "flux-system"},
+        "spec": {"url": repository.url()},
+    });
+    [
+        (
+            "flux/pxc.yaml".to_owned(),
+            format!("{}\n---\n{source}\n", kustomization(repository, "pxc")),
+        ),
+        ("leeward.yaml".to_owned(), leeward_config(storage_b)),
+        (
+            "pxc/kustomization.yaml".to_owned(),
+            "resources: [cluster.yaml]\n".to_owned(),
+        ),
+        (
+            "pxc/cluster.yaml".to_owned(),
+            serde_yaml::to_string(manifest).unwrap(),
+        ),
+    ]
+    .into()
+}
+
+/// Creates the Secrets with the credentials of A and B.
+fn create_key_secrets(pxc: &PxcCluster<'_>, credentials_b: [&str; 2]) {
+    for (name, credentials) in [
+        ("minio-a-keys", [ACCESS_KEY, SECRET_KEY]),
+        ("minio-b-keys", credentials_b),
+    ] {
+        let [access_key, secret_key] = credentials;
+        let access_key_flag = format!("--from-literal=AWS_ACCESS_KEY_ID={access_key}");
+        let secret_key_flag = format!("--from-literal=AWS_SECRET_ACCESS_KEY={secret_key}");
         let create = [
             "create",
             "secret",
@@ -330,8 +348,8 @@ fn create_key_secrets(pxc: &PxcCluster<'_>, key_b: [&str; 2]) {
             name,
             "-n",
             &pxc.namespace,
-            &key,
-            &secret,
+            &access_key_flag,
+            &secret_key_flag,
         ];
 
         pxc.operator.kubernetes.kubectl(&create).unwrap();
@@ -341,19 +359,21 @@ fn create_key_secrets(pxc: &PxcCluster<'_>, key_b: [&str; 2]) {
 /// Starts a storage with its bucket and key.
 fn start_storage(testbed: &Testbed, name: &'static str, options: S3Options) -> S3Server {
     let has_users = options.software == S3Software::Minio;
-    let minio = testbed.start_s3(name, options);
-    minio.create_bucket(BUCKET).unwrap();
+    let storage = testbed.start_s3(name, options);
+    storage.create_bucket(BUCKET).unwrap();
     if has_users {
-        minio.create_user(KEY[0], KEY[1], "readwrite").unwrap();
+        storage
+            .create_user(ACCESS_KEY, SECRET_KEY, "readwrite")
+            .unwrap();
     }
-    minio
+    storage
 }
 
 /// Returns an entry of `spec.backup.storages` for A.
-fn s3(minio: &S3Server, prefix: &str) -> Value {
+fn storage_entry(storage: &S3Server, prefix: &str) -> Value {
     let s3 = json!({
         "bucket": format!("{BUCKET}{prefix}"),
-        "endpointUrl": minio.endpoint(),
+        "endpointUrl": storage.endpoint(),
         "credentialsSecret": "minio-a-keys",
         "region": "us-east-1",
     });
@@ -361,10 +381,10 @@ fn s3(minio: &S3Server, prefix: &str) -> Value {
 }
 
 /// Returns a `leeward.yaml` with B as the failover target.
-fn leeward_config(minio: &S3Server) -> String {
+fn leeward_config(storage: &S3Server) -> String {
     let target = json!({
         "type": "s3",
-        "endpoint": minio.endpoint(),
+        "endpoint": storage.endpoint(),
         "bucket": BUCKET,
         "prefix": "dr",
         "region": "us-east-1",

@@ -4,7 +4,7 @@
 //!
 //! The storages, Kubernetes, the operator, Flux and Gitea are real. Nodes, pods and the database
 //! are simulated, so the test uploads the objects of each backup itself. A successful backup has
-//! three objects.
+//! three objects, and a stopped storage counts as empty.
 
 mod backups;
 mod environment;
@@ -13,7 +13,7 @@ pub(crate) mod retention;
 
 use serde_json::{Value, json};
 
-use crate::support::exit_code::FOUND;
+use crate::support::exit_code::{FOUND, SUCCESS};
 use crate::testbed::Testbed;
 use crate::testbed::s3_server::S3Options;
 use environment::{Counts, DAILY, IncidentEnv};
@@ -21,7 +21,7 @@ use environment::{Counts, DAILY, IncidentEnv};
 pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
     let mut env = IncidentEnv::start(
         testbed,
-        ["story-a", "story-b"],
+        ["incident-a", "incident-b"],
         S3Options::default(),
         &DAILY,
     );
@@ -46,11 +46,11 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
         "{report:#}"
     );
 
-    let next = format!(
+    let next_command = format!(
         "leeward plan --cluster {} --storage minio-a --to minio-b",
         env.cluster_id()
     );
-    assert_eq!(report["next"], json!(next));
+    assert_eq!(report["next"], json!(next_command));
 
     // Stage `protect` moves the schedules to B.
     let pull = env.open_pull_request(&[
@@ -97,7 +97,7 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
         },
         "nothing is lost"
     );
-    let healed = env.run_json(
+    let later_diagnosis = env.run_json(
         &[
             "diagnose",
             "--cluster",
@@ -106,21 +106,21 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
             "minio-a",
             "--read-secrets",
         ],
-        0,
+        SUCCESS,
     );
 
     assert_eq!(
-        healed["contradiction"]["kind"],
+        later_diagnosis["contradiction"]["kind"],
         json!("only-the-logs"),
-        "A is back: {healed:#}"
+        "A is back: {later_diagnosis:#}"
     );
 
-    let old = env
+    let old_backup = env
         .pxc
         .operator
         .wait_for_backup(&env.pxc.namespace, &first_backup, "Succeeded")
         .unwrap();
-    assert_eq!(old["metadata"].get("deletionTimestamp"), None);
+    assert_eq!(old_backup["metadata"].get("deletionTimestamp"), None);
 
     fail_back_and_clean_up(&env, &test_backup);
 }
@@ -144,7 +144,7 @@ fn verify_protect(env: &IncidentEnv<'_>) -> String {
     );
 
     // A second `verify` reuses the test backup.
-    let again = env.run_json(
+    let second_verdict = env.run_json(
         &[
             "verify",
             "--test-backup",
@@ -153,10 +153,10 @@ fn verify_protect(env: &IncidentEnv<'_>) -> String {
             "--timeout",
             "60",
         ],
-        0,
+        SUCCESS,
     );
 
-    assert_eq!(again["verdict"], "passed", "{again:#}");
+    assert_eq!(second_verdict["verdict"], "passed", "{second_verdict:#}");
     assert_eq!(
         env.counts(),
         Counts {
@@ -194,6 +194,7 @@ fn resume_pitr(env: &IncidentEnv<'_>, test_backup: &str) {
         (&json!(true), &json!("minio-b-binlogs"))
     );
 
+    // The check `collector` waits until the log shows that the collector has reached its storage.
     let collector = env
         .pxc
         .operator
@@ -203,7 +204,7 @@ fn resume_pitr(env: &IncidentEnv<'_>, test_backup: &str) {
         .operator
         .set_pod_log(&collector, "no answer yet")
         .unwrap();
-    let early = env.run_json(
+    let early_verdict = env.run_json(
         &[
             "verify",
             "--stage",
@@ -216,7 +217,7 @@ fn resume_pitr(env: &IncidentEnv<'_>, test_backup: &str) {
         FOUND,
     );
 
-    let check = early["checks"]
+    let collector_check = early_verdict["checks"]
         .as_array()
         .unwrap()
         .iter()
@@ -224,9 +225,9 @@ fn resume_pitr(env: &IncidentEnv<'_>, test_backup: &str) {
         .unwrap();
 
     assert_eq!(
-        check["outcome"],
+        collector_check["outcome"],
         json!("waiting"),
-        "a collector that runs may still wait for its storage: {early:#}"
+        "a collector that runs may still wait for its storage: {early_verdict:#}"
     );
 
     env.pxc
@@ -243,7 +244,7 @@ fn resume_pitr(env: &IncidentEnv<'_>, test_backup: &str) {
             "--timeout",
             "120",
         ],
-        0,
+        SUCCESS,
     );
 
     assert_eq!(
@@ -263,6 +264,8 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
         .kubeconfig()
         .display()
         .to_string();
+
+    // A failback needs a verified backup on A.
     let (verdict, _) = env.verify_with_backup(&env.storage_a, &["--storage", "minio-a"]);
 
     assert_eq!(verdict["verdict"], "passed", "{verdict:#}");
@@ -299,10 +302,10 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
     let live = env.pxc.wait_until_reconciled();
     assert_eq!(live["spec"], patched_spec, "the merge changes nothing more");
 
-    let manifest = &env.pxc.manifest["spec"]["backup"];
+    let original_settings = &env.pxc.manifest["spec"]["backup"];
     for part in ["schedule", "pitr"] {
         assert_eq!(
-            live["spec"]["backup"][part], manifest[part],
+            live["spec"]["backup"][part], original_settings[part],
             "as before the incident"
         );
     }
@@ -319,13 +322,13 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
     );
 
     // Cleanup is refused while a Backup still needs the storage B.
-    let early = env
+    let refusal = env
         .leeward(&["propose", "--stage", "cleanup", "--kubeconfig", &kubeconfig])
         .output()
         .unwrap();
     assert!(
-        String::from_utf8_lossy(&early.stderr).contains("backups-held"),
-        "{early:?}"
+        String::from_utf8_lossy(&refusal.stderr).contains("backups-held"),
+        "{refusal:?}"
     );
 
     let delete = [
@@ -346,14 +349,14 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
             .git(&["rev-parse", &format!("{revision}^{{tree}}")])
             .unwrap()
     };
-    let first = env
+    let initial_commit = env
         .repository
         .git(&["rev-list", "--max-parents=0", "origin/main"])
         .unwrap();
 
     assert_eq!(
         tree("origin/main"),
-        tree(&first),
+        tree(&initial_commit),
         "every file is as at the start"
     );
 

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::environment::{BUCKET, Counts, DAILY, IncidentEnv};
-use crate::support::exit_code::FOUND;
+use crate::support::exit_code::{FOUND, SUCCESS};
 use crate::testbed::Testbed;
 use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER, S3Options};
 use crate::testbed::s3_software::S3Software;
@@ -24,6 +24,7 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
         "the new storage does all that backups need"
     );
 
+    // In a move, stage `protect` only adds the new storage. Stage `resume` switches to it.
     let pull = env.open_pull_request(&[
         "--action",
         "move",
@@ -37,7 +38,10 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
     env.merge_and_reconcile(pull);
     assert_eq!(
         backup_destinations(&env.pxc.wait_until_reconciled()),
-        json!(["daily", "minio-a", true, "minio-a-binlogs"]),
+        json!({
+            "schedule": {"name": "daily", "storageName": "minio-a"},
+            "pitr": {"enabled": true, "storageName": "minio-a-binlogs"},
+        }),
         "nothing moves yet"
     );
 
@@ -58,7 +62,10 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
     env.merge_and_reconcile(pull);
     assert_eq!(
         backup_destinations(&env.pxc.wait_until_reconciled()),
-        json!(["daily", "minio-b", true, "minio-b-binlogs"])
+        json!({
+            "schedule": {"name": "daily", "storageName": "minio-b"},
+            "pitr": {"enabled": true, "storageName": "minio-b-binlogs"},
+        })
     );
 
     assert_verify_detects_a_binlog_gap(&env, &test_backup);
@@ -98,8 +105,8 @@ fn assert_verify_detects_a_binlog_gap(env: &IncidentEnv<'_>, test_backup: &str) 
     // If the first binlog is newer than the backup, a restore silently skips the transactions in
     // between.
     let upload_binlog_and_verify = |seconds_after_backup: i64, expected_code: i32| {
-        let bucket = &env.pxc.wait_until_reconciled()["spec"]["backup"]["storages"]["minio-b-binlogs"]
-            ["s3"]["bucket"];
+        let live = env.pxc.wait_until_reconciled();
+        let bucket = &live["spec"]["backup"]["storages"]["minio-b-binlogs"]["s3"]["bucket"];
         let folder = bucket
             .as_str()
             .unwrap()
@@ -107,6 +114,7 @@ fn assert_verify_detects_a_binlog_gap(env: &IncidentEnv<'_>, test_backup: &str) 
             .unwrap()
             .to_owned();
 
+        // A binlog's name holds the time at which it begins.
         let key = format!(
             "{folder}/binlog_{}_000007_0a1b",
             created.as_second() + seconds_after_backup
@@ -138,7 +146,7 @@ fn assert_verify_detects_a_binlog_gap(env: &IncidentEnv<'_>, test_backup: &str) 
         json!("failed"),
         "the binlogs begin a minute after the backup"
     );
-    assert_eq!(upload_binlog_and_verify(-60, 0), json!("passed"));
+    assert_eq!(upload_binlog_and_verify(-60, SUCCESS), json!("passed"));
 }
 
 /// Runs stage `cleanup`, which moves the overlay's settings into the manifest. The old storage
@@ -161,7 +169,7 @@ fn clean_up_move(env: &IncidentEnv<'_>) {
         )
     };
 
-    let before = env.pxc.wait_until_reconciled()["spec"].clone();
+    let spec_before_cleanup = env.pxc.wait_until_reconciled()["spec"].clone();
 
     let pull = clean_up(&[]);
     env.run_json(
@@ -170,13 +178,13 @@ fn clean_up_move(env: &IncidentEnv<'_>) {
             "--head",
             &format!("{}/cleanup", env.branch_prefix()),
         ],
-        0,
+        SUCCESS,
     );
 
     env.merge_and_reconcile(pull);
     assert_eq!(
         env.pxc.wait_until_reconciled()["spec"],
-        before,
+        spec_before_cleanup,
         "the controller changes nothing"
     );
 
@@ -217,9 +225,9 @@ fn clean_up_move(env: &IncidentEnv<'_>) {
 
 /// Returns whether `diagnose --as-target` accepts the new storage.
 fn is_valid_target(env: &IncidentEnv<'_>) -> bool {
-    let keys = env.temp_file("keys.env");
+    let credentials_file = env.temp_file("keys.env");
     std::fs::write(
-        &keys,
+        &credentials_file,
         format!("AWS_ACCESS_KEY_ID={ROOT_USER}\nAWS_SECRET_ACCESS_KEY={ROOT_SECRET}\n"),
     )
     .unwrap();
@@ -230,23 +238,22 @@ fn is_valid_target(env: &IncidentEnv<'_>) -> bool {
         &url,
         "--as-target",
         "--credentials",
-        keys.to_str().unwrap(),
+        credentials_file.to_str().unwrap(),
     ];
 
     // The server rejects this region, and its response names the right one.
-    let report = env.run_json(&[&args[..], &["--region", "eu-lab"]].concat(), 0);
+    let report = env.run_json(&[&args[..], &["--region", "eu-lab"]].concat(), SUCCESS);
     assert_eq!(report["target"]["region"], json!("us-east-1"), "{report:#}");
     report["target"]["works"] == true
 }
 
-/// Returns `[schedule name, schedule storage, PITR enabled, PITR storage]`.
+/// Returns the settings that say where the only schedule and the binlogs go.
 fn backup_destinations(cluster: &Value) -> Value {
     let backup = &cluster["spec"]["backup"];
     let schedule = &backup["schedule"][0];
-    json!([
-        schedule["name"],
-        schedule["storageName"],
-        backup["pitr"]["enabled"],
-        backup["pitr"]["storageName"]
-    ])
+    let pitr = &backup["pitr"];
+    json!({
+        "schedule": {"name": schedule["name"], "storageName": schedule["storageName"]},
+        "pitr": {"enabled": pitr["enabled"], "storageName": pitr["storageName"]},
+    })
 }

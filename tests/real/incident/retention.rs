@@ -27,22 +27,27 @@ struct RetentionStep {
 
 /// The backups that remain of each schedule on the original storage A and the new storage B.
 /// Each backup is written as the stage in which it was created.
-#[derive(Clone, Copy)]
+#[derive(Debug, Clone, Copy)]
 struct RemainingBackups {
-    daily_on_a: &'static str,
-    daily_on_b: &'static str,
-    weekly_on_a: &'static str,
-    weekly_on_b: &'static str,
+    daily_on_a: &'static [&'static str],
+    daily_on_b: &'static [&'static str],
+    weekly_on_a: &'static [&'static str],
+    weekly_on_b: &'static [&'static str],
 }
 
 impl RemainingBackups {
-    fn columns(self) -> [&'static str; 4] {
-        [
-            self.daily_on_a,
-            self.daily_on_b,
-            self.weekly_on_a,
-            self.weekly_on_b,
-        ]
+    fn matches(self, backups: &[&ScheduledBackup]) -> bool {
+        let (on_b, on_a): (Vec<&ScheduledBackup>, Vec<&ScheduledBackup>) =
+            backups.iter().partition(|backup| is_on_b(&backup.object));
+        let stages = |backups: &[&ScheduledBackup], schedule: &str| -> Vec<&str> {
+            let of_schedule = backups.iter().filter(|backup| backup.schedule == schedule);
+            of_schedule.map(|backup| backup.stage).collect()
+        };
+
+        stages(&on_a, "daily") == self.daily_on_a
+            && stages(&on_b, "daily") == self.daily_on_b
+            && stages(&on_a, "weekly") == self.weekly_on_a
+            && stages(&on_b, "weekly") == self.weekly_on_b
     }
 }
 
@@ -50,59 +55,60 @@ const BEFORE: RetentionStep = RetentionStep {
     stage: "before",
     runs: 2,
     remaining: RemainingBackups {
-        daily_on_a: "before",
-        daily_on_b: "",
-        weekly_on_a: "before before",
-        weekly_on_b: "",
+        daily_on_a: &["before"],
+        daily_on_b: &[],
+        weekly_on_a: &["before", "before"],
+        weekly_on_b: &[],
     },
 };
 const PROTECT: RetentionStep = RetentionStep {
     stage: "protect",
     runs: 2,
     remaining: RemainingBackups {
-        daily_on_a: "before",
-        daily_on_b: "protect",
-        weekly_on_a: "before before",
-        weekly_on_b: "protect protect",
+        daily_on_a: &["before"],
+        daily_on_b: &["protect"],
+        weekly_on_a: &["before", "before"],
+        weekly_on_b: &["protect", "protect"],
     },
 };
 const RESUME: RetentionStep = RetentionStep {
     stage: "resume",
     runs: 1,
     remaining: RemainingBackups {
-        daily_on_a: "before",
-        daily_on_b: "resume",
-        weekly_on_a: "before before",
-        weekly_on_b: "protect resume",
+        daily_on_a: &["before"],
+        daily_on_b: &["resume"],
+        weekly_on_a: &["before", "before"],
+        weekly_on_b: &["protect", "resume"],
     },
 };
 const FAILBACK: RetentionStep = RetentionStep {
     stage: "failback",
     runs: 1,
     remaining: RemainingBackups {
-        daily_on_a: "failback",
-        daily_on_b: "resume",
-        weekly_on_a: "before failback",
-        weekly_on_b: "protect resume",
+        daily_on_a: &["failback"],
+        daily_on_b: &["resume"],
+        weekly_on_a: &["before", "failback"],
+        weekly_on_b: &["protect", "resume"],
     },
 };
 const CLEANUP: RetentionStep = RetentionStep {
     stage: "cleanup",
     runs: 1,
     remaining: RemainingBackups {
-        daily_on_a: "cleanup",
-        daily_on_b: "",
-        weekly_on_a: "failback cleanup",
-        weekly_on_b: "",
+        daily_on_a: &["cleanup"],
+        daily_on_b: &[],
+        weekly_on_a: &["failback", "cleanup"],
+        weekly_on_b: &[],
     },
 };
 
 /// A successful backup that a schedule created.
 struct ScheduledBackup {
     stage: &'static str,
-    /// The index into [`RemainingBackups::columns`]. Each schedule has two: on A, then on B.
-    column: usize,
-    backup: Value,
+    /// The schedule's name in [`SCHEDULES`]. A failover renames the live schedule.
+    schedule: &'static str,
+    /// The Backup object.
+    object: Value,
     /// The key prefix of its objects.
     path: String,
 }
@@ -131,26 +137,27 @@ pub(crate) fn retention_deletes_only_expired_backups_at_every_stage(testbed: &Te
         ]));
     };
 
-    let mut history = Vec::new();
+    let mut completed = Vec::new();
     let generations = stateful_set_generations(&env);
-    run_schedules(&env, &mut history, &BEFORE);
+    run_schedules(&env, &mut completed, &BEFORE);
 
+    // Stage `protect` moves the schedules to B and turns off the binlog collector.
     env.merge_and_reconcile(env.open_pull_request(&["--storage", "minio-a", "--to", "minio-b"]));
-    run_schedules(&env, &mut history, &PROTECT);
+    run_schedules(&env, &mut completed, &PROTECT);
     env.pxc
         .wait_until_deployment_deleted(&format!("{CLUSTER}-pitr"));
 
     merge_stage("resume");
     // Failback needs a new backup on A. This one is on demand, so retention ignores it.
     env.simulate_good_backup("at-home");
-    run_schedules(&env, &mut history, &RESUME);
+    run_schedules(&env, &mut completed, &RESUME);
 
     merge_stage("failback");
-    run_schedules(&env, &mut history, &FAILBACK);
+    run_schedules(&env, &mut completed, &FAILBACK);
 
     delete_backups_on_b(&env);
     merge_stage("cleanup");
-    run_schedules(&env, &mut history, &CLEANUP);
+    run_schedules(&env, &mut completed, &CLEANUP);
     assert_eq!(
         stateful_set_generations(&env),
         generations,
@@ -160,109 +167,107 @@ pub(crate) fn retention_deletes_only_expired_backups_at_every_stage(testbed: &Te
 
 /// Completes the scheduled backups of a stage, and waits until exactly the expected Backups and
 /// objects remain.
-fn run_schedules(env: &IncidentEnv<'_>, history: &mut Vec<ScheduledBackup>, step: &RetentionStep) {
-    let RetentionStep {
-        stage,
-        runs,
-        remaining,
-    } = *step;
-    let remaining = remaining.columns();
+fn run_schedules(
+    env: &IncidentEnv<'_>,
+    completed: &mut Vec<ScheduledBackup>,
+    step: &RetentionStep,
+) {
     let live = env.pxc.wait_until_reconciled();
-    let schedules = live["spec"]["backup"]["schedule"].as_array().unwrap();
+    let live_schedules = live["spec"]["backup"]["schedule"].as_array().unwrap();
 
-    for _ in 0..runs {
-        // Ignore Backups that started before the previous round.
-        let last = history
+    for _ in 0..step.runs {
+        // Only Backups that are newer than all completed ones belong to this run.
+        let previous_run_time = completed
             .iter()
-            .map(|item| creation_time(&item.backup))
+            .map(|backup| creation_time(&backup.object))
             .max()
             .unwrap_or_default()
             .to_owned();
         let complete_next = |schedule_index: usize| {
-            let schedule = schedules[schedule_index]["name"].as_str().unwrap();
-            let backup = env.pxc.poll_backups(SCHEDULE_TIMEOUT, |items| {
+            let (schedule, _, _) = SCHEDULES[schedule_index];
+            let live_name = live_schedules[schedule_index]["name"].as_str().unwrap();
+            let object = env.pxc.poll_backups(SCHEDULE_TIMEOUT, |items| {
                 let new = items.iter().filter(|item| {
-                    is_from_schedule(item, schedule) && creation_time(item) > last.as_str()
+                    is_from_schedule(item, live_name)
+                        && creation_time(item) > previous_run_time.as_str()
                 });
                 new.min_by_key(|item| creation_time(item)).cloned()
             });
 
             ScheduledBackup {
-                stage,
-                column: 2 * schedule_index + usize::from(is_on_b(&backup)),
-                path: complete_backup(env, &backup),
-                backup,
+                stage: step.stage,
+                schedule,
+                path: complete_backup(env, &object),
+                object,
             }
         };
 
-        let both = std::thread::scope(|scope| {
+        // Both schedules fire in the same minute, so complete their backups in parallel.
+        let new_backups = std::thread::scope(|scope| {
             [0, 1]
                 .map(|schedule_index| scope.spawn(move || complete_next(schedule_index)))
                 .map(ScopedJoinHandle::join)
         });
-        history.extend(both.map(Result::unwrap));
+        completed.extend(new_backups.map(Result::unwrap));
     }
 
     let settled = wait_until(SCHEDULE_TIMEOUT, || {
-        let mut succeeded = env.pxc.backups();
-        succeeded.retain(|item| {
-            item["status"]["state"] == "Succeeded"
-                && item["metadata"].get("deletionTimestamp").is_none()
-        });
-        let objects = [
-            env.storage_a.objects(BUCKET, "")?,
-            env.storage_b.objects(BUCKET, "")?,
-        ]
-        .concat();
-        let has_all_objects = |item: &ScheduledBackup| {
-            objects
-                .iter()
-                .filter(|(key, _)| key.starts_with(&item.path))
-                .count()
-                == OBJECTS.len()
-        };
-
-        let has_backup = |item: &ScheduledBackup| {
-            succeeded
-                .iter()
-                .any(|other| object_name(other) == object_name(&item.backup))
-        };
-        let actual = [
-            summarize(history, has_backup),
-            summarize(history, has_all_objects),
-        ];
-        // The Backups and the stored data must both match, with no stray objects.
-        let is_expected = actual.iter().all(|row| *row == remaining)
-            && objects.len() == succeeded.len() * OBJECTS.len();
-
-        if is_expected {
-            Ok(())
-        } else {
-            Err(format!(
-                "{actual:?}, {} objects of {}",
-                objects.len(),
-                succeeded.len()
-            ))
-        }
+        check_remaining(env, completed, step.remaining)
     });
-
-    assert_eq!(settled, Ok(()), "{stage}: {remaining:?}");
+    assert_eq!(settled, Ok(()), "{}: {:?}", step.stage, step.remaining);
 }
 
-/// Lists the backups that match `is_left`, in the format of [`RemainingBackups::columns`].
-fn summarize(
-    history: &[ScheduledBackup],
-    is_left: impl Fn(&ScheduledBackup) -> bool,
-) -> [String; 4] {
-    [0, 1, 2, 3].map(|column| {
-        let remaining = history
+/// Checks that the Backups and the stored data both match `expected`, with no stray objects.
+fn check_remaining(
+    env: &IncidentEnv<'_>,
+    completed: &[ScheduledBackup],
+    expected: RemainingBackups,
+) -> Result<(), String> {
+    let mut live_backups = env.pxc.backups();
+    live_backups.retain(|item| {
+        item["status"]["state"] == "Succeeded"
+            && item["metadata"].get("deletionTimestamp").is_none()
+    });
+    let stored_objects = [
+        env.storage_a.objects(BUCKET, "")?,
+        env.storage_b.objects(BUCKET, "")?,
+    ]
+    .concat();
+
+    let is_live = |backup: &&ScheduledBackup| {
+        live_backups
             .iter()
-            .filter(|item| item.column == column && is_left(item));
-        remaining
-            .map(|item| item.stage)
-            .collect::<Vec<_>>()
-            .join(" ")
-    })
+            .any(|live| object_name(live) == object_name(&backup.object))
+    };
+    let has_all_data = |backup: &&ScheduledBackup| {
+        let own_objects = stored_objects
+            .iter()
+            .filter(|(key, _)| key.starts_with(&backup.path));
+        own_objects.count() == OBJECTS.len()
+    };
+    let still_live: Vec<_> = completed.iter().filter(is_live).collect();
+    let still_stored: Vec<_> = completed.iter().filter(has_all_data).collect();
+
+    if expected.matches(&still_live)
+        && expected.matches(&still_stored)
+        && stored_objects.len() == live_backups.len() * OBJECTS.len()
+    {
+        return Ok(());
+    }
+    Err(format!(
+        "live: {:?}, stored: {:?}, {} objects for {} Backups",
+        describe(&still_live),
+        describe(&still_stored),
+        stored_objects.len(),
+        live_backups.len()
+    ))
+}
+
+fn describe(backups: &[&ScheduledBackup]) -> Vec<String> {
+    backups
+        .iter()
+        .map(|backup| format!("{} from {}", object_name(&backup.object), backup.stage))
+        .collect()
 }
 
 /// Simulates a Backup's success and returns the key prefix of its objects.

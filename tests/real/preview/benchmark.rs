@@ -12,19 +12,33 @@ use super::environment::PreviewEnv;
 use super::repository::{ChangeRepo, kustomization_files};
 use crate::support::exit_code::FOUND;
 use crate::testbed::Testbed;
-use crate::testbed::pxc_objects;
+use crate::testbed::process::search_path;
+use crate::testbed::{program, pxc_objects};
 
 /// The number of clusters and the number of runs for each measurement.
 const BENCHMARK_SIZES: [(usize, usize); 2] = [(1, 31), (200, 7)];
 /// A normal test run only checks that the benchmark works.
 const SMOKE_SIZES: [(usize, usize); 1] = [(2, 1)];
+/// The `PerconaXtraDBCluster` and two `ConfigMaps`.
+const OBJECTS_PER_CLUSTER: usize = 3;
 
-/// A command, its expected exit code, and the durations of its runs.
-struct TimedPreview {
+/// A command and the durations of its runs.
+struct TimedCommand<'a> {
     name: &'static str,
-    command: Box<dyn Fn() -> Command>,
-    runs: Vec<Duration>,
-    code: i32,
+    command: Box<dyn Fn() -> Command + 'a>,
+    durations: Vec<Duration>,
+}
+
+/// A change to some clusters, in the forms that the commands read.
+struct Workload<'a> {
+    env: &'a PreviewEnv,
+    leeward: &'a Path,
+    kubectl: PathBuf,
+    change: ChangeRepo,
+    /// The file with all objects after the change, for `kubectl diff`.
+    new_manifests: PathBuf,
+    /// The folder with a dump of the live objects, for `preview --live`.
+    live_dump: PathBuf,
 }
 
 pub(crate) fn times_preview_against_kubectl_diff(testbed: &Testbed) {
@@ -58,42 +72,25 @@ pub(crate) fn release_binary() -> Option<PathBuf> {
 /// Measures one number of clusters and prints the timings.
 #[expect(clippy::print_stdout, reason = "the report of a benchmark")]
 fn measure(env: &PreviewEnv, leeward: &Path, clusters: usize, runs: usize) {
-    let name = format!("bench-{clusters}");
-    let objects = |side: &str| -> Vec<Value> {
-        (0..clusters)
-            .flat_map(|index| cluster_objects(&name, index, side))
-            .collect()
-    };
-    env.kubernetes.create_namespace(&name).unwrap();
-    env.deploy(&objects("old"));
-    let tree = |side: &str| {
-        (0..clusters)
-            .flat_map(|index| {
-                kustomization_files(
-                    &format!("clusters/{index}"),
-                    &cluster_objects(&name, index, side),
-                )
-            })
-            .collect()
-    };
-
-    let change = ChangeRepo::new(env.folder(&name), &tree("old"), &tree("new"));
-
-    let built = env.folder(&format!("{name}-built")).join("all.yaml");
-    let live = env.folder(&format!("{name}-live"));
-    std::fs::write(&built, build_all(leeward, change.folder(), clusters)).unwrap();
-    let list = env.kubernetes.get(&["pxc,configmap", "-n", &name]).unwrap();
-    std::fs::write(live.join("live.json"), list.to_string()).unwrap();
-
-    let mut commands = commands(env, leeward, &change, &built, &live);
+    let workload = Workload::deploy(env, leeward, clusters);
+    let mut commands = [
+        TimedCommand::new("leeward preview", || workload.preview(&[])),
+        TimedCommand::new("kubectl diff --server-side", || workload.kubectl_diff()),
+        TimedCommand::new("leeward preview --dry-run server", || {
+            workload.preview(&["--dry-run", "server"])
+        }),
+        // This sends no request, so it times only building and predicting.
+        TimedCommand::new("leeward preview --live (no server)", || {
+            workload.preview(&["--live", workload.live_dump.to_str().unwrap()])
+        }),
+    ];
     for _ in 0..runs {
-        commands.iter_mut().for_each(TimedPreview::run);
+        commands.iter_mut().for_each(TimedCommand::run);
     }
 
     // Run the two main commands once more, untimed, to check their output and count their requests.
-    let (preview, kubectl_diff) = (&commands[0], &commands[1]);
     let report: Value =
-        serde_json::from_slice(&(preview.command)().output().unwrap().stdout).unwrap();
+        serde_json::from_slice(&workload.preview(&[]).output().unwrap().stdout).unwrap();
     assert_eq!(
         report["summary"]["change"], clusters,
         "{}",
@@ -101,20 +98,24 @@ fn measure(env: &PreviewEnv, leeward: &Path, clusters: usize, runs: usize) {
     );
 
     // With `-v=6`, kubectl logs each response.
-    let kubectl_output = env.run((kubectl_diff.command)().arg("-v=6"));
+    let kubectl_output = env.run(workload.kubectl_diff().arg("-v=6"));
+    let is_new_endpoint = |line: &&str| line.starts_with('+') && line.contains("http://minio-new");
     assert!(
-        kubectl_output.stdout.matches("+    ").count() >= clusters,
+        kubectl_output
+            .stdout
+            .lines()
+            .filter(is_new_endpoint)
+            .count()
+            >= clusters,
         "{}",
         kubectl_output.stdout
     );
 
-    let requests = report["requests"].clone();
-    let kubectl_requests = kubectl_output.stderr.matches("\"Response\"").count();
-
     println!(
         "{clusters} clusters, {} objects, {runs} runs in turns",
-        clusters * 3
+        clusters * OBJECTS_PER_CLUSTER
     );
+    let [_, kubectl_diff, ..] = &commands;
     let (kubectl_min, kubectl_median) = kubectl_diff.min_and_median();
     for timed in &commands {
         let (min, median) = timed.min_and_median();
@@ -126,119 +127,113 @@ fn measure(env: &PreviewEnv, leeward: &Path, clusters: usize, runs: usize) {
         );
     }
 
-    println!("  requests: leeward {requests}, kubectl {kubectl_requests}");
+    let leeward_requests = &report["requests"];
+    let kubectl_requests = kubectl_output.stderr.matches("\"Response\"").count();
+    println!("  requests: leeward {leeward_requests}, kubectl {kubectl_requests}");
 }
 
-impl TimedPreview {
-    /// Times one run and checks its exit code.
+impl<'a> TimedCommand<'a> {
+    fn new(name: &'static str, command: impl Fn() -> Command + 'a) -> Self {
+        Self {
+            name,
+            command: Box::new(command),
+            durations: Vec::new(),
+        }
+    }
+
+    /// Times one run and checks that it found a difference.
     fn run(&mut self) {
         let started = Instant::now();
         let mut command = (self.command)();
         let output = command.stdin(Stdio::null()).output().unwrap();
-        self.runs.push(started.elapsed());
+        self.durations.push(started.elapsed());
+
+        // `kubectl diff` has the same exit code for a difference as leeward.
         let stderr = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(
-            output.status.code(),
-            Some(self.code),
-            "{}: {stderr}",
-            self.name
-        );
+        assert_eq!(output.status.code(), Some(FOUND), "{}: {stderr}", self.name);
     }
 
     /// Returns the minimum and the median in milliseconds.
     fn min_and_median(&self) -> (f64, f64) {
-        let mut runs = self.runs.clone();
-        runs.sort();
+        let mut sorted = self.durations.clone();
+        sorted.sort();
         (
-            runs[0].as_secs_f64() * 1000.0,
-            runs[runs.len() / 2].as_secs_f64() * 1000.0,
+            sorted[0].as_secs_f64() * 1000.0,
+            sorted[sorted.len() / 2].as_secs_f64() * 1000.0,
         )
     }
 }
 
-/// Returns the commands to time: `preview`, `kubectl diff`, and two variants of `preview`.
-fn commands(
-    env: &PreviewEnv,
-    leeward: &Path,
-    change: &ChangeRepo,
-    built: &Path,
-    live: &Path,
-) -> Vec<TimedPreview> {
-    let kubeconfig = env.kubernetes.kubeconfig().to_owned();
-    let folder = change.folder().to_owned();
-    let preview = {
-        let program = leeward.to_owned();
-        let folder = folder.clone();
-        let kubeconfig = kubeconfig.clone();
-        move |extra_args: &[&str]| {
-            let mut command = Command::new(&program);
-            command
-                .current_dir(&folder)
-                .env_clear()
-                .env("KUBECONFIG", &kubeconfig);
-            command
-                .args([
-                    "preview",
-                    "--base",
-                    "main",
-                    "--controller",
-                    "flux",
-                    "--format",
-                    "json",
-                ])
-                .args(extra_args);
+impl<'a> Workload<'a> {
+    /// Deploys the clusters, and prepares a change of each one's storage endpoint.
+    fn deploy(env: &'a PreviewEnv, leeward: &'a Path, clusters: usize) -> Self {
+        let namespace = format!("bench-{clusters}");
+        let old_objects: Vec<Value> = (0..clusters)
+            .flat_map(|index| cluster_objects(&namespace, index, "old"))
+            .collect();
+        env.kubernetes.create_namespace(&namespace).unwrap();
+        env.deploy(&old_objects);
 
-            command
+        let tree = |side: &str| {
+            (0..clusters)
+                .flat_map(|index| {
+                    kustomization_files(
+                        &format!("clusters/{index}"),
+                        &cluster_objects(&namespace, index, side),
+                    )
+                })
+                .collect()
+        };
+        let change = ChangeRepo::new(env.folder(&namespace), &tree("old"), &tree("new"));
+
+        let new_manifests = env.folder(&format!("{namespace}-built")).join("all.yaml");
+        std::fs::write(
+            &new_manifests,
+            build_all(leeward, change.folder(), clusters),
+        )
+        .unwrap();
+
+        let live_dump = env.folder(&format!("{namespace}-live"));
+        let live_objects = env
+            .kubernetes
+            .get(&["pxc,configmap", "-n", &namespace])
+            .unwrap();
+        std::fs::write(live_dump.join("live.json"), live_objects.to_string()).unwrap();
+
+        Self {
+            env,
+            leeward,
+            kubectl: program::path("kubectl").unwrap(),
+            change,
+            new_manifests,
+            live_dump,
         }
-    };
+    }
 
-    let kubectl = crate::testbed::program::path("kubectl").unwrap();
-    let built = built.to_owned();
-    let live = live.display().to_string();
-    let path = crate::testbed::process::search_path();
-    let diff = move || {
-        let mut command = Command::new(&kubectl);
+    fn preview(&self, extra_args: &[&str]) -> Command {
+        let mut command = Command::new(self.leeward);
+        command
+            .current_dir(self.change.folder())
+            .env_clear()
+            .env("KUBECONFIG", self.env.kubernetes.kubeconfig())
+            .args(["preview", "--base", "main", "--controller", "flux"])
+            .args(["--format", "json"])
+            .args(extra_args);
+        command
+    }
+
+    fn kubectl_diff(&self) -> Command {
+        let mut command = Command::new(&self.kubectl);
         command
             .env_clear()
-            .env("PATH", &path)
-            .env("KUBECONFIG", &kubeconfig)
-            .env("HOME", &folder);
+            .env("PATH", search_path())
+            .env("KUBECONFIG", self.env.kubernetes.kubeconfig())
+            .env("HOME", self.change.folder())
+            .args(["diff", "--server-side", "--force-conflicts"])
+            .args(["--field-manager=kustomize-controller", "-f"])
+            .arg(&self.new_manifests);
         command
-            .args([
-                "diff",
-                "--server-side",
-                "--force-conflicts",
-                "--field-manager=kustomize-controller",
-                "-f",
-            ])
-            .arg(&built);
-
-        command
-    };
-
-    let plain = preview.clone();
-    let dry = preview.clone();
-    let files = preview;
-    let timed = |name, command| TimedPreview {
-        name,
-        command,
-        runs: Vec::new(),
-        // `kubectl diff` has the same exit code for a difference.
-        code: FOUND,
-    };
-
-    vec![
-        timed("leeward preview", Box::new(move || plain(&[]))),
-        timed("kubectl diff --server-side", Box::new(diff)),
-        timed(
-            "leeward preview --dry-run server",
-            Box::new(move || dry(&["--dry-run", "server"])),
-        ),
-        timed(
-            "leeward preview --live (building)",
-            Box::new(move || files(&["--live", &live])),
-        ),
-    ]
+    }
 }
 
 /// Returns the objects of one cluster. `side` is `old` or `new`.
@@ -247,7 +242,7 @@ fn cluster_objects(namespace: &str, index: usize, side: &str) -> Vec<Value> {
     cluster["metadata"]["name"] = format!("db-{index}").into();
     cluster["spec"]["backup"]["storages"]["minio"] =
         pxc_objects::storage(&format!("http://minio-{side}"));
-    let map = |name: &str| {
+    let config_map = |name: &str| {
         let metadata = json!({"name": format!("{name}-{index}"), "namespace": namespace});
         json!({
             "apiVersion": "v1",
@@ -256,7 +251,7 @@ fn cluster_objects(namespace: &str, index: usize, side: &str) -> Vec<Value> {
             "data": {"my.cnf": "[mysqld]\n"},
         })
     };
-    vec![cluster, map("config"), map("proxy")]
+    vec![cluster, config_map("config"), config_map("proxy")]
 }
 
 /// Builds all kustomizations into one YAML stream.

@@ -3,7 +3,7 @@
 //! Each object that was not read must be reported with an error, and never as "no difference".
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::thread;
 
 use serde_json::{Value, json};
@@ -55,31 +55,16 @@ impl PreviewBaseline {
 /// Writes a kubeconfig that connects through the proxy.
 fn kubeconfig(env: &PreviewEnv, proxy: &LimitedProxy) -> PathBuf {
     let server = json!(format!("https://127.0.0.1:{}", proxy.port));
-    env.kubeconfig("link", &[("/clusters/0/cluster/server", server)])
+    env.kubeconfig("through-proxy", &[("/clusters/0/cluster/server", server)])
 }
 
 fn preview_through(
     env: &PreviewEnv,
     proxy: &LimitedProxy,
     change: &ChangeRepo,
-    format: &str,
-    dry_run: &str,
+    flags: &[&str],
 ) -> PreviewOutput {
-    preview(env, &kubeconfig(env, proxy), change, format, dry_run)
-}
-
-fn preview(
-    env: &PreviewEnv,
-    kubeconfig: &Path,
-    change: &ChangeRepo,
-    format: &str,
-    dry_run: &str,
-) -> PreviewOutput {
-    env.preview_as(
-        kubeconfig,
-        change,
-        &["--format", format, "--dry-run", dry_run],
-    )
+    env.preview_as(&kubeconfig(env, proxy), change, flags)
 }
 
 fn parse_report(output: &PreviewOutput) -> Value {
@@ -106,13 +91,13 @@ fn count_connection_errors(output: &PreviewOutput, baseline: &PreviewBaseline) -
     assert_eq!(reported.len(), OBJECT_COUNT, "{}", output.transcript());
 
     let differs = |(name, object): &(&String, &Value)| **object != baseline.objects[*name];
-    let failed: Vec<&Value> = reported
+    let unread_objects: Vec<&Value> = reported
         .iter()
         .filter(differs)
         .map(|(_, object)| object)
         .collect();
 
-    for object in &failed {
+    for object in &unread_objects {
         assert_eq!(object["trouble"]["reason"], "unreachable", "{object}");
         let message = object["trouble"]["fact"].as_str().unwrap();
         assert!(
@@ -132,25 +117,29 @@ fn count_connection_errors(output: &PreviewOutput, baseline: &PreviewBaseline) -
 
     // The cut can also hit the request for the Flux objects that deploy the folder.
     let flux_objects_were_read = report["roots"][0]["trouble"].is_null();
-    let expected_code = if failed.is_empty() && flux_objects_were_read {
+    let expected_code = if unread_objects.is_empty() && flux_objects_were_read {
         baseline.code
     } else {
         EXTERNAL
     };
     assert_eq!(output.code, expected_code, "{}", output.transcript());
 
-    failed.len()
+    unread_objects.len()
 }
 
 pub(crate) fn reports_unread_objects_when_the_connection_is_cut(testbed: &Testbed) {
     let env = testbed.preview_env();
     let change = prepare_change(env);
-    for (live, action) in [("old", "change"), ("new", "unchanged")] {
-        env.deploy(&objects(live));
+    // Git changes `old` to `new`. The cluster either needs that change or has it already.
+    for (live_value, action) in [("old", "change"), ("new", "unchanged")] {
+        env.deploy(&objects(live_value));
         for dry_run in ["none", "server"] {
             let unlimited = LimitedProxy::start(env.port(), usize::MAX, AtLimit::Cut);
             let baseline = PreviewBaseline::from_output(&preview_through(
-                env, &unlimited, &change, "json", dry_run,
+                env,
+                &unlimited,
+                &change,
+                &["--format", "json", "--dry-run", dry_run],
             ));
             assert!(
                 baseline
@@ -173,22 +162,32 @@ fn assert_cuts_are_reported(
     baseline: &PreviewBaseline,
     total_bytes: usize,
 ) {
-    let proxy =
+    let proxy_cutting_at =
         |part: usize| LimitedProxy::start(env.port(), total_bytes * part / PARTS, AtLimit::Cut);
     let cut_after = |part: usize| {
         count_connection_errors(
-            &preview_through(env, &proxy(part), change, "json", dry_run),
+            &preview_through(
+                env,
+                &proxy_cutting_at(part),
+                change,
+                &["--format", "json", "--dry-run", dry_run],
+            ),
             baseline,
         )
     };
     let error_counts: Vec<usize> = (0..PARTS).map(cut_after).collect();
 
-    let text = preview_through(env, &proxy(PARTS / 2), change, "text", dry_run);
-    assert_eq!(text.code, EXTERNAL, "{}", text.transcript());
+    let text_output = preview_through(
+        env,
+        &proxy_cutting_at(PARTS / 2),
+        change,
+        &["--format", "text", "--dry-run", dry_run],
+    );
+    assert_eq!(text_output.code, EXTERNAL, "{}", text_output.transcript());
     assert!(
-        !text.stdout.contains("no difference"),
+        !text_output.stdout.contains("no difference"),
         "{}",
-        text.transcript()
+        text_output.transcript()
     );
 
     // The number of TLS handshakes varies between runs, so only the early cuts are certain to lose
@@ -205,8 +204,12 @@ pub(crate) fn reports_unread_objects_when_the_server_stops(_: &Testbed) {
     let change = prepare_change(&env);
     env.deploy(&objects("old"));
     let unlimited = LimitedProxy::start(env.port(), usize::MAX, AtLimit::Hold);
-    let baseline =
-        PreviewBaseline::from_output(&preview_through(&env, &unlimited, &change, "json", "none"));
+    let baseline = PreviewBaseline::from_output(&preview_through(
+        &env,
+        &unlimited,
+        &change,
+        &["--format", "json", "--dry-run", "none"],
+    ));
 
     // Hold back the second half of the responses, and stop the server meanwhile.
     let proxy = LimitedProxy::start(env.port(), unlimited.response_bytes() / 2, AtLimit::Hold);
@@ -231,7 +234,7 @@ pub(crate) fn reports_unread_objects_when_the_server_stops(_: &Testbed) {
     assert!(count > 0, "{}", output.transcript());
 
     // With the server down from the start, every object has an error.
-    let server_down = preview(&env, env.kubernetes.kubeconfig(), &change, "json", "server");
+    let server_down = env.preview(&change, &["--format", "json", "--dry-run", "server"]);
     assert_eq!(
         count_connection_errors(&server_down, &baseline),
         OBJECT_COUNT

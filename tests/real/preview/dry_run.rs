@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::environment::{PreviewEnv, PreviewOutput};
+use super::environment::PreviewOutput;
 use super::repository::{ChangeRepo, controller_objects, deployed_files};
 use crate::support::exit_code::FOUND;
 use crate::testbed::Testbed;
@@ -26,10 +26,6 @@ fn config_map(namespace: &str, value: &str) -> Value {
     })
 }
 
-fn preview(env: &PreviewEnv, change: &ChangeRepo, dry_run: &str, format: &str) -> PreviewOutput {
-    env.preview(change, &["--dry-run", dry_run, "--format", format])
-}
-
 /// Returns the objects of all roots in a JSON report.
 fn reported_objects(output: &PreviewOutput) -> Vec<Value> {
     let report: Value =
@@ -45,6 +41,7 @@ fn reported_objects(output: &PreviewOutput) -> Vec<Value> {
 pub(crate) fn predicts_that_the_controller_overwrites_another_field_manager(testbed: &Testbed) {
     let env = testbed.preview_env();
     let server_side = ["apply", "--server-side", "-f", "-", "--field-manager"];
+    // Each controller with the `kubectl` arguments that apply an object as it does.
     let cases = [
         (
             "flux",
@@ -60,40 +57,46 @@ pub(crate) fn predicts_that_the_controller_overwrites_another_field_manager(test
         ),
     ];
 
-    for (controller, apply) in cases {
+    for (controller, controller_apply) in cases {
         let namespace = format!("owned-{controller}");
         env.kubernetes.create_namespace(&namespace).unwrap();
         env.deploy(&controller_objects(controller, &namespace));
 
         // The controller applies the object, and then the field manager `hand` takes over its
         // field.
-        let [old, hand, new] = ["old", "hand", "new"].map(|value| config_map(&namespace, value));
+        let [old, edited, new] = ["old", "hand", "new"].map(|value| config_map(&namespace, value));
         env.kubernetes
-            .kubectl_with_input(&apply, &old.to_string())
+            .kubectl_with_input(&controller_apply, &old.to_string())
             .unwrap();
         let by_hand = [&server_side[..], &["hand", "--force-conflicts"]].concat();
         env.kubernetes
-            .kubectl_with_input(&by_hand, &hand.to_string())
+            .kubectl_with_input(&by_hand, &edited.to_string())
             .unwrap();
 
         let tree =
             |object: &Value| deployed_files(controller, &namespace, std::slice::from_ref(object));
         let change = ChangeRepo::new(env.folder(&namespace), &tree(&old), &tree(&new));
-        let dry_run = preview(env, &change, "server", "text");
+        let dry_run = env.preview(&change, &["--dry-run", "server", "--format", "text"]);
         insta::assert_snapshot!(
             format!("owned_{controller}"),
             mask_date(&dry_run.transcript())
         );
 
+        // Really apply the change, as the controller would.
         let new = new.to_string();
         let result = if controller == "argocd" {
             // Client-side apply ignores field ownership.
-            env.kubernetes.kubectl_with_input(&apply, &new)
+            env.kubernetes.kubectl_with_input(&controller_apply, &new)
         } else {
-            let refused = env.kubernetes.kubectl_with_input(&apply, &new).unwrap_err();
-            assert!(refused.contains(r#"conflict with "hand""#), "{refused}");
-            env.kubernetes
-                .kubectl_with_input(&[&apply[..], &["--force-conflicts"]].concat(), &new)
+            let conflict = env
+                .kubernetes
+                .kubectl_with_input(&controller_apply, &new)
+                .unwrap_err();
+            assert!(conflict.contains(r#"conflict with "hand""#), "{conflict}");
+            env.kubernetes.kubectl_with_input(
+                &[&controller_apply[..], &["--force-conflicts"]].concat(),
+                &new,
+            )
         };
 
         assert!(result.is_ok(), "{result:?}");
@@ -170,13 +173,13 @@ pub(crate) fn shows_server_defaults_as_differences_from_the_prediction(testbed: 
     env.kubernetes.apply(LIMITS).unwrap();
 
     let port = json!({"port": 3306, "protocol": "TCP", "targetPort": 3306});
-    let up = json!({"stabilizationWindowSeconds": 30});
-    let down = json!({"stabilizationWindowSeconds": 60});
-    let before = changed_objects(&json!({"ports": [port]}), &json!({"scaleUp": up}));
+    let scale_up = json!({"stabilizationWindowSeconds": 30});
+    let scale_down = json!({"stabilizationWindowSeconds": 60});
+    let before = changed_objects(&json!({"ports": [port]}), &json!({"scaleUp": scale_up}));
     let mut node_port = json!({"type": "NodePort", "ports": [port]});
     node_port["ports"][0]["nodePort"] = json!(30306);
     let after = [
-        changed_objects(&node_port, &json!({"scaleDown": down})),
+        changed_objects(&node_port, &json!({"scaleDown": scale_down})),
         added_objects(),
     ]
     .concat();
@@ -191,7 +194,7 @@ pub(crate) fn shows_server_defaults_as_differences_from_the_prediction(testbed: 
 
     // Pod admission sees the LimitRange and the ServiceAccount a moment later.
     let settled = wait_until(SETTLE_TIMEOUT, || {
-        let output = preview(env, &change, "server", "json");
+        let output = env.preview(&change, &["--dry-run", "server", "--format", "json"]);
         if output.code == FOUND && output.stdout.contains("limit-ranger") {
             Ok(output)
         } else {
@@ -202,11 +205,13 @@ pub(crate) fn shows_server_defaults_as_differences_from_the_prediction(testbed: 
     let dry_run = settled.unwrap();
     insta::assert_snapshot!(
         "filled_predicted",
-        preview(env, &change, "none", "text").transcript()
+        env.preview(&change, &["--dry-run", "none", "--format", "text"])
+            .transcript()
     );
     insta::assert_snapshot!(
         "filled_asked",
-        preview(env, &change, "server", "text").transcript()
+        env.preview(&change, &["--dry-run", "server", "--format", "text"])
+            .transcript()
     );
 
     // Really apply the change. Every field must get the value that the dry run showed.
@@ -214,12 +219,12 @@ pub(crate) fn shows_server_defaults_as_differences_from_the_prediction(testbed: 
     for object in reported_objects(&dry_run) {
         let kind = object["id"]["kind"].as_str().unwrap();
         let name = object["id"]["name"].as_str().unwrap();
-        let differs = object["findings"]
+        let has_mismatch_finding = object["findings"]
             .to_string()
             .contains("prediction-differs");
         // Only for the autoscaler does the dry run agree with leeward's own prediction.
         let should_differ = kind != "HorizontalPodAutoscaler";
-        assert_eq!(differs, should_differ, "{object}");
+        assert_eq!(has_mismatch_finding, should_differ, "{object}");
 
         let live = env.kubernetes.get(&[kind, name, "-n", NAMESPACE]).unwrap();
         for change in object["effective"].as_array().unwrap() {

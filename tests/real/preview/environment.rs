@@ -47,12 +47,12 @@ impl PreviewEnv {
     /// Starts an API server and installs [`DEFINITIONS`].
     pub(crate) fn start() -> Result<Self, String> {
         let sandbox = Arc::new(Sandbox::new());
-        let cluster = ControlPlane::start(&sandbox)?;
+        let kubernetes = ControlPlane::start(&sandbox)?;
         let file = sandbox.path().join("definitions.yaml");
         std::fs::write(&file, DEFINITIONS).map_err(|error| error.to_string())?;
-        cluster.install_crds(&[&file])?;
+        kubernetes.install_crds(&[&file])?;
         Ok(Self {
-            kubernetes: cluster,
+            kubernetes,
             sandbox,
         })
     }

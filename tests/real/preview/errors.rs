@@ -1,8 +1,6 @@
 //! Provokes errors from a real API server. Each affected object must report its own error instead
 //! of "no difference", and the other objects must still be shown.
 
-use std::path::Path;
-
 use serde_json::{Value, json};
 
 use super::environment::{PreviewEnv, PreviewOutput, assert_eventually};
@@ -12,6 +10,7 @@ use crate::testbed::Testbed;
 use crate::testbed::sandbox::free_port;
 
 const NAMESPACE: &str = "trouble";
+const TERMINATING_NAMESPACE: &str = "ending";
 
 fn config_map(namespace: &str, name: &str, value: &str) -> Value {
     json!({
@@ -45,7 +44,7 @@ fn git_repository() -> Value {
 }
 
 /// Returns a repository that changes `objects("old")` to `objects("new")`.
-fn change(env: &PreviewEnv, name: &str, objects: impl Fn(&str) -> Vec<Value>) -> ChangeRepo {
+fn change_repo(env: &PreviewEnv, name: &str, objects: impl Fn(&str) -> Vec<Value>) -> ChangeRepo {
     let tree = |value: &str| {
         let mut tree = kustomization_files(NAMESPACE, &objects(value));
         tree.insert(
@@ -57,24 +56,14 @@ fn change(env: &PreviewEnv, name: &str, objects: impl Fn(&str) -> Vec<Value>) ->
     ChangeRepo::new(env.folder(name), &tree("old"), &tree("new"))
 }
 
-/// Runs `preview --controller flux`, by default as the administrator.
-fn preview(
-    env: &PreviewEnv,
-    kubeconfig: Option<&Path>,
-    change: &ChangeRepo,
-    args: &[&str],
-) -> PreviewOutput {
-    let kubeconfig = kubeconfig.unwrap_or_else(|| env.kubernetes.kubeconfig());
-    env.preview_as(
-        kubeconfig,
-        change,
-        &[&["--controller", "flux"], args].concat(),
-    )
+/// Runs `preview --controller flux` as the administrator.
+fn preview(env: &PreviewEnv, change: &ChangeRepo, args: &[&str]) -> PreviewOutput {
+    env.preview(change, &[&["--controller", "flux"], args].concat())
 }
 
 pub(crate) fn reports_an_inaccessible_server_for_each_object(testbed: &Testbed) {
     let env = testbed.preview_env();
-    let change = change(env, "unasked", |value| {
+    let change = change_repo(env, "unasked", |value| {
         vec![
             config_map(NAMESPACE, "a", value),
             config_map(NAMESPACE, "b", value),
@@ -112,7 +101,7 @@ pub(crate) fn reports_an_inaccessible_server_for_each_object(testbed: &Testbed) 
 
     for (name, pointer, value) in cases {
         let kubeconfig = env.kubeconfig(name, &[(pointer, value)]);
-        let output = preview(env, Some(&kubeconfig), &change, &[]);
+        let output = env.preview_as(&kubeconfig, &change, &["--controller", "flux"]);
         insta::assert_snapshot!(
             name,
             output.transcript().replace(&format!(":{port}"), ":PORT")
@@ -123,7 +112,7 @@ pub(crate) fn reports_an_inaccessible_server_for_each_object(testbed: &Testbed) 
 
 pub(crate) fn reports_errors_per_object_and_shows_the_rest(testbed: &Testbed) {
     let env = testbed.preview_env();
-    for name in [NAMESPACE, "ending", "flux-system"] {
+    for name in [NAMESPACE, TERMINATING_NAMESPACE, "flux-system"] {
         env.kubernetes.create_namespace(name).unwrap();
     }
 
@@ -131,11 +120,11 @@ pub(crate) fn reports_errors_per_object_and_shows_the_rest(testbed: &Testbed) {
     env.deploy(&[
         config_map(NAMESPACE, "fine", "old"),
         config_map(NAMESPACE, "refused", "old"),
-        with_finalizer("old"),
+        config_map_with_finalizer("old"),
     ]);
     env.kubernetes.apply(ADMISSION_RULES).unwrap();
     env.kubernetes
-        .kubectl(&["delete", "namespace", "ending", "--wait=false"])
+        .kubectl(&["delete", "namespace", TERMINATING_NAMESPACE, "--wait=false"])
         .unwrap();
 
     // The namespace controller would do this a few seconds later, in the middle of the test.
@@ -145,7 +134,7 @@ pub(crate) fn reports_errors_per_object_and_shows_the_rest(testbed: &Testbed) {
             "configmap",
             "held",
             "-n",
-            "ending",
+            TERMINATING_NAMESPACE,
             "--wait=false",
         ])
         .unwrap();
@@ -159,7 +148,7 @@ pub(crate) fn reports_errors_per_object_and_shows_the_rest(testbed: &Testbed) {
             "spec": {"word": value},
         })
     };
-    let change = change(env, "each-its-own", |value| {
+    let change = change_repo(env, "each-its-own", |value| {
         let in_namespace = |name: &str| config_map(NAMESPACE, name, value);
         let config_maps = vec![
             in_namespace("fine"),
@@ -167,35 +156,29 @@ pub(crate) fn reports_errors_per_object_and_shows_the_rest(testbed: &Testbed) {
             in_namespace("refused"),
             // This namespace does not exist.
             config_map("nowhere", "lost", value),
-            // This namespace is being deleted.
-            config_map("ending", "late", value),
+            config_map(TERMINATING_NAMESPACE, "late", value),
         ];
 
         [
             config_maps,
-            vec![unknown_kind(value), with_finalizer(value)],
+            vec![unknown_kind(value), config_map_with_finalizer(value)],
         ]
         .concat()
     });
 
     let is_policy_active = || {
-        preview(
-            env,
-            None,
-            &change,
-            &["--dry-run", "server", "--format", "json"],
-        )
-        .stdout
-        .contains("not this one")
+        preview(env, &change, &["--dry-run", "server", "--format", "json"])
+            .stdout
+            .contains("not this one")
     };
 
     assert_eventually(&true, is_policy_active);
 
     insta::assert_snapshot!(
         "each_its_own",
-        mask_deletion_time(&preview(env, None, &change, &[]))
+        mask_deletion_time(&preview(env, &change, &[]))
     );
-    let output = preview(env, None, &change, &["--dry-run", "server"]);
+    let output = preview(env, &change, &["--dry-run", "server"]);
     insta::assert_snapshot!("each_its_own_dry_run", mask_deletion_time(&output));
     assert_eq!(output.code, EXTERNAL);
 }
@@ -207,13 +190,14 @@ fn mask_deletion_time(output: &PreviewOutput) -> String {
 }
 
 /// Returns an object whose finalizer keeps its namespace in phase `Terminating`.
-fn with_finalizer(value: &str) -> Value {
-    let mut with_finalizer = config_map("ending", "held", value);
-    with_finalizer["metadata"]["finalizers"] = json!(["testbed.example/held"]);
-    with_finalizer
+fn config_map_with_finalizer(value: &str) -> Value {
+    let mut object = config_map(TERMINATING_NAMESPACE, "held", value);
+    object["metadata"]["finalizers"] = json!(["testbed.example/held"]);
+    object
 }
 
-/// An admission policy that rejects one object, and an unreachable webhook for another.
+/// An admission policy that rejects the `ConfigMap` named `refused`, and an unreachable webhook for
+/// updates in the terminating namespace.
 const ADMISSION_RULES: &str = r#"
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy

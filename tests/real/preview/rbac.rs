@@ -33,7 +33,7 @@ const KINDS: [(&str, &str); 5] = [
         "perconaxtradbclusterbackups.pxc.percona.com",
     ),
 ];
-/// The resource and the object of each controller.
+/// The objects that deploy the two folders: each one's resource name, and its name in the report.
 const OWNERS: [(&str, &str); 2] = [
     (
         "kustomizations.kustomize.toolkit.fluxcd.io",
@@ -42,85 +42,92 @@ const OWNERS: [(&str, &str); 2] = [
     ("applications.argoproj.io", "Application argocd/argo"),
 ];
 
-/// How many of [`objects`] Flux deploys.
-const FLUX_OBJECT_COUNT: usize = 4;
-
-#[derive(Clone, Copy, PartialEq)]
-enum ObjectForm {
-    /// As written in Git.
-    Git,
-    /// With the ownership label or annotation that the controller adds.
-    Live,
+/// Returns an object with an annotation that contains `value`, and with one field besides its
+/// metadata.
+fn object(
+    version: &str,
+    kind: &str,
+    name: &str,
+    value: &str,
+    (field, content): (&str, Value),
+) -> Value {
+    let metadata = json!({"name": name, "namespace": "pxc", "annotations": {"note": value}});
+    json!({"apiVersion": version, "kind": kind, "metadata": metadata, field: content})
 }
 
-/// Returns six objects that contain `value`. Flux deploys the first four, and Argo CD the other
-/// two.
-fn objects(value: &str, form: ObjectForm) -> Vec<Value> {
+/// Returns the objects that Flux deploys, as written in Git. Each contains `value`.
+fn flux_objects(value: &str) -> [Value; 4] {
     let mut cluster = pxc_objects::sample_cluster("pxc");
     cluster["spec"]["backup"]["storages"]["minio"] =
         pxc_objects::storage(&format!("http://minio-{value}"));
-    let object = |version: &str, kind: &str, name: &str, field: &str, content: Value| {
-        let metadata = json!({"name": name, "namespace": "pxc", "annotations": {"note": value}});
-        json!({"apiVersion": version, "kind": kind, "metadata": metadata, field: content})
-    };
     let backup = json!({"pxcCluster": "db", "storageName": value});
     let claim =
         json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}});
-    let mut objects = vec![
+    let credentials = json!({"AWS_ACCESS_KEY_ID": "canary"});
+
+    [
         cluster,
         object(
             "pxc.percona.com/v1",
             "PerconaXtraDBClusterBackup",
             "now",
-            "spec",
-            backup,
+            value,
+            ("spec", backup),
         ),
-        object("v1", "PersistentVolumeClaim", "buffer", "spec", claim),
         object(
             "v1",
-            "Secret",
-            "minio",
-            "stringData",
-            json!({"AWS_ACCESS_KEY_ID": "canary"}),
+            "PersistentVolumeClaim",
+            "buffer",
+            value,
+            ("spec", claim),
         ),
+        object("v1", "Secret", "minio", value, ("stringData", credentials)),
+    ]
+}
+
+/// Like [`flux_objects`], for Argo CD.
+fn argo_objects(value: &str) -> [Value; 2] {
+    [
         object(
             "external-secrets.io/v1",
             "ExternalSecret",
             "keys",
-            "spec",
-            json!({"refreshInterval": value}),
+            value,
+            ("spec", json!({"refreshInterval": value})),
         ),
         object(
             "bitnami.com/v1alpha1",
             "SealedSecret",
             "sealed",
-            "spec",
-            json!({"template": {"type": value}}),
+            value,
+            ("spec", json!({"template": {"type": value}})),
         ),
-    ];
+    ]
+}
 
-    if form == ObjectForm::Git {
-        return objects;
+/// Returns the objects before the change, with the ownership label or annotation that their
+/// controller adds.
+fn live_objects() -> Vec<Value> {
+    let mut objects = Vec::new();
+    for mut object in flux_objects("old") {
+        object["metadata"]["labels"] = json!({
+            "kustomize.toolkit.fluxcd.io/name": "flux",
+            "kustomize.toolkit.fluxcd.io/namespace": "flux-system",
+        });
+        objects.push(object);
     }
 
-    for (index, object) in objects.iter_mut().enumerate() {
-        if index < FLUX_OBJECT_COUNT {
-            object["metadata"]["labels"] = json!({
-                "kustomize.toolkit.fluxcd.io/name": "flux",
-                "kustomize.toolkit.fluxcd.io/namespace": "flux-system",
-            });
-        } else {
-            let kind = object["kind"].as_str().unwrap();
-            let name = object["metadata"]["name"].as_str().unwrap();
-            let group = object["apiVersion"]
-                .as_str()
-                .unwrap()
-                .split('/')
-                .next()
-                .unwrap();
-            object["metadata"]["annotations"]["argocd.argoproj.io/tracking-id"] =
-                format!("argo:{group}/{kind}:pxc/{name}").into();
-        }
+    for mut object in argo_objects("old") {
+        let kind = object["kind"].as_str().unwrap();
+        let name = object["metadata"]["name"].as_str().unwrap();
+        let (group, _) = object["apiVersion"]
+            .as_str()
+            .unwrap()
+            .split_once('/')
+            .unwrap();
+        object["metadata"]["annotations"]["argocd.argoproj.io/tracking-id"] =
+            format!("argo:{group}/{kind}:pxc/{name}").into();
+        objects.push(object);
     }
 
     objects
@@ -188,14 +195,13 @@ fn controller_objects() -> [Value; 4] {
 }
 
 /// Returns a repository that changes all six objects.
-fn change(env: &PreviewEnv, name: &str) -> ChangeRepo {
-    let [flux, argo, _, _] = controller_objects();
+fn change_repo(env: &PreviewEnv, name: &str) -> ChangeRepo {
+    let [kustomization, application, _, _] = controller_objects();
     let tree = |value: &str| {
-        let objects = objects(value, ObjectForm::Git);
-        let mut tree = kustomization_files("flux", &objects[..FLUX_OBJECT_COUNT]);
-        tree.extend(kustomization_files("argo", &objects[FLUX_OBJECT_COUNT..]));
-        tree.insert("owners/flux.json".to_owned(), flux.to_string());
-        tree.insert("owners/argo.json".to_owned(), argo.to_string());
+        let mut tree = kustomization_files("flux", &flux_objects(value));
+        tree.extend(kustomization_files("argo", &argo_objects(value)));
+        tree.insert("owners/flux.json".to_owned(), kustomization.to_string());
+        tree.insert("owners/argo.json".to_owned(), application.to_string());
         tree
     };
     ChangeRepo::new(env.folder(name), &tree("old"), &tree("new"))
@@ -229,8 +235,10 @@ fn reported_errors(output: &PreviewOutput) -> Vec<ReportedError> {
         .collect()
 }
 
-/// Returns the RBAC manifests in `text` without the permission for one verb on one resource.
-fn without_permission(text: &str, verb: &str, resource: &str) -> String {
+/// Returns the RBAC manifests in `text` without the permission for one verb on one resource,
+/// given as `PLURAL` or `PLURAL.GROUP`.
+fn without_permission(text: &str, verb: &str, qualified_resource: &str) -> String {
+    let resource = qualified_resource.split('.').next().unwrap();
     let mut documents = yaml::parse_documents(text).unwrap();
     for rules in documents
         .iter_mut()
@@ -238,10 +246,10 @@ fn without_permission(text: &str, verb: &str, resource: &str) -> String {
     {
         let mut kept = Vec::new();
         for mut rule in std::mem::take(rules) {
-            let lists = |rule: &Value, list: &str, value: &str| {
+            let list_contains = |rule: &Value, list: &str, value: &str| {
                 rule[list].as_array().unwrap().contains(&json!(value))
             };
-            if lists(&rule, "resources", resource) && lists(&rule, "verbs", verb) {
+            if list_contains(&rule, "resources", resource) && list_contains(&rule, "verbs", verb) {
                 // Split the rule: this resource loses the verb, and the others keep all verbs.
                 let mut reduced = rule.clone();
                 reduced["resources"] = json!([resource]);
@@ -300,10 +308,10 @@ pub(crate) fn shipped_roles_suffice_and_each_missing_permission_is_named(testbed
         env.kubernetes.create_namespace(name).unwrap();
     }
     env.kubernetes.apply(READ_ONLY_RBAC).unwrap();
-    env.deploy(&objects("old", ObjectForm::Live));
+    env.deploy(&live_objects());
     env.deploy(&controller_objects());
     let account = env.service_account_kubeconfig("ci", "leeward-preview");
-    let change = change(env, "shipped-rights");
+    let change = change_repo(env, "shipped-rights");
 
     insta::assert_snapshot!(
         "read_only",
@@ -318,11 +326,7 @@ pub(crate) fn shipped_roles_suffice_and_each_missing_permission_is_named(testbed
 fn check_read_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRepo) {
     for (kind, resource) in KINDS {
         env.kubernetes
-            .apply(&without_permission(
-                READ_ONLY_RBAC,
-                "get",
-                resource.split('.').next().unwrap(),
-            ))
+            .apply(&without_permission(READ_ONLY_RBAC, "get", resource))
             .unwrap();
         let run_preview = || {
             let output = env.preview_as(account, change, &["--format", "json"]);
@@ -343,11 +347,7 @@ fn check_read_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRepo)
 
     for (resource, owner) in OWNERS {
         env.kubernetes
-            .apply(&without_permission(
-                READ_ONLY_RBAC,
-                "get",
-                resource.split('.').next().unwrap(),
-            ))
+            .apply(&without_permission(READ_ONLY_RBAC, "get", resource))
             .unwrap();
         let expected = format!("`{owner}` was not read (");
         let result = wait_until(Duration::from_secs(10), || {
@@ -441,11 +441,7 @@ fn check_dry_run_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRe
 
     for (kind, resource) in KINDS {
         env.kubernetes
-            .apply(&without_permission(
-                DRY_RUN_RBAC,
-                "patch",
-                resource.split('.').next().unwrap(),
-            ))
+            .apply(&without_permission(DRY_RUN_RBAC, "patch", resource))
             .unwrap();
 
         assert_eventually(
@@ -479,14 +475,14 @@ fn assert_only_dry_runs_are_allowed(env: &PreviewEnv, account: &Path) {
             .kubectl(&[&args, &[value][..], extra_args].concat())
     };
 
-    let refused = wait_until(Duration::from_secs(30), || {
+    let real_write = wait_until(Duration::from_secs(30), || {
         match annotate("written=yes", &[]) {
             Err(error) if error.contains("this service account may only send dry runs") => Ok(()),
             other => Err(format!("{other:?}")),
         }
     });
 
-    assert_eq!(refused, Ok(()));
-    let dry = annotate("written=dry", &["--dry-run=server"]);
-    assert!(dry.is_ok(), "{dry:?}");
+    assert_eq!(real_write, Ok(()));
+    let dry_run = annotate("written=dry", &["--dry-run=server"]);
+    assert!(dry_run.is_ok(), "{dry_run:?}");
 }

@@ -69,6 +69,8 @@ pub(crate) fn kustomization_files(folder: &str, objects: &[Value]) -> FileTree {
 
 /// Returns the objects that deploy a folder: a `Kustomization` and its `GitRepository`, or an
 /// `Application` and its `AppProject`. Their name and their namespace are the folder's name.
+///
+/// `controller` is a value of `--controller`: `flux`, `argocd` or `argocd-ssa` (server-side apply).
 pub(crate) fn controller_objects(controller: &str, folder: &str) -> [Value; 2] {
     let object = |version: &str, kind: &str, spec: Value| {
         let metadata = json!({"name": folder, "namespace": folder});
@@ -108,10 +110,8 @@ pub(crate) fn controller_objects(controller: &str, folder: &str) -> [Value; 2] {
 /// Returns [`kustomization_files`] plus the manifest of the `Kustomization` or `Application` that
 /// deploys them.
 pub(crate) fn deployed_files(controller: &str, folder: &str, objects: &[Value]) -> FileTree {
+    let [owner, _] = controller_objects(controller, folder);
     let mut tree = kustomization_files(folder, objects);
-    tree.insert(
-        format!("owners/{folder}.json"),
-        controller_objects(controller, folder)[0].to_string(),
-    );
+    tree.insert(format!("owners/{folder}.json"), owner.to_string());
     tree
 }

@@ -16,6 +16,7 @@ use crate::testbed::wait::wait_until;
 
 /// How long the API server may take to publish a new CRD.
 const SETTLE_TIMEOUT: Duration = Duration::from_mins(1);
+const NAMESPACE: &str = "schema-samples";
 const GROUP: &str = "pxc.percona.com";
 /// The operator version whose CRDs are installed.
 const OPERATOR_VERSION: Option<&str> = Some("1.20.0");
@@ -35,7 +36,7 @@ const BUILT_IN: [(&str, &str); 9] = [
 ];
 
 /// Returns the id of an arbitrary object of this kind.
-fn id(group: &str, version: &str, kind: &str) -> ObjectId {
+fn object_id(group: &str, version: &str, kind: &str) -> ObjectId {
     let [group, version, kind] = [group, version, kind].map(str::to_owned);
     ObjectId {
         group,
@@ -47,8 +48,8 @@ fn id(group: &str, version: &str, kind: &str) -> ObjectId {
 }
 
 /// Returns an id for each served version of each of the operator's CRDs.
-fn operator_kinds(cluster: &ControlPlane) -> Vec<ObjectId> {
-    let list = cluster
+fn operator_kinds(kubernetes: &ControlPlane) -> Vec<ObjectId> {
+    let list = kubernetes
         .read("/apis/apiextensions.k8s.io/v1/customresourcedefinitions")
         .unwrap();
     let crds = list["items"]
@@ -56,29 +57,29 @@ fn operator_kinds(cluster: &ControlPlane) -> Vec<ObjectId> {
         .unwrap()
         .iter()
         .filter(|crd| crd["spec"]["group"] == GROUP);
-    let served = |crd: &Value| {
+    let ids_of = |crd: &Value| {
         let kind = crd["spec"]["names"]["kind"].as_str().unwrap().to_owned();
         let versions = crd["spec"]["versions"].as_array().unwrap().clone();
-        let names = versions
+        let served_versions = versions
             .into_iter()
             .filter(|version| version["served"] == true);
-        names
-            .map(|version| id(GROUP, version["name"].as_str().unwrap(), &kind))
+        served_versions
+            .map(|version| object_id(GROUP, version["name"].as_str().unwrap(), &kind))
             .collect::<Vec<_>>()
     };
 
-    crds.flat_map(served).collect()
+    crds.flat_map(ids_of).collect()
 }
 
 /// Waits until the API server publishes the schema of a kind, and returns it.
-fn fetch_schema(cluster: &ControlPlane, id: &ObjectId) -> KindSchema {
+fn fetch_schema(kubernetes: &ControlPlane, id: &ObjectId) -> KindSchema {
     let path = if id.group.is_empty() {
         format!("api/{}", id.version)
     } else {
         format!("apis/{}/{}", id.group, id.version)
     };
     let schema = wait_until(SETTLE_TIMEOUT, || {
-        let document = cluster.read(&format!("/openapi/v3/{path}"))?;
+        let document = kubernetes.read(&format!("/openapi/v3/{path}"))?;
         KindSchema::from_openapi(&document, id)
             .ok_or_else(|| format!("no `{}` in `{path}`", id.kind))
     });
@@ -86,16 +87,20 @@ fn fetch_schema(cluster: &ControlPlane, id: &ObjectId) -> KindSchema {
     schema.unwrap()
 }
 
-fn assert_schema_matches(cluster: &ControlPlane, id: &ObjectId) {
-    let served = fetch_schema(cluster, id);
+fn assert_schema_matches(kubernetes: &ControlPlane, id: &ObjectId) {
+    let served = fetch_schema(kubernetes, id);
     let embedded = KindSchema::embedded(id, OPERATOR_VERSION).unwrap();
 
-    let mut compared = 0;
+    let mut node_count = 0;
     assert_eq!(
-        first_schema_difference(&id.kind, &embedded.root, &served.root, &mut compared),
+        first_schema_difference(&id.kind, &embedded.root, &served.root, &mut node_count),
         None
     );
-    assert!(compared > 5, "{id}: only {compared} fields were compared");
+    // Two empty schemas would match too.
+    assert!(
+        node_count > 5,
+        "{id}: only {node_count} fields were compared"
+    );
 }
 
 pub(crate) fn embedded_operator_schemas_match_the_server(testbed: &Testbed) {
@@ -103,6 +108,7 @@ pub(crate) fn embedded_operator_schemas_match_the_server(testbed: &Testbed) {
     pxc_objects::install_crds(&env.kubernetes);
 
     let kinds = operator_kinds(&env.kubernetes);
+    // Guards against a listing that misses kinds.
     assert_eq!(kinds.len(), 5, "{kinds:?}");
     for id in kinds {
         assert_schema_matches(&env.kubernetes, &id);
@@ -112,7 +118,7 @@ pub(crate) fn embedded_operator_schemas_match_the_server(testbed: &Testbed) {
 pub(crate) fn embedded_kubernetes_schemas_match_the_server(testbed: &Testbed) {
     let env = testbed.preview_env();
     for (group, kind) in BUILT_IN {
-        assert_schema_matches(&env.kubernetes, &id(group, "v1", kind));
+        assert_schema_matches(&env.kubernetes, &object_id(group, "v1", kind));
     }
 }
 
@@ -120,10 +126,12 @@ pub(crate) fn defaulting_and_pruning_match_the_server(testbed: &Testbed) {
     let env = testbed.preview_env();
     pxc_objects::install_crds(&env.kubernetes);
 
-    env.kubernetes.create_namespace("tables").unwrap();
+    env.kubernetes.create_namespace(NAMESPACE).unwrap();
     for sample in samples() {
-        let id = id(GROUP, "v1", sample["kind"].as_str().unwrap());
+        let id = object_id(GROUP, "v1", sample["kind"].as_str().unwrap());
         let schema = KindSchema::embedded(&id, OPERATOR_VERSION).unwrap();
+
+        // Predict what the server stores: prune unknown fields, then add defaults.
         let mut predicted = sample.clone();
         schema
             .undeclared_fields(&sample)
@@ -169,11 +177,11 @@ fn samples() -> [Value; 3] {
         let mut value = yaml::parse_documents(&pxc_objects::read_release_file(file))
             .unwrap()
             .remove(0);
-        value["metadata"]["namespace"] = "tables".into();
+        value["metadata"]["namespace"] = NAMESPACE.into();
         value
     };
-    let mut irregular = pxc_objects::sample_cluster("tables");
-    irregular["spec"]["nobody"] = json!({"knows": [1]});
+    let mut irregular = pxc_objects::sample_cluster(NAMESPACE);
+    irregular["spec"]["unknownSection"] = json!({"unknownList": [1]});
     irregular["spec"]["pxc"]["sidecars"] = Value::Null;
     irregular["spec"]["backup"]["pitr"] =
         json!({"enabled": true, "storageName": "minio", "timeBetweenUploads": null});

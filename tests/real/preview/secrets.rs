@@ -12,27 +12,54 @@ use crate::testbed::Testbed;
 use crate::testbed::pxc_objects;
 
 const NAMESPACE: &str = "masked";
-/// The old secrets and the new ones. They are short, so that line wrapping does not split them.
-const SECRETS: [[&str; 4]; 2] = [
-    [
-        "S3cr3t/stringData+\"old\"",
-        "S3cr3t/data+&<old>",
-        "S3cr3t/template=old",
-        "S3cr3tEnvironmentOld",
-    ],
-    [
-        "S3cr3t/stringData+\"new\"",
-        "S3cr3t/data+&<new>",
-        "S3cr3t/template=new",
-        "S3cr3tEnvironmentNew",
-    ],
-];
-const OLD: usize = 0;
-const NEW: usize = 1;
 
-/// Returns objects that contain the secrets of one side of the change, [`OLD`] or [`NEW`].
-fn objects(side: usize) -> Vec<Value> {
-    let [in_string_data, in_data, in_template, in_environment] = SECRETS[side];
+/// The secrets on one side of the change. They are short, so that line wrapping does not split
+/// them.
+#[derive(Clone, Copy)]
+struct Secrets {
+    /// Goes into the other fields that differ between the two sides.
+    revision: u8,
+    in_string_data: &'static str,
+    in_data: &'static str,
+    in_template: &'static str,
+    in_environment: &'static str,
+}
+
+const OLD: Secrets = Secrets {
+    revision: 0,
+    in_string_data: "S3cr3t/stringData+\"old\"",
+    in_data: "S3cr3t/data+&<old>",
+    in_template: "S3cr3t/template=old",
+    in_environment: "S3cr3tEnvironmentOld",
+};
+const NEW: Secrets = Secrets {
+    revision: 1,
+    in_string_data: "S3cr3t/stringData+\"new\"",
+    in_data: "S3cr3t/data+&<new>",
+    in_template: "S3cr3t/template=new",
+    in_environment: "S3cr3tEnvironmentNew",
+};
+
+impl Secrets {
+    fn values(self) -> [&'static str; 4] {
+        [
+            self.in_string_data,
+            self.in_data,
+            self.in_template,
+            self.in_environment,
+        ]
+    }
+}
+
+/// Returns objects of several kinds that contain the secrets.
+fn objects(secrets: Secrets) -> Vec<Value> {
+    let Secrets {
+        revision,
+        in_string_data,
+        in_data,
+        in_template,
+        in_environment,
+    } = secrets;
     let meta = |name: &str| json!({"name": name, "namespace": NAMESPACE});
     let mut cluster = pxc_objects::sample_cluster(NAMESPACE);
     cluster["spec"]["backup"]["storages"]["minio"]["containerOptions"] =
@@ -53,11 +80,11 @@ fn objects(side: usize) -> Vec<Value> {
             "apiVersion": "external-secrets.io/v1",
             "kind": "ExternalSecret",
             "metadata": meta("keys"),
-            "spec": {"refreshInterval": format!("{side}h"), "target": {"template": template}},
+            "spec": {"refreshInterval": format!("{revision}h"), "target": {"template": template}},
         }),
         json!({
             "apiVersion": "bitnami.com/v1alpha1", "kind": "SealedSecret", "metadata": meta("keys"),
-            "spec": {"template": template, "encryptedData": {"a": format!("sealed{side}")}},
+            "spec": {"template": template, "encryptedData": {"a": format!("sealed{revision}")}},
         }),
         json!({
             "apiVersion": "v1", "kind": "ConfigMap", "metadata": meta("settings"),
@@ -84,6 +111,7 @@ fn encodings(secret: &str) -> Vec<String> {
 
     let quoted = Value::from(secret).to_string();
     let escaped = quoted.trim_matches('"').to_owned();
+    // Plain, hex, JSON as different encoders escape it, and percent-encoded.
     let mut encodings = vec![
         secret.to_owned(),
         hex.to_uppercase(),
@@ -110,6 +138,7 @@ fn encodings(secret: &str) -> Vec<String> {
         // Drop the first and last base64 group, which depend on the surrounding bytes.
         let start = if offset == 0 { 0 } else { 4 };
         let text = STANDARD.encode(&padded)[start..complete_length].to_owned();
+        // The URL-safe alphabet, and the standard one.
         encodings.push(text.replace('+', "-").replace('/', "_"));
         encodings.push(text);
     }
@@ -134,7 +163,7 @@ pub(crate) fn no_output_shows_a_secret_in_any_form(testbed: &Testbed) {
         &kustomization_files("masked", &objects(OLD)),
         &kustomization_files("masked", &objects(NEW)),
     );
-    let refused = [
+    let dry_run_args = [
         "--format",
         "json",
         "--dry-run",
@@ -144,7 +173,7 @@ pub(crate) fn no_output_shows_a_secret_in_any_form(testbed: &Testbed) {
     ];
     // Wait until the admission policy is active.
     assert_eventually(&true, || {
-        env.preview(&change, &refused)
+        env.preview(&change, &dry_run_args)
             .stdout
             .contains("refused with")
     });
@@ -204,7 +233,7 @@ fn assert_no_secret(env: &PreviewEnv, change: &ChangeRepo, args: &[&str]) {
 
     // Also search without whitespace, in case line wrapping splits an encoded secret.
     let joined: String = text.split_whitespace().collect();
-    for secret in SECRETS.into_iter().flatten() {
+    for secret in [OLD, NEW].into_iter().flat_map(Secrets::values) {
         for encoding in encodings(secret) {
             assert!(
                 !text.contains(&encoding) && !joined.contains(&encoding),

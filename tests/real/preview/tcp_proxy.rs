@@ -122,8 +122,8 @@ impl ProxyShared {
         }
         let shared = Arc::clone(self);
         // Requests pass in full. Only responses count towards the limit.
-        thread::spawn(move || forward(from_client, to_server, <[u8]>::len));
-        thread::spawn(move || forward(server, client, |bytes| shared.allowed_bytes(bytes.len())));
+        thread::spawn(move || forward(from_client, to_server, |count| count));
+        thread::spawn(move || forward(server, client, |count| shared.allowed_bytes(count)));
 
         true
     }
@@ -167,10 +167,10 @@ impl ProxyShared {
 }
 
 /// Copies bytes in one direction until a side closes or `allowed_bytes` cuts a chunk short.
-fn forward(mut from: TcpStream, mut to: TcpStream, allowed_bytes: impl Fn(&[u8]) -> usize) {
+fn forward(mut from: TcpStream, mut to: TcpStream, allowed_bytes: impl Fn(usize) -> usize) {
     let mut bytes = [0; 4096];
     while let Ok(count @ 1..) = from.read(&mut bytes) {
-        let allowed = allowed_bytes(&bytes[..count]);
+        let allowed = allowed_bytes(count);
         if to.write_all(&bytes[..allowed]).is_err() || allowed < count {
             break;
         }

@@ -33,6 +33,7 @@ const FAILOVER: [&str; 9] = [
     "--pr",
 ];
 
+/// A finished run of leeward.
 #[derive(Debug)]
 struct ForgeRun {
     code: Option<i32>,
@@ -68,12 +69,7 @@ fn create_repository<'a>(forge: &'a GiteaServer, name: &str) -> GiteaRepo<'a> {
     repository
 }
 
-fn leeward(
-    testbed: &Testbed,
-    folder: &Path,
-    token: Option<&str>,
-    args: &[&str],
-) -> std::process::Command {
+fn leeward(testbed: &Testbed, folder: &Path, token: &str, args: &[&str]) -> std::process::Command {
     let mut command = testbed.command(env!("CARGO_BIN_EXE_leeward"));
     command
         .current_dir(folder)
@@ -85,7 +81,7 @@ fn leeward(
             .env(format!("GIT_{role}_EMAIL"), "bot@example.test");
     }
 
-    command.envs(token.map(|token| ("GITEA_TOKEN", token)));
+    command.env("GITEA_TOKEN", token);
     command
 }
 
@@ -93,14 +89,9 @@ fn leeward(
 fn propose(testbed: &Testbed, repository: &GiteaRepo<'_>, args: &[&str]) -> ForgeRun {
     let args = [&FAILOVER[..], &["--format=json"], args].concat();
     parse_output(
-        &leeward(
-            testbed,
-            repository.folder(),
-            Some(testbed.gitea().token()),
-            &args,
-        )
-        .output()
-        .unwrap(),
+        &leeward(testbed, repository.folder(), testbed.gitea().token(), &args)
+            .output()
+            .unwrap(),
     )
 }
 
@@ -165,10 +156,10 @@ pub(crate) fn a_rerun_leaves_the_pull_request_unchanged(testbed: &Testbed) {
     assert_eq!(operation_and_state(&first), ("created", "open"));
 
     let before = list_pulls(testbed, &repository);
-    let again = propose(testbed, &repository, &[]);
-    assert_eq!(operation_and_state(&again), ("none", "open"));
+    let rerun = propose(testbed, &repository, &[]);
+    assert_eq!(operation_and_state(&rerun), ("none", "open"));
     assert_eq!(
-        again.report["proposal"]["commit"],
+        rerun.report["proposal"]["commit"],
         first.report["proposal"]["commit"]
     );
     assert_eq!(list_pulls(testbed, &repository), before);
@@ -182,8 +173,8 @@ pub(crate) fn a_rerun_leaves_the_pull_request_unchanged(testbed: &Testbed) {
 
     assert_eq!(labels, ["leeward", "leeward/protect"]);
     assert!(
-        !again.stderr.contains(testbed.gitea().token())
-            && !again.report.to_string().contains(testbed.gitea().token())
+        !rerun.stderr.contains(testbed.gitea().token())
+            && !rerun.report.to_string().contains(testbed.gitea().token())
     );
 }
 
@@ -224,30 +215,30 @@ pub(crate) fn keeps_user_commits_and_merges_a_moved_base(testbed: &Testbed) {
     repository
         .git(&["push", "-q", "origin", &format!("HEAD:{BRANCH}")])
         .unwrap();
-    let their_commit = repository.git(&["rev-parse", "HEAD"]).unwrap();
+    let user_commit = repository.git(&["rev-parse", "HEAD"]).unwrap();
 
     assert_eq!(
         propose(testbed, &repository, &[]).report["proposal"]["commit"],
-        json!(their_commit)
+        json!(user_commit)
     );
 
     // `main` changes a file that leeward edits too. A rerun merges `main` into the branch.
     repository.git(&["switch", "-q", "main"]).unwrap();
     let path = "clusters/prod-a/pxc/kustomization.yaml";
     let text = std::fs::read_to_string(repository.folder().join(path)).unwrap();
-    let moved = repository
+    let main_commit = repository
         .push(
             &[(path.to_owned(), format!("{text}# moved\n"))].into(),
             "moved",
         )
         .unwrap();
 
-    let merged = propose(testbed, &repository, &[]);
-    let commit = merged.report["proposal"]["commit"].as_str().unwrap();
+    let rerun = propose(testbed, &repository, &[]);
+    let commit = rerun.report["proposal"]["commit"].as_str().unwrap();
     let parents = repository
         .git(&["log", "-1", "--format=%P", commit])
         .unwrap();
-    assert_eq!(parents, format!("{their_commit} {moved}"), "{merged:?}");
+    assert_eq!(parents, format!("{user_commit} {main_commit}"), "{rerun:?}");
     assert_eq!(list_pulls(testbed, &repository).len(), 1);
 }
 
@@ -264,19 +255,19 @@ pub(crate) fn a_merged_pull_request_names_the_next_stage(testbed: &Testbed) {
     })
     .unwrap();
 
-    let after = propose(testbed, &repository, &[]);
-    assert_eq!(operation_and_state(&after), ("none", "merged"));
+    let rerun = propose(testbed, &repository, &[]);
+    assert_eq!(operation_and_state(&rerun), ("none", "merged"));
     let verify = "leeward verify --incident minio-a-1122 --cluster clusters/prod-a/pxc:pxc-a/cluster1 --test-backup";
-    assert_eq!(after.report["next"], verify);
+    assert_eq!(rerun.report["next"], verify);
     assert_eq!(list_pulls(testbed, &repository).len(), 1);
 }
 
 pub(crate) fn a_wrong_token_still_pushes_and_prints_the_compare_url(testbed: &Testbed) {
     let repository = create_repository(testbed.gitea(), "pull-token");
-    let canary = "canary0123456789";
+    let wrong_token = "canary0123456789";
     let args = [&FAILOVER[..], &["--format=json"]].concat();
     let run = parse_output(
-        &leeward(testbed, repository.folder(), Some(canary), &args)
+        &leeward(testbed, repository.folder(), wrong_token, &args)
             .output()
             .unwrap(),
     );
@@ -290,7 +281,7 @@ pub(crate) fn a_wrong_token_still_pushes_and_prints_the_compare_url(testbed: &Te
     let url = run.report["proposal"]["compare_url"].as_str().unwrap();
     assert!(url.ends_with(&format!("/compare/main...{BRANCH}")), "{url}");
     assert!(
-        !run.stderr.contains(canary) && !run.report.to_string().contains(canary),
+        !run.stderr.contains(wrong_token) && !run.report.to_string().contains(wrong_token),
         "{run:?}"
     );
     assert!(
@@ -311,6 +302,7 @@ pub(crate) fn twenty_concurrent_runs_open_one_pull_request(testbed: &Testbed) {
         repository
             .git(&["clone", "-q", &repository.url(), folder.to_str().unwrap()])
             .unwrap();
+        // Only the URL of `origin` has the credentials for pushing.
         let url = repository.git(&["remote", "get-url", "origin"]).unwrap();
         repository
             .git(&[
@@ -328,12 +320,7 @@ pub(crate) fn twenty_concurrent_runs_open_one_pull_request(testbed: &Testbed) {
     let runs: Vec<Output> = std::thread::scope(|scope| {
         let start = |index: usize| {
             let args = [&FAILOVER[..], &["--format=json"]].concat();
-            let mut command = leeward(
-                testbed,
-                &folders[index / 2],
-                Some(testbed.gitea().token()),
-                &args,
-            );
+            let mut command = leeward(testbed, &folders[index / 2], testbed.gitea().token(), &args);
             scope.spawn(move || command.output().unwrap())
         };
 
@@ -350,17 +337,18 @@ pub(crate) fn twenty_concurrent_runs_open_one_pull_request(testbed: &Testbed) {
         .map(|run| operation_and_state(&parse_output(run)).0.to_owned())
         .collect();
     assert!(
-        operations.iter().any(|action| action == "created"),
+        operations.iter().any(|operation| operation == "created"),
         "{operations:?}"
     );
     assert!(
         operations
             .iter()
-            .all(|action| action == "created" || action == "none"),
+            .all(|operation| operation == "created" || operation == "none"),
         "{operations:?}"
     );
     assert_eq!(list_pulls(testbed, &repository).len(), 1);
 
+    // The branch has a single commit.
     repository.git(&["fetch", "-q", "origin"]).unwrap();
     assert_eq!(
         repository
@@ -377,6 +365,7 @@ pub(crate) fn twenty_concurrent_runs_open_one_pull_request(testbed: &Testbed) {
 pub(crate) fn repeated_previews_keep_one_comment(testbed: &Testbed) {
     let repository = create_repository(testbed.gitea(), "pull-comment");
     propose(testbed, &repository, &[]);
+    // `--live` reads the live objects from a file, so no cluster is needed.
     let live = format!("{}/overlays/live/prod-a.yaml", env!("CARGO_MANIFEST_DIR"));
     let args = [
         "preview",
@@ -389,14 +378,9 @@ pub(crate) fn repeated_previews_keep_one_comment(testbed: &Testbed) {
     ];
 
     let post_preview = || {
-        let output = leeward(
-            testbed,
-            repository.folder(),
-            Some(testbed.gitea().token()),
-            &args,
-        )
-        .output()
-        .unwrap();
+        let output = leeward(testbed, repository.folder(), testbed.gitea().token(), &args)
+            .output()
+            .unwrap();
         String::from_utf8_lossy(&output.stderr).into_owned()
     };
 

@@ -2,8 +2,9 @@
 
 use serde_json::json;
 
-use super::ForgeRun;
-use super::{BRANCH, FAILOVER, create_repository, leeward, list_pulls, parse_output, propose};
+use super::{
+    BRANCH, FAILOVER, ForgeRun, create_repository, leeward, list_pulls, parse_output, propose,
+};
 use crate::support::exit_code::EXTERNAL;
 use crate::testbed::Testbed;
 
@@ -55,7 +56,7 @@ fn propose_without_pr(testbed: &Testbed, folder: &std::path::Path, args: &[&str]
         .collect();
     let args = [&flags[..], &["--format=json"], args].concat();
     parse_output(
-        &leeward(testbed, folder, Some(testbed.gitea().token()), &args)
+        &leeward(testbed, folder, testbed.gitea().token(), &args)
             .output()
             .unwrap(),
     )
@@ -76,17 +77,19 @@ pub(crate) fn distinguishes_read_only_foreign_and_invalid_tokens(testbed: &Testb
             &["read:repository", "read:issue", "read:user"],
         )
         .unwrap();
-    let stranger = forge.create_token("eve", "stranger", &["all"]).unwrap();
+    // `eve` has no access to the private repository.
+    let foreign = forge.create_token("eve", "stranger", &["all"]).unwrap();
+    let invalid = "0123456789012345678901234567890123456789";
     let args = [&FAILOVER[..], &["--format=json"]].concat();
 
     // The push works in each case, because the remote's URL has its own credentials.
     for (token, status) in [
         (read_only.as_str(), "403"),
-        (&stranger, "404"),
-        ("0123456789012345678901234567890123456789", "401"),
+        (&foreign, "404"),
+        (invalid, "401"),
     ] {
         let run = parse_output(
-            &leeward(testbed, repository.folder(), Some(token), &args)
+            &leeward(testbed, repository.folder(), token, &args)
                 .output()
                 .unwrap(),
         );

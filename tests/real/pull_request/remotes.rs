@@ -12,7 +12,7 @@ use crate::testbed::wait::wait_until;
 
 pub(crate) fn opens_one_pull_request_despite_a_gitea_restart(testbed: &Testbed) {
     let mut forge = testbed.start_gitea("gitea-restarted");
-    let (folder, token, api) = {
+    let (folder, token, api_path) = {
         let repository = create_repository(&forge, "pull-restarted");
         (
             repository.folder().to_owned(),
@@ -23,7 +23,7 @@ pub(crate) fn opens_one_pull_request_despite_a_gitea_restart(testbed: &Testbed) 
 
     // This `git` wrapper blocks after a push, until the test removes the file `pushed`.
     let shims = testbed.folder("pull-restarted-shims");
-    let pushed = shims.join("pushed");
+    let push_marker = shims.join("pushed");
     let exec_path = testbed
         .command("git")
         .arg("--exec-path")
@@ -31,7 +31,7 @@ pub(crate) fn opens_one_pull_request_despite_a_gitea_restart(testbed: &Testbed) 
         .unwrap()
         .stdout;
 
-    let text = format!(
+    let wrapper_script = format!(
         r#"'{git_folder}/git' "$@"
 code=$?
 case " $* " in *' push '*)
@@ -40,12 +40,12 @@ case " $* " in *' push '*)
 esac
 exit $code"#,
         git_folder = String::from_utf8(exec_path).unwrap().trim(),
-        marker = pushed.display()
+        marker = push_marker.display()
     );
-    crate::support::script::write_script(&shims.join("git"), &text);
+    crate::support::script::write_script(&shims.join("git"), &wrapper_script);
 
     let args = [&FAILOVER[..], &["--format=json"]].concat();
-    let mut command = leeward(testbed, &folder, Some(&token), &args);
+    let mut command = leeward(testbed, &folder, &token, &args);
     command.env(
         "PATH",
         format!(
@@ -55,10 +55,10 @@ exit $code"#,
         ),
     );
 
-    let first = std::thread::scope(|scope| {
-        let runs = scope.spawn(|| command.output().unwrap());
+    let interrupted = std::thread::scope(|scope| {
+        let running = scope.spawn(|| command.output().unwrap());
         wait_until(Duration::from_mins(2), || {
-            if pushed.exists() {
+            if push_marker.exists() {
                 Ok(())
             } else {
                 Err("nothing is pushed".to_owned())
@@ -67,62 +67,63 @@ exit $code"#,
         .unwrap();
 
         forge.stop_server();
-        std::fs::remove_file(&pushed).unwrap();
+        std::fs::remove_file(&push_marker).unwrap();
         forge.start_server().unwrap();
-        parse_output(&runs.join().unwrap())
+        parse_output(&running.join().unwrap())
     });
 
     // Depending on the timing, the run either opened the pull request, or kept the branch and
     // reported the error.
-    let code = first.code;
-    let pushed = &first.report["proposal"]["pushed"];
+    let code = interrupted.code;
+    let pushed = &interrupted.report["proposal"]["pushed"];
     let failed_after_push =
-        code == Some(EXTERNAL) && pushed == true && first.stderr.contains("hint: ");
-    assert!(code == Some(0) || failed_after_push, "{first:?}");
+        code == Some(EXTERNAL) && pushed == true && interrupted.stderr.contains("hint: ");
+    assert!(code == Some(0) || failed_after_push, "{interrupted:?}");
 
-    let again = parse_output(
-        &leeward(testbed, &folder, Some(&token), &args)
-            .output()
-            .unwrap(),
-    );
+    let rerun = parse_output(&leeward(testbed, &folder, &token, &args).output().unwrap());
     let expected = if code == Some(0) { "none" } else { "created" };
 
-    assert_eq!(operation_and_state(&again), (expected, "open"));
+    assert_eq!(operation_and_state(&rerun), (expected, "open"));
     assert_eq!(
-        again.report["proposal"]["commit"],
-        first.report["proposal"]["commit"]
+        rerun.report["proposal"]["commit"],
+        interrupted.report["proposal"]["commit"]
     );
 
     let listed = forge
-        .api("GET", &format!("{api}/pulls?state=all"), None)
+        .api("GET", &format!("{api_path}/pulls?state=all"), None)
         .unwrap();
     assert_eq!(listed.as_array().unwrap().len(), 1);
 }
 
 pub(crate) fn uses_the_selected_remote(testbed: &Testbed) {
-    let first = create_repository(testbed.gitea(), "pull-first");
-    let second = testbed.gitea().create_repository("pull-second").unwrap();
-    let url = second.git(&["remote", "get-url", "origin"]).unwrap();
-    first.git(&["remote", "add", "second", &url]).unwrap();
-    first.git(&["push", "-q", "second", "main"]).unwrap();
-    second.wait_until_not_empty().unwrap();
-    first.git(&["fetch", "-q", "second"]).unwrap();
+    let repository = create_repository(testbed.gitea(), "pull-first");
+    let second_repository = testbed.gitea().create_repository("pull-second").unwrap();
+    let url = second_repository
+        .git(&["remote", "get-url", "origin"])
+        .unwrap();
+    repository.git(&["remote", "add", "second", &url]).unwrap();
+    repository.git(&["push", "-q", "second", "main"]).unwrap();
+    second_repository.wait_until_not_empty().unwrap();
+    repository.git(&["fetch", "-q", "second"]).unwrap();
 
     let to_second = propose(
         testbed,
-        &first,
+        &repository,
         &["--remote", "second", "--base", "second/main"],
     );
     assert_eq!(operation_and_state(&to_second), ("created", "open"));
-    assert_eq!(list_pulls(testbed, &first).len(), 0);
-    assert_eq!(list_pulls(testbed, &second).len(), 1);
-    assert_eq!(first.git(&["ls-remote", "origin", BRANCH]).unwrap(), "");
+    assert_eq!(list_pulls(testbed, &repository).len(), 0);
+    assert_eq!(list_pulls(testbed, &second_repository).len(), 1);
+    assert_eq!(
+        repository.git(&["ls-remote", "origin", BRANCH]).unwrap(),
+        ""
+    );
 
     // Without `--remote`, leeward uses the branch's upstream, or else `origin`.
     assert_eq!(
-        operation_and_state(&propose(testbed, &first, &[])),
+        operation_and_state(&propose(testbed, &repository, &[])),
         ("created", "open")
     );
-    assert_eq!(list_pulls(testbed, &first).len(), 1);
-    assert_eq!(list_pulls(testbed, &second).len(), 1);
+    assert_eq!(list_pulls(testbed, &repository).len(), 1);
+    assert_eq!(list_pulls(testbed, &second_repository).len(), 1);
 }

@@ -59,18 +59,18 @@ pub(crate) fn keeps_reviews_comments_and_edited_text(testbed: &Testbed) {
         "/issues/1/comments",
         Some(&json!({"body": "I look at it"})),
     );
-    let text = api("GET", "/pulls/1", None)["body"]
+    let generated_body = api("GET", "/pulls/1", None)["body"]
         .as_str()
         .unwrap()
         .to_owned();
     let edit = json!({
         "title": "by a person",
-        "body": format!("Seen by ops.\n\n{text}\n\nApproved at the meeting."),
+        "body": format!("Seen by ops.\n\n{generated_body}\n\nApproved at the meeting."),
     });
     api("PATCH", "/pulls/1", Some(&edit));
 
-    let changed = propose(testbed, &repository, &["--reason", "it burns"]);
-    assert_eq!(operation_and_state(&changed), ("updated", "open"));
+    let rerun = propose(testbed, &repository, &["--reason", "it burns"]);
+    assert_eq!(operation_and_state(&rerun), ("updated", "open"));
     let pull = &list_pulls(testbed, &repository)[0];
     let body = pull["body"].as_str().unwrap();
     assert_eq!(pull["title"], "by a person");
@@ -80,11 +80,15 @@ pub(crate) fn keeps_reviews_comments_and_edited_text(testbed: &Testbed) {
     );
     assert!(body.contains("it burns"), "{body}");
 
-    let review = api("GET", "/pulls/1/reviews", None)[0]["id"]
+    let review_id = api("GET", "/pulls/1/reviews", None)[0]["id"]
         .as_u64()
         .unwrap();
     assert_eq!(
-        api("GET", &format!("/pulls/1/reviews/{review}/comments"), None)[0]["body"],
+        api(
+            "GET",
+            &format!("/pulls/1/reviews/{review_id}/comments"),
+            None
+        )[0]["body"],
         "why this bucket?"
     );
     assert_eq!(
@@ -161,6 +165,7 @@ pub(crate) fn adds_new_labels_and_reviewers_only_once(testbed: &Testbed) {
     );
 
     // Once a user has marked it as ready, `--draft` does not make it a draft again.
+    // Gitea marks a draft with this prefix of the title.
     let title = pull["title"].as_str().unwrap().trim_start_matches("WIP: ");
     let path = format!("{}/pulls/1", repository.api_path());
     testbed
@@ -217,7 +222,7 @@ pub(crate) fn restores_a_deleted_branch_without_reopening(testbed: &Testbed) {
 pub(crate) fn refuses_to_resolve_a_conflict_between_user_commits(testbed: &Testbed) {
     let repository = create_repository(testbed.gitea(), "pull-conflict");
     propose(testbed, &repository, &[]);
-    let their_commit = commit_as_user(&repository, BRANCH, "NOTE.md", "on the branch\n");
+    let user_commit = commit_as_user(&repository, BRANCH, "NOTE.md", "on the branch\n");
     commit_as_user(&repository, "main", "NOTE.md", "on main\n");
 
     // Also change a file that leeward edits, so that it has to merge `main` into the branch.
@@ -232,6 +237,6 @@ pub(crate) fn refuses_to_resolve_a_conflict_between_user_commits(testbed: &Testb
     let tip = repository
         .git(&["ls-remote", "origin", &format!("refs/heads/{BRANCH}")])
         .unwrap();
-    assert!(tip.starts_with(&their_commit), "{tip}");
+    assert!(tip.starts_with(&user_commit), "{tip}");
     assert_eq!(list_pulls(testbed, &repository), before);
 }

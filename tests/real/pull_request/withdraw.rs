@@ -9,12 +9,12 @@ use crate::support::exit_code::REFUSED;
 use crate::testbed::Testbed;
 use crate::testbed::gitea::GiteaRepo;
 
-/// Returns the commit of the remote branch, or an empty string if the branch does not exist.
-fn remote_tip(repository: &GiteaRepo<'_>) -> String {
+/// Returns the commit of the remote branch, if the branch exists.
+fn remote_tip(repository: &GiteaRepo<'_>) -> Option<String> {
     let listed = repository
         .git(&["ls-remote", "origin", &format!("refs/heads/{BRANCH}")])
         .unwrap();
-    listed.split('\t').next().unwrap_or_default().to_owned()
+    listed.split_once('\t').map(|(commit, _)| commit.to_owned())
 }
 
 pub(crate) fn closes_the_pull_request_unless_a_user_committed(testbed: &Testbed) {
@@ -22,19 +22,14 @@ pub(crate) fn closes_the_pull_request_unless_a_user_committed(testbed: &Testbed)
     let withdraw = || {
         let args = ["withdraw", "minio-a-1122", "--forge=gitea", "--format=json"];
         parse_output(
-            &leeward(
-                testbed,
-                repository.folder(),
-                Some(testbed.gitea().token()),
-                &args,
-            )
-            .output()
-            .unwrap(),
+            &leeward(testbed, repository.folder(), testbed.gitea().token(), &args)
+                .output()
+                .unwrap(),
         )
     };
 
     propose(testbed, &repository, &[]);
-    let commit = remote_tip(&repository);
+    let commit = remote_tip(&repository).unwrap();
 
     // The first run closes the pull request, and deletes the remote and the local branch.
     let first = withdraw();
@@ -47,9 +42,9 @@ pub(crate) fn closes_the_pull_request_unless_a_user_committed(testbed: &Testbed)
     assert_eq!(
         (
             list_pulls(testbed, &repository)[0]["state"].as_str(),
-            remote_tip(&repository).as_str()
+            remote_tip(&repository)
         ),
-        (Some("closed"), "")
+        (Some("closed"), None)
     );
     assert_eq!(
         repository
@@ -74,19 +69,18 @@ pub(crate) fn closes_the_pull_request_unless_a_user_committed(testbed: &Testbed)
         ("reopened", "open")
     );
 
-    let their_commit = commit_as_user(&repository, BRANCH, "NOTE.md", "by a person\n");
+    let user_commit = commit_as_user(&repository, BRANCH, "NOTE.md", "by a person\n");
     let before = list_pulls(testbed, &repository);
     let refused = withdraw();
     assert_eq!(refused.code, Some(REFUSED), "{refused:?}");
     assert!(
-        refused.stderr.contains(&format!(
-            "somebody else made commit {} ",
-            &their_commit[..7]
-        )),
+        refused
+            .stderr
+            .contains(&format!("somebody else made commit {} ", &user_commit[..7])),
         "{refused:?}"
     );
     assert_eq!(
         (list_pulls(testbed, &repository), remote_tip(&repository)),
-        (before, their_commit)
+        (before, Some(user_commit))
     );
 }

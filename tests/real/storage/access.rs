@@ -45,14 +45,14 @@ pub(crate) fn recommends_rotation_for_a_rejected_key(testbed: &Testbed) {
     let case = |description| StorageCase::new(testbed, description, &minio.endpoint());
 
     case("an unknown key")
-        .keys(&["nobody", "sesame-nobody"])
+        .credentials("nobody", "sesame-nobody")
         .assert_diagnosis("AccessKeyUnknown", "rotate");
     case("a wrong secret key")
-        .keys(&[ACCESS_KEY, "sesame-wrong"])
+        .credentials(ACCESS_KEY, "sesame-wrong")
         .assert_diagnosis("SecretKeyWrong", "rotate");
     // A token that really expires would take 15 minutes, MinIO's minimum lifetime.
     case("an invalid session token")
-        .keys(&[ACCESS_KEY, SECRET_KEY, "sesame-token"])
+        .session_token("sesame-token")
         .assert_diagnosis("TokenExpired", "rotate");
 
     minio
@@ -78,7 +78,7 @@ pub(crate) fn names_the_operation_that_a_policy_denies(testbed: &Testbed) {
     );
     assert_eq!(leftover_markers(&minio), []);
 
-    for (user, denied, operations) in [
+    for (user, denied, failed_operations) in [
         (
             "no-list",
             "s3:ListBucket",
@@ -88,24 +88,25 @@ pub(crate) fn names_the_operation_that_a_policy_denies(testbed: &Testbed) {
         ("no-put", "s3:PutObject", &["PutObject"]),
         ("no-delete", "s3:DeleteObject", &["DeleteObject"]),
     ] {
+        // Each user gets a policy of the same name.
         minio.set_policy(user, &policy_without(denied)).unwrap();
         minio.create_user(user, SECRET_KEY, user).unwrap();
         let description = format!("a policy without {denied}");
         let case = StorageCase::new(testbed, &description, &minio.endpoint())
-            .keys(&[user, SECRET_KEY])
+            .credentials(user, SECRET_KEY)
             .args(&["--write-probe"]);
         let result = case.assert_diagnosis("AccessDenied", "fix-policy");
-        assert_eq!(result.operations(), operations, "{user}");
+        assert_eq!(result.operations(), failed_operations, "{user}");
 
-        let objects = leftover_markers(&minio);
+        let markers = leftover_markers(&minio);
         let cannot_delete_marker = user == "no-delete";
         assert_eq!(
-            objects.len(),
+            markers.len(),
             usize::from(cannot_delete_marker),
-            "{user}: {objects:?}"
+            "{user}: {markers:?}"
         );
 
-        for (key, _) in objects {
+        for (key, _) in markers {
             assert!(
                 result
                     .summary()
@@ -157,7 +158,8 @@ pub(crate) fn write_probe_leaves_no_version_unless_objects_are_locked(testbed: &
         .s3("bucket", &json!("pxc-locked/c1"))
         .assert_diagnosis("Healthy", "nothing");
     assert!(
-        result.summary().contains("of the marker `"),
+        result.summary().contains("` of the marker `")
+            && result.summary().contains("` is left behind"),
         "{}",
         result.summary()
     );

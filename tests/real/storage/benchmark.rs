@@ -31,13 +31,16 @@ const POD_LOG: &str = "An error occurred (SignatureDoesNotMatch) when calling th
 const WRONG_SECRET_KEY: &str = "sesame-wrong";
 /// The time limit for diagnosing a healthy storage, process start included.
 const HEALTHY_LIMIT: Duration = Duration::from_secs(1);
+// The names of the two commands whose timings are looked up.
+const RUNBOOK: &str = "the runbook's three commands";
+const HEALTHY_STORAGE: &str = "`leeward diagnose`: a healthy storage";
 
 /// A command and the durations of its runs.
-struct TimedDiagnosis {
+struct TimedCommand {
     name: &'static str,
     command: Box<dyn Fn() -> Command>,
     expected_output: &'static str,
-    runs: Vec<Duration>,
+    durations: Vec<Duration>,
 }
 
 pub(crate) fn times_diagnose_against_the_runbook(testbed: &Testbed) {
@@ -64,16 +67,13 @@ pub(crate) fn times_diagnose_against_the_runbook(testbed: &Testbed) {
 
     let mut commands = commands(&minio, &pxc, &pod, &program);
     for _ in 0..runs {
-        commands.iter_mut().for_each(TimedDiagnosis::run);
+        commands.iter_mut().for_each(TimedCommand::run);
     }
     print_timings(&commands, runs);
 
-    let healthy_storage = commands
-        .iter()
-        .find(|timed| timed.expected_output.contains("Healthy"))
-        .unwrap();
+    let healthy_storage = find_command(&commands, HEALTHY_STORAGE);
     let (fastest, _) = healthy_storage.min_and_median();
-    assert!(fastest < HEALTHY_LIMIT, "{:?}", healthy_storage.runs);
+    assert!(fastest < HEALTHY_LIMIT, "{:?}", healthy_storage.durations);
 }
 
 /// Simulates a backup that fails because of a wrong secret key, and returns the name of its last
@@ -118,24 +118,26 @@ fn fail_backup(pxc: &PxcCluster<'_>) -> String {
     name
 }
 
+/// Returns the runbook and the variants of `diagnose`, each as a shell line.
 fn commands(
     minio: &S3Server,
     pxc: &PxcCluster<'_>,
     pod: &str,
     leeward: &Path,
-) -> Vec<TimedDiagnosis> {
+) -> Vec<TimedCommand> {
     let testbed = pxc.testbed;
     let namespace = &pxc.namespace;
-    let folder = |keys: &[&str; 2]| {
+    let repository_with = |secret_key: &str| {
         StorageCase::new(testbed, "a benchmark", &minio.endpoint())
-            .keys(keys)
+            .credentials(ACCESS_KEY, secret_key)
             .prepare_folder()
     };
-    let wrong_key_folder = folder(&[ACCESS_KEY, WRONG_SECRET_KEY]);
-    let valid_key_folder = folder(&[ACCESS_KEY, SECRET_KEY]);
+    let wrong_key_folder = repository_with(WRONG_SECRET_KEY);
+    let valid_key_folder = repository_with(SECRET_KEY);
     write_large_log(&valid_key_folder.join("large.log"));
 
-    let host = minio.endpoint().replace(
+    // `mc` reads the URL and the credentials of its alias `it` from `MC_HOST_it`.
+    let mc_url = minio.endpoint().replace(
         "http://",
         &format!("http://{ACCESS_KEY}:{WRONG_SECRET_KEY}@"),
     );
@@ -147,7 +149,7 @@ fn commands(
         let home = home.clone();
         let kubeconfig = kubeconfig.clone();
         let path = path.clone();
-        let host = host.clone();
+        let mc_url = mc_url.clone();
         let command = move || {
             let mut shell = Command::new("sh");
             shell
@@ -158,17 +160,17 @@ fn commands(
                 .env("HOME", &home);
             shell
                 .env("KUBECONFIG", &kubeconfig)
-                .env("MC_HOST_it", &host)
+                .env("MC_HOST_it", &mc_url)
                 .env("MC_CONFIG_DIR", &home);
 
             shell
         };
 
-        TimedDiagnosis {
+        TimedCommand {
             name,
             command: Box::new(command),
             expected_output,
-            runs: Vec::new(),
+            durations: Vec::new(),
         }
     };
 
@@ -180,41 +182,38 @@ fn commands(
     let runbook = format!(
         "{kubectl} logs -n {namespace} {pod}; {mc} --quiet ls it/{BUCKET}/c1/; {kubectl} get secret -n {namespace} keys -o yaml"
     );
-    let live = format!("{leeward} diagnose --cluster {namespace}/{CLUSTER} --read-secrets");
-    let probe = format!(
+    let diagnose_cluster =
+        format!("{leeward} diagnose --cluster {namespace}/{CLUSTER} --read-secrets");
+    // Without a kubeconfig, leeward reads the cluster from Git.
+    let diagnose_storage = format!(
         "KUBECONFIG= {leeward} diagnose --cluster pxc/db --storage minio-a --credentials keys.env --probe"
     );
-    let log = format!("{leeward} diagnose --log large.log");
+    let diagnose_log = format!("{leeward} diagnose --log large.log");
 
     vec![
-        timed(
-            "the runbook's three commands",
-            &wrong_key_folder,
-            runbook,
-            "signature",
-        ),
+        timed(RUNBOOK, &wrong_key_folder, runbook, "signature"),
         timed(
             "`leeward diagnose`: cluster, logs, storage",
             &wrong_key_folder,
-            live,
+            diagnose_cluster,
             "SecretKeyWrong: ",
         ),
         timed(
             "`leeward diagnose`: storage alone",
             &wrong_key_folder,
-            probe.clone(),
+            diagnose_storage.clone(),
             "SecretKeyWrong: ",
         ),
         timed(
-            "`leeward diagnose`: a healthy storage",
+            HEALTHY_STORAGE,
             &valid_key_folder,
-            probe,
+            diagnose_storage,
             "Healthy: ",
         ),
         timed(
             "`leeward diagnose --log` of 50 MB",
             &valid_key_folder,
-            log,
+            diagnose_log,
             "QuotaExceeded: ",
         ),
     ]
@@ -232,12 +231,12 @@ fn write_large_log(path: &Path) {
     file.flush().unwrap();
 }
 
-impl TimedDiagnosis {
+impl TimedCommand {
     /// Times one run and checks its output.
     fn run(&mut self) {
         let started = Instant::now();
         let Output { stdout, stderr, .. } = (self.command)().stdin(Stdio::null()).output().unwrap();
-        self.runs.push(started.elapsed());
+        self.durations.push(started.elapsed());
         let output = format!(
             "{}{}",
             String::from_utf8_lossy(&stdout),
@@ -252,17 +251,21 @@ impl TimedDiagnosis {
     }
 
     fn min_and_median(&self) -> (Duration, Duration) {
-        let mut runs = self.runs.clone();
-        runs.sort();
-        (runs[0], runs[runs.len() / 2])
+        let mut sorted = self.durations.clone();
+        sorted.sort();
+        (sorted[0], sorted[sorted.len() / 2])
     }
 }
 
-/// Prints the timings, each relative to the first command.
+fn find_command<'a>(commands: &'a [TimedCommand], name: &str) -> &'a TimedCommand {
+    commands.iter().find(|timed| timed.name == name).unwrap()
+}
+
+/// Prints the timings, each relative to the runbook.
 #[expect(clippy::print_stdout, reason = "the report of a benchmark")]
-fn print_timings(commands: &[TimedDiagnosis], runs: usize) {
+fn print_timings(commands: &[TimedCommand], runs: usize) {
     println!("a diagnosis, {runs} runs in turns");
-    let (_, runbook_median) = commands[0].min_and_median();
+    let (_, runbook_median) = find_command(commands, RUNBOOK).min_and_median();
     for timed in commands {
         let (min, median) = timed.min_and_median();
         let speedup = runbook_median.as_secs_f64() / median.as_secs_f64();

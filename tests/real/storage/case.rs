@@ -25,7 +25,9 @@ pub(crate) struct StorageCase<'a> {
     description: &'a str,
     storage: Value,
     other_endpoints: Vec<String>,
-    keys: Vec<String>,
+    access_key: &'a str,
+    secret_key: &'a str,
+    session_token: Option<&'a str>,
     args: Vec<String>,
     variables: Vec<(&'a str, String)>,
     timeout: Duration,
@@ -48,18 +50,18 @@ impl<'a> StorageCase<'a> {
             "credentialsSecret": "keys",
             "region": "us-east-1",
         });
-        let case = Self {
+        Self {
             testbed,
             description,
             storage: json!({"type": "s3", "verifyTLS": true, "s3": s3}),
             other_endpoints: Vec::new(),
-            keys: Vec::new(),
+            access_key: ACCESS_KEY,
+            secret_key: SECRET_KEY,
+            session_token: None,
             args: Vec::new(),
             variables: Vec::new(),
             timeout: Duration::from_secs(10),
-        };
-
-        case.keys(&[ACCESS_KEY, SECRET_KEY])
+        }
     }
 
     /// Sets a field of the storage's `s3`.
@@ -80,19 +82,14 @@ impl<'a> StorageCase<'a> {
         self
     }
 
-    /// Sets the access key, the secret key and, optionally, a session token.
-    pub(crate) fn keys(mut self, keys: &[&str]) -> Self {
-        let names = [
-            "AWS_ACCESS_KEY_ID",
-            "AWS_SECRET_ACCESS_KEY",
-            "AWS_SESSION_TOKEN",
-        ];
-        self.keys = names
-            .iter()
-            .zip(keys)
-            .map(|(name, key)| format!("{name}={key}"))
-            .collect();
+    pub(crate) fn credentials(mut self, access_key: &'a str, secret_key: &'a str) -> Self {
+        self.access_key = access_key;
+        self.secret_key = secret_key;
+        self
+    }
 
+    pub(crate) fn session_token(mut self, token: &'a str) -> Self {
+        self.session_token = Some(token);
         self
     }
 
@@ -213,6 +210,7 @@ impl<'a> StorageCase<'a> {
 
         let json = serde_json::from_str(&stdout)
             .unwrap_or_else(|error| panic!("{}: {error}: {stdout}{stderr}", self.description));
+        // `--save` wrote the probe's log there.
         let log = std::fs::read_to_string(folder.join("bundle/logs/01.log")).unwrap_or_default();
         DiagnoseResult { json, elapsed, log }
     }
@@ -220,7 +218,15 @@ impl<'a> StorageCase<'a> {
     /// Creates the repository and `keys.env`, and returns the folder in which to run `diagnose`.
     pub(crate) fn prepare_folder(&self) -> PathBuf {
         let folder = self.create_repository();
-        std::fs::write(folder.join("keys.env"), self.keys.join("\n")).unwrap();
+        let mut lines = vec![
+            format!("AWS_ACCESS_KEY_ID={}", self.access_key),
+            format!("AWS_SECRET_ACCESS_KEY={}", self.secret_key),
+        ];
+        lines.extend(
+            self.session_token
+                .map(|token| format!("AWS_SESSION_TOKEN={token}")),
+        );
+        std::fs::write(folder.join("keys.env"), lines.join("\n")).unwrap();
         folder
     }
 

@@ -13,28 +13,38 @@ use crate::testbed::sandbox::free_port;
 /// An upper bound for the connections that fill the backlog of a listener.
 const MAX_BACKLOG: usize = 8;
 
-/// Returns a listener whose backlog is full, so that new connections time out, and the connections
-/// that fill it.
-fn black_hole() -> (TcpListener, Vec<TcpStream>) {
-    let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
-    let socket = rustix::net::socket(
-        rustix::net::AddressFamily::INET,
-        rustix::net::SocketType::STREAM,
-        None,
-    )
-    .unwrap();
-    rustix::net::bind(&socket, &any_port).unwrap();
-    rustix::net::listen(&socket, 0).unwrap();
-    let listener = TcpListener::from(socket);
+/// A listener whose backlog is full, so that new connections time out as if packets were dropped.
+struct BlackHole {
+    listener: TcpListener,
+    backlog: Vec<TcpStream>,
+}
 
-    let address = listener.local_addr().unwrap();
-    let connect = || TcpStream::connect_timeout(&address, Duration::from_millis(300)).ok();
-    let waiting: Vec<TcpStream> = (0..MAX_BACKLOG).map_while(|_| connect()).collect();
-    assert!(
-        waiting.len() < MAX_BACKLOG,
-        "the listener's backlog does not fill up"
-    );
-    (listener, waiting)
+impl BlackHole {
+    fn new() -> Self {
+        let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
+        let socket = rustix::net::socket(
+            rustix::net::AddressFamily::INET,
+            rustix::net::SocketType::STREAM,
+            None,
+        )
+        .unwrap();
+        rustix::net::bind(&socket, &any_port).unwrap();
+        rustix::net::listen(&socket, 0).unwrap();
+        let listener = TcpListener::from(socket);
+
+        let address = listener.local_addr().unwrap();
+        let connect = || TcpStream::connect_timeout(&address, Duration::from_millis(300)).ok();
+        let backlog: Vec<TcpStream> = (0..MAX_BACKLOG).map_while(|_| connect()).collect();
+        assert!(
+            backlog.len() < MAX_BACKLOG,
+            "the listener's backlog does not fill up"
+        );
+        Self { listener, backlog }
+    }
+
+    fn endpoint(&self) -> String {
+        format!("http://{}", self.listener.local_addr().unwrap())
+    }
 }
 
 pub(crate) fn recommends_failover_for_an_unreachable_endpoint(testbed: &Testbed) {
@@ -65,29 +75,26 @@ pub(crate) fn recommends_failover_for_an_unreachable_endpoint(testbed: &Testbed)
     StorageCase::new(testbed, "the wrong port", &closed_port)
         .assert_diagnosis("EndpointUnreachable", "failover");
 
-    let (listener, waiting) = black_hole();
-    let hole = format!("http://{}", listener.local_addr().unwrap());
-    let holes: Vec<_> = (0..5).map(|_| black_hole()).collect();
-    let others: Vec<String> = holes
-        .iter()
-        .map(|(hole, _)| format!("http://{}", hole.local_addr().unwrap()))
-        .collect();
-    let result = StorageCase::new(testbed, "a black hole", &hole)
+    let hole = BlackHole::new();
+    let other_holes: Vec<_> = (0..5).map(|_| BlackHole::new()).collect();
+    let other_endpoints: Vec<String> = other_holes.iter().map(BlackHole::endpoint).collect();
+    let result = StorageCase::new(testbed, "a black hole", &hole.endpoint())
         .timeout_seconds(2)
         .assert_diagnosis("EndpointUnreachable", "failover");
 
     assert!(
         result.summary().contains("timed out"),
-        "{} behind {}",
+        "{} ({} connections in the backlog)",
         result.summary(),
-        waiting.len()
+        hole.backlog.len()
     );
 
     // Six probes in sequence would take 18 seconds, so this shows that they run in parallel.
-    let six = StorageCase::new(testbed, "six black holes", &hole)
-        .other_storages(&others)
-        .timeout_seconds(3);
-    six.assert_diagnosis("EndpointUnreachable", "failover");
+    StorageCase::new(testbed, "six black holes", &hole.endpoint())
+        .other_storages(&other_endpoints)
+        .timeout_seconds(3)
+        .assert_diagnosis("EndpointUnreachable", "failover");
+
     StorageCase::new(
         testbed,
         "an unknown host name",

@@ -7,7 +7,7 @@ use super::StorageCase;
 use super::start_minio;
 use crate::testbed::Testbed;
 use crate::testbed::certificate::{CertificateAndKey, TestCa, Validity};
-use crate::testbed::s3_server::S3Options;
+use crate::testbed::s3_server::{S3Options, S3Server};
 
 const LOOPBACK: &[&str] = &["127.0.0.1"];
 
@@ -15,7 +15,7 @@ fn start_tls_minio(
     testbed: &Testbed,
     name: &'static str,
     certificate: CertificateAndKey,
-) -> crate::testbed::s3_server::S3Server {
+) -> S3Server {
     start_minio(
         testbed,
         name,
@@ -31,7 +31,7 @@ pub(crate) fn recommends_no_failover_for_tls_errors(testbed: &Testbed) {
     let authority = TestCa::new(&folder);
     let ca = folder.join("ca.crt").display().to_string();
     let bundle = json!({"name": "minio-ca", "key": "ca.crt"});
-    let valid = start_tls_minio(
+    let valid_server = start_tls_minio(
         testbed,
         "tls-good",
         authority.issue_server_certificate(LOOPBACK, Validity::Current),
@@ -41,8 +41,11 @@ pub(crate) fn recommends_no_failover_for_tls_errors(testbed: &Testbed) {
             .s3("caBundle", &bundle)
             .args(&["--ca-file", &ca])
     };
-    let result = case_with_ca("a certificate of a known authority", &valid.endpoint())
-        .assert_diagnosis("Healthy", "nothing");
+    let result = case_with_ca(
+        "a certificate of a known authority",
+        &valid_server.endpoint(),
+    )
+    .assert_diagnosis("Healthy", "nothing");
 
     assert!(
         result.summary().contains("; certificate until "),
@@ -50,18 +53,19 @@ pub(crate) fn recommends_no_failover_for_tls_errors(testbed: &Testbed) {
         result.summary()
     );
 
-    StorageCase::new(testbed, "an unknown CA", &valid.endpoint())
+    StorageCase::new(testbed, "an unknown CA", &valid_server.endpoint())
         .assert_diagnosis("TlsUnknownCa", "fix-wiring");
 
     // The storage names a CA bundle in a Secret, but leeward is not given its content.
     let without_ca_file = StorageCase::new(
         testbed,
         "an authority whose certificate was not read",
-        &valid.endpoint(),
+        &valid_server.endpoint(),
     )
     .s3("caBundle", &bundle);
     let result = without_ca_file.assert_diagnosis("CannotTell", "look-further");
 
+    // leeward sends no key to a server that it cannot authenticate, so it tests no permission.
     assert!(
         result.summary().contains("no right tried"),
         "{}",
@@ -117,11 +121,11 @@ pub(crate) fn recommends_no_failover_for_tls_errors(testbed: &Testbed) {
     case_with_ca("a certificate for another name", &wrong_name.endpoint())
         .assert_diagnosis("TlsNameMismatch", "fix-wiring");
 
-    let plain = valid.endpoint().replace("https:", "http:");
-    StorageCase::new(testbed, "http where the server speaks https", &plain)
+    let http_url = valid_server.endpoint().replace("https:", "http:");
+    StorageCase::new(testbed, "http where the server speaks https", &http_url)
         .assert_diagnosis("TlsPlainHttp", "fix-wiring");
     let minio = start_minio(testbed, "tls-none", S3Options::default());
-    let encrypted = minio.endpoint().replace("http:", "https:");
-    StorageCase::new(testbed, "https where the server speaks http", &encrypted)
+    let https_url = minio.endpoint().replace("http:", "https:");
+    StorageCase::new(testbed, "https where the server speaks http", &https_url)
         .assert_diagnosis("TlsPlainHttp", "fix-wiring");
 }

@@ -29,14 +29,14 @@ pub(super) struct StoreCapabilities {
 impl StoreCapabilities {
     /// Probes the server. Also asserts that leeward recognizes a missing bucket and wrong keys on
     /// it.
-    pub(super) fn measure(testbed: &Testbed, name: &str, store: &S3Server) -> Self {
-        store.create_bucket(BUCKET).unwrap();
+    pub(super) fn measure(testbed: &Testbed, name: &str, server: &S3Server) -> Self {
+        server.create_bucket(BUCKET).unwrap();
         let valid_key = [ROOT_USER, ROOT_SECRET];
-        let probe = |bucket: &str, keys, region| {
+        let probe = |bucket: &str, credentials, region| {
             diagnose_target(
                 testbed,
-                &format!("{}/{bucket}", store.endpoint()),
-                keys,
+                &format!("{}/{bucket}", server.endpoint()),
+                credentials,
                 region,
             )
         };
@@ -47,23 +47,19 @@ impl StoreCapabilities {
                 .unwrap()
                 .to_owned()
         };
-        let default_region = recommended_region(None);
-        let signed_region = recommended_region(Some(AWS_DEFAULT_REGION));
+        let recommended_by_default = recommended_region(None);
+        let recommended_for_aws = recommended_region(Some(AWS_DEFAULT_REGION));
         // A server that enforces its region gets the same recommendation whatever the probe signs
         // for. For any other server, leeward recommends the region that the probe used.
-        let region = if default_region == signed_region {
-            "its own"
-        } else {
-            "any"
-        };
-
+        let enforces_region = recommended_by_default == recommended_for_aws;
         assert!(
-            region == "its own" || signed_region == AWS_DEFAULT_REGION,
-            "{name}: `{default_region}` and `{signed_region}`"
+            enforces_region || recommended_for_aws == AWS_DEFAULT_REGION,
+            "{name}: `{recommended_by_default}` and `{recommended_for_aws}`"
         );
+        let region = if enforces_region { "its own" } else { "any" };
 
-        let accepts = describe_accepted(&probe(BUCKET, valid_key, Some(&signed_region)));
-        for (bucket, keys, cause) in [
+        let accepts = describe_accepted(&probe(BUCKET, valid_key, Some(&recommended_for_aws)));
+        for (bucket, credentials, cause) in [
             (MISSING_BUCKET, valid_key, "BucketMissing"),
             // SeaweedFS creates a bucket on the first write. This repeat shows that the first probe
             // did not write.
@@ -71,7 +67,7 @@ impl StoreCapabilities {
             (BUCKET, ["nobody-here", ROOT_SECRET], "AccessKeyUnknown"),
             (BUCKET, [ROOT_USER, "wrong-on-loopback-1"], "SecretKeyWrong"),
         ] {
-            let report = probe(bucket, keys, Some(&signed_region));
+            let report = probe(bucket, credentials, Some(&recommended_for_aws));
             assert_eq!(
                 (&report["cause"], &report["target"]["works"]),
                 (&json!(cause), &json!(false)),

@@ -61,7 +61,7 @@ impl ArgoCd {
     pub(crate) fn deploy(&self, applications: &[Value]) -> Result<(), String> {
         let stream: Vec<String> = applications.iter().map(Value::to_string).collect();
         let stream = stream.join("\n---\n");
-        self.cluster.apply(&stream).map(drop)
+        self.kubernetes.apply(&stream).map(drop)
     }
 
     /// Syncs the repository's `Applications` to `revision`, with pruning, and waits until each has
@@ -102,7 +102,7 @@ impl ArgoCd {
             ];
 
             args.extend(names.iter().map(String::as_str));
-            self.cluster.kubectl(&args)?;
+            self.kubernetes.kubectl(&args)?;
         }
 
         wait_until(SETTLE_TIMEOUT, || {
@@ -199,7 +199,7 @@ impl ArgoCd {
     fn refresh(&self, repository: &GiteaRepo<'_>) -> Result<(), String> {
         let label = format!("{REPOSITORY_LABEL}={}", repository.name);
         let annotation = format!("{REFRESH}=normal");
-        self.cluster
+        self.kubernetes
             .kubectl(&[
                 "annotate",
                 "--overwrite",
@@ -215,7 +215,7 @@ impl ArgoCd {
 
     /// Lists the repository's `Applications`.
     fn list(&self, repository: &GiteaRepo<'_>) -> Result<Vec<Value>, String> {
-        self.cluster
+        self.kubernetes
             .list_by_label(APPLICATIONS, REPOSITORY_LABEL, &repository.name)
     }
 }
@@ -290,17 +290,18 @@ fn needs_only_pruning(item: &Value) -> bool {
         && unsynced.all(|resource| resource["requiresPruning"] == true)
 }
 
-/// Returns the folder of an `Application` and its result. Fails while the sync has not finished.
+/// Returns the folder of an `Application` and its result. The outer error means that the sync has
+/// not finished, and the inner one that it failed.
 ///
 /// A manual sync is recognized by `request_id`, and an automated one by `revision`.
 fn sync_result(
-    item: &Value,
+    application: &Value,
     repository: &str,
     revision: &str,
     request_id: &str,
 ) -> Result<(String, Result<(), String>), String> {
-    let name = item["metadata"]["name"].as_str().unwrap_or_default();
-    let status = &item["status"];
+    let name = application["metadata"]["name"].as_str().unwrap_or_default();
+    let status = &application["status"];
     let sync = &status["sync"];
     let state = &status["operationState"];
     let folder = name
@@ -308,7 +309,7 @@ fn sync_result(
         .unwrap_or(name)
         .to_owned();
     let mut infos = state["operation"]["info"].as_array().into_iter().flatten();
-    let is_expected_sync = if is_automated(item) {
+    let is_expected_sync = if is_automated(application) {
         state["syncResult"]["revision"] == revision
     } else {
         infos.any(|info| info["value"] == request_id)
@@ -316,24 +317,24 @@ fn sync_result(
 
     // The controller starts no sync where the new revision changes nothing, or only asks for
     // pruning that is off.
-    let is_synced = sync["status"] == "Synced" || needs_only_pruning(item);
-    let needs_no_sync = is_automated(item) && sync["revision"] == revision && is_synced;
+    let is_synced = sync["status"] == "Synced" || needs_only_pruning(application);
+    let needs_no_sync = is_automated(application) && sync["revision"] == revision && is_synced;
 
     // Since 3.6, Argo CD uses a server-side diff, and starts no sync if the API server rejects it.
     let message = |condition: &Value| condition["message"].as_str().unwrap_or_default().to_owned();
-    let mut refusals = status["conditions"]
+    let mut condition_messages = status["conditions"]
         .as_array()
         .into_iter()
         .flatten()
         .map(message);
-    if let Some(refusal) =
-        refusals.find(|message| is_automated(item) && message.contains("serverSideDiff error"))
+    if let Some(refusal) = condition_messages
+        .find(|message| is_automated(application) && message.contains("serverSideDiff error"))
     {
         return Ok((folder, Err(refusal)));
     }
 
     // Argo CD removes `operation` when it has finished. Until then, the phase may be an old one.
-    if item.get("operation").is_some() {
+    if application.get("operation").is_some() {
         return Err(format!("{name}: {status}"));
     }
 

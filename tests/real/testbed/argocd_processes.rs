@@ -25,7 +25,7 @@ pub(crate) struct ArgoCd {
     /// The port of `argocd-server`.
     pub(super) port: u16,
     /// The cluster that Argo CD runs on and deploys to.
-    pub(super) cluster: Arc<ControlPlane>,
+    pub(super) kubernetes: Arc<ControlPlane>,
     pub(super) sandbox: Arc<Sandbox>,
 }
 
@@ -33,9 +33,9 @@ impl ArgoCd {
     /// Starts Argo CD on a cluster.
     pub(crate) fn start(
         sandbox: &Arc<Sandbox>,
-        cluster: &Arc<ControlPlane>,
+        kubernetes: &Arc<ControlPlane>,
     ) -> Result<Self, String> {
-        configure(cluster)?;
+        configure(kubernetes)?;
         let cache_port = free_port();
         let repo_server_port = free_port();
         let controller_metrics_port = free_port();
@@ -47,7 +47,7 @@ impl ArgoCd {
         let cache = ServerProcess::start(sandbox, "redis", cache)?;
         let redis = format!("--redis=127.0.0.1:{cache_port}");
 
-        let mut repo_server = component_command(sandbox, cluster, "argocd-repo-server")?;
+        let mut repo_server = component_command(sandbox, kubernetes, "argocd-repo-server")?;
         repo_server.args([
             "--address=127.0.0.1",
             "--metrics-address=127.0.0.1",
@@ -72,10 +72,11 @@ impl ArgoCd {
             "--repo-server-plaintext".to_owned(),
         ];
         let cluster_args = [
-            &format!("--kubeconfig={}", cluster.kubeconfig().display()),
+            &format!("--kubeconfig={}", kubernetes.kubeconfig().display()),
             "--namespace=argocd",
         ];
-        let mut controller = component_command(sandbox, cluster, "argocd-application-controller")?;
+        let mut controller =
+            component_command(sandbox, kubernetes, "argocd-application-controller")?;
         controller.args(cluster_args).args(&client_args).args([
             "--app-resync=0",
             "--self-heal-timeout-seconds=1",
@@ -85,7 +86,7 @@ impl ArgoCd {
         let mut controller =
             ServerProcess::start(sandbox, "argocd-application-controller", controller)?;
 
-        let mut server = component_command(sandbox, cluster, "argocd-server")?;
+        let mut server = component_command(sandbox, kubernetes, "argocd-server")?;
         server.args(cluster_args).args(&client_args).args([
             "--insecure",
             "--disable-auth",
@@ -109,7 +110,7 @@ impl ArgoCd {
             repo_server,
             cache,
             port,
-            cluster: Arc::clone(cluster),
+            kubernetes: Arc::clone(kubernetes),
             sandbox: Arc::clone(sandbox),
         })
     }
@@ -126,13 +127,13 @@ impl ArgoCd {
 }
 
 /// Creates Argo CD's CRDs, its settings, and a project `default` that allows everything.
-fn configure(cluster: &ControlPlane) -> Result<(), String> {
+fn configure(kubernetes: &ControlPlane) -> Result<(), String> {
     let manifests = program::assets("argocd")
         .ok_or("no manifests of `argocd`: `tests/real/run` puts them beside it")?;
     let crds = ["application", "appproject", "applicationset"];
     let crds = crds.map(|name| manifests.join(format!("manifests/crds/{name}-crd.yaml")));
-    cluster.install_crds(&[&crds[0], &crds[1], &crds[2]])?;
-    cluster.create_namespace(NAMESPACE)?;
+    kubernetes.install_crds(&[&crds[0], &crds[1], &crds[2]])?;
+    kubernetes.create_namespace(NAMESPACE)?;
 
     let names = [
         "cm",
@@ -152,7 +153,7 @@ fn configure(cluster: &ControlPlane) -> Result<(), String> {
     let files: Vec<String> = names.into_iter().map(file).collect();
     let mut args = vec!["apply", "--server-side", "-n", NAMESPACE];
     args.extend(files.iter().map(String::as_str));
-    cluster.kubectl(&args)?;
+    kubernetes.kubectl(&args)?;
     let secret = json!({
         "apiVersion": "v1",
         "kind": "Secret",
@@ -174,7 +175,7 @@ fn configure(cluster: &ControlPlane) -> Result<(), String> {
         },
     });
 
-    cluster
+    kubernetes
         .apply(&format!("{secret}\n---\n{project}"))
         .map(drop)
 }
@@ -183,14 +184,14 @@ fn configure(cluster: &ControlPlane) -> Result<(), String> {
 /// `argv[0]`.
 fn component_command(
     sandbox: &Arc<Sandbox>,
-    cluster: &ControlPlane,
+    kubernetes: &ControlPlane,
     name: &str,
 ) -> Result<Command, String> {
     let mut command = program_command(sandbox, "argocd")?;
     command
         .arg0(name)
         .env("PATH", argocd_search_path())
-        .env("KUBECONFIG", cluster.kubeconfig());
+        .env("KUBECONFIG", kubernetes.kubeconfig());
     command
         .env("ARGOCD_NAMESPACE", NAMESPACE)
         .env("ARGOCD_FAKE_IN_CLUSTER", "true")

@@ -26,8 +26,8 @@ const NAMESPACE: &str = "flux-system";
 const KUSTOMIZATIONS: &str = "kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations";
 /// The label with the name of the repository that a `Kustomization` deploys.
 const REPOSITORY_LABEL: &str = "testbed/follows";
-/// The field manager of the Flux CLI. A parent would remove a request that `kubectl` made under its
-/// own name.
+/// The field manager of the Flux CLI. A parent `Kustomization` removes annotations that `kubectl`
+/// sets under its default manager, which would cancel a reconcile request.
 const FIELD_MANAGER: &str = "--field-manager=flux-client-side-apply";
 
 pub(crate) struct FluxControllers {
@@ -35,7 +35,7 @@ pub(crate) struct FluxControllers {
     source: ServerProcess,
     /// The metrics port of kustomize-controller.
     metrics_port: u16,
-    cluster: Arc<ControlPlane>,
+    kubernetes: Arc<ControlPlane>,
 }
 
 /// The result of applying each folder, with the controller's message as the error.
@@ -45,30 +45,30 @@ impl FluxControllers {
     /// Starts both controllers on a cluster.
     pub(crate) fn start(
         sandbox: &Arc<Sandbox>,
-        cluster: &Arc<ControlPlane>,
+        kubernetes: &Arc<ControlPlane>,
     ) -> Result<Self, String> {
         let crds = |name: &str| {
             program::assets(name)
                 .map(|path| path.join("config/crd/bases"))
                 .ok_or(name.to_owned())
         };
-        cluster.install_crds(&[&crds("source-controller")?, &crds("kustomize-controller")?])?;
-        cluster.create_namespace(NAMESPACE)?;
+        kubernetes.install_crds(&[&crds("source-controller")?, &crds("kustomize-controller")?])?;
+        kubernetes.create_namespace(NAMESPACE)?;
 
-        let storage = format!("127.0.0.1:{}", free_port());
-        let store = sandbox.folder("flux").display().to_string();
+        let storage_address = format!("127.0.0.1:{}", free_port());
+        let storage_path = sandbox.folder("flux").display().to_string();
         let storage_args = [
             "--storage-path",
-            &store,
+            &storage_path,
             "--storage-addr",
-            &storage,
+            &storage_address,
             "--storage-adv-addr",
-            &storage,
+            &storage_address,
         ];
 
         let source = start_controller(
             sandbox,
-            cluster,
+            kubernetes,
             "source-controller",
             free_port(),
             &storage_args,
@@ -77,7 +77,7 @@ impl FluxControllers {
         let metrics_port = free_port();
         let kustomize = start_controller(
             sandbox,
-            cluster,
+            kubernetes,
             "kustomize-controller",
             metrics_port,
             &["--concurrent=8"],
@@ -87,7 +87,7 @@ impl FluxControllers {
             kustomize,
             source,
             metrics_port,
-            cluster: Arc::clone(cluster),
+            kubernetes: Arc::clone(kubernetes),
         })
     }
 
@@ -125,7 +125,7 @@ impl FluxControllers {
         for kustomization in kustomizations {
             write!(stream, "\n---\n{kustomization}").unwrap();
         }
-        self.cluster.apply(&stream).map(drop)
+        self.kubernetes.apply(&stream).map(drop)
     }
 
     /// Requests a reconciliation of the repository's `Kustomizations`, and waits until each has
@@ -146,7 +146,7 @@ impl FluxControllers {
                 "reconcile.fluxcd.io/requestedAt={revision}-{}",
                 unique_number()
             );
-            self.cluster
+            self.kubernetes
                 .kubectl(
                     &[
                         &["annotate", "--overwrite", FIELD_MANAGER, "-n", NAMESPACE],
@@ -166,7 +166,7 @@ impl FluxControllers {
             repository.name
         );
         wait_until(SETTLE_TIMEOUT, || {
-            let source = self.cluster.read(&path)?;
+            let source = self.kubernetes.read(&path)?;
             let fetched = source["status"]["artifact"]["revision"]
                 .as_str()
                 .unwrap_or_default();
@@ -180,9 +180,11 @@ impl FluxControllers {
         let annotation = request_reconcile(&["kustomization", "-l", &label])?;
         let (_, request) = annotation.split_once('=').expect("it is an annotation");
         let applied = wait_until(SETTLE_TIMEOUT, || {
-            let items =
-                self.cluster
-                    .list_by_label(KUSTOMIZATIONS, REPOSITORY_LABEL, &repository.name)?;
+            let items = self.kubernetes.list_by_label(
+                KUSTOMIZATIONS,
+                REPOSITORY_LABEL,
+                &repository.name,
+            )?;
             items
                 .iter()
                 .map(|item| reconcile_result(item, &repository.name, request, revision))
@@ -243,16 +245,18 @@ pub(crate) fn deployer_name(repository: &str, folder: &str) -> String {
     format!("{repository}.{}", folder.replace('/', "."))
 }
 
-/// Returns the folder of a `Kustomization` and its result. Fails while Flux has not handled
-/// `request`.
+/// Returns the folder of a `Kustomization` and its result. The outer error means that Flux has
+/// not handled `request` yet, and the inner one that it could not apply the folder.
 fn reconcile_result(
-    item: &Value,
+    kustomization: &Value,
     repository: &str,
     request: &str,
     revision: &str,
 ) -> Result<(String, Result<(), String>), String> {
-    let name = item["metadata"]["name"].as_str().unwrap_or_default();
-    let status = &item["status"];
+    let name = kustomization["metadata"]["name"]
+        .as_str()
+        .unwrap_or_default();
+    let status = &kustomization["status"];
     let has_revision = |field: &str| {
         status[field]
             .as_str()
@@ -270,7 +274,7 @@ fn reconcile_result(
         .and_then(|name| name.strip_prefix('.'))
         .unwrap_or(name)
         .to_owned();
-    if item["spec"]["suspend"] == true {
+    if kustomization["spec"]["suspend"] == true {
         return Ok((folder, Err("suspended".to_owned())));
     }
 
@@ -289,7 +293,7 @@ fn reconcile_result(
 /// Starts a controller and waits until it is ready.
 fn start_controller(
     sandbox: &Arc<Sandbox>,
-    cluster: &ControlPlane,
+    kubernetes: &ControlPlane,
     name: &'static str,
     metrics_port: u16,
     args: &[&str],
@@ -297,7 +301,7 @@ fn start_controller(
     let health_port = free_port();
     let mut controller = program_command(sandbox, name)?;
     controller
-        .env("KUBECONFIG", cluster.kubeconfig())
+        .env("KUBECONFIG", kubernetes.kubeconfig())
         .env("RUNTIME_NAMESPACE", NAMESPACE)
         .env("TUF_ROOT", sandbox.folder("tuf"));
     controller.args([

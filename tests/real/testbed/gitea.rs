@@ -37,7 +37,7 @@ pub(crate) struct GiteaServer {
 /// A public repository on Gitea and its local work tree.
 pub(crate) struct GiteaRepo<'a> {
     pub(crate) name: String,
-    forge: &'a GiteaServer,
+    server: &'a GiteaServer,
     folder: PathBuf,
 }
 
@@ -62,16 +62,16 @@ impl GiteaServer {
 
         std::fs::write(folder.join("app.ini"), text).map_err(|error| error.to_string())?;
 
-        let mut forge = Self {
+        let mut server = Self {
             process: None,
             name,
             port,
             token: String::new(),
             sandbox: Arc::clone(sandbox),
         };
-        forge.start_server()?;
+        server.start_server()?;
 
-        let mut create = forge.command()?;
+        let mut create = server.command()?;
         create
             .args(["admin", "user", "create", "-c"])
             .arg(folder.join("app.ini"))
@@ -101,8 +101,8 @@ impl GiteaServer {
             .find(is_token);
         token
             .ok_or(format!("gitea printed no token: {stdout}"))?
-            .clone_into(&mut forge.token);
-        Ok(forge)
+            .clone_into(&mut server.token);
+        Ok(server)
     }
 
     /// Starts the stopped server and waits until it is ready.
@@ -216,7 +216,7 @@ impl GiteaServer {
         let folder = self.sandbox.folder(&format!("repositories/{name}"));
         let repository = GiteaRepo {
             name: name.to_owned(),
-            forge: self,
+            server: self,
             folder,
         };
         repository.git(&["init", "-q", "-b", "main"])?;
@@ -246,7 +246,7 @@ impl GiteaRepo<'_> {
     pub(crate) fn url(&self) -> String {
         format!(
             "http://127.0.0.1:{}/{USER}/{}.git",
-            self.forge.port, self.name
+            self.server.port, self.name
         )
     }
 
@@ -293,7 +293,7 @@ impl GiteaRepo<'_> {
     /// requests.
     pub(crate) fn wait_until_not_empty(&self) -> Result<(), String> {
         wait_until(Duration::from_secs(30), || {
-            match self.forge.api("GET", &self.api_path(), None)? {
+            match self.server.api("GET", &self.api_path(), None)? {
                 repository if repository["empty"] == json!(false) => Ok(()),
                 other => Err(format!("still empty: {other}")),
             }
@@ -304,7 +304,7 @@ impl GiteaRepo<'_> {
     pub(crate) fn merge(&self, branch: &str, title: &str) -> Result<u64, String> {
         let body = json!({"title": title, "head": branch, "base": "main"});
         let pull = self
-            .forge
+            .server
             .api("POST", &format!("{}/pulls", self.api_path()), Some(&body))?;
         let number = pull["number"]
             .as_u64()
@@ -313,7 +313,8 @@ impl GiteaRepo<'_> {
 
         // Gitea checks for conflicts in the background, and refuses to merge until it has finished.
         wait_until(Duration::from_secs(30), || {
-            self.forge.api("POST", &path, Some(&json!({"Do": "merge"})))
+            self.server
+                .api("POST", &path, Some(&json!({"Do": "merge"})))
         })?;
         Ok(number)
     }

@@ -60,12 +60,12 @@ impl ControlPlane {
         let (proxy, proxy_port) = start_proxy(sandbox, &kubeconfig)?;
         let manager = match program::path("kube-controller-manager") {
             Some(_) => {
-                let pair = authority.sign(
+                let certificate = authority.sign(
                     "system:kube-controller-manager",
                     &CertificateUsage::Client(None),
                 );
                 let config = sandbox.path().join("manager.kubeconfig");
-                write_kubeconfig(&config, &pki, port, &pair);
+                write_kubeconfig(&config, &pki, port, &certificate);
 
                 Some(ServerProcess::start(
                     sandbox,
@@ -234,10 +234,10 @@ impl ControlPlane {
 
 /// Starts etcd and returns it with its client URL.
 fn start_etcd(sandbox: &Arc<Sandbox>) -> Result<(ServerProcess, String), String> {
-    let client = free_port();
-    let peer = free_port();
-    let client_url = format!("http://127.0.0.1:{client}");
-    let peer_url = format!("http://127.0.0.1:{peer}");
+    let client_port = free_port();
+    let peer_port = free_port();
+    let client_url = format!("http://127.0.0.1:{client_port}");
+    let peer_url = format!("http://127.0.0.1:{peer_port}");
 
     let mut etcd = program_command(sandbox, "etcd")?;
     etcd.arg("--data-dir")
@@ -259,7 +259,7 @@ fn start_etcd(sandbox: &Arc<Sandbox>) -> Result<(ServerProcess, String), String>
     etcd.arg(format!("--initial-cluster=default={peer_url}"));
 
     let mut etcd = ServerProcess::start(sandbox, "etcd", etcd)?;
-    etcd.wait_until_ready(START_TIMEOUT, || check_health(client, "/health"))?;
+    etcd.wait_until_ready(START_TIMEOUT, || check_health(client_port, "/health"))?;
     Ok((etcd, client_url))
 }
 
@@ -354,7 +354,7 @@ fn controller_manager_command(
 }
 
 /// Writes a kubeconfig whose only context, `bed`, authenticates with a client certificate.
-fn write_kubeconfig(path: &Path, pki: &Path, port: u16, pair: &CertificateAndKey) {
+fn write_kubeconfig(path: &Path, pki: &Path, port: u16, identity: &CertificateAndKey) {
     let name = path
         .file_stem()
         .expect("a file has a name")
@@ -362,8 +362,8 @@ fn write_kubeconfig(path: &Path, pki: &Path, port: u16, pair: &CertificateAndKey
         .into_owned();
     let certificate = pki.join(format!("{name}-client.crt"));
     let key = pki.join(format!("{name}-client.key"));
-    std::fs::write(&certificate, &pair.certificate).unwrap();
-    std::fs::write(&key, &pair.key).unwrap();
+    std::fs::write(&certificate, &identity.certificate).unwrap();
+    std::fs::write(&key, &identity.key).unwrap();
     let config = json!({
         "apiVersion": "v1",
         "kind": "Config",

@@ -112,17 +112,17 @@ impl Testbed {
 
     /// Returns Flux on the general API server.
     pub(crate) fn flux(&self) -> &FluxControllers {
-        let cluster = self.kubernetes();
+        let kubernetes = self.kubernetes();
         get_or_start("Flux", &self.flux, || {
-            FluxControllers::start(&self.sandbox, cluster)
+            FluxControllers::start(&self.sandbox, kubernetes)
         })
     }
 
     /// Returns Argo CD on the general API server.
     pub(crate) fn argo(&self) -> &ArgoCd {
-        let cluster = self.kubernetes();
+        let kubernetes = self.kubernetes();
         get_or_start("Argo CD", &self.argo, || {
-            ArgoCd::start(&self.sandbox, cluster)
+            ArgoCd::start(&self.sandbox, kubernetes)
         })
     }
 
@@ -168,7 +168,7 @@ impl Testbed {
     /// Returns the name and the memory in MiB of each shared process.
     pub(crate) fn memory_usage(&self) -> Vec<(&'static str, u64)> {
         let mut usage = if_running(&self.kubernetes)
-            .map(|cluster| cluster.memory_usage())
+            .map(|kubernetes| kubernetes.memory_usage())
             .unwrap_or_default();
         usage.extend(
             if_running(&self.preview_env)

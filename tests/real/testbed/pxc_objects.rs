@@ -6,9 +6,9 @@ use crate::support::data;
 use crate::testbed::kubernetes::ControlPlane;
 
 /// Installs the CRDs of operator 1.20.0 from the shared test data.
-pub(crate) fn install_crds(cluster: &ControlPlane) {
+pub(crate) fn install_crds(kubernetes: &ControlPlane) {
     let crds = data::operator_files().join("1.20.0/charts/pxc-operator/crds/crd.yaml");
-    cluster
+    kubernetes
         .install_crds(&[&crds])
         .expect("the API server accepts the CRDs");
 }
@@ -31,12 +31,12 @@ pub(crate) fn sample_cluster(namespace: &str) -> Value {
 }
 
 /// Creates a Backup and writes its status, as the operator would.
-pub(crate) fn create_backup(cluster: &ControlPlane, backup: &Value) {
+pub(crate) fn create_backup(kubernetes: &ControlPlane, backup: &Value) {
     let manifest = backup.to_string();
-    cluster.apply(&manifest).unwrap();
+    kubernetes.apply(&manifest).unwrap();
 
     let status = json!({"status": backup["status"]}).to_string();
-    cluster
+    kubernetes
         .kubectl_with_input(
             &[
                 "patch",

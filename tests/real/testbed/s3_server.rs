@@ -69,15 +69,15 @@ impl S3Server {
         name: &'static str,
         options: S3Options,
     ) -> Result<Self, String> {
-        let mut minio = Self {
+        let mut server = Self {
             process: None,
             name,
             port: free_port(),
             options,
             sandbox: Arc::clone(sandbox),
         };
-        minio.restart()?;
-        Ok(minio)
+        server.restart()?;
+        Ok(server)
     }
 
     /// Restarts the server with the same port and data, and waits until it responds.
@@ -197,11 +197,18 @@ impl S3Server {
         .map(drop)
     }
 
-    /// Creates a user and attaches a policy, such as `readwrite`.
-    pub(crate) fn create_user(&self, key: &str, secret: &str, policy: &str) -> Result<(), String> {
-        self.mc(&["admin", "user", "add", "it", key, secret])?;
-        self.mc(&["admin", "policy", "attach", "it", policy, "--user", key])
-            .map(drop)
+    /// Creates a user, named by its access key, and attaches a policy, such as `readwrite`.
+    pub(crate) fn create_user(
+        &self,
+        access_key: &str,
+        secret_key: &str,
+        policy: &str,
+    ) -> Result<(), String> {
+        self.mc(&["admin", "user", "add", "it", access_key, secret_key])?;
+        self.mc(&[
+            "admin", "policy", "attach", "it", policy, "--user", access_key,
+        ])
+        .map(drop)
     }
 
     /// Runs `mc` as the administrator and returns its stdout.
@@ -210,13 +217,16 @@ impl S3Server {
     }
 
     /// Returns an `mc` command that uses the given credentials.
-    pub(crate) fn client(&self, key: &str, secret: &str) -> Result<Command, String> {
+    pub(crate) fn client(&self, access_key: &str, secret_key: &str) -> Result<Command, String> {
         let endpoint = self.endpoint();
         let (scheme, host) = endpoint.split_once("://").unwrap();
 
         let mut mc = program_command(&self.sandbox, "mc")?;
-        mc.env("MC_HOST_it", format!("{scheme}://{key}:{secret}@{host}"))
-            .env("MC_CONFIG_DIR", self.folder("mc"));
+        mc.env(
+            "MC_HOST_it",
+            format!("{scheme}://{access_key}:{secret_key}@{host}"),
+        )
+        .env("MC_CONFIG_DIR", self.folder("mc"));
         mc.args(["--quiet", "--disable-pager", "--insecure"]);
         Ok(mc)
     }

@@ -8,9 +8,10 @@ use leeward::verify::{ArgoApplication, ControllerState, Outcome};
 use serde_json::{Value, json};
 
 use super::{
-    ExpectedCheck, NEW_SIZE, OLD_SIZE, check_commit_applied, endless_hook, expect_result, files,
+    ExpectedCheck, NEW_SIZE, OLD_SIZE, check_commit_applied, cluster_files, endless_hook,
+    expect_result,
 };
-use crate::controllers::config_map;
+use crate::controllers::config_map_files;
 use crate::testbed::Testbed;
 use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy, application};
 use crate::testbed::flux::deployer_name;
@@ -80,16 +81,16 @@ pub(crate) fn passes_only_if_argo_cd_applied_the_commit(testbed: &Testbed) {
             .unwrap();
     }
 
-    let first = repository
+    let first_commit = repository
         .push(&repository_files(OLD_SIZE), "first")
         .unwrap();
     argo.deploy(&FOLDERS.map(|folder| folder_application(&repository, folder)))
         .unwrap();
-    argo.sync(&repository, &first).unwrap();
+    argo.sync(&repository, &first_commit).unwrap();
 
     // Without its label, the testbed no longer waits for this Application.
-    let skipped = json!({"metadata": {"annotations": {SKIP_RECONCILE: "true"}, "labels": null}});
-    patch_application(testbed, "skipped", &skipped);
+    let skip_patch = json!({"metadata": {"annotations": {SKIP_RECONCILE: "true"}, "labels": null}});
+    patch_application(testbed, "skipped", &skip_patch);
 
     let our_commit = repository
         .push(&repository_files(NEW_SIZE), "ours")
@@ -110,7 +111,7 @@ pub(crate) fn passes_only_if_argo_cd_applied_the_commit(testbed: &Testbed) {
     AFTER_SYNC.into_iter().for_each(expect);
 
     // Edit a synced object by hand.
-    let edited = [
+    let edit_args = [
         "patch",
         "-n",
         &format!("{NAME}-server"),
@@ -121,7 +122,7 @@ pub(crate) fn passes_only_if_argo_cd_applied_the_commit(testbed: &Testbed) {
         r#"{"data":{"size":"0"}}"#,
     ];
 
-    testbed.kubernetes().kubectl(&edited).unwrap();
+    testbed.kubernetes().kubectl(&edit_args).unwrap();
     expect(("server", Outcome::Passed, ", but is OutOfSync again"));
 
     sync_multi_source(testbed, &repository, &our_commit);
@@ -138,6 +139,7 @@ pub(crate) fn passes_only_if_argo_cd_applied_the_commit(testbed: &Testbed) {
     sync(testbed, "later", &later_commit);
     expect(("later", Outcome::Passed, &later_commit[..7]));
 
+    // These two compare with the later commit, but their last sync is still ours.
     for folder in ["normal", "paths"] {
         expect((folder, Outcome::Passed, " synced "));
         let status = &live_application(testbed, folder).unwrap()["status"];
@@ -166,7 +168,7 @@ fn repository_files(size: u8) -> FileTree {
         };
         let hook = (folder == "running" && is_our_commit).then(|| endless_hook(&namespace));
 
-        files(
+        cluster_files(
             folder,
             &namespace,
             &size,
@@ -205,7 +207,7 @@ fn sync_multi_source(testbed: &Testbed, repository: &GiteaRepo<'_>, our_commit: 
         .unwrap();
     let their_commit = other_repository
         .push(
-            &config_map("beside", &format!("{NAME}-{MULTI_SOURCE}"), "one"),
+            &config_map_files("beside", &format!("{NAME}-{MULTI_SOURCE}"), "one"),
             "theirs",
         )
         .unwrap();
@@ -226,6 +228,7 @@ fn sync_multi_source(testbed: &Testbed, repository: &GiteaRepo<'_>, our_commit: 
         .as_object_mut()
         .unwrap()
         .remove("source");
+    // Without its label, the testbed does not refresh or sync this Application.
     application["metadata"]["labels"] = json!({});
     testbed.argo().deploy(&[application]).unwrap();
 

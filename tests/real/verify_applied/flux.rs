@@ -8,7 +8,9 @@
 use leeward::verify::{Check, ControllerState, FluxKustomization, Outcome};
 use serde_json::{Value, json};
 
-use super::{ExpectedCheck, NEW_SIZE, OLD_SIZE, check_commit_applied, expect_result, files};
+use super::{
+    ExpectedCheck, NEW_SIZE, OLD_SIZE, check_commit_applied, cluster_files, expect_result,
+};
 use crate::testbed::Testbed;
 use crate::testbed::flux::{deployer_name, kustomization};
 use crate::testbed::gitea::{FileTree, GiteaRepo};
@@ -16,7 +18,17 @@ use crate::testbed::pxc_objects;
 
 /// The name of the test's repository.
 const NAME: &str = "applied-flux";
-const FOLDERS: [&str; 5] = ["normal", "suspended", "broken", "refused", "unhealthy"];
+const FOLDERS: [&str; 5] = [
+    "normal",
+    // Is suspended before our commit.
+    "suspended",
+    // Our commit makes its build fail.
+    "broken",
+    // Our commit gives it an object that the API server rejects.
+    "refused",
+    // Our commit is applied, but fails the health check.
+    "unhealthy",
+];
 /// Expected before Flux has fetched our commit.
 const BEFORE_FETCH: ExpectedCheck<'_> = (
     "normal",
@@ -46,7 +58,7 @@ pub(crate) fn passes_only_if_flux_applied_the_commit(testbed: &Testbed) {
             .unwrap();
     }
 
-    let first = repository
+    let first_commit = repository
         .push(&repository_files(OLD_SIZE), "first")
         .unwrap();
     flux.deploy(
@@ -54,9 +66,9 @@ pub(crate) fn passes_only_if_flux_applied_the_commit(testbed: &Testbed) {
         &FOLDERS.map(|folder| kustomization(&repository, folder)),
     )
     .unwrap();
-    flux.reconcile(&repository, &first).unwrap();
+    flux.reconcile(&repository, &first_commit).unwrap();
 
-    patch(
+    patch_spec(
         testbed,
         "kustomization",
         &deployer_name(NAME, "suspended"),
@@ -65,7 +77,7 @@ pub(crate) fn passes_only_if_flux_applied_the_commit(testbed: &Testbed) {
 
     // This folder gets a Deployment that is applied but never becomes healthy, because there are no
     // nodes.
-    patch(
+    patch_spec(
         testbed,
         "kustomization",
         &deployer_name(NAME, "unhealthy"),
@@ -83,13 +95,15 @@ pub(crate) fn passes_only_if_flux_applied_the_commit(testbed: &Testbed) {
     };
     expect(BEFORE_FETCH);
 
-    patch(testbed, "gitrepository", NAME, &json!({"suspend": true}));
+    patch_spec(testbed, "gitrepository", NAME, &json!({"suspend": true}));
     expect(SOURCE_SUSPENDED);
 
-    patch(testbed, "gitrepository", NAME, &json!({"suspend": false}));
+    patch_spec(testbed, "gitrepository", NAME, &json!({"suspend": false}));
     flux.reconcile(&repository, &our_commit).unwrap();
     AFTER_RECONCILE.into_iter().for_each(expect);
-    patch(
+
+    // Otherwise the next reconciliation would wait for the health check again.
+    patch_spec(
         testbed,
         "kustomization",
         &deployer_name(NAME, "unhealthy"),
@@ -119,7 +133,7 @@ fn repository_files(size: u8) -> FileTree {
             json!(size)
         };
         let unhealthy = (folder == "unhealthy" && is_our_commit).then(|| deployment(&namespace));
-        let mut files = files(
+        let mut files = cluster_files(
             folder,
             &namespace,
             &size,
@@ -139,6 +153,7 @@ fn repository_files(size: u8) -> FileTree {
     FOLDERS.into_iter().flat_map(folder_files).collect()
 }
 
+/// Returns a Deployment that misses its progress deadline after one second.
 fn deployment(namespace: &str) -> Value {
     let labels = json!({"app": "never"});
     let template = json!({
@@ -158,7 +173,7 @@ fn deployment(namespace: &str) -> Value {
 }
 
 /// Merges a patch into the `spec` of a Flux object.
-fn patch(testbed: &Testbed, kind: &str, name: &str, spec: &Value) {
+fn patch_spec(testbed: &Testbed, kind: &str, name: &str, spec: &Value) {
     let patch = json!({"spec": spec}).to_string();
     testbed
         .kubernetes()

@@ -31,7 +31,7 @@ type ExpectedCheck<'a> = (&'static str, Outcome, &'a str);
 
 /// Returns a kustomization with a cluster of `size` nodes, a `ConfigMap` named `beside`, and
 /// `extra` objects.
-fn files(folder: &str, namespace: &str, size: &Value, extra: &[Value]) -> FileTree {
+fn cluster_files(folder: &str, namespace: &str, size: &Value, extra: &[Value]) -> FileTree {
     let mut cluster = pxc_objects::sample_cluster(namespace);
     cluster["spec"]["pxc"]["size"] = size.clone();
     // The API server adds a default inside this list, which Argo CD reports as a permanent diff

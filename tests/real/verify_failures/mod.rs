@@ -23,7 +23,7 @@ type FailureCase = (&'static str, fn(&Testbed, &S3Server));
 const CASES: [FailureCase; 5] = [
     ("`verify` is killed, at any step", verify_is_killed),
     ("Flux is suspended", flux_is_suspended),
-    ("somebody reverts the merge", merge_is_reverted),
+    ("the merge is reverted", merge_is_reverted),
     ("the Secret is missing", secret_is_missing),
     ("the Job fails", job_fails),
 ];
@@ -46,14 +46,14 @@ fn verify_is_killed(testbed: &Testbed, minio: &S3Server) {
     env.reconcile(&env.merge_protect());
 
     env.spawn_verify(&TEST_BACKUP).kill();
-    let second = env.spawn_verify(&TEST_BACKUP);
+    let interrupted_run = env.spawn_verify(&TEST_BACKUP);
     env.wait_for_test_pod(1);
-    second.kill();
+    interrupted_run.kill();
     env.verify(&[&TEST_BACKUP[..], &["--timeout", "2"]].concat())
         .assert_check(FOUND, "backup", "waiting", &test_backup_name(1));
 
-    let third = env.spawn_verify(&TEST_BACKUP);
-    let their_commit = env
+    let resumed_run = env.spawn_verify(&TEST_BACKUP);
+    let unrelated_commit = env
         .repository
         .push(
             &[("README.md".to_owned(), "theirs".to_owned())].into(),
@@ -61,15 +61,18 @@ fn verify_is_killed(testbed: &Testbed, minio: &S3Server) {
         )
         .unwrap();
 
-    env.reconcile(&their_commit);
+    env.reconcile(&unrelated_commit);
     env.complete_test_backup(1);
-    third.wait().assert_passed();
+    resumed_run.wait().assert_passed();
 
     env.spawn_verify(&TEST_BACKUP).kill();
-    let again = env.verify(&TEST_BACKUP);
-    again.assert_passed();
-    let (_, applied_message) = again.check("applied");
-    assert!(applied_message.contains(&their_commit[..7]), "{again:?}");
+    let rerun = env.verify(&TEST_BACKUP);
+    rerun.assert_passed();
+    let (_, applied_message) = rerun.check("applied");
+    assert!(
+        applied_message.contains(&unrelated_commit[..7]),
+        "{rerun:?}"
+    );
     assert_eq!(env.test_backups(), [test_backup_name(1)]);
 }
 
@@ -77,16 +80,16 @@ fn verify_is_killed(testbed: &Testbed, minio: &S3Server) {
 fn flux_is_suspended(testbed: &Testbed, minio: &S3Server) {
     let env = FailoverEnv::deploy(testbed, minio, GitOpsController::Flux, TARGET_SECRET);
     env.patch_kustomization(&json!({"suspend": true}));
-    let merged = env.merge_protect();
+    let merge_commit = env.merge_protect();
     env.verify(&TEST_BACKUP)
         .assert_check(FOUND, "applied", "failed", "is suspended");
-    assert_eq!(env.test_backups(), [""; 0]);
+    assert_eq!(env.test_backups(), Vec::<String>::new());
 
     env.patch_kustomization(&json!({"suspend": false}));
     let run = env.spawn_verify(&[&TEST_BACKUP[..], &["--reconcile"]].concat());
     env.complete_test_backup(1);
     run.wait().assert_passed();
-    env.reconcile(&merged);
+    env.reconcile(&merge_commit);
     assert_eq!(env.test_backups(), [test_backup_name(1)]);
 }
 
@@ -134,7 +137,7 @@ fn secret_is_missing(testbed: &Testbed, minio: &S3Server) {
     // With access to Secrets, `verify` fails before it creates a Backup.
     env.verify(&TEST_BACKUP)
         .assert_check(FOUND, "secret", "failed", MISSING_SECRET);
-    assert_eq!(env.test_backups(), [""; 0]);
+    assert_eq!(env.test_backups(), Vec::<String>::new());
 
     // Without that access, it creates one, and reports why the pod cannot start.
     let without_secrets = ["--test-backup", "--fetch", "--timeout", "2"];
@@ -153,7 +156,7 @@ fn secret_is_missing(testbed: &Testbed, minio: &S3Server) {
     assert_eq!(env.test_backups(), [test_backup_name(1)]);
 
     // A manual Backup exceeds the operator's own deadline.
-    let late = json!({
+    let late_backup = json!({
         "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterBackup",
         "metadata": {"name": "late", "namespace": env.pxc.namespace},
         "spec": {"pxcCluster": "db", "storageName": "minio-b", "runningDeadlineSeconds": 5},
@@ -161,7 +164,7 @@ fn secret_is_missing(testbed: &Testbed, minio: &S3Server) {
     env.pxc
         .operator
         .kubernetes
-        .apply(&late.to_string())
+        .apply(&late_backup.to_string())
         .unwrap();
 
     env.verify(&["--backup", "late", "--fetch"]).assert_check(
@@ -189,19 +192,19 @@ fn job_fails(testbed: &Testbed, minio: &S3Server) {
 
     for (number, (cause, log)) in (1..).zip(causes) {
         let run = env.spawn_verify(&TEST_BACKUP);
-        let first = env.wait_for_test_pod(number);
-        env.pxc.operator.set_pod_log(&first, log).unwrap();
+        let first_pod = env.wait_for_test_pod(number);
+        env.pxc.operator.set_pod_log(&first_pod, log).unwrap();
         env.pxc
             .operator
-            .terminate_pod(&first, PodExit::Failed)
+            .terminate_pod(&first_pod, PodExit::Failed)
             .unwrap();
 
         // The Job retries once before the Backup fails.
-        let last = env.wait_for_test_pod(number);
-        env.pxc.operator.set_pod_log(&last, log).unwrap();
+        let retry_pod = env.wait_for_test_pod(number);
+        env.pxc.operator.set_pod_log(&retry_pod, log).unwrap();
         env.pxc
             .operator
-            .terminate_pod(&last, PodExit::Failed)
+            .terminate_pod(&retry_pod, PodExit::Failed)
             .unwrap();
         env.pxc
             .operator

@@ -5,9 +5,10 @@
 use std::os::unix::process::ExitStatusExt as _;
 use std::process::{Child, Command, Output, Stdio};
 
+use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use crate::guards::plan::{files, leeward};
+use crate::guards::plan::{leeward_command, repository_files};
 use crate::testbed::Testbed;
 use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy};
 use crate::testbed::gitea::{FileTree, GiteaRepo};
@@ -69,15 +70,16 @@ impl<'a> FailoverEnv<'a> {
             &json!({"pxc": single_node, "haproxy": single_node, "unsafeFlags": unsafe_flags}),
         );
 
-        let keys = json!({
+        // Give the target's Secret credentials that the new storage accepts.
+        let credentials_patch = json!({
             "stringData": {
                 "AWS_ACCESS_KEY_ID": ROOT_USER,
                 "AWS_SECRET_ACCESS_KEY": ROOT_SECRET,
             },
         })
         .to_string();
-        let cluster = &pxc.operator.kubernetes;
-        cluster
+        let kubernetes = &pxc.operator.kubernetes;
+        kubernetes
             .kubectl(&[
                 "patch",
                 "secret",
@@ -86,14 +88,14 @@ impl<'a> FailoverEnv<'a> {
                 &pxc.namespace,
                 "--type=merge",
                 "-p",
-                &keys,
+                &credentials_patch,
             ])
             .unwrap();
 
         minio.create_bucket(&pxc.namespace).unwrap();
 
         let repository = testbed.gitea().create_repository(&pxc.namespace).unwrap();
-        let mut tree: FileTree = files(&pxc.manifest)
+        let mut tree: FileTree = repository_files(&pxc.manifest)
             .map(|(path, text)| (path.to_owned(), text))
             .into();
         let target = json!({
@@ -107,7 +109,7 @@ impl<'a> FailoverEnv<'a> {
             "leeward.yaml".to_owned(),
             json!({"version": 1, "targets": {"minio-b": target}}).to_string(),
         );
-        let first = repository.push(&tree, "first").unwrap();
+        let first_commit = repository.push(&tree, "first").unwrap();
 
         let env = Self {
             pxc,
@@ -132,7 +134,7 @@ impl<'a> FailoverEnv<'a> {
         }
         .unwrap();
 
-        env.reconcile(&first);
+        env.reconcile(&first_commit);
         env.pxc.wait_until_reconciled();
         env
     }
@@ -140,20 +142,20 @@ impl<'a> FailoverEnv<'a> {
     /// Merges stage `protect`, which moves the schedules to the new storage, and returns the
     /// commit. The controller is not notified.
     pub(crate) fn merge_protect(&self) -> String {
-        self.propose("protect", &["--storage", "minio", "--to", "minio-b"])
+        self.propose_and_merge("protect", &["--storage", "minio", "--to", "minio-b"])
     }
 
     /// Like [`Self::merge_protect`] for stage `resume`, which enables point-in-time recovery again.
-    /// `confirmed` names a successful Backup on the new storage.
-    pub(crate) fn merge_resume(&self, confirmed: &str) -> String {
-        self.propose(
+    /// `backup_name` names a successful Backup on the new storage.
+    pub(crate) fn merge_resume(&self, backup_name: &str) -> String {
+        self.propose_and_merge(
             "resume",
-            &["--stage", "resume", "--confirmed-backup", confirmed],
+            &["--stage", "resume", "--confirmed-backup", backup_name],
         )
     }
 
     /// Proposes a stage, merges it, and returns the new tip of `main`.
-    fn propose(&self, stage: &str, extra_args: &[&str]) -> String {
+    fn propose_and_merge(&self, stage: &str, extra_args: &[&str]) -> String {
         self.repository.git(&["fetch", "-q", "origin"]).unwrap();
         let propose = [
             "propose",
@@ -166,7 +168,7 @@ impl<'a> FailoverEnv<'a> {
         ];
 
         run_checked(
-            leeward(self.testbed, self.repository.folder())
+            leeward_command(self.testbed, self.repository.folder())
                 .args(propose)
                 .args(extra_args),
         );
@@ -221,7 +223,7 @@ impl<'a> FailoverEnv<'a> {
     }
 
     fn verify_command(&self, extra_args: &[&str]) -> Command {
-        let mut command = leeward(self.testbed, self.repository.folder());
+        let mut command = leeward_command(self.testbed, self.repository.folder());
         command
             .args(["verify", "--incident", INCIDENT, "--format", "json"])
             .args(extra_args);
@@ -307,7 +309,7 @@ impl RunningVerify {
         let verdict = VerifyResult::from_output(&self.0.wait_with_output().unwrap());
         assert_eq!(
             (verdict.signal, &verdict.report),
-            (Some(9), &Value::Null),
+            (Some(Signal::KILL.as_raw()), &Value::Null),
             "{verdict:?}"
         );
     }

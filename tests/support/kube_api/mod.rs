@@ -282,8 +282,8 @@ pub(crate) fn kubeconfig_for(port: u16, user: &str) -> String {
     )
 }
 
-/// Starts a server with a fixed JSON body for each path. A `Status` body also sets the HTTP status,
-/// and other objects do not exist. Writes a kubeconfig with the context `prod-a` next to the
+/// Starts a server with a fixed JSON body for each path. A `Status` body also sets the HTTP status.
+/// Any other path gets "not found". Writes a kubeconfig with the context `prod-a` next to the
 /// repository, and returns its path.
 pub(crate) fn serve_json(
     repo: &TestRepo,

@@ -44,8 +44,8 @@ pub(super) fn extract_suggestions(run: &Run) -> BTreeSet<Suggestion> {
     collector.suggestions
 }
 
-/// Tells a command from the output of `--version`, and from a sentence that starts with "leeward"
-/// and quotes a name.
+/// Returns whether a line is a leeward command. The output of `--version` starts with "leeward"
+/// too, but a digit follows. Sentences that start with it quote a name in backticks.
 fn is_leeward_command(line: &str) -> bool {
     line.strip_prefix("leeward ")
         .is_some_and(|rest| rest.starts_with(char::is_alphabetic) && !rest.contains('`'))

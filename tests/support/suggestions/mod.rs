@@ -45,9 +45,9 @@ const NETWORK_FLAGS: [&str; 12] = [
 /// Errors that mean that the test has no cluster or no commit, not that the suggestion is wrong.
 const MISSING_SETUP_ERRORS: [&str; 2] = ["there is no kubeconfig", "has no commit yet"];
 
-/// Parts of the hints that nearly every detailed plan has, the first one once for each cluster.
-/// Following such a hint repeats the whole command, so a test follows only the first of each kind.
-/// The others are only parsed.
+/// Text that identifies the hints that nearly every detailed plan has, some once for each cluster.
+/// Following such a hint repeats the whole command, so each test follows a kind of hint only the
+/// first time. Later occurrences are only parsed.
 const ROUTINE_HINTS: [&str; 2] = ["binlogsEmpty: true", "--operator-version "];
 
 /// Panics if a suggestion in the output does not work. Ignores commands other than leeward.
@@ -90,11 +90,13 @@ struct OriginalRun<'a> {
 impl OriginalRun<'_> {
     fn check_suggestion(&self, suggestion: &Suggestion) -> Result<(), String> {
         let text = suggestion.text.as_str();
+        // A sentence such as "see `leeward status`" names a command without its arguments.
         let only_names_a_command = text.starts_with("leeward ") && text.split(' ').count() == 2;
         if suggestion.kind == SuggestionKind::FindingHint && only_names_a_command {
             return Ok(());
         }
 
+        // Such a hint is a piece of configuration.
         if let Some(snippet) = text.strip_prefix("leeward.yaml: ") {
             let line = self.line_with_config(snippet)?;
             return if self.uses_network(&self.args) {

@@ -75,19 +75,21 @@ impl RunningOperator {
     /// Starts a cluster with nodes, and the operator on it.
     pub(crate) fn start() -> Result<Self, String> {
         let sandbox = Arc::new(Sandbox::new());
-        let cluster = Arc::new(ControlPlane::start(&sandbox)?);
-        cluster.install_crds(&[&require_assets("pxc-operator")?.join("deploy/crd.yaml")])?;
-        let nodes = SimulatedNodes::start(&sandbox, &cluster)?;
-        for port in bind_mysql_ports().as_ref().map_err(String::clone)? {
-            fake_mysql::serve_in_background(port.try_clone().map_err(|error| error.to_string())?);
+        let kubernetes = Arc::new(ControlPlane::start(&sandbox)?);
+        kubernetes.install_crds(&[&require_assets("pxc-operator")?.join("deploy/crd.yaml")])?;
+        let nodes = SimulatedNodes::start(&sandbox, &kubernetes)?;
+        for listener in bind_mysql_ports().as_ref().map_err(String::clone)? {
+            fake_mysql::serve_in_background(
+                listener.try_clone().map_err(|error| error.to_string())?,
+            );
         }
 
-        create_operator_pod(&cluster)?;
-        let operator = Mutex::new(start_operator(&sandbox, &cluster, "pxc-operator")?);
+        create_operator_pod(&kubernetes)?;
+        let operator = Mutex::new(start_operator(&sandbox, &kubernetes, "pxc-operator")?);
         Ok(Self {
             process: operator,
             nodes,
-            kubernetes: cluster,
+            kubernetes,
             namespace_count: AtomicU16::new(0),
             access: RwLock::default(),
             sandbox,
@@ -158,7 +160,7 @@ impl RunningOperator {
     /// Restarts the operator after a crash.
     pub(crate) fn restart(&self) -> Result<(), String> {
         *self.process.lock().unwrap() =
-            start_operator(&self.sandbox, &self.kubernetes, "pxc-operator-again")?;
+            start_operator(&self.sandbox, &self.kubernetes, "pxc-operator-restarted")?;
         Ok(())
     }
 
@@ -198,11 +200,11 @@ fn test_namespaces() -> impl Iterator<Item = String> {
 }
 
 /// Creates the Pod object in which the operator looks itself up.
-fn create_operator_pod(cluster: &ControlPlane) -> Result<(), String> {
-    cluster.create_namespace(OPERATOR_NAMESPACE)?;
-    cluster.wait_for_controllers()?;
+fn create_operator_pod(kubernetes: &ControlPlane) -> Result<(), String> {
+    kubernetes.create_namespace(OPERATOR_NAMESPACE)?;
+    kubernetes.wait_for_controllers()?;
     wait_until(START_TIMEOUT, || {
-        cluster.kubectl(&["get", "serviceaccount", "default", "-n", OPERATOR_NAMESPACE])
+        kubernetes.kubectl(&["get", "serviceaccount", "default", "-n", OPERATOR_NAMESPACE])
     })?;
     let container = json!({"name": "percona-xtradb-cluster-operator", "image": IMAGE});
     let pod = json!({
@@ -211,23 +213,24 @@ fn create_operator_pod(cluster: &ControlPlane) -> Result<(), String> {
         "spec": {"containers": [container]},
     });
 
-    cluster.apply(&pod.to_string()).map(drop)
+    kubernetes.apply(&pod.to_string()).map(drop)
 }
 
 /// Starts the operator and waits until it is ready.
 fn start_operator(
     sandbox: &Arc<Sandbox>,
-    cluster: &ControlPlane,
-    name: &'static str,
+    kubernetes: &ControlPlane,
+    log_name: &'static str,
 ) -> Result<ServerProcess, String> {
-    let mut operator = ServerProcess::start(sandbox, name, operator_command(sandbox, cluster)?)?;
+    let mut operator =
+        ServerProcess::start(sandbox, log_name, operator_command(sandbox, kubernetes)?)?;
     operator.wait_until_ready(START_TIMEOUT, || check_health(HEALTH_PORT, "/readyz"))?;
     Ok(operator)
 }
 
 fn operator_command(
     sandbox: &Sandbox,
-    cluster: &ControlPlane,
+    kubernetes: &ControlPlane,
 ) -> Result<std::process::Command, String> {
     std::fs::write(sandbox.path().join("hosts"), hosts_file())
         .map_err(|error| error.to_string())?;
@@ -244,7 +247,7 @@ fn operator_command(
         .env("SANDBOX", sandbox.path())
         .env_remove("TMPDIR")
         .env("OWN_NAMESPACE", OPERATOR_NAMESPACE)
-        .env("KUBECONFIG", cluster.kubeconfig());
+        .env("KUBECONFIG", kubernetes.kubeconfig());
 
     // Watch all namespaces. With one cache per namespace, the operator times out while it fills
     // them.

@@ -38,41 +38,41 @@ pub(super) struct SimulatedNodes {
 }
 
 impl SimulatedNodes {
-    pub(super) fn start(sandbox: &Arc<Sandbox>, cluster: &ControlPlane) -> Result<Self, String> {
+    pub(super) fn start(sandbox: &Arc<Sandbox>, kubernetes: &ControlPlane) -> Result<Self, String> {
         let manifests = require_assets("kwok")?.join("kustomize");
-        cluster.install_crds(&[&manifests.join("crd/bases")])?;
+        kubernetes.install_crds(&[&manifests.join("crd/bases")])?;
         for stage in STAGES {
             let path = manifests.join("stage").join(stage);
             let mut manifest = if path.is_dir() {
-                kustomize_build(cluster, &path)?
+                kustomize_build(kubernetes, &path)?
             } else {
                 read_file(&path)?
             };
             if stage.ends_with("pod-ready.yaml") {
                 manifest = exclude_missing_secret(&manifest);
             }
-            cluster.apply(&manifest)?;
+            kubernetes.apply(&manifest)?;
         }
 
         // The operator reads the database's log before it reports a cluster as ready.
         // The binlog collector logs its line after it has reached its storage.
         let database_log = write_log(sandbox, "database.log", "{}");
         let collector_log = write_log(sandbox, "collector.log", "initializing collector");
-        cluster.apply(&default_logs(&database_log, &collector_log).to_string())?;
-        cluster.apply(&missing_secret_stage().to_string())?;
-        cluster.apply(&collector_exec(&write_collector_scripts(sandbox)).to_string())?;
+        kubernetes.apply(&default_logs(&database_log, &collector_log).to_string())?;
+        kubernetes.apply(&missing_secret_stage().to_string())?;
+        kubernetes.apply(&collector_exec(&write_collector_scripts(sandbox)).to_string())?;
 
         let default = "storageclass.kubernetes.io/is-default-class=true";
-        cluster.kubectl(&["annotate", "storageclass", "kwok-volume", default])?;
+        kubernetes.kubectl(&["annotate", "storageclass", "kwok-volume", default])?;
 
-        let scheduler = start_scheduler(sandbox, cluster)?;
-        let kwok = start_kwok(sandbox, cluster)?;
+        let scheduler = start_scheduler(sandbox, kubernetes)?;
+        let kwok = start_kwok(sandbox, kubernetes)?;
         for number in 0..NODE_COUNT {
-            cluster.kubectl_with_input(&["create", "-f", "-"], &node(number).to_string())?;
+            kubernetes.kubectl_with_input(&["create", "-f", "-"], &node(number).to_string())?;
         }
 
         wait_until(START_TIMEOUT, || {
-            let nodes = cluster.read("/api/v1/nodes")?;
+            let nodes = kubernetes.read("/api/v1/nodes")?;
             let ready = nodes["items"]
                 .as_array()
                 .into_iter()
@@ -114,9 +114,9 @@ fn write_log(sandbox: &Sandbox, name: &str, line: &str) -> PathBuf {
     path
 }
 
-fn kustomize_build(cluster: &ControlPlane, folder: &Path) -> Result<String, String> {
+fn kustomize_build(kubernetes: &ControlPlane, folder: &Path) -> Result<String, String> {
     let folder = folder.display().to_string();
-    cluster.kubectl(&[
+    kubernetes.kubectl(&[
         "kustomize",
         "--load-restrictor=LoadRestrictionsNone",
         &folder,
@@ -228,9 +228,9 @@ fn node(number: usize) -> serde_json::Value {
 
 fn start_scheduler(
     sandbox: &Arc<Sandbox>,
-    cluster: &ControlPlane,
+    kubernetes: &ControlPlane,
 ) -> Result<ServerProcess, String> {
-    let config = cluster.kubeconfig().display().to_string();
+    let config = kubernetes.kubeconfig().display().to_string();
     let port = free_port();
     let mut scheduler = program_command(sandbox, "kube-scheduler")?;
     scheduler.args([
@@ -246,12 +246,12 @@ fn start_scheduler(
     ServerProcess::start(sandbox, "kube-scheduler", scheduler)
 }
 
-fn start_kwok(sandbox: &Arc<Sandbox>, cluster: &ControlPlane) -> Result<ServerProcess, String> {
+fn start_kwok(sandbox: &Arc<Sandbox>, kubernetes: &ControlPlane) -> Result<ServerProcess, String> {
     let pki = sandbox.folder("pki");
     let port = free_port();
     let mut kwok = program_command(sandbox, "kwok")?;
     kwok.args([
-        &format!("--kubeconfig={}", cluster.kubeconfig().display()),
+        &format!("--kubeconfig={}", kubernetes.kubeconfig().display()),
         "--manage-all-nodes=true",
         "--enable-crds=Stage,Logs,ClusterLogs,Exec,ClusterExec",
         &format!("--server-address=127.0.0.1:{port}"),

@@ -1,167 +1,26 @@
 //! Tests `leeward key` on a real MinIO: creating a key, checking it, and revoking the old one once
 //! no Secret has it.
 //!
-//! Every run also checks that leeward prints no secret key.
-//! In the arguments of MinIO's client `mc`, `it` is the alias of the server.
+//! A key is an S3 access key with its secret key. Every run also checks that leeward prints no
+//! secret key. In the arguments of MinIO's client `mc`, `it` is the alias of the server.
 
-use std::collections::BTreeSet;
+mod environment;
+
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use serde_json::{Value, json};
 
-use crate::support::exit_code::{EXTERNAL, REFUSED};
+use crate::support::exit_code::{EXTERNAL, REFUSED, SUCCESS};
 use crate::support::git;
 use crate::testbed::Testbed;
 use crate::testbed::crashing_proxy::{CrashPlan, CrashingProxy};
 use crate::testbed::pxc_objects;
-use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER, S3Options, S3Server};
+use crate::testbed::s3_server::{ROOT_USER, S3Server};
+use environment::{KeyEnv, NAMESPACE, OLD_ACCESS_KEY, OLD_SECRET_KEY};
 
-/// The namespace of the cluster.
-const NAMESPACE: &str = "keyed";
-/// The access key and secret key of the MinIO user that the cluster starts with.
 const OLD_KEY: [&str; 2] = [OLD_ACCESS_KEY, OLD_SECRET_KEY];
-const OLD_ACCESS_KEY: &str = "old-backups";
-const OLD_SECRET_KEY: &str = "sesame-only-on-loopback";
-
-/// A MinIO server, a repository with one cluster that backs up to it, and a file with the
-/// administrator's credentials.
-struct KeyEnv {
-    minio: S3Server,
-    folder: PathBuf,
-}
-
-impl KeyEnv {
-    fn new(testbed: &Testbed, name: &'static str) -> Self {
-        let minio = testbed.start_s3(name, S3Options::default());
-        let folder = testbed.folder(&format!("{name}-git/repo"));
-        minio.create_bucket("pxc-a").unwrap();
-
-        let env = Self { minio, folder };
-        std::fs::write(
-            env.folder.join("cluster.yaml"),
-            env.cluster_manifest().to_string(),
-        )
-        .unwrap();
-        std::fs::write(
-            env.folder.join("kustomization.yaml"),
-            "resources: [cluster.yaml]\n",
-        )
-        .unwrap();
-        let admin = format!("MINIO_ROOT_USER={ROOT_USER}\nMINIO_ROOT_PASSWORD={ROOT_SECRET}\n");
-        std::fs::write(env.sibling_path("admin.env"), admin).unwrap();
-
-        git::run(&env.folder, &["init", "-q", "-b", "main"]);
-        env.commit_all();
-        env
-    }
-
-    fn cluster_manifest(&self) -> Value {
-        let storage = |bucket: &str| {
-            let mut storage = pxc_objects::storage(&self.minio.endpoint());
-            storage["s3"]["bucket"] = bucket.into();
-            storage["s3"]["region"] = "us-east-1".into();
-            storage
-        };
-        let mut cluster = pxc_objects::sample_cluster(NAMESPACE);
-        cluster["spec"]["backup"] = json!({
-            "image": "backup",
-            "storages": {
-                "minio-a": storage("pxc-a/c1"),
-                "minio-a-binlogs": storage("pxc-a/c1-binlogs"),
-            },
-            "schedule": [{"name": "daily", "schedule": "0 3 * * *", "storageName": "minio-a"}],
-            "pitr": {"enabled": true, "storageName": "minio-a-binlogs"},
-        });
-
-        cluster
-    }
-
-    /// Returns a path in the parent folder of the repository.
-    fn sibling_path(&self, name: &str) -> PathBuf {
-        self.folder.parent().unwrap().join(name)
-    }
-
-    fn commit_all(&self) {
-        git::run(&self.folder, &["add", "-A"]);
-        git::run(&self.folder, &["commit", "-q", "-m", "update"]);
-    }
-
-    /// Runs `leeward key`, asserts that it prints no secret key, and returns its exit code and all
-    /// its output.
-    fn run_key(
-        &self,
-        mut command: Command,
-        file: &str,
-        extra_args: &[&str],
-    ) -> (Option<i32>, String) {
-        let base_args = [
-            "key",
-            "-v",
-            "--storage",
-            "minio-a",
-            "--credentials",
-            file,
-            "--admin-credentials",
-            "../admin.env",
-        ];
-
-        let output = command
-            .current_dir(&self.folder)
-            .args(base_args)
-            .args(extra_args)
-            .output()
-            .unwrap();
-        let printed = [output.stdout, output.stderr]
-            .map(|text| String::from_utf8(text).unwrap())
-            .concat();
-
-        for secret in [ROOT_SECRET, OLD_SECRET_KEY]
-            .map(str::to_owned)
-            .into_iter()
-            .chain(self.read_secret_key(file))
-        {
-            assert!(!printed.contains(&secret), "{printed}");
-        }
-
-        (output.status.code(), printed)
-    }
-
-    /// Like [`Self::run_key`], with access to the Kubernetes cluster.
-    fn run_key_live(&self, testbed: &Testbed, file: &str, flag: &str) -> (Option<i32>, String) {
-        let kubeconfig = testbed.kubernetes().kubeconfig().display().to_string();
-        self.run_key(
-            testbed.leeward(&self.folder),
-            file,
-            &[flag, "--kubeconfig", &kubeconfig],
-        )
-    }
-
-    /// Reads the secret key from a credentials file.
-    fn read_secret_key(&self, file: &str) -> Option<String> {
-        let text = std::fs::read_to_string(self.folder.join(file)).ok()?;
-        text.lines()
-            .find_map(|line| line.strip_prefix("AWS_SECRET_ACCESS_KEY="))
-            .map(str::to_owned)
-    }
-
-    /// Lists the access keys that leeward created on the server.
-    fn created_keys(&self) -> BTreeSet<String> {
-        let printed = self
-            .minio
-            .mc(&["admin", "accesskey", "ls", "it", "--all", "--json"])
-            .unwrap();
-        let users = printed
-            .lines()
-            .map(|line| serde_json::from_str::<Value>(line).unwrap());
-        let keys = users.flat_map(|user| user["svcaccs"].as_array().cloned().unwrap_or_default());
-
-        keys.map(|key| key["accessKey"].as_str().unwrap().to_owned())
-            .filter(|key| key.starts_with("leeward"))
-            .collect()
-    }
-}
 
 /// Returns the files under `folder` that contain `text`.
 fn files_containing(folder: &Path, text: &str) -> Vec<PathBuf> {
@@ -185,9 +44,9 @@ fn files_containing(folder: &Path, text: &str) -> Vec<PathBuf> {
 
 /// Asserts that a key can upload, read and delete a backup in its own folder, and cannot access
 /// another folder.
-fn assert_key_can_back_up(minio: &S3Server, access: &str, secret: &str) {
+fn assert_key_can_back_up(minio: &S3Server, access_key: &str, secret_key: &str) {
     let succeeds = |args: &str| {
-        let mut client = minio.client(access, secret).unwrap();
+        let mut client = minio.client(access_key, secret_key).unwrap();
         client
             .args(args.split(' '))
             .stdin(Stdio::null())
@@ -223,22 +82,24 @@ fn apply_secret(testbed: &Testbed, access_key: &str, secret_key: &str) {
 }
 
 pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Testbed) {
-    let cluster = testbed.kubernetes();
-    pxc_objects::install_crds(cluster);
+    let kubernetes = testbed.kubernetes();
+    pxc_objects::install_crds(kubernetes);
 
     let env = KeyEnv::new(testbed, "keys");
     let minio = &env.minio;
     minio
         .create_user(OLD_ACCESS_KEY, OLD_SECRET_KEY, "readwrite")
         .unwrap();
-    cluster.create_namespace(NAMESPACE).unwrap();
+    kubernetes.create_namespace(NAMESPACE).unwrap();
     apply_secret(testbed, OLD_ACCESS_KEY, OLD_SECRET_KEY);
-    cluster.apply(&env.cluster_manifest().to_string()).unwrap();
+    kubernetes
+        .apply(&env.cluster_manifest().to_string())
+        .unwrap();
 
     assert_diagnose_suggests_a_new_key(testbed, &env);
     create_and_check_new_key(testbed, &env);
     let new_access_key = env.created_keys().pop_first().unwrap();
-    let new_secret = env.read_secret_key("../new.env").unwrap();
+    let new_secret_key = env.read_secret_key("../new.env").unwrap();
 
     // The old key cannot be revoked until the Secret has the new one.
     let (code, printed) = env.run_key_live(testbed, "../new.env", "--revoke");
@@ -246,13 +107,13 @@ pub(crate) fn replaces_a_key_and_revokes_it_once_no_secret_has_it(testbed: &Test
         code == Some(REFUSED) && printed.contains("Secret `keyed/keys` still has the old key"),
         "{printed}"
     );
-    apply_secret(testbed, &new_access_key, &new_secret);
-    assert_key_can_back_up(minio, &new_access_key, &new_secret);
+    apply_secret(testbed, &new_access_key, &new_secret_key);
+    assert_key_can_back_up(minio, &new_access_key, &new_secret_key);
     revoke_old_key_twice(testbed, &env);
 
     let next_access_key = replace_created_key(testbed, &env, &new_access_key);
     replace_with_manual_key(testbed, &env, &next_access_key);
-    assert_secret_is_only_in_its_file(testbed, &env, &new_secret);
+    assert_secret_is_only_in_its_file(testbed, &env, &new_secret_key);
 }
 
 /// Disables the old key for one run of `diagnose`, which must suggest `leeward key`.
@@ -308,6 +169,7 @@ fn create_and_check_new_key(testbed: &Testbed, env: &KeyEnv) {
         "{printed}"
     );
 
+    // `--details` lists each request that leeward tried with the key.
     let allowed_requests = printed
         .lines()
         .filter(|line| line.ends_with("  allowed"))
@@ -360,12 +222,16 @@ fn revoke_old_key_twice(testbed: &Testbed, env: &KeyEnv) {
 fn replace_created_key(testbed: &Testbed, env: &KeyEnv, replaced: &str) -> String {
     let (code, printed) = env.run_key_live(testbed, "../next.env", "--read-secrets");
     assert_eq!(code, Some(0), "{printed}");
-    let next = env
+    let next_access_key = env
         .created_keys()
         .into_iter()
         .find(|key| key != replaced)
         .unwrap();
-    apply_secret(testbed, &next, &env.read_secret_key("../next.env").unwrap());
+    apply_secret(
+        testbed,
+        &next_access_key,
+        &env.read_secret_key("../next.env").unwrap(),
+    );
 
     let (code, printed) = env.run_key_live(testbed, "../next.env", "--revoke");
     assert!(
@@ -382,7 +248,7 @@ fn replace_created_key(testbed: &Testbed, env: &KeyEnv, replaced: &str) -> Strin
         "{account}"
     );
 
-    next
+    next_access_key
 }
 
 /// Switches to a key that a user created, then tries to revoke leeward's key, another user's key
@@ -467,37 +333,11 @@ fn orphaned_backup(namespace: &str, minio: &S3Server) -> Value {
     })
 }
 
-pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(testbed: &Testbed) {
-    let cluster = testbed.kubernetes();
-    pxc_objects::install_crds(cluster);
-
-    let namespace = "spared";
-    let env = KeyEnv::new(testbed, "keys-spared");
+/// Moves the cluster to `namespace`, adds two targets to Git, and creates the cluster and an
+/// [`orphaned_backup`] on the API server.
+fn deploy_with_orphaned_backup(testbed: &Testbed, env: &KeyEnv, namespace: &str) {
+    let kubernetes = testbed.kubernetes();
     let minio = &env.minio;
-    let succeeds = |key: [&str; 2], args: &[&str]| {
-        minio
-            .client(key[0], key[1])
-            .unwrap()
-            .args(args)
-            .stdin(Stdio::null())
-            .output()
-            .unwrap()
-            .status
-            .success()
-    };
-
-    // A second key of the old key's user. It stops working when that user is disabled.
-    let child = ["child", "child-on-loopback"];
-    let earlier = "it/earlier/2025/db-full.md5";
-    let copy = "it/pxc-a/copies/spared/db/eu/old/db-full.md5";
-    minio.create_bucket("earlier").unwrap();
-    minio
-        .create_user(OLD_ACCESS_KEY, OLD_SECRET_KEY, "readwrite")
-        .unwrap();
-    add_key_to_old_user(minio, child);
-
-    assert!(succeeds(OLD_KEY, &["pipe", earlier]) && succeeds(OLD_KEY, &["pipe", copy]));
-
     let manifest = env
         .cluster_manifest()
         .to_string()
@@ -518,11 +358,49 @@ pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(
     std::fs::write(env.folder.join("leeward.yaml"), config.to_string()).unwrap();
     env.commit_all();
 
-    cluster.create_namespace(namespace).unwrap();
-    cluster.apply(&manifest).unwrap();
-    pxc_objects::create_backup(cluster, &orphaned_backup(namespace, minio));
+    kubernetes.create_namespace(namespace).unwrap();
+    kubernetes.apply(&manifest).unwrap();
+    pxc_objects::create_backup(kubernetes, &orphaned_backup(namespace, minio));
+}
 
-    let expect = |flag: &str, code: i32, message: &str| {
+pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(testbed: &Testbed) {
+    let kubernetes = testbed.kubernetes();
+    pxc_objects::install_crds(kubernetes);
+
+    let namespace = "spared";
+    let env = KeyEnv::new(testbed, "keys-spared");
+    let minio = &env.minio;
+    let succeeds = |[access_key, secret_key]: [&str; 2], args: &[&str]| {
+        minio
+            .client(access_key, secret_key)
+            .unwrap()
+            .args(args)
+            .stdin(Stdio::null())
+            .output()
+            .unwrap()
+            .status
+            .success()
+    };
+
+    // A second key of the old key's user. It stops working when that user is disabled.
+    let child_access_key = "child";
+    let child_key = [child_access_key, "child-on-loopback"];
+    // Objects outside the cluster's folders: one of a deleted cluster, and one from `--copy-to`.
+    let earlier_backup = "it/earlier/2025/db-full.md5";
+    let copied_backup = "it/pxc-a/copies/spared/db/eu/old/db-full.md5";
+    minio.create_bucket("earlier").unwrap();
+    minio
+        .create_user(OLD_ACCESS_KEY, OLD_SECRET_KEY, "readwrite")
+        .unwrap();
+    add_key_to_old_user(minio, child_key);
+
+    assert!(
+        succeeds(OLD_KEY, &["pipe", earlier_backup]) && succeeds(OLD_KEY, &["pipe", copied_backup])
+    );
+
+    deploy_with_orphaned_backup(testbed, &env, namespace);
+
+    let expect_run = |flag: &str, code: i32, message: &str| {
         let (actual, output) = env.run_key_live(testbed, "../new.env", flag);
         assert!(actual == Some(code) && output.contains(message), "{output}");
     };
@@ -535,41 +413,64 @@ pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(
     );
     let access_key = env.created_keys().pop_first().unwrap();
     let secret_key = env.read_secret_key("../new.env").unwrap();
-    let new = [access_key.as_str(), secret_key.as_str()];
-    assert!(succeeds(new, &["cat", copy]) && !succeeds(new, &["cat", earlier]));
+    let new_key = [access_key.as_str(), secret_key.as_str()];
+    assert!(
+        succeeds(new_key, &["cat", copied_backup]) && !succeeds(new_key, &["cat", earlier_backup])
+    );
 
+    // Switch to the new key. That run could not read the old key from the Secret, so name it.
     let secret = json!({
         "apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys", "namespace": namespace},
         "stringData": {"AWS_ACCESS_KEY_ID": access_key, "AWS_SECRET_ACCESS_KEY": secret_key},
     });
-    cluster.apply(&secret.to_string()).unwrap();
+    kubernetes.apply(&secret.to_string()).unwrap();
     let mut file = std::fs::OpenOptions::new()
         .append(true)
         .open(env.sibling_path("new.env"))
         .unwrap();
     writeln!(file, "OLD_ACCESS_KEY_ID={OLD_ACCESS_KEY}").unwrap();
 
-    expect(
+    // Revoking is refused until the new key can read the earlier backup.
+    expect_run(
         "--revoke",
         REFUSED,
         "is not known to work in `earlier/2025`",
     );
-    expect("--read-secrets", 0, "added `earlier/2025` to the policy");
-    assert!(succeeds(new, &["cat", earlier]) && succeeds(new, &["cat", copy]));
-    assert!(!succeeds(new, &["pipe", "it/earlier/other/object"]));
+    expect_run(
+        "--read-secrets",
+        SUCCESS,
+        "added `earlier/2025` to the policy",
+    );
+    assert!(
+        succeeds(new_key, &["cat", earlier_backup]) && succeeds(new_key, &["cat", copied_backup])
+    );
+    assert!(!succeeds(new_key, &["pipe", "it/earlier/other/object"]));
 
-    expect(
+    // It is also refused while the old key's user has another active key.
+    expect_run(
         "--revoke",
         REFUSED,
         "1 of its access keys would stop with it",
     );
-    assert!(succeeds(child, &["cat", earlier]) && succeeds(OLD_KEY, &["cat", earlier]));
+    assert!(
+        succeeds(child_key, &["cat", earlier_backup])
+            && succeeds(OLD_KEY, &["cat", earlier_backup])
+    );
 
     minio
-        .mc(&["admin", "user", "svcacct", "disable", "it", child[0]])
+        .mc(&[
+            "admin",
+            "user",
+            "svcacct",
+            "disable",
+            "it",
+            child_access_key,
+        ])
         .unwrap();
-    expect("--revoke", 0, "the whole user is disabled");
-    assert!(!succeeds(OLD_KEY, &["cat", earlier]) && succeeds(new, &["rm", earlier]));
+    expect_run("--revoke", SUCCESS, "the whole user is disabled");
+    assert!(
+        !succeeds(OLD_KEY, &["cat", earlier_backup]) && succeeds(new_key, &["rm", earlier_backup])
+    );
 }
 
 pub(crate) fn a_rerun_after_a_server_crash_creates_no_second_key(testbed: &Testbed) {
@@ -577,30 +478,30 @@ pub(crate) fn a_rerun_after_a_server_crash_creates_no_second_key(testbed: &Testb
     let proxy = CrashingProxy::start(env.minio.port());
     let endpoint = format!("http://127.0.0.1:{}", proxy.port);
     let leeward = || testbed.command(env!("CARGO_BIN_EXE_leeward"));
-    let mut runs = 0;
-    let mut reported = String::new();
+    let mut file_count = 0;
+    let mut crashed_output = String::new();
 
     // Crash the server one connection later each time, until leeward finishes before the crash.
     for delivers_last_request in [false, true] {
-        for step in 1.. {
+        for connections in 1.. {
             *proxy.plan.lock().unwrap() = CrashPlan {
-                connections_left: step,
+                connections_left: connections,
                 delivers_last_request,
             };
-            let file = format!("../{delivers_last_request}-{step}.env");
+            let file = format!("../{delivers_last_request}-{connections}.env");
             let (code, printed) = env.run_key(
                 leeward(),
                 &file,
                 &["--endpoint", &endpoint, "--timeout", "5"],
             );
-            reported += &printed;
+            crashed_output += &printed;
 
             let (rerun_code, printed) = env.run_key(leeward(), &file, &[]);
             assert_eq!(rerun_code, Some(0), "{file}: {printed}");
-            runs += 1;
+            file_count += 1;
             assert_eq!(
                 env.created_keys().len(),
-                runs,
+                file_count,
                 "{file}: one key for each file"
             );
 
@@ -610,13 +511,16 @@ pub(crate) fn a_rerun_after_a_server_crash_creates_no_second_key(testbed: &Testb
         }
     }
 
-    assert!(runs > 8, "{runs}");
+    assert!(
+        file_count > 8,
+        "too few crash points were tried: {file_count}"
+    );
 
     // leeward must have reported each probe object that it left behind.
     for (key, _) in env.minio.objects("pxc-a", "").unwrap() {
         assert!(
-            reported.contains(&format!("pxc-a/{key}")),
-            "{key}: {reported}"
+            crashed_output.contains(&format!("pxc-a/{key}")),
+            "{key}: {crashed_output}"
         );
     }
 }
