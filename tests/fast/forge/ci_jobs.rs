@@ -159,20 +159,20 @@ fn run_propose_action(
     let outputs = repo.local.path().join("../outputs");
     std::fs::write(&outputs, "").unwrap();
     let url = repo.forge.server.url();
-    let api = if repo.forge.kind == ForgeKind::GitHub {
+    let api_version = if repo.forge.kind == ForgeKind::GitHub {
         "v3"
     } else {
         "v1"
     };
     bash.env("GITHUB_SERVER_URL", &url)
-        .env("GITHUB_API_URL", format!("{url}/api/{api}"))
+        .env("GITHUB_API_URL", format!("{url}/api/{api_version}"))
         .env("GITHUB_OUTPUT", &outputs);
     bash.env_remove(token_variable(repo.forge.kind));
-    let alert = [("storage", "minio-a"), ("to", "minio-b"), ("token", CANARY)];
+    let common_inputs = [("storage", "minio-a"), ("to", "minio-b"), ("token", CANARY)];
 
     let run = run_without_leak(&mut action_command(
         "propose",
-        &[&alert, inputs].concat(),
+        &[&common_inputs, inputs].concat(),
         bash,
     ));
     (run, std::fs::read_to_string(outputs).unwrap())
@@ -183,12 +183,12 @@ fn the_propose_action_sets_its_outputs() {
     let repo = HostedRepo::new(ForgeKind::GitHub);
     for operation in ["created", "none"] {
         let inputs = [("reviewers", "ann,ben"), ("reason", REASON), ("draft", "")];
-        let (run, text) = run_propose_action(&repo, &inputs, runner_shell(&repo, "bash"));
+        let (run, outputs) = run_propose_action(&repo, &inputs, runner_shell(&repo, "bash"));
         assert_eq!(run.code, 0, "{run:?}");
 
         let number = repo.forge.only_pull().number;
         let values = ["operation", "pull-request-number", "branch", "exit-meaning"]
-            .map(|name| action_output(&text, name).unwrap());
+            .map(|name| action_output(&outputs, name).unwrap());
         assert_eq!(values, [operation, &number.to_string(), BRANCH, "done"]);
         assert_eq!(repo.forge.only_pull().reviewers, ["ann", "ben"]);
     }
@@ -206,7 +206,8 @@ fn the_preview_action_compares_with_the_target_branch() {
     assert_eq!(repo.forge.only_pull().base, "release");
 
     repo.local.git(&["switch", "-q", "--detach", BRANCH]);
-    // The base comes either from the pull request's target branch or from the action's input.
+    // The base comes either from the pull request's target branch or from the action's input. A
+    // runner passes an empty string for the one that is not set.
     for (base, target_branch) in [("", "release"), ("origin/release", "")] {
         let url = repo.forge.server.url();
         let mut bash = repo.local.command_in_repo("bash");
@@ -247,6 +248,7 @@ fn the_token_input_overrides_credentials_of_the_job_and_the_checkout() {
         repo.local.git(&[
             "config",
             &format!("http.{url}/.extraheader"),
+            // `wrong:wrong` in base64.
             "AUTHORIZATION: basic d3Jvbmc6d3Jvbmc=",
         ]);
         repo.local.git(&[
@@ -324,8 +326,9 @@ fn the_action_uses_a_configured_git_identity() {
 
 #[test]
 fn the_documented_workflow_has_a_concurrency_group_for_each_storage() {
-    let job = find_documented_yaml(|workflow| workflow["on"]["repository_dispatch"].is_object());
-    let group = job["concurrency"].as_str().unwrap();
+    let workflow =
+        find_documented_yaml(|workflow| workflow["on"]["repository_dispatch"].is_object());
+    let group = workflow["concurrency"].as_str().unwrap();
     assert!(
         group.contains("${{ github.event.client_payload.storage }}"),
         "{group}"

@@ -29,7 +29,7 @@ fn preview_keeps_one_comment_up_to_date() {
             "pxc-a/cluster1",
         ];
 
-        let run = repo.leeward(&args, &[]);
+        let run = repo.leeward(&args);
         assert_eq!(
             (run.code, run.stderr),
             (
@@ -48,7 +48,7 @@ fn preview_keeps_one_comment_up_to_date() {
         );
 
         repo.forge.server.clear_requests();
-        let rerun = repo.leeward(&args, &[]);
+        let rerun = repo.leeward(&args);
         assert_eq!(
             rerun.stderr,
             format!("note: comments of pull request {number}: none\n")
@@ -93,14 +93,14 @@ fn preview_keeps_one_comment_up_to_date() {
 /// Runs leeward with the variables of a CI job for pull request `number` of `project`.
 fn run_in_ci(repo: &HostedRepo, args: &[&str], project: &str, number: u64) -> Run {
     match repo.forge.kind {
-        ForgeKind::GitLab => repo.leeward(
+        ForgeKind::GitLab => repo.leeward_with_env(
             args,
             &[
                 ("CI_MERGE_REQUEST_IID", &number.to_string()),
                 ("CI_MERGE_REQUEST_PROJECT_PATH", project),
             ],
         ),
-        ForgeKind::GitHub | ForgeKind::Gitea => repo.leeward(
+        ForgeKind::GitHub | ForgeKind::Gitea => repo.leeward_with_env(
             args,
             &[
                 ("GITHUB_REF", &format!("refs/pull/{number}/merge")),
@@ -167,7 +167,7 @@ fn the_timeout_flag_limits_the_wait_for_the_forge() {
         "--timeout=1",
     ];
 
-    let run = repo.leeward(&flags, &[]);
+    let run = repo.leeward(&flags);
     let host = format!("127.0.0.1:{}", repo.forge.server.port);
     let expected = format!(
         "error: failed to comment on the pull request: failed to update the comments on pull request 1: `{host}` did not answer completely within 1 s\nhint: --timeout 120\n"
@@ -183,17 +183,14 @@ fn commenting_fails_without_an_open_pull_request() {
         repo.local
             .git(&["commit", "-q", "--allow-empty", "-m", "nothing"]);
 
-        let run = repo.leeward(
-            &[
-                "preview",
-                "--head",
-                "lonely",
-                "--live",
-                LIVE_OBJECTS_FILE,
-                "--comment",
-            ],
-            &[],
-        );
+        let run = repo.leeward(&[
+            "preview",
+            "--head",
+            "lonely",
+            "--live",
+            LIVE_OBJECTS_FILE,
+            "--comment",
+        ]);
 
         assert_eq!(run.code, EXTERNAL, "{run:?}");
         let expected = "error: failed to comment on the pull request: there is no open pull request of `lonely`\nhint: --pull-request NUMBER\n";
@@ -222,7 +219,7 @@ fn verify_keeps_its_verdict_in_one_comment() {
             "--comment",
         ];
 
-        let run = repo.leeward(&args, &[]);
+        let run = repo.leeward(&args);
         assert_eq!(
             (run.code, run.stderr),
             (
@@ -240,7 +237,7 @@ fn verify_keeps_its_verdict_in_one_comment() {
             comment.body
         );
 
-        let rerun = repo.leeward(&args, &[]);
+        let rerun = repo.leeward(&args);
         assert_eq!(rerun.code, FOUND, "{rerun:?}");
         assert_eq!(repo.forge.state().comments.len(), 1);
     }

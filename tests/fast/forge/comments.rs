@@ -35,7 +35,8 @@ fn creates_updates_and_deletes_only_its_own_comments() {
             removed,
         };
 
-        // Each step starts with the comments that the previous one left.
+        // Each step starts with the comments that the previous one left. The counts are the
+        // comments created, updated and removed.
         for (texts, expected) in [
             (vec!["a", "b", "c"], counts(3, 0, 0)),
             (vec!["a", "b", "c"], counts(0, 0, 0)),
@@ -66,25 +67,26 @@ fn creates_updates_and_deletes_only_its_own_comments() {
 #[test]
 fn an_oversized_or_unmarked_part_is_never_sent() {
     for fake in FakeForge::all() {
-        let long = preview_parts(&["short", &"x".repeat(1_000_000)]);
+        let oversized_parts = preview_parts(&["short", &"x".repeat(1_000_000)]);
         let error = fake
             .client()
-            .sync_comments(5, "preview", &long)
+            .sync_comments(5, "preview", &oversized_parts)
             .unwrap_err();
         let message = ErrorText::new(&error, fake.server.port).message;
-        assert!(
-            message.starts_with("a comment would have 10000"),
-            "{message}"
+        let expected = format!(
+            "a comment would have {} bytes, but ",
+            oversized_parts[1].len()
         );
+        assert!(message.starts_with(&expected), "{message}");
 
-        for wrong in [
+        for unmarked_parts in [
             vec!["no mark".to_owned()],
             // Part 2 of 2, in the position of the first part.
             preview_parts(&["a", "b"])[1..].to_vec(),
         ] {
             let error = fake
                 .client()
-                .sync_comments(5, "preview", &wrong)
+                .sync_comments(5, "preview", &unmarked_parts)
                 .unwrap_err();
             assert_eq!(
                 ErrorText::new(&error, fake.server.port).message,
@@ -104,14 +106,14 @@ fn duplicate_comments_are_deleted_except_the_oldest() {
                 state.add_comment("5", "bot", &preview_parts(&["old"])[0]);
             }
         });
-        let first = fake.state().comments[0].id;
+        let oldest_id = fake.state().comments[0].id;
         fake.client()
             .sync_comments(5, "preview", &preview_parts(&["new"]))
             .unwrap();
         let comments = fake.state().comments;
 
         assert_eq!(comments.len(), 1);
-        assert_eq!(comments[0].id, first);
+        assert_eq!(comments[0].id, oldest_id);
         assert_eq!(
             comments[0].body.as_str(),
             preview_parts(&["new"])[0].as_str()

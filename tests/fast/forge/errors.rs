@@ -68,6 +68,7 @@ fn the_hint_for_a_rejected_token_sets_a_new_one() {
     }
 }
 
+/// Errors that are not about a permission get no hint.
 #[test]
 fn the_hint_for_a_missing_permission_names_it() {
     let github_hint = "give the token of `GH_ENTERPRISE_TOKEN` on `o/r`: permissions: {contents: write, pull-requests: write}";

@@ -1,4 +1,4 @@
-//! The commands in the closing sections of a pull request.
+//! Tests the commands that a pull request's body suggests for verifying its change and going back.
 
 use leeward::forge::ForgeKind;
 
@@ -8,24 +8,22 @@ use crate::forge::hosted_repo::HostedRepo;
 #[test]
 fn the_commands_for_a_later_stage_name_its_stage_cluster_and_forge() {
     let repo = HostedRepo::new(ForgeKind::Gitea);
-    repo.leeward(
-        &[
-            "propose",
-            "--all",
-            "--storage",
-            "minio-a",
-            "--to",
-            "minio-b",
-            "--pr",
-        ],
-        &[],
-    )
+    repo.leeward(&[
+        "propose",
+        "--all",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+        "--pr",
+    ])
     .success();
+    // Merge the first stage.
     repo.origin.git(&["update-ref", "refs/heads/main", BRANCH]);
 
     // Only one of the incident's two clusters resumes.
     let resume = "propose --stage resume --cluster pxc-a/cluster1 --confirmed-backup full-1 --pr";
-    repo.leeward(&resume.split(' ').collect::<Vec<_>>(), &[])
+    repo.leeward(&resume.split(' ').collect::<Vec<_>>())
         .success();
 
     let body = repo.forge.state().pulls.last().unwrap().body.clone();

@@ -47,10 +47,10 @@ fn the_first_run_sends_these_requests_in_order() {
         ]
     );
 
-    let requests = fake.server.requests();
-    let new_label = requests[5].json();
-    let new_pull = requests[8].json();
-    let review_request = requests[10].json();
+    let posted_to = |path: &str| fake.first_request(&format!("POST {repo}/{path}")).json();
+    let new_label = posted_to("labels");
+    let new_pull = posted_to("pulls");
+    let review_request = posted_to("pulls/102/requested_reviewers");
     assert_eq!(
         new_label,
         json!({"name": "leeward/protect", "color": "#0e8a8a", "description": "set by leeward"})
@@ -75,12 +75,7 @@ fn uses_the_oldest_of_two_labels_with_the_same_name_on_a_later_page() {
     let names = ["other", "more", "leeward/protect", "leeward/protect"];
     fake.edit(|state| state.labels.extend((1..).zip(names.map(str::to_owned))));
     fake.open_or_update(&sample_spec()).unwrap();
-    let sent = fake
-        .server
-        .requests()
-        .into_iter()
-        .find(|request| request.line() == "POST /api/v1/repos/o/r/pulls")
-        .unwrap();
+    let sent = fake.first_request("POST /api/v1/repos/o/r/pulls");
 
     assert_eq!(sent.json()["labels"], json!([3]));
 }
@@ -90,11 +85,11 @@ fn a_rerun_lists_only_open_pull_requests() {
     let fake = FakeForge::new(ForgeKind::Gitea);
     fake.open_or_update(&sample_spec()).unwrap();
     fake.edit(|state| {
-        let old = (1..50).map(|number| StoredPull {
+        let closed_pulls = (1..50).map(|number| StoredPull {
             is_open: false,
             ..StoredPull::new(number, "ann", "x", "")
         });
-        state.pulls.splice(0..0, old.collect::<Vec<_>>());
+        state.pulls.splice(0..0, closed_pulls.collect::<Vec<_>>());
     });
 
     fake.server.clear_requests();

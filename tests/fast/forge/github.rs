@@ -1,12 +1,10 @@
-//! Tests the requests that the client sends to GitHub Enterprise, and how it finds the pull request
-//! of a CI job.
+//! Tests the requests that the client sends to GitHub Enterprise.
 
-use leeward::forge::{ForgeEnvironment, ForgeKind, Project, PullRequestSpec, ReopenPolicy, Token};
+use leeward::forge::{ForgeKind, PullRequestSpec, ReopenPolicy};
 use serde_json::json;
 
 use crate::forge::fake::FakeForge;
-use crate::forge::fake::state::StoredPull;
-use crate::forge::fixture::{BRANCH, CANARY, marker, preview_parts, sample_spec};
+use crate::forge::fixture::{BRANCH, marker, preview_parts, sample_spec};
 
 #[test]
 fn the_first_run_sends_these_requests_in_order() {
@@ -45,13 +43,13 @@ fn the_first_run_sends_these_requests_in_order() {
         ]
     );
 
-    let requests = fake.server.requests();
-    let list_pulls = &requests[1];
-    let create_pull = &requests[2];
-    let create_label = &requests[5];
-    let add_labels = &requests[6];
-    let request_reviews = &requests[7];
-    let create_comment = &requests[9];
+    let post_to = |path: &str| fake.first_request(&format!("POST {repo}/{path}"));
+    let list_pulls = fake.first_request(&format!("GET {repo}/pulls"));
+    let create_pull = post_to("pulls");
+    let create_label = post_to("labels");
+    let add_labels = post_to("issues/101/labels");
+    let request_reviews = post_to("pulls/101/requested_reviewers");
+    let create_comment = post_to("issues/101/comments");
 
     assert_eq!(
         list_pulls.query,
@@ -123,103 +121,4 @@ fn an_existing_label_is_not_created_again() {
             .contains(&"POST /api/v3/repos/o/r/labels".to_owned())
     );
     assert_eq!(fake.only_pull().labels, ["leeward/protect"]);
-}
-
-#[test]
-fn reads_the_pull_request_number_from_ci_variables() {
-    let github = "https://github.com/o/r";
-    let gitlab = "https://gitlab.com/o/r";
-    let pull_number = |url: &str, variables: [(&str, &str); 2]| {
-        let project = Project::detect(url, None, &ForgeEnvironment::default()).unwrap();
-        ForgeEnvironment::from_variables(variables.map(|(name, value)| (name, value.to_owned())))
-            .pull_request(&project)
-    };
-    let merge_ref = ("GITHUB_REF", "refs/pull/12/merge");
-
-    assert_eq!(
-        pull_number(github, [merge_ref, ("GITHUB_REPOSITORY", "O/r")]),
-        Some(12)
-    );
-    assert_eq!(
-        pull_number(
-            github,
-            [
-                ("GITHUB_REF", "refs/heads/main"),
-                ("GITHUB_REPOSITORY", "o/r")
-            ]
-        ),
-        None
-    );
-
-    // The number is ignored if it belongs to another project, another forge or an unknown project.
-    assert_eq!(
-        pull_number(github, [merge_ref, ("GITHUB_REPOSITORY", "o/other")]),
-        None
-    );
-    assert_eq!(
-        pull_number(gitlab, [merge_ref, ("GITHUB_REPOSITORY", "o/r")]),
-        None
-    );
-    assert_eq!(
-        pull_number(
-            github,
-            [merge_ref, ("CI_MERGE_REQUEST_PROJECT_PATH", "o/r")]
-        ),
-        None
-    );
-
-    let merge_request = ("CI_MERGE_REQUEST_IID", "13");
-    assert_eq!(
-        pull_number(
-            gitlab,
-            [merge_request, ("CI_MERGE_REQUEST_PROJECT_PATH", "o/r")]
-        ),
-        Some(13)
-    );
-    assert_eq!(
-        pull_number(
-            gitlab,
-            [merge_request, ("CI_MERGE_REQUEST_PROJECT_PATH", "up/r")]
-        ),
-        None
-    );
-}
-
-#[test]
-fn the_open_pull_request_of_a_branch_is_found_whoever_opened_it() {
-    for fake in FakeForge::all() {
-        assert_eq!(fake.client().find_open_pull("feature/x").unwrap(), None);
-        fake.edit(|state| {
-            state
-                .pulls
-                .push(StoredPull::new(7, "ann", "feature/x", "mine"));
-        });
-
-        assert_eq!(
-            fake.client()
-                .find_open_pull("feature/x")
-                .unwrap()
-                .unwrap()
-                .number,
-            7
-        );
-
-        fake.edit(|state| state.pulls[0].is_open = false);
-        assert_eq!(fake.client().find_open_pull("feature/x").unwrap(), None);
-        fake.assert_requests_were_valid();
-    }
-}
-
-#[test]
-fn a_token_with_control_characters_is_refused_without_showing_it() {
-    let environment = ForgeEnvironment::from_variables([("GH_TOKEN", format!("{CANARY}\u{1}x"))]);
-    let project =
-        Project::detect("git@github.com:o/r", None, &ForgeEnvironment::default()).unwrap();
-    let token = Token::choose(&project, &environment).unwrap();
-    let failure = leeward::forge::Forge::connect(project, token, std::time::Duration::from_secs(5))
-        .unwrap_err();
-    assert_eq!(
-        failure.message,
-        "`GH_TOKEN` has characters that no token has"
-    );
 }

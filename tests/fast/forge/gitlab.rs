@@ -7,6 +7,10 @@ use serde_json::json;
 use crate::forge::fake::FakeForge;
 use crate::forge::fixture::{BRANCH, marker, preview_parts, sample_spec};
 
+// The ids that the fake gives to these users.
+const ANN_ID: u64 = 1003;
+const CARLA_ID: u64 = 1005;
+
 #[test]
 fn the_first_run_sends_these_requests_in_order() {
     let fake = FakeForge::new(ForgeKind::GitLab);
@@ -40,8 +44,7 @@ fn the_first_run_sends_these_requests_in_order() {
         ]
     );
 
-    let requests = fake.server.requests();
-    let new_merge_request = requests[2].json();
+    let new_merge_request = fake.first_request(&format!("POST {merge_requests}")).json();
     assert_eq!(
         new_merge_request["title"],
         json!(format!("Draft: {}", sample_spec().title))
@@ -49,11 +52,14 @@ fn the_first_run_sends_these_requests_in_order() {
     assert_eq!(&new_merge_request["source_branch"], &json!(BRANCH));
     assert_eq!(&new_merge_request["target_branch"], &json!("main"));
     assert_eq!(new_merge_request["labels"], "leeward/protect");
-    let set_reviewers = &requests[5];
-    let ann_id = 1003;
-    assert_eq!(set_reviewers.json(), json!({"reviewer_ids": [ann_id]}));
+
+    let set_reviewers = fake.first_request(&format!("PUT {merge_requests}/101"));
+    assert_eq!(set_reviewers.json(), json!({"reviewer_ids": [ANN_ID]}));
+
+    // The token goes into `private-token` instead.
     assert!(
-        requests
+        fake.server
+            .requests()
             .iter()
             .all(|request| !request.headers.contains_key("authorization"))
     );
@@ -67,13 +73,13 @@ fn quick_actions_are_escaped() {
     let fake = FakeForge::new(ForgeKind::GitLab);
     let text = "said:\n/merge\n\n```\n/srv/data\n```";
     let client = fake.client();
-    let draft = PullRequestSpec {
+    let spec = PullRequestSpec {
         body: text.to_owned(),
         ..sample_spec()
     };
 
     let result = client
-        .open_or_update(&draft, &marker(), ReopenPolicy::default())
+        .open_or_update(&spec, &marker(), ReopenPolicy::default())
         .unwrap();
     client
         .sync_comments(result.pull.number, "preview", &preview_parts(&[text]))
@@ -93,7 +99,7 @@ fn quick_actions_are_escaped() {
     // The escaping must not look like a change to the next run.
     fake.server.clear_requests();
     client
-        .open_or_update(&draft, &marker(), ReopenPolicy::default())
+        .open_or_update(&spec, &marker(), ReopenPolicy::default())
         .unwrap();
     client
         .sync_comments(result.pull.number, "preview", &preview_parts(&[text]))
@@ -114,7 +120,6 @@ fn manually_added_reviewers_are_kept() {
 
     assert_eq!(
         fake.only_pull().reviewers,
-        ["1005", "1003"],
-        "the fake's ids of carla and ann"
+        [CARLA_ID, ANN_ID].map(|id| id.to_string())
     );
 }

@@ -95,7 +95,12 @@ impl HostedRepo {
     }
 
     /// Runs leeward with the matching `--forge`, and asserts that it does not print the token.
-    pub(crate) fn leeward(&self, args: &[&str], env: &[(&str, &str)]) -> Run {
+    pub(crate) fn leeward(&self, args: &[&str]) -> Run {
+        self.leeward_with_env(args, &[])
+    }
+
+    /// Like [`Self::leeward`], with additional environment variables.
+    pub(crate) fn leeward_with_env(&self, args: &[&str], env: &[(&str, &str)]) -> Run {
         let forge_flag = match self.forge.kind {
             ForgeKind::GitHub => "--forge=github",
             ForgeKind::GitLab => "--forge=gitlab",
@@ -111,7 +116,7 @@ impl HostedRepo {
 
     /// Runs [`PROPOSE_PR`] with additional flags.
     pub(crate) fn propose(&self, flags: &[&str]) -> Run {
-        self.leeward(&[&PROPOSE_PR, flags].concat(), &[])
+        self.leeward(&[&PROPOSE_PR, flags].concat())
     }
 
     pub(crate) fn reject_next_push(&self, reason: &str) {
@@ -163,7 +168,7 @@ pub(crate) fn contains_token(text: &str) -> bool {
             .any(|encoded| text.contains(encoded))
 }
 
-/// Searches stdout. Returns an empty string if no line matches.
+/// Returns the last line of stdout that starts with `prefix`, or an empty string.
 pub(crate) fn last_line_with_prefix<'a>(run: &'a Run, prefix: &str) -> &'a str {
     run.stdout
         .lines()

@@ -47,11 +47,11 @@ fn merge_proposal(repo: &HostedRepo) {
 #[test]
 fn an_update_keeps_all_commits_and_moves_no_other_branch() {
     let repo = HostedRepo::new(ForgeKind::GitHub);
-    let first = repo.local.rev_parse("main");
+    let first_commit = repo.local.rev_parse("main");
     repo.propose(&[]).success();
     let proposal = repo.origin.rev_parse(BRANCH);
     let manual_commit = commit_and_push(&repo.local, BRANCH, "NOTE.md", "by a person\n");
-    let moved = commit_and_push(
+    let main_commit = commit_and_push(
         &repo.local,
         "main",
         "clusters/prod-a/pxc/README.md",
@@ -62,13 +62,13 @@ fn an_update_keeps_all_commits_and_moves_no_other_branch() {
     assert_pull(&run, "updated", "open");
 
     let history = repo.origin.git(&["rev-list", BRANCH]);
-    for commit in [&first, &proposal, &manual_commit] {
+    for commit in [&first_commit, &proposal, &manual_commit] {
         assert!(
             history.contains(commit.as_str()),
             "{commit} is lost: {history}"
         );
     }
-    assert_eq!(repo.origin.rev_parse("main"), moved);
+    assert_eq!(repo.origin.rev_parse("main"), main_commit);
 
     let changed_paths = repo
         .origin
@@ -90,13 +90,13 @@ fn an_update_keeps_all_commits_and_moves_no_other_branch() {
 fn the_same_change_is_committed_only_once() {
     let repo = HostedRepo::new(ForgeKind::GitLab);
     repo.propose(&[]).success();
-    for day in [
+    for now in [
         "2026-11-22T11:00:00Z",
         "2026-11-23T10:00:00Z",
         "2026-12-24T10:00:00Z",
     ] {
         let args = [&PROPOSE_PR[..], &["--format=json"]].concat();
-        let run = repo.leeward(&args, &[("LEEWARD_NOW", day)]);
+        let run = repo.leeward_with_env(&args, &[("LEEWARD_NOW", now)]);
         assert_pull(&run, "none", "open");
     }
 
@@ -210,7 +210,7 @@ fn a_commit_removed_from_the_remote_does_not_come_back() {
     let repo = HostedRepo::new(ForgeKind::GitHub);
     repo.propose(&[]).success();
     let proposal = repo.origin.rev_parse(BRANCH);
-    let dropped = commit_and_push(&repo.local, BRANCH, "secret-plan.md", "by a person\n");
+    let removed_commit = commit_and_push(&repo.local, BRANCH, "secret-plan.md", "by a person\n");
 
     // This run brings the commit into the local proposal branch.
     repo.propose(&[]).success();
@@ -220,7 +220,7 @@ fn a_commit_removed_from_the_remote_does_not_come_back() {
     let history = repo.origin.git(&["rev-list", BRANCH]);
     assert_pull(&run, "updated", "open");
     assert!(
-        !history.contains(&dropped) && history.contains(&proposal),
+        !history.contains(&removed_commit) && history.contains(&proposal),
         "{history}"
     );
 
@@ -230,7 +230,12 @@ fn a_commit_removed_from_the_remote_does_not_come_back() {
         "none",
         "open",
     );
-    assert!(!repo.local.git(&["rev-list", BRANCH]).contains(&dropped));
+    assert!(
+        !repo
+            .local
+            .git(&["rev-list", BRANCH])
+            .contains(&removed_commit)
+    );
 }
 
 /// Kargo (5286) did not recognize GitLab's message for a concurrent push, and so did not retry.
@@ -307,6 +312,8 @@ fn a_long_preview_is_split_into_well_formed_comments() {
     let repo = HostedRepo::new(ForgeKind::GitHub);
     repo.propose(&[]).success();
     repo.local.git(&["switch", "-q", "--detach", BRANCH]);
+
+    // Add enough objects to the proposal that its preview exceeds one comment.
     repo.local.replace(
         "clusters/prod-a/pxc/kustomization.yaml",
         "resources:\n",
@@ -331,19 +338,16 @@ fn a_long_preview_is_split_into_well_formed_comments() {
         .git(&["push", "-q", "origin", &format!("many:{BRANCH}")]);
     let number = repo.forge.only_pull().number.to_string();
 
-    let run = repo.leeward(
-        &[
-            "preview",
-            "--head",
-            "many",
-            "--live",
-            LIVE_OBJECTS_FILE,
-            "--comment",
-            "--pull-request",
-            &number,
-        ],
-        &[],
-    );
+    let run = repo.leeward(&[
+        "preview",
+        "--head",
+        "many",
+        "--live",
+        LIVE_OBJECTS_FILE,
+        "--comment",
+        "--pull-request",
+        &number,
+    ]);
 
     assert!(run.stderr.ends_with(": created\n"), "{}", run.stderr);
 
@@ -376,20 +380,17 @@ fn a_long_preview_is_split_into_well_formed_comments() {
     }
 
     // When the preview is short again, the extra comments are deleted.
-    let run = repo.leeward(
-        &[
-            "preview",
-            "--head",
-            // The local proposal branch does not have the commit with the ConfigMaps.
-            &format!("{BRANCH}~0"),
-            "--live",
-            LIVE_OBJECTS_FILE,
-            "--comment",
-            "--pull-request",
-            &number,
-        ],
-        &[],
-    );
+    let run = repo.leeward(&[
+        "preview",
+        "--head",
+        // The local proposal branch does not have the commit with the ConfigMaps.
+        &format!("{BRANCH}~0"),
+        "--live",
+        LIVE_OBJECTS_FILE,
+        "--comment",
+        "--pull-request",
+        &number,
+    ]);
 
     assert!(run.stderr.ends_with(": updated\n"), "{}", run.stderr);
     assert_eq!(repo.forge.state().comments.len(), 1);

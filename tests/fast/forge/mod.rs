@@ -2,6 +2,7 @@
 //! GitHub, GitLab or Gitea. All tests run against fake servers on loopback.
 
 mod ci_jobs;
+mod ci_variables;
 mod comment_flag;
 mod comments;
 mod errors;

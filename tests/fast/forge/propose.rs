@@ -55,10 +55,10 @@ fn opens_one_pull_request_and_writes_nothing_the_second_time() {
         }
 
         let tip = repo.origin.rev_parse(BRANCH);
-        let lines = repo.forge.take_writes();
+        let writes = repo.forge.take_writes();
         assert!(
-            lines.contains(&endpoints::create_pull(repo.forge.kind)),
-            "{lines:?}"
+            writes.contains(&endpoints::create_pull(repo.forge.kind)),
+            "{writes:?}"
         );
 
         let rerun = repo.propose(&["--format=json"]);
@@ -73,7 +73,7 @@ fn opens_one_pull_request_and_writes_nothing_the_second_time() {
 }
 
 #[test]
-fn a_rerun_writes_only_the_changes() {
+fn a_rerun_writes_only_the_changes_and_keeps_edited_text() {
     for repo in HostedRepo::on_each_forge() {
         repo.propose(&[]).success();
         repo.forge.server.clear_requests();
@@ -104,6 +104,7 @@ fn a_rerun_writes_only_the_changes() {
         );
         assert_eq!(repo.forge.only_pull().reviewers.len(), 1);
 
+        // With the same flags again, there is nothing to write.
         repo.forge.server.clear_requests();
         let rerun = repo.propose(&["--label", "urgent", "--reviewer", "ann", "--format=json"]);
         assert_eq!(reported_pull(&rerun)["operation"].as_str(), Some("none"));
@@ -229,7 +230,7 @@ fn opens_a_draft_on_each_forge() {
         let run = repo.propose(&["--draft", "--format=json"]);
         let created = repo.forge.only_pull();
         let state = reported_pull(&run)["state"].clone();
-        let is_draft = created.is_draft;
+
         let prefix = match repo.forge.kind {
             ForgeKind::GitHub => "",
             ForgeKind::GitLab => "Draft: ",
@@ -245,7 +246,7 @@ fn opens_a_draft_on_each_forge() {
 
         // Only GitHub has a draft flag. The other forges use the prefix of the title.
         let has_draft_flag = repo.forge.kind == ForgeKind::GitHub;
-        assert_eq!(is_draft, has_draft_flag, "{run:?}");
+        assert_eq!(created.is_draft, has_draft_flag, "{run:?}");
     }
 }
 
@@ -277,7 +278,7 @@ fn finds_its_pull_request_among_several_pages_of_others() {
 
 #[test]
 fn pushes_the_branch_and_prints_a_compare_url_if_the_forge_refuses() {
-    for (code, body, message) in [
+    for (status, body, message) in [
         (
             401,
             json!({"message": "Bad credentials"}),
@@ -300,12 +301,13 @@ fn pushes_the_branch_and_prints_a_compare_url_if_the_forge_refuses() {
     ] {
         for repo in HostedRepo::on_each_forge() {
             // A wrong token already fails the first request.
-            let line = if code == 401 {
+            let endpoint = if status == 401 {
                 endpoints::current_user(repo.forge.kind)
             } else {
                 endpoints::list_pulls(repo.forge.kind)
             };
-            repo.forge.fail_next(&line, json_response(code, &body));
+            repo.forge
+                .fail_next(&endpoint, json_response(status, &body));
 
             let run = repo.propose(&[]);
             assert_eq!(run.code, EXTERNAL, "{run:?}");
@@ -320,7 +322,7 @@ fn pushes_the_branch_and_prints_a_compare_url_if_the_forge_refuses() {
                 "{run:?}"
             );
             // Only the validation error has no hint.
-            assert_eq!(hint.is_empty(), code == 422, "{run:?}");
+            assert_eq!(hint.is_empty(), status == 422, "{run:?}");
 
             // The pull request may exist already, so leeward must not open one.
             repo.forge.assert_no_writes();

@@ -91,6 +91,7 @@ fn a_draft_stays_a_draft_when_its_title_changes() {
 fn an_update_keeps_text_labels_and_reviewers_that_people_added() {
     for fake in FakeForge::all() {
         fake.open_or_update(&sample_spec()).unwrap();
+        // A browser saves the body with CRLF line ends.
         fake.edit(|state| {
             let pull = &mut state.pulls[0];
             pull.labels.push("urgent".to_owned());
@@ -145,13 +146,13 @@ fn a_closed_pull_request_is_reopened_only_on_request() {
         );
         fake.assert_no_writes();
 
-        let options = ReopenPolicy {
+        let policy = ReopenPolicy {
             reopen: true,
             ..ReopenPolicy::default()
         };
         let opened = fake
             .client()
-            .open_or_update(&sample_spec(), &marker(), options)
+            .open_or_update(&sample_spec(), &marker(), policy)
             .unwrap();
 
         assert_eq!(
@@ -184,17 +185,17 @@ fn a_merged_pull_request_is_reported_with_its_commit_and_replaced_on_request() {
         fake.assert_no_writes();
 
         // The caller asks for a new pull request if the merge was reverted.
-        let options = ReopenPolicy {
+        let policy = ReopenPolicy {
             open_another: true,
             ..ReopenPolicy::default()
         };
-        let other = fake
+        let replacement = fake
             .client()
-            .open_or_update(&sample_spec(), &marker(), options)
+            .open_or_update(&sample_spec(), &marker(), policy)
             .unwrap();
 
         assert_eq!(
-            (other.action, other.pull.state),
+            (replacement.action, replacement.pull.state),
             (PullRequestAction::Created, PullRequestState::Open)
         );
         assert_eq!(fake.state().pulls.len(), 2);
@@ -263,12 +264,37 @@ fn prefers_the_open_pull_request_and_then_the_newest_across_pages() {
 }
 
 #[test]
+fn the_open_pull_request_of_a_branch_is_found_whoever_opened_it() {
+    for fake in FakeForge::all() {
+        assert_eq!(fake.client().find_open_pull("feature/x").unwrap(), None);
+        fake.edit(|state| {
+            state
+                .pulls
+                .push(StoredPull::new(7, "ann", "feature/x", "mine"));
+        });
+
+        assert_eq!(
+            fake.client()
+                .find_open_pull("feature/x")
+                .unwrap()
+                .unwrap()
+                .number,
+            7
+        );
+
+        fake.edit(|state| state.pulls[0].is_open = false);
+        assert_eq!(fake.client().find_open_pull("feature/x").unwrap(), None);
+        fake.assert_requests_were_valid();
+    }
+}
+
+#[test]
 fn never_edits_a_pull_request_with_another_author_or_without_the_marker() {
     for fake in FakeForge::all() {
         fake.open_or_update(&sample_spec()).unwrap();
-        let marked = fake.only_pull().body;
+        let marked_body = fake.only_pull().body;
         for (author, body) in [
-            ("ann", marked.as_str()),
+            ("ann", marked_body.as_str()),
             ("ann", "mine"),
             ("bot", "a person took the mark away"),
         ] {
@@ -330,11 +356,11 @@ fn reviews_are_requested_once_and_an_unknown_reviewer_is_not_an_error() {
         fake.assert_no_writes();
 
         // The fake forge does not know the user `nobody`.
-        let with_reviewers = PullRequestSpec {
+        let with_unknown_reviewer = PullRequestSpec {
             reviewers: vec!["nobody".to_owned()],
             ..sample_spec()
         };
-        let result = fake.open_or_update(&with_reviewers).unwrap();
+        let result = fake.open_or_update(&with_unknown_reviewer).unwrap();
         assert_eq!(
             (result.action, result.warnings.len()),
             (PullRequestAction::Updated, 1)
@@ -345,28 +371,29 @@ fn reviews_are_requested_once_and_an_unknown_reviewer_is_not_an_error() {
 #[test]
 fn an_oversized_body_is_refused_and_a_long_title_is_shortened() {
     for fake in FakeForge::all() {
-        let long = PullRequestSpec {
+        let oversized_body = PullRequestSpec {
             body: "x".repeat(1_000_000),
             ..sample_spec()
         };
-        let error = fake.open_or_update(&long).unwrap_err();
+        let error = fake.open_or_update(&oversized_body).unwrap_err();
         assert_eq!(
             i32::from(leeward::failure::kind_of(&error).exit_code()),
             REFUSED
         );
 
-        let fits = PullRequestSpec {
+        let largest_body = PullRequestSpec {
             body: "x".repeat(fake.client().max_body_bytes()),
             ..sample_spec()
         };
         fake.server.clear_requests();
-        fake.open_or_update(&fits).unwrap();
+        fake.open_or_update(&largest_body).unwrap();
         let long_title = PullRequestSpec {
             title: "t\n".repeat(999),
             ..sample_spec()
         };
         fake.open_or_update(&long_title).unwrap();
 
-        assert_eq!(fake.only_pull().title.chars().count(), 240);
+        let max_title_chars = 240;
+        assert_eq!(fake.only_pull().title.chars().count(), max_title_chars);
     }
 }

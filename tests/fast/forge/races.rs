@@ -146,15 +146,15 @@ fn gitlab_and_gitea_get_the_labels_with_the_new_pull_request() {
     for kind in [ForgeKind::GitLab, ForgeKind::Gitea] {
         let fake = FakeForge::new(kind);
         fake.open_or_update(&sample_spec()).unwrap();
-        let last = fake.take_writes().pop();
-        assert_eq!(last, Some(endpoints::create_pull(kind)));
+        let last_write = fake.take_writes().pop();
+        assert_eq!(last_write, Some(endpoints::create_pull(kind)));
         assert_eq!(fake.only_pull().labels, ["leeward/protect"]);
     }
 }
 
 #[test]
 fn forbidden_labels_are_neither_an_error_nor_an_update() {
-    for (kind, line) in [
+    for (kind, create_label) in [
         (ForgeKind::GitHub, "POST /api/v3/repos/o/r/labels"),
         (ForgeKind::Gitea, "POST /api/v1/repos/o/r/labels"),
     ] {
@@ -163,8 +163,8 @@ fn forbidden_labels_are_neither_an_error_nor_an_update() {
         // On Gitea, a run tries to create the label both before and after it opens the pull
         // request.
         let deny_twice = || {
-            fake.fail_next(line, error_response(403, "no rights"));
-            fake.fail_next(line, error_response(403, "no rights"));
+            fake.fail_next(create_label, error_response(403, "no rights"));
+            fake.fail_next(create_label, error_response(403, "no rights"));
         };
 
         deny_twice();
@@ -185,6 +185,7 @@ fn forbidden_labels_are_neither_an_error_nor_an_update() {
     }
 }
 
+/// A forge that is shutting down can reject a token that it has just accepted.
 #[test]
 fn a_401_after_successful_requests_is_retried() {
     in_parallel(FakeForge::all(), |fake| {
@@ -299,23 +300,23 @@ fn closes_its_new_pull_request_if_an_older_duplicate_appears() {
             });
         });
 
-        let options = ReopenPolicy {
+        let policy = ReopenPolicy {
             open_another: true,
             ..ReopenPolicy::default()
         };
         let result = fake
             .client()
-            .open_or_update(&sample_spec(), &marker(), options)
+            .open_or_update(&sample_spec(), &marker(), policy)
             .unwrap();
         assert_eq!(result.pull.number, 50);
 
-        let open: Vec<u64> = fake
+        let open_numbers: Vec<u64> = fake
             .state()
             .pulls
             .iter()
             .filter(|pull| pull.is_open)
             .map(|pull| pull.number)
             .collect();
-        assert_eq!(open, [50]);
+        assert_eq!(open_numbers, [50]);
     }
 }

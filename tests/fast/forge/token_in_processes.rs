@@ -74,12 +74,12 @@ fn no_program_gets_the_token_in_an_argument_and_only_git_in_its_environment() {
 
     // The first run starts git, ssh-keygen and the credential plugin. The second starts kustomize.
     let signing_args = PROPOSE_PR.map(|arg| if arg == "--no-sign" { "--sign" } else { arg });
-    repo.leeward(
+    repo.leeward_with_env(
         &[&signing_args[..], &["--kubeconfig", "../kubeconfig"]].concat(),
         &[("PATH", &path)],
     )
     .success();
-    let failed_build = repo.leeward(
+    let failed_build = repo.leeward_with_env(
         &[&PROPOSE_PR[..], &["--builder=binary"]].concat(),
         &[("PATH", &path)],
     );

@@ -3,7 +3,9 @@
 //!
 //! `CANARY` is the token.
 
-use leeward::forge::{ForgeEnvironment, ForgeKind, Project, ReopenPolicy};
+use std::time::Duration;
+
+use leeward::forge::{Forge, ForgeEnvironment, ForgeKind, Project, ReopenPolicy, Token};
 use serde_json::json;
 
 use crate::forge::fake::FakeForge;
@@ -98,8 +100,8 @@ fn the_token_is_in_one_header_of_each_request_and_nowhere_else() {
 
 #[test]
 fn no_redirect_and_no_link_is_followed_to_another_server() {
-    let other = Server::always(json_response(200, &json!([])));
-    let other_url = format!("{}/api/v3/user", other.url());
+    let other_server = Server::always(json_response(200, &json!([])));
+    let other_url = format!("{}/api/v3/user", other_server.url());
     for status in [301, 302, 303, 307, 308] {
         let server =
             Server::always(json_response(status, &json!({})).with_header("location", &other_url));
@@ -134,7 +136,7 @@ fn no_redirect_and_no_link_is_followed_to_another_server() {
     );
     // The user, the first page and the second page.
     assert_eq!(server.request_lines().len(), 3);
-    assert_eq!(other.request_lines(), Vec::<String>::new());
+    assert_eq!(other_server.request_lines(), Vec::<String>::new());
 }
 
 #[test]
@@ -158,4 +160,17 @@ fn parsing_a_remote_url_never_reveals_credentials() {
             "{url}: {detected:?}"
         );
     }
+}
+
+#[test]
+fn a_token_with_control_characters_is_refused_without_showing_it() {
+    let environment = ForgeEnvironment::from_variables([("GH_TOKEN", format!("{CANARY}\u{1}x"))]);
+    let project =
+        Project::detect("git@github.com:o/r", None, &ForgeEnvironment::default()).unwrap();
+    let token = Token::choose(&project, &environment).unwrap();
+    let failure = Forge::connect(project, token, Duration::from_secs(5)).unwrap_err();
+    assert_eq!(
+        failure.message,
+        "`GH_TOKEN` has characters that no token has"
+    );
 }

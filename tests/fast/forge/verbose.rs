@@ -26,9 +26,9 @@ fn logs_the_start_and_end_of_each_call_without_the_token() {
         );
         repo.local.git(&["remote", "set-url", "origin", &url]);
 
-        // `HostedRepo::leeward` fails the test if the output contains the token.
+        // The run fails the test if the output contains the token.
         let log = repo
-            .leeward(&PROPOSE_PR, &[("LEEWARD_VERBOSE", "1")])
+            .leeward_with_env(&PROPOSE_PR, &[("LEEWARD_VERBOSE", "1")])
             .success()
             .stderr;
 

@@ -11,13 +11,12 @@ use crate::forge::hosted_repo::{HostedRepo, last_line_with_prefix};
 use crate::support::exit_code::{EXTERNAL, REFUSED};
 use crate::support::repo::Run;
 
-/// Returns the name of the proposal branch if the remote has it, and an empty string otherwise.
-fn remote_branch(repo: &HostedRepo) -> String {
-    repo.origin.git(&["branch", "--list", BRANCH])
+fn remote_has_branch(repo: &HostedRepo) -> bool {
+    !repo.origin.git(&["branch", "--list", BRANCH]).is_empty()
 }
 
 fn withdraw(repo: &HostedRepo) -> Run {
-    repo.leeward(&["withdraw", "minio-a-1122"], &[])
+    repo.leeward(&["withdraw", "minio-a-1122"])
 }
 
 #[test]
@@ -50,7 +49,7 @@ fn closes_the_pull_request_and_writes_nothing_the_second_time() {
             "{run:?}"
         );
 
-        let open: Vec<u64> = repo
+        let open_numbers: Vec<u64> = repo
             .forge
             .state()
             .pulls
@@ -59,8 +58,8 @@ fn closes_the_pull_request_and_writes_nothing_the_second_time() {
             .map(|pull| pull.number)
             .collect();
 
-        assert_eq!(open, vec![number + 2]);
-        assert_eq!(remote_branch(&repo), "");
+        assert_eq!(open_numbers, vec![number + 2]);
+        assert!(!remote_has_branch(&repo));
         assert_eq!(repo.forge.take_writes().len(), 2);
 
         let rerun = withdraw(&repo);
@@ -102,9 +101,11 @@ fn changes_nothing_if_the_branch_has_a_manual_commit() {
 }
 
 #[test]
-fn reports_a_partial_withdrawal_and_the_next_run_completes_it() {
+fn does_what_it_can_if_the_forge_or_the_remote_refuses() {
     for repo in HostedRepo::on_each_forge() {
         repo.propose(&[]).success();
+
+        // The branch is deleted even if the forge refuses. The next run closes the pull request.
         repo.forge.fail_next(
             &endpoints::list_pulls(repo.forge.kind),
             error_response(403, "not for you"),
@@ -112,7 +113,7 @@ fn reports_a_partial_withdrawal_and_the_next_run_completes_it() {
 
         let run = withdraw(&repo);
         assert_eq!(run.code, EXTERNAL, "{run:?}");
-        assert_eq!(remote_branch(&repo), "", "{run:?}");
+        assert!(!remote_has_branch(&repo), "{run:?}");
         assert!(repo.forge.only_pull().is_open, "{run:?}");
         assert!(
             last_line_with_prefix(&run, "removed").contains(" here and on origin, was "),
@@ -139,7 +140,7 @@ fn reports_a_partial_withdrawal_and_the_next_run_completes_it() {
         let tip = repo.local.rev_parse(BRANCH);
         let run = withdraw(&repo);
         assert_eq!(run.code, EXTERNAL, "{run:?}");
-        assert_eq!(remote_branch(&repo).trim(), BRANCH, "{run:?}");
+        assert!(remote_has_branch(&repo), "{run:?}");
         assert!(!repo.forge.only_pull().is_open, "{run:?}");
         assert!(
             run.stderr
@@ -181,7 +182,7 @@ fn a_pull_request_that_cannot_be_reopened_is_replaced_once() {
         let number = repo.forge.only_pull().number;
         withdraw(&repo);
 
-        let reopen = match repo.forge.kind {
+        let reopen_request = match repo.forge.kind {
             ForgeKind::GitHub => format!("PATCH /api/v3/repos/o/r/pulls/{number}"),
             ForgeKind::GitLab => format!("PUT /api/v4/projects/g%2Fs%2Fr/merge_requests/{number}"),
             ForgeKind::Gitea => format!("PATCH /api/v1/repos/o/r/pulls/{number}"),
@@ -197,14 +198,14 @@ fn a_pull_request_that_cannot_be_reopened_is_replaced_once() {
 
         // A missing permission is no reason for a second pull request.
         repo.forge
-            .fail_next(&reopen, error_response(403, "Forbidden"));
+            .fail_next(&reopen_request, error_response(403, "Forbidden"));
         assert_eq!(repo.propose(&["--reopen"]).code, EXTERNAL);
         assert_eq!(open_states(), [false]);
 
         // Status 422 means that it cannot be reopened. The first run replaces it, and the second
         // run reuses the replacement.
         repo.forge
-            .fail_next(&reopen, error_response(422, "Validation Failed"));
+            .fail_next(&reopen_request, error_response(422, "Validation Failed"));
         for _ in 0..2 {
             let run = repo.propose(&["--reopen"]);
             assert_eq!(run.code, 0, "{run:?}");

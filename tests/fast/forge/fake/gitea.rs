@@ -62,12 +62,12 @@ fn list_pulls(state: &mut ForgeState, request: &Request) -> Response {
         return state.reject_invalid(request, "query");
     }
 
-    let is_open = request.parameter("state").unwrap() == "open";
+    let wants_open = request.parameter("state").unwrap() == "open";
     let newest_first: Vec<Value> = state
         .pulls
         .iter()
         .rev()
-        .filter(|pull| pull.is_open == is_open)
+        .filter(|pull| pull.is_open == wants_open)
         .map(pull_json)
         .collect();
 
@@ -85,16 +85,16 @@ fn create_pull(state: &mut ForgeState, request: &Request) -> Response {
     }
 
     let text = |name: &str| body[name].as_str().unwrap().to_owned();
-    let ids: Vec<u64> = serde_json::from_value(body["labels"].clone()).unwrap_or_default();
+    let label_ids: Vec<u64> = serde_json::from_value(body["labels"].clone()).unwrap_or_default();
     match state.create_pull(&text("title"), &text("body"), &text("head"), &text("base")) {
         Some(pull) => {
-            let names = state
+            let label_names = state
                 .labels
                 .iter()
-                .filter(|(id, _)| ids.contains(id))
+                .filter(|(id, _)| label_ids.contains(id))
                 .map(|(_, name)| name.clone())
                 .collect();
-            state.pull_mut(&pull.number.to_string()).labels = names;
+            state.pull_mut(&pull.number.to_string()).labels = label_names;
             json_response(201, &pull_json(state.pull_mut(&pull.number.to_string())))
         }
         None => json_response(

@@ -222,7 +222,7 @@ fn pull_json(pull: &StoredPull) -> Value {
         "draft": pull.title.starts_with("Draft: "),
         "merge_commit_sha": Value::Null,
         "squash_commit_sha": Value::Null,
-        "sha": pull.merge_commit.clone().unwrap_or("5ha".into()),
+        "sha": pull.merge_commit.clone().unwrap_or("head-commit".into()),
         "source_branch": pull.head,
         "target_branch": pull.base,
         "labels": pull.labels,

@@ -123,6 +123,13 @@ impl FakeForge {
         self.edit(|state| state.overrides.push(entry));
     }
 
+    /// Returns the first recorded request with this method and path.
+    #[track_caller]
+    pub(crate) fn first_request(&self, line: &str) -> Request {
+        let mut requests = self.server.requests().into_iter();
+        requests.find(|request| request.line() == line).unwrap()
+    }
+
     /// Returns the method and path of each recorded API write, and clears the recorded requests.
     pub(crate) fn take_writes(&self) -> Vec<String> {
         let mut writes = self.server.writes();
