@@ -34,19 +34,20 @@ fn cargo_variable(name: &str) -> String {
 /// Returns the commit that `cargo package` recorded or, in a checkout, the commit of `HEAD`.
 fn find_commit(root: &Path) -> Option<String> {
     if let Some(text) = read_and_watch(&root.join(".cargo_vcs_info.json")) {
+        // The file contains `"sha1": "ID"`.
         let (_, rest) = text.split_once("\"sha1\"")?;
         return parse_commit_id(rest.split('"').nth(1)?);
     }
     let git_dir = find_git_dir(root)?;
     let head = read_and_watch(&git_dir.join("HEAD"))?;
-    let Some(name) = head.strip_prefix("ref: ") else {
+    let Some(ref_name) = head.strip_prefix("ref: ") else {
         return parse_commit_id(&head);
     };
 
     // A linked work tree has its own `HEAD`, but shares the branches of the main repository.
     let common_dir = read_and_watch(&git_dir.join("commondir"))
         .map_or_else(|| git_dir.clone(), |path| git_dir.join(path));
-    if let Some(text) = read_and_watch(&common_dir.join(name)) {
+    if let Some(text) = read_and_watch(&common_dir.join(ref_name)) {
         return parse_commit_id(&text);
     }
 
@@ -57,7 +58,7 @@ fn find_commit(root: &Path) -> Option<String> {
     parse_commit_id(
         packed
             .lines()
-            .find_map(|line| line.strip_suffix(name)?.strip_suffix(' '))?,
+            .find_map(|line| line.strip_suffix(ref_name)?.strip_suffix(' '))?,
     )
 }
 
@@ -70,6 +71,7 @@ fn find_git_dir(root: &Path) -> Option<PathBuf> {
     Some(root.join(read_and_watch(&path)?.strip_prefix("gitdir: ")?))
 }
 
+/// Accepts a SHA-1 id of 40 digits, or a longer SHA-256 id.
 fn parse_commit_id(text: &str) -> Option<String> {
     let is_id = text.len() >= 40 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     is_id.then(|| text.to_owned())

@@ -45,7 +45,9 @@ pub use recovery::{
 };
 pub use repeat::repeat_flags;
 pub use status::{ClockArgs, IncidentFilterArgs, StatusArgs, StatusForgeArgs};
-pub use verify::{BackupArgs, ProposalArgs, SecretUse, VerifyArgs, VerifyLiveArgs, WaitArgs};
+pub use verify::{
+    BackupArgs, ProposalArgs, VerifyArgs, VerifyLiveArgs, VerifySecretsArg, WaitArgs,
+};
 pub use withdraw::WithdrawArgs;
 
 /// The output of `--version`. `-V` prints only the first line.
@@ -155,7 +157,8 @@ pub enum CliCommand {
 }
 
 impl CliCommand {
-    /// Returns the name of the command as the user types it.
+    /// Returns the name of the command as the user types it. The overview counts as `status`,
+    /// whose arguments it has.
     pub fn name(&self) -> &'static str {
         match self {
             Self::Demo(_) => "demo",
@@ -175,7 +178,8 @@ impl CliCommand {
         }
     }
 
-    /// Returns the values of `--repo` and `--base`.
+    /// Returns the values of `--repo` and `--base`, or their defaults if the command has no such
+    /// flags.
     pub fn repo_and_base(&self) -> (&Path, Option<&str>) {
         let (repo, base) = match self {
             Self::Build(args) => (&args.repo, &args.base),
@@ -206,7 +210,7 @@ impl CliCommand {
 /// Selects the Kubernetes API server.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args, Serialize)]
 #[command(next_help_heading = "Cluster")]
-pub struct ClusterArgs {
+pub struct ApiServerArgs {
     /// Kubeconfig context of the cluster
     #[arg(long, env = "LEEWARD_CONTEXT", value_name = "NAME")]
     pub context: Option<String>,
@@ -217,9 +221,10 @@ pub struct ClusterArgs {
     pub kubeconfig: Option<PathBuf>,
 }
 
-impl ClusterArgs {
-    pub fn to_access(&self, timeout: std::time::Duration) -> KubeOptions {
-        KubeOptions::new(self.context.as_ref(), self.kubeconfig.as_ref(), timeout)
+impl ApiServerArgs {
+    /// `time_limit` applies to all requests together.
+    pub fn to_kube_options(&self, time_limit: std::time::Duration) -> KubeOptions {
+        KubeOptions::new(self.context.as_ref(), self.kubeconfig.as_ref(), time_limit)
     }
 
     /// Returns these flags for a suggested command.

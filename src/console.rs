@@ -11,6 +11,12 @@ use owo_colors::OwoColorize as _;
 use crate::cli::Color;
 use crate::report::{Style, StyledText};
 
+/// An answer that the user can pick at a prompt.
+pub struct Choice {
+    pub name: String,
+    pub description: String,
+}
+
 pub struct Console {
     color_choice: ColorChoice,
 }
@@ -79,27 +85,26 @@ impl Console {
         }
     }
 
-    /// Asks the user to pick one of `options`, each a name and a description, and returns its
-    /// index.
+    /// Asks the user to pick one of `choices`, by number or by name, and returns its index.
     ///
     /// Returns `None` if the session is not interactive or the input is empty.
-    pub fn pick(&self, question: &str, options: &[[String; 2]]) -> Option<usize> {
-        if options.is_empty() || !is_interactive() {
+    pub fn pick(&self, question: &str, choices: &[Choice]) -> Option<usize> {
+        if choices.is_empty() || !is_interactive() {
             return None;
         }
 
         self.write_line(question);
-        let width = options
+        let width = choices
             .iter()
-            .map(|[name, _]| name.chars().count())
+            .map(|choice| choice.name.chars().count())
             .max()
             .unwrap_or_default();
-        for (index, [name, description]) in options.iter().enumerate() {
+        for (index, Choice { name, description }) in choices.iter().enumerate() {
             self.write_line(format!("  {}  {name:<width$}  {description}", index + 1).trim_end());
         }
 
         loop {
-            self.write(&format!("Number (1 to {}): ", options.len()));
+            self.write(&format!("Number (1 to {}): ", choices.len()));
             let mut line = String::new();
             std::io::stdin().read_line(&mut line).ok()?;
             let input = line.trim();
@@ -107,10 +112,10 @@ impl Console {
                 .parse::<usize>()
                 .ok()
                 .and_then(|number| number.checked_sub(1));
-            let by_name = options.iter().position(|[name, _]| name == input);
+            let by_name = choices.iter().position(|choice| choice.name == input);
 
             if let Some(index) = by_number.or(by_name)
-                && index < options.len()
+                && index < choices.len()
             {
                 return Some(index);
             }

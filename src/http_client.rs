@@ -40,7 +40,8 @@ pub(crate) enum ConnectionError {
 
 /// Returns the kind of a connection error and a message for the user.
 ///
-/// `unknown_ca_clause` completes the sentence "the certificate is signed by a CA that ...".
+/// `server` is a URL or a host name. `unknown_ca_clause` completes the sentence "the certificate is
+/// signed by a CA that ...".
 pub(crate) fn classify_connection_error(
     error: &(dyn Error + 'static),
     server: &str,
@@ -64,25 +65,14 @@ pub(crate) fn classify_connection_error(
         .iter()
         .find(|message| message.contains("invalid peer certificate"))
     {
-        let message = message.replace(' ', "");
-        let problem = match CERTIFICATE_PROBLEMS
-            .iter()
-            .find(|(pattern, _)| message.contains(pattern))
-        {
-            Some((_, problem)) => (*problem).to_owned(),
-            None if message.contains("unknownissuer") => {
-                format!("is signed by a CA that {unknown_ca_clause}")
-            }
-            None => "is not valid".to_owned(),
-        };
-
+        let problem = describe_certificate_problem(message, unknown_ca_clause);
         return (
             ConnectionError::Certificate,
             format!("the certificate of `{server}` {problem}"),
         );
     }
 
-    let is_connecting = mentions(&["client error (connect)"]);
+    let failed_while_connecting = mentions(&["client error (connect)"]);
     let io_error_kind = causes
         .iter()
         .find_map(|cause| Some(cause.downcast_ref::<io::Error>()?.kind()));
@@ -107,7 +97,7 @@ pub(crate) fn classify_connection_error(
             ConnectionError::Permanent,
             format!("there is no network route to `{server}`"),
         ),
-        kind if is_connecting
+        kind if failed_while_connecting
             && (kind == Some(ErrorKind::TimedOut) || mentions(&["operation timed out"])) =>
         {
             (
@@ -137,6 +127,21 @@ pub(crate) fn classify_connection_error(
             )
         }
         _ => (ConnectionError::Interrupted, interrupted_message(server)),
+    }
+}
+
+/// Rewords the lower-case message of rustls about an invalid certificate.
+fn describe_certificate_problem(message: &str, unknown_ca_clause: &str) -> String {
+    let message = message.replace(' ', "");
+    match CERTIFICATE_PROBLEMS
+        .iter()
+        .find(|(pattern, _)| message.contains(pattern))
+    {
+        Some((_, problem)) => (*problem).to_owned(),
+        None if message.contains("unknownissuer") => {
+            format!("is signed by a CA that {unknown_ca_clause}")
+        }
+        None => "is not valid".to_owned(),
     }
 }
 

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use leeward::cli::{Cli, CliCommand, Color, Format};
-use leeward::console::{Console, progress, to_ansi};
+use leeward::console::{Choice, Console, progress, to_ansi};
 use leeward::failure::{FailureKind, hint_of, kind_of};
 use leeward::workflow::recovery::Undecided;
 use leeward::{commands, report, verbose};
@@ -40,7 +40,8 @@ fn main() -> ExitCode {
     }
 }
 
-/// Inside a Git repository, a missing command selects the overview instead of the help.
+/// Without a command, leeward prints an overview of the Git repository that it runs in. Outside of
+/// a repository, it prints the help.
 fn parse_command_line() -> Result<Cli, clap::Error> {
     Cli::parse_args(std::env::args_os()).or_else(|error| {
         Cli::parse_overview(std::env::args_os(), &error)
@@ -52,12 +53,12 @@ fn parse_command_line() -> Result<Cli, clap::Error> {
 fn print_output(cli: &Cli, console: &Console, output: commands::CommandOutput) -> ExitCode {
     let text = output.styled.as_ref().map_or(output.text, to_ansi);
 
-    let mut written = Ok(());
+    let mut write_result = Ok(());
     for (index, screen) in text.split(commands::SCREEN_END).enumerate() {
         if index > 0 {
             console.pause();
         }
-        written = written.and(console.print(screen));
+        write_result = write_result.and(console.print(screen));
     }
 
     for note in &output.notes {
@@ -70,7 +71,7 @@ fn print_output(cli: &Cli, console: &Console, output: commands::CommandOutput) -
         print_error(cli, console, &failure.into(), also_as_json);
     }
 
-    ExitCode::from(if written.is_ok() {
+    ExitCode::from(if write_result.is_ok() {
         output.exit_code
     } else {
         WRITE_FAILED
@@ -86,10 +87,11 @@ fn print_error(cli: &Cli, console: &Console, error: &anyhow::Error, also_as_json
         .and_then(|hint| commands::adapt_hint(&cli.command, hint))
         .map(|hint| hint.to_string());
     if also_as_json {
+        let (message, causes) = messages.split_first().expect("an error has a message");
         drop(console.print(&report::failure_json(
             kind_of(error),
-            &messages[0],
-            &messages[1..],
+            message,
+            causes,
             hint.as_deref(),
         )));
     }
@@ -106,10 +108,10 @@ fn print_error(cli: &Cli, console: &Console, error: &anyhow::Error, also_as_json
 
 /// Prints a usage error. clap also returns the help and the version as errors.
 fn report_parse_error(error: &clap::Error) -> ExitCode {
-    let written = error.print();
+    let write_result = error.print();
     let is_help_or_version = !error.use_stderr();
     if is_help_or_version {
-        return if written.is_err() {
+        return if write_result.is_err() {
             ExitCode::from(WRITE_FAILED)
         } else {
             ExitCode::SUCCESS
@@ -147,12 +149,11 @@ fn is_json_requested() -> bool {
         .skip(1)
         .map(|word| word.to_string_lossy().into_owned())
         .collect();
-    let next = |index: usize| words.get(index + 1).map(String::as_str);
     let mut formats = words
         .iter()
         .enumerate()
         .filter_map(|(index, word)| match word.as_str() {
-            "--format" => next(index),
+            "--format" => words.get(index + 1).map(String::as_str),
             word => word.strip_prefix("--format="),
         });
 
@@ -162,8 +163,8 @@ fn is_json_requested() -> bool {
     }
 }
 
-/// Runs the command. If it needs a decision and a user is at the terminal, asks for it and runs the
-/// command again.
+/// Runs the command. If it fails with [`Undecided`] because a flag is missing, asks the user at the
+/// terminal for the value and runs the command again.
 fn run(
     cli: &mut Cli,
     console: &Console,
@@ -182,21 +183,19 @@ fn run(
             return result;
         }
 
-        let options: Vec<[String; 2]> = question
+        let choices: Vec<Choice> = question
             .answers
             .iter()
-            .map(|answer| {
-                [
-                    report::escaped(&answer.value),
-                    report::escaped(&answer.description),
-                ]
+            .map(|answer| Choice {
+                name: report::escaped(&answer.value),
+                description: report::escaped(&answer.description),
             })
             .collect();
 
         let Some(args) = cli.recovery_args_mut() else {
             return result;
         };
-        let Some(index) = console.pick(question.option.prompt(), &options) else {
+        let Some(index) = console.pick(question.option.prompt(), &choices) else {
             return result;
         };
 

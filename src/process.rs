@@ -47,11 +47,11 @@ pub(crate) fn run(
     let mut stdout = temporary_file()?;
     let mut stderr = temporary_file()?;
 
-    let handle = |file: &File| file.try_clone().context("failed to share a temporary file");
+    let duplicate = |file: &File| file.try_clone().context("failed to share a temporary file");
     command
         .stdin(Stdio::null())
-        .stdout(handle(&stdout)?)
-        .stderr(handle(&stderr)?);
+        .stdout(duplicate(&stdout)?)
+        .stderr(duplicate(&stderr)?);
     // 0 starts a new group whose id is that of the child.
     command.process_group(0);
     let mut child = command.spawn().context("it does not start")?;
@@ -129,6 +129,9 @@ fn kill_group(child: &mut Child) {
 mod tests {
     use super::*;
 
+    const TIMEOUT: Duration = Duration::from_secs(20);
+    const MAX_OUTPUT_BYTES: u64 = 1024;
+
     fn sh(line: &str) -> Command {
         let mut command = Command::new("sh");
         command.args(["-c", line]);
@@ -139,8 +142,8 @@ mod tests {
     fn reports_the_exit_reason_and_both_streams() {
         let result = run(
             sh("echo out; echo err >&2; exit 3"),
-            Duration::from_secs(20),
-            1 << 10,
+            TIMEOUT,
+            MAX_OUTPUT_BYTES,
         )
         .unwrap();
 
@@ -148,25 +151,19 @@ mod tests {
             (result.exit, result.stdout.as_str(), result.stderr.as_str()),
             (ExitReason::Failure, "out\n", "err\n")
         );
-        assert_eq!(
-            run(sh("true"), Duration::from_secs(20), 1 << 10)
-                .unwrap()
-                .exit,
-            ExitReason::Success
-        );
-        assert_eq!(
-            run(sh("exec cat /dev/zero"), Duration::from_secs(20), 1 << 10)
-                .unwrap()
-                .exit,
-            ExitReason::OutputTooLarge
-        );
-        assert_eq!(
-            run(sh("kill $$"), Duration::from_secs(20), 1 << 10)
-                .unwrap()
-                .exit,
-            ExitReason::Signal
-        );
-        assert!(run(Command::new("/nonexistent/git"), GRACE_PERIOD, 1 << 10).is_err());
+        for (line, expected) in [
+            ("true", ExitReason::Success),
+            ("exec cat /dev/zero", ExitReason::OutputTooLarge),
+            ("kill $$", ExitReason::Signal),
+        ] {
+            let result = run(sh(line), TIMEOUT, MAX_OUTPUT_BYTES).unwrap();
+            assert_eq!(result.exit, expected, "{line}");
+        }
+    }
+
+    #[test]
+    fn a_missing_program_is_an_error() {
+        assert!(run(Command::new("/nonexistent/git"), TIMEOUT, MAX_OUTPUT_BYTES).is_err());
     }
 
     #[test]
@@ -175,7 +172,7 @@ mod tests {
         let result = run(
             sh("sh -c 'echo $$; exec sleep 600' & wait"),
             Duration::from_millis(300),
-            1 << 10,
+            MAX_OUTPUT_BYTES,
         )
         .unwrap();
 
@@ -201,7 +198,7 @@ mod tests {
     #[test]
     fn does_not_wait_for_a_child_that_keeps_the_streams_open() {
         let start = Instant::now();
-        let result = run(sh("sleep 20 & echo done"), Duration::from_secs(20), 1 << 10).unwrap();
+        let result = run(sh("sleep 20 & echo done"), TIMEOUT, MAX_OUTPUT_BYTES).unwrap();
         assert_eq!(
             (result.exit, result.stdout.as_str()),
             (ExitReason::Success, "done\n")

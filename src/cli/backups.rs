@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use clap::Args;
 use clap::builder::BoolishValueParser;
 
-use super::ClusterArgs;
+use super::ApiServerArgs;
 use super::help::describe_context;
 
 /// Replaces the generic help of `--context`, a flag that several commands share.
@@ -20,9 +20,8 @@ const CONTEXT_HELP: &str =
 #[derive(Debug, Clone, Args)]
 #[command(mut_args = describe_context(CONTEXT_HELP))]
 pub struct BackupsArgs {
-    // `--context` and `--kubeconfig`, which select the Kubernetes API server.
     #[command(flatten)]
-    pub live: ClusterArgs,
+    pub api_server: ApiServerArgs,
 
     /// Database cluster whose backups to list [default: the only one]
     ///

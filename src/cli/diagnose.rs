@@ -1,4 +1,6 @@
-//! The flags of `leeward diagnose`.
+//! The flags of `leeward diagnose`, which finds the cause of failed backups.
+//!
+//! Its *evidence* is logs, live objects and *probes*, which are test requests to an S3 storage.
 
 use std::path::PathBuf;
 
@@ -7,7 +9,7 @@ use clap::builder::BoolishValueParser;
 use serde::Serialize;
 
 use super::help::describe_context;
-use super::{ClusterArgs, ProbeArgs};
+use super::{ApiServerArgs, ProbeArgs};
 
 /// Arguments of `diagnose`.
 #[derive(Debug, Clone, Args)]
@@ -63,7 +65,7 @@ pub struct EvidenceArgs {
 pub struct AccessArgs {
     #[command(flatten)]
     #[serde(flatten)]
-    pub cluster: ClusterArgs,
+    pub api_server: ApiServerArgs,
 
     /// Probe with the keys and CAs of the storages' Secrets in the cluster
     ///

@@ -112,8 +112,8 @@ const REQUIREMENTS: &[FlagRequirement] = &[
     },
 ];
 
-/// The flags that the definition of a new storage cannot do without.
-const STORAGE_FLAGS: [&str; 4] = ["bucket", "credentials_secret", "endpoint", "size"];
+/// The required parts of the definition of a new storage, on S3 or on volumes.
+const NEW_STORAGE_FLAGS: [&str; 4] = ["bucket", "credentials_secret", "endpoint", "size"];
 
 /// Checks the rules of a command. Returns the first flag whose variable has to be ignored to
 /// satisfy them.
@@ -124,21 +124,39 @@ pub(super) fn find_variable_to_ignore(
     command: &str,
     matches: &ArgMatches,
 ) -> Result<Option<&'static str>, clap::Error> {
+    match resolve_conflicts(command, matches)? {
+        Some(flag) => Ok(Some(flag)),
+        None => resolve_requirements(command, matches),
+    }
+}
+
+/// Returns a flag that a variable sets and that conflicts with a flag on the command line.
+fn resolve_conflicts(
+    command: &str,
+    matches: &ArgMatches,
+) -> Result<Option<&'static str>, clap::Error> {
     for (first, second) in conflicts(command) {
         if is_set(matches, first) && is_set(matches, second) {
-            // A typed flag beats a variable. Two typed flags, or two variables, are an error.
-            let is_first_typed = is_on_command_line(matches, first);
-            let is_second_typed = is_on_command_line(matches, second);
-            if is_first_typed && !is_second_typed {
-                return Ok(Some(second));
-            }
-            if is_second_typed && !is_first_typed {
-                return Ok(Some(first));
-            }
-            return Err(conflict_error(first, second));
+            return match (
+                is_on_command_line(matches, first),
+                is_on_command_line(matches, second),
+            ) {
+                (true, false) => Ok(Some(second)),
+                (false, true) => Ok(Some(first)),
+                // Both come from the same source, so neither takes precedence.
+                _ => Err(conflict_error(first, second)),
+            };
         }
     }
 
+    Ok(None)
+}
+
+/// Returns a flag that a variable sets and that would define only part of a new storage.
+fn resolve_requirements(
+    command: &str,
+    matches: &ArgMatches,
+) -> Result<Option<&'static str>, clap::Error> {
     for FlagRequirement {
         commands,
         flags,
@@ -148,23 +166,24 @@ pub(super) fn find_variable_to_ignore(
         if !commands.contains(&command) || needs.iter().any(|flag| is_set(matches, flag)) {
             continue;
         }
-        let missing = needs[0];
+        let missing_flag = needs[0];
         if let Some(flag) = find_on_command_line(matches, flags) {
-            return Err(missing_flag_error(flag, missing));
+            return Err(missing_flag_error(flag, missing_flag));
         }
 
-        // None of `flags` was typed, so any that is set comes from a variable.
-        let Some(variable) = flags.iter().copied().find(|flag| is_set(matches, flag)) else {
+        // None of `flags` is on the command line, so any that is set comes from a variable.
+        let Some(flag_from_variable) = flags.iter().copied().find(|flag| is_set(matches, flag))
+        else {
             continue;
         };
         // Without `--to`, `LEEWARD_ENDPOINT` is the only destination that the user named. Ignoring
         // it could send the backups somewhere else, so report what is missing.
-        if variable == "endpoint" && !is_set(matches, "to") {
-            return Err(missing_flag_error(variable, missing));
+        if flag_from_variable == "endpoint" && !is_set(matches, "to") {
+            return Err(missing_flag_error(flag_from_variable, missing_flag));
         }
-        // Ignore a variable that would define half a storage. Other unused variables can stay set.
-        if STORAGE_FLAGS.contains(&missing) {
-            return Ok(Some(variable));
+        // Other unused variables have no effect, so they can stay set.
+        if NEW_STORAGE_FLAGS.contains(&missing_flag) {
+            return Ok(Some(flag_from_variable));
         }
     }
 

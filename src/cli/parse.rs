@@ -11,7 +11,7 @@ use super::flag_rules::{
     find_on_command_line, find_variable_to_ignore, is_on_command_line, is_set, long_name,
     missing_flag_error,
 };
-use super::{Cli, CliCommand, ClusterArgs, DiagnoseArgs, PlanArgs, ProposeArgs, RecoveryArgs};
+use super::{ApiServerArgs, Cli, CliCommand, DiagnoseArgs, PlanArgs, ProposeArgs, RecoveryArgs};
 use crate::model::incident::Stage;
 
 /// The flags that select a Kubernetes API server.
@@ -31,8 +31,8 @@ impl Cli {
         )
     }
 
-    /// Parses `args` as a request for the overview, if `error` from the first attempt is about a
-    /// missing command.
+    /// Parses `args` as [`CliCommand::Overview`] (`leeward` without a command), if `error` from
+    /// [`Self::parse_args`] is about the missing command.
     pub fn parse_overview(
         args: impl IntoIterator<Item = impl Into<OsString>>,
         error: &clap::Error,
@@ -86,9 +86,9 @@ impl Cli {
         };
 
         // An environment variable may have to give way, for example to a conflicting flag.
-        let ignored = find_variable_to_ignore(name, matches)
+        let overridden_flag = find_variable_to_ignore(name, matches)
             .map_err(|error| add_usage(error, &mut program, name))?;
-        if let Some(flag) = ignored {
+        if let Some(flag) = overridden_flag {
             // Parse again without that variable, so that the flag gets its default value.
             let program =
                 program.mut_subcommand(name, |command| command.mut_arg(flag, ignore_variable));
@@ -135,6 +135,7 @@ fn attach_cluster_names(args: impl Iterator<Item = OsString>) -> Vec<OsString> {
     attached
 }
 
+/// Fills in the fields that depend on several flags, or on where a value came from.
 fn resolve_flags(command: &mut CliCommand, matches: &ArgMatches) -> Result<(), clap::Error> {
     match command {
         CliCommand::Plan(args) => resolve_plan(args, matches),
@@ -159,18 +160,18 @@ fn resolve_flags(command: &mut CliCommand, matches: &ArgMatches) -> Result<(), c
 }
 
 fn resolve_plan(args: &mut PlanArgs, matches: &ArgMatches) {
-    // Pipelines set `LEEWARD_CONTEXT` for other commands, and rely on `plan` working without a
-    // cluster.
-    let uses_cluster = args.direct || find_on_command_line(matches, SERVER_FLAGS).is_some();
-    if uses_cluster && args.live.is_explicit() {
-        args.recovery.incident.live_cluster = Some(args.live.clone());
+    // `LEEWARD_CONTEXT` alone does not make `plan` contact an API server. Pipelines set it for
+    // other commands, and rely on `plan` working offline.
+    let uses_api_server = args.direct || find_on_command_line(matches, SERVER_FLAGS).is_some();
+    if uses_api_server && args.api_server.is_explicit() {
+        args.recovery.incident.api_server = Some(args.api_server.clone());
     }
 }
 
 fn resolve_propose(args: &mut ProposeArgs, matches: &ArgMatches) -> Result<(), clap::Error> {
     let pull = &args.pull;
     let incident = &mut args.recovery.incident;
-    // In the first stage, `--context` is meant for the preview in the pull request.
+    // The first stage uses an API server only for the preview in the pull request.
     if !pull.pr
         && incident.stage == Stage::Protect
         && let Some(flag) = find_on_command_line(matches, SERVER_FLAGS)
@@ -178,12 +179,12 @@ fn resolve_propose(args: &mut ProposeArgs, matches: &ArgMatches) -> Result<(), c
         return Err(missing_flag_error(flag, "pr"));
     }
 
-    // The workflow uses this API server to look for a successful backup on the new storage.
-    let cluster = ClusterArgs {
+    // Later stages use this API server to look for a successful backup on the new storage.
+    let api_server = ApiServerArgs {
         context: pull.context.clone(),
         kubeconfig: pull.kubeconfig.clone(),
     };
-    incident.live_cluster = cluster.is_explicit().then_some(cluster);
+    incident.api_server = api_server.is_explicit().then_some(api_server);
     // `--pr` and `--push-to` imply `--push`.
     args.push.push |= pull.pr || args.push.push_to.is_some();
     Ok(())
@@ -207,10 +208,10 @@ fn resolve_evidence(args: &mut DiagnoseArgs, matches: &ArgMatches) {
     }
     evidence.log.append(&mut evidence.files);
 
-    let has_other_evidence =
+    let has_evidence_on_command_line =
         find_on_command_line(matches, &["files", "log", "evidence", "probe"]).is_some();
-    if has_other_evidence && find_on_command_line(matches, SERVER_FLAGS).is_none() {
-        args.live.cluster = ClusterArgs::default();
+    if has_evidence_on_command_line && find_on_command_line(matches, SERVER_FLAGS).is_none() {
+        args.live.api_server = ApiServerArgs::default();
     }
 }
 
@@ -225,17 +226,17 @@ fn find_unused_probe_flag(args: &DiagnoseArgs, matches: &ArgMatches) -> Option<&
         || find_on_command_line(matches, SERVER_FLAGS).is_some();
     let is_probe_without_url = args.probe.probe.as_deref() == Some("");
 
-    let mut unused = Vec::new();
+    let mut unused_flags = Vec::new();
     if is_probe_without_url {
         // The storages' own settings supply the region and the TLS mode.
-        unused.extend(["region", "no_verify_tls"]);
+        unused_flags.extend(["region", "no_verify_tls"]);
     }
     if !sends_requests {
-        unused.push("timeout");
+        unused_flags.push("timeout");
     }
     if !sends_requests || args.probe.no_probe {
-        unused.extend(["ca_file", "credentials", "write_probe"]);
+        unused_flags.extend(["ca_file", "credentials", "write_probe"]);
     }
 
-    find_on_command_line(matches, &unused)
+    find_on_command_line(matches, &unused_flags)
 }

@@ -1,10 +1,13 @@
-//! The flags of `leeward preview`.
+//! The flags of `leeward preview`, which predicts what Flux or Argo CD changes in the live objects
+//! once a revision is merged.
+//!
+//! A *root* is a kustomization that one of these controllers deploys.
 
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 
-use super::ClusterArgs;
+use super::ApiServerArgs;
 use super::build::{BuilderArgs, LoadRestrictor};
 use super::publish::{CommentArgs, PipelineArgs};
 use crate::preview::ApplyMethod;
@@ -70,7 +73,7 @@ pub struct LiveArgs {
     pub live: Vec<PathBuf>,
 
     #[command(flatten)]
-    pub cluster: ClusterArgs,
+    pub api_server: ApiServerArgs,
 
     /// What applies Git to the cluster [default: detected from the live objects, else from Git]
     #[arg(long, env = "LEEWARD_CONTROLLER")]

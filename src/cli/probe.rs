@@ -22,6 +22,7 @@ pub struct ProbeArgs {
     /// storage of --cluster, with the settings from the live cluster, or else from Git. That is the
     /// default if --cluster is the only evidence. The probe only reads.
     #[arg(long, env = "LEEWARD_PROBE", value_name = "URL")]
+    // `--probe` without a value is parsed as `Some("")`.
     #[arg(num_args = 0..=1, default_missing_value = "")]
     pub probe: Option<String>,
 

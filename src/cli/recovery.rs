@@ -11,7 +11,7 @@ use clap::{Args, ValueEnum};
 use jiff::civil::Date;
 use serde::Serialize;
 
-use super::ClusterArgs;
+use super::ApiServerArgs;
 use super::build::{BuilderArgs, LoadRestrictor};
 use super::help::describe_context;
 use super::publish::{PipelineArgs, PullArgs, PushArgs};
@@ -38,7 +38,7 @@ pub struct PlanArgs {
     pub controller_context: Option<String>,
 
     #[command(flatten)]
-    pub live: ClusterArgs,
+    pub api_server: ApiServerArgs,
 }
 
 /// Arguments of `propose`.
@@ -244,7 +244,7 @@ pub struct IncidentArgs {
     /// The API server to read Backups from. It is filled in after parsing, from `--context` and
     /// `--kubeconfig`.
     #[arg(skip)]
-    pub live_cluster: Option<ClusterArgs>,
+    pub api_server: Option<ApiServerArgs>,
 
     /// How the overlay takes effect
     #[arg(long, env = "LEEWARD_ACTIVATION", value_enum, default_value_t = Activation::Auto)]

@@ -11,7 +11,7 @@ use crate::redact;
 use crate::suggestion::{Arguments, Subcommand, placeholder};
 
 /// Building the definition of the command line takes longer than most of a run, so it is done once.
-static DEFINITION: LazyLock<clap::Command> = LazyLock::new(Cli::command);
+static PROGRAM: LazyLock<clap::Command> = LazyLock::new(Cli::command);
 
 /// Returns the flags in `args` that `subcommand` also accepts, without default values and with
 /// secrets redacted.
@@ -23,15 +23,16 @@ pub fn repeat_flags(subcommand: Subcommand, args: &impl Serialize) -> Arguments 
     let Ok(fields) = serde_json::to_value(args) else {
         return Arguments::new().operand(placeholder("..."));
     };
-    let accepted = DEFINITION
+    let accepted_args = PROGRAM
         .find_subcommand(subcommand.name())
         .into_iter()
         .flat_map(clap::Command::get_arguments);
 
     let mut flags = Arguments::new();
-    for definition in accepted {
-        let name = format!("--{}", definition.get_long().unwrap_or_default());
-        let values = match &fields[definition.get_id().as_str()] {
+    for arg in accepted_args {
+        let name = format!("--{}", arg.get_long().unwrap_or_default());
+        // Indexing gives `Null` for a flag that `args` does not have.
+        let values = match &fields[arg.get_id().as_str()] {
             Value::Array(values) => values.as_slice(),
             value => std::slice::from_ref(value),
         };
@@ -40,7 +41,7 @@ pub fn repeat_flags(subcommand: Subcommand, args: &impl Serialize) -> Arguments 
             let text = value
                 .as_str()
                 .map_or_else(|| value.to_string(), str::to_owned);
-            let is_default = definition
+            let is_default = arg
                 .get_default_values()
                 .iter()
                 .any(|default| *default == *text);

@@ -1,11 +1,15 @@
-//! The flags of `leeward status`.
+//! The flags of `leeward status`, which lists the open incidents. An *incident* is one outage of a
+//! backup storage, with the changes in Git that recover from it.
+//!
+//! The *risk clock* shows how long the existing backups and binlogs last. A *forge* is the service
+//! that hosts the repository, such as GitHub.
 
 use std::path::PathBuf;
 
 use clap::Args;
 use clap::builder::BoolishValueParser;
 
-use super::ClusterArgs;
+use super::ApiServerArgs;
 use super::build::{BuilderArgs, LoadRestrictor};
 use super::help::describe_context;
 use crate::forge;
@@ -18,7 +22,7 @@ pub struct StatusArgs {
     pub filter: IncidentFilterArgs,
 
     #[command(flatten)]
-    pub cluster: ClusterArgs,
+    pub api_server: ApiServerArgs,
 
     #[command(flatten)]
     pub forge: StatusForgeArgs,

@@ -9,7 +9,7 @@ use clap::builder::BoolishValueParser;
 use clap::{Args, ValueEnum};
 use serde::Serialize;
 
-use super::ClusterArgs;
+use super::ApiServerArgs;
 use super::build::LoadRestrictor;
 use super::publish::{CommentArgs, PipelineArgs};
 use crate::builder::BuilderChoice;
@@ -82,13 +82,13 @@ pub struct ProposalArgs {
 pub struct VerifyLiveArgs {
     #[command(flatten)]
     #[serde(flatten)]
-    pub cluster: ClusterArgs,
+    pub api_server: ApiServerArgs,
 
     /// How much to read of the storages' Secrets
     ///
     /// Values are never shown.
-    #[arg(long, env = "LEEWARD_SECRETS", value_enum, default_value_t = SecretUse::None)]
-    pub secrets: SecretUse,
+    #[arg(long, env = "LEEWARD_SECRETS", value_enum, default_value_t = VerifySecretsArg::None)]
+    pub secrets: VerifySecretsArg,
 
     /// Version of the operator, if neither leeward.yaml nor `crVersion` has it
     #[arg(long, env = "LEEWARD_OPERATOR_VERSION", value_name = "VERSION")]
@@ -98,7 +98,7 @@ pub struct VerifyLiveArgs {
 /// How much of each Secret `verify` may read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum SecretUse {
+pub enum VerifySecretsArg {
     /// Nothing
     None,
     /// Whether they exist

@@ -29,7 +29,7 @@ pub(super) fn run(
         storages: args.storage.clone(),
         copy_to: args.copy_to.clone(),
         reads_secrets: args.read_secrets,
-        access: args.live.to_access(KUBERNETES_TIMEOUT),
+        access: args.api_server.to_kube_options(KUBERNETES_TIMEOUT),
         repository: RepositoryOptions {
             path: args.repo.clone(),
             base: args.base.clone(),
@@ -42,13 +42,5 @@ pub(super) fn run(
         failure,
     } = backups::run(&request, now)?;
 
-    let exit_code = failure
-        .as_ref()
-        .map_or(0, |failure| failure.kind.exit_code());
-    Ok(CommandOutput {
-        exit_code,
-        failure,
-        notes,
-        ..CommandOutput::from_report(&report, format)
-    })
+    Ok(CommandOutput::from_outcome(&report, format, failure, notes))
 }

@@ -11,9 +11,10 @@ use crate::cli::CommentArgs;
 use crate::git::Repository;
 use crate::workflow::comments::{CommentRequest, PullSearch, post_comments};
 
+/// The settings for posting one report.
 pub(super) struct CommentStep<'a> {
     pub(super) args: &'a CommentArgs,
-    pub(super) timeout_seconds: u64,
+    pub(super) timeout: Duration,
     /// The kind of report, such as `preview`. Earlier comments of the same kind are replaced.
     pub(super) kind: &'static str,
     /// The head branch of the pull request.
@@ -25,15 +26,15 @@ impl CommentStep<'_> {
     /// Posts the comments if `--comment` is set. An error is added to `output`, so that the report
     /// is still printed.
     ///
-    /// `render` gets the size limit of a comment and returns the comments. `step` collects the
-    /// outputs for the CI pipeline.
+    /// `render` gets the size limit of a comment and returns the comments.
     pub(super) fn post_if_requested(
         &self,
         repository: &Repository,
         render: impl FnOnce(usize) -> Vec<String>,
         output: &mut CommandOutput,
-        step: &mut StepOutputs,
+        step_outputs: &mut StepOutputs,
     ) {
+        // The step output `operation` tells a CI pipeline what happened to the comments.
         let mut operation = "none";
         if self.args.comment {
             match post_comments(repository, &self.to_request(), render)
@@ -41,7 +42,8 @@ impl CommentStep<'_> {
             {
                 Ok(posted) => {
                     operation = posted.counts.as_str();
-                    step.values
+                    step_outputs
+                        .values
                         .push(("pull-request-number", posted.pull_request.to_string()));
                     output.notes.push(format!(
                         "comments of pull request {}: {operation}",
@@ -52,14 +54,16 @@ impl CommentStep<'_> {
             }
         }
 
-        step.values.push(("operation", operation.to_owned()));
+        step_outputs
+            .values
+            .push(("operation", operation.to_owned()));
     }
 
     fn to_request(&self) -> CommentRequest<'_> {
         CommentRequest {
             remote: self.args.remote.as_deref(),
             forge: self.args.forge,
-            timeout: Duration::from_secs(self.timeout_seconds),
+            timeout: self.timeout,
             kind: self.kind,
             pull_request: self.args.pull_request,
             branch: self.branch,

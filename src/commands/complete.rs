@@ -45,11 +45,13 @@ pub(super) fn script(shell: Shell) -> anyhow::Result<String> {
     };
     let mut script = Vec::new();
 
-    if let Some(shell) = Shells::builtins().completer(&shell.to_string()) {
-        shell.write_registration(
+    if let Some(completer) = Shells::builtins().completer(&shell.to_string()) {
+        let script_name = "leeward";
+        let completed_command = "leeward";
+        completer.write_registration(
             REQUEST_VARIABLE,
-            "leeward",
-            "leeward",
+            script_name,
+            completed_command,
             &program.to_string_lossy(),
             &mut script,
         )?;
@@ -58,6 +60,7 @@ pub(super) fn script(shell: Shell) -> anyhow::Result<String> {
     Ok(String::from_utf8(script)?)
 }
 
+/// Returns the command line definition, in which flags that take a name look it up in Git.
 fn command_with_candidates() -> Command {
     Cli::command().mut_subcommands(|command| {
         command.mut_args(|arg| {

@@ -1,7 +1,4 @@
 //! `leeward diagnose`: finds out why backups fail.
-//!
-//! Two arguments are called `cluster`. `subject.cluster` is `--cluster`, the database clusters to
-//! diagnose. `live.cluster` is `--context` and `--kubeconfig`, which select the Kubernetes cluster.
 
 use std::os::unix::fs::FileTypeExt as _;
 use std::path::Path;
@@ -26,6 +23,7 @@ pub(super) fn run(
 ) -> anyhow::Result<CommandOutput> {
     let mut request = to_request(args);
     if !request.has_evidence() && is_stdin_piped() {
+        // As in `--log -`.
         request.logs = vec!["-".into()];
         request.is_stdin_implied = true;
     }
@@ -36,24 +34,13 @@ pub(super) fn run(
         failure,
     } = diagnose::run(&request, now)?;
 
-    let exit_code = failure
-        .as_ref()
-        .map_or(0, |failure| failure.kind.exit_code());
-    Ok(CommandOutput {
-        exit_code,
-        failure,
-        notes,
-        ..CommandOutput::from_report(&report, format)
-    })
+    Ok(CommandOutput::from_outcome(&report, format, failure, notes))
 }
 
 fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {
-    let database_clusters = &args.subject.cluster;
-    let kube_args = &args.live.cluster;
-
     DiagnoseRequest {
         subject: DiagnosisSubject {
-            clusters: database_clusters.clone(),
+            clusters: args.subject.cluster.clone(),
             storage: args.subject.storage.clone(),
             target: args.subject.to.clone(),
         },
@@ -61,7 +48,7 @@ fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {
         is_stdin_implied: false,
         bundles: args.evidence.evidence.clone(),
         save_to: args.evidence.save.clone(),
-        live: live_access(args),
+        live: select_api_server(args),
         reads_secrets: args.live.read_secrets,
         probe: to_probe_options(&args.probe),
         repository: RepositoryOptions {
@@ -69,7 +56,7 @@ fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {
             base: args.probe.base.clone(),
         },
         // The report suggests follow-up commands, which repeat these flags of the current run.
-        access_flags: kube_args.to_flags(),
+        access_flags: args.live.api_server.to_flags(),
         probe_flags: repeat_flags(Subcommand::Diagnose, &args.probe)
             .without(&["--probe", "--repo", "--base"])
             .switch_if("--read-secrets", args.live.read_secrets),
@@ -78,24 +65,24 @@ fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {
 
 /// Selects an API server if a flag names one, or if `--cluster` is the only evidence and a default
 /// server exists.
-fn live_access(args: &DiagnoseArgs) -> Option<KubeOptions> {
-    let database_clusters = &args.subject.cluster;
-    let kube_args = &args.live.cluster;
+fn select_api_server(args: &DiagnoseArgs) -> Option<KubeOptions> {
+    let api_server = &args.live.api_server;
 
     // A request gets 40% of the total time, so that one that hangs leaves time for the others.
     let total_timeout = args.probe.time_limit();
     let request_timeout = (total_timeout * 2 / 5).max(Duration::from_secs(1));
     let access = KubeOptions {
         request_timeout,
-        ..kube_args.to_access(total_timeout)
+        ..api_server.to_kube_options(total_timeout)
     };
 
     let has_other_evidence = !args.evidence.log.is_empty()
         || !args.evidence.evidence.is_empty()
         || args.probe.probe.is_some();
-    let names_only_databases = !has_other_evidence && !database_clusters.is_empty();
-    let is_live = kube_args.is_explicit() || (names_only_databases && access.is_available());
-    is_live.then_some(access)
+    let has_only_cluster_flag = !has_other_evidence && !args.subject.cluster.is_empty();
+    let uses_api_server =
+        api_server.is_explicit() || (has_only_cluster_flag && access.is_available());
+    uses_api_server.then_some(access)
 }
 
 fn to_probe_options(args: &ProbeArgs) -> ProbeOptions {
@@ -123,7 +110,8 @@ fn to_probe_options(args: &ProbeArgs) -> ProbeOptions {
     }
 }
 
-/// Parses `[STORAGE=]FILE`. A path that contains `=` itself is not split.
+/// Parses `[STORAGE=]FILE`. The whole value is a path if that file exists, or if the part before
+/// `=` looks like a path.
 fn parse_credentials(value: &str) -> CredentialsFile {
     match value.split_once('=') {
         Some((storage, path)) if !storage.contains(['/', '.']) && !Path::new(value).exists() => {

@@ -26,7 +26,7 @@ use clap::{CommandFactory as _, ValueEnum as _};
 use jiff::Timestamp;
 
 use crate::cli::{Cli, CliCommand, Format};
-use crate::failure::usage;
+use crate::failure::{Failure, usage};
 use crate::report::{Report, StyledText};
 use crate::suggestion::Hint;
 
@@ -42,7 +42,7 @@ pub struct CommandOutput {
     /// The same text with styles, if it is a report for a terminal.
     pub styled: Option<StyledText>,
     /// For stderr: an error that did not prevent the report.
-    pub failure: Option<crate::failure::Failure>,
+    pub failure: Option<Failure>,
     /// For stderr: remarks that are not part of the report.
     pub notes: Vec<String>,
 }
@@ -70,6 +70,25 @@ impl CommandOutput {
             }
             Format::Markdown => Self::success(report.markdown(usize::MAX)),
             Format::Json => Self::success(report.json()),
+        }
+    }
+
+    /// Formats a report that a workflow may have returned in spite of a `failure`, which then
+    /// decides the exit code.
+    fn from_outcome(
+        report: &impl Report,
+        format: Format,
+        failure: Option<Failure>,
+        notes: Vec<String>,
+    ) -> Self {
+        let exit_code = failure
+            .as_ref()
+            .map_or(0, |failure| failure.kind.exit_code());
+        Self {
+            exit_code,
+            failure,
+            notes,
+            ..Self::from_report(report, format)
         }
     }
 
@@ -147,7 +166,7 @@ pub fn has_repository(cli: &Cli) -> bool {
 /// that suggests a command gets this run's `--repo` and `--base`, if it needs the repository.
 pub fn adapt_hint(command: &CliCommand, hint: &Hint) -> Option<Hint> {
     if let Hint::Flags(flags) = hint {
-        let flag = flags.flag_names().next()?.strip_prefix("--");
+        let first_flag = flags.flag_names().next()?.strip_prefix("--");
         let program = Cli::command();
         let command_args = program
             .find_subcommand(command.name())
@@ -155,7 +174,7 @@ pub fn adapt_hint(command: &CliCommand, hint: &Hint) -> Option<Hint> {
             .flat_map(clap::Command::get_arguments);
         let is_accepted = command_args
             .chain(program.get_arguments())
-            .any(|arg| arg.get_long() == flag);
+            .any(|arg| arg.get_long() == first_flag);
         return is_accepted.then(|| hint.clone());
     }
 

@@ -32,8 +32,8 @@ pub(super) struct StepOutputs {
 
 pub(super) type StepResult = anyhow::Result<(CommandOutput, StepOutputs)>;
 
-/// Writes the pipeline's files, even if the command failed. Each output in `names` is written, if
-/// necessary as empty.
+/// Writes the pipeline's files, even if the command failed. Exactly the outputs in `names` are
+/// written, and `exit-meaning`. One that the command did not set is empty.
 ///
 /// # Errors
 /// Returns the command's error, or else the error from writing a file.
@@ -53,27 +53,27 @@ fn write_files(
     names: &[&'static str],
     result: &StepResult,
 ) -> anyhow::Result<()> {
-    let (code, step) = match result {
-        Ok((output, step)) => (output.exit_code, step.clone()),
+    let (exit_code, outputs) = match result {
+        Ok((output, outputs)) => (output.exit_code, outputs.clone()),
         Err(error) => (kind_of(error).exit_code(), StepOutputs::default()),
     };
     let mut values = Vec::new();
     for name in names {
-        let entry = step.values.iter().find(|(key, _)| key == name);
+        let entry = outputs.values.iter().find(|(set_name, _)| set_name == name);
         values.push((
             *name,
             entry.map(|(_, value)| one_line(value)).unwrap_or_default(),
         ));
     }
 
-    values.push(("exit-meaning", exit_meaning(code, &step).to_owned()));
+    values.push(("exit-meaning", exit_meaning(exit_code, &outputs).to_owned()));
     if let Some(path) = &args.github_output {
         append(path, &format_github_outputs(&values, &random_delimiter()?))?;
     }
     if let Some(path) = &args.dotenv {
         append(path, &format_dotenv(&values))?;
     }
-    if let (Some(path), Some(summary)) = (&args.github_step_summary, &step.summary) {
+    if let (Some(path), Some(summary)) = (&args.github_step_summary, &outputs.summary) {
         append(path, summary)?;
     }
     if let Some(path) = &args.annotations {
@@ -84,16 +84,17 @@ fn write_files(
 }
 
 /// Names an exit code for later steps. `outside` means that an external system failed.
-fn exit_meaning(code: u8, step: &StepOutputs) -> &'static str {
-    match code {
+fn exit_meaning(exit_code: u8, outputs: &StepOutputs) -> &'static str {
+    match exit_code {
         0 => "done",
-        1 => step.exit_1_meaning.unwrap_or("differences"),
+        1 => outputs.exit_1_meaning.unwrap_or("differences"),
         2 => "usage",
         3 => "refused",
         _ => "outside",
     }
 }
 
+/// Uses the syntax for multiline values, which is like a here-document.
 fn format_github_outputs(values: &[(&str, String)], delimiter: &str) -> String {
     let line =
         |(name, value): &(&str, String)| format!("{name}<<{delimiter}\n{value}\n{delimiter}\n");
@@ -102,39 +103,35 @@ fn format_github_outputs(values: &[(&str, String)], delimiter: &str) -> String {
 
 /// The prefix is `PROPOSAL_`, because later jobs would read `LEEWARD_` variables as flags.
 fn format_dotenv(values: &[(&str, String)]) -> String {
-    let name = |name: &str| name.to_ascii_uppercase().replace('-', "_");
-    let line = |(key, value): &(&str, String)| format!("PROPOSAL_{}={value}\n", name(key));
+    let line = |(name, value): &(&str, String)| {
+        let variable = name.to_ascii_uppercase().replace('-', "_");
+        format!("PROPOSAL_{variable}={value}\n")
+    };
     values.iter().map(line).collect()
 }
 
 /// Returns the GitHub Actions workflow commands for errors, warnings and notes, without duplicates.
 fn format_annotations(result: &StepResult) -> String {
-    let (findings, notes, failure) = match result {
-        Ok((output, step)) => {
-            let failure = output
-                .failure
-                .as_ref()
-                .map(|failure| (failure.message.clone(), failure.hint.clone()));
-            (step.findings.clone(), output.notes.clone(), failure)
+    let (output, outputs) = match result {
+        Ok(success) => success,
+        Err(error) => {
+            let message = error_messages(error).join(": ");
+            let hint = hint_of(error).map(ToString::to_string);
+            return format_annotation("error", "leeward", &message, hint.as_deref());
         }
-        Err(error) => (
-            Vec::new(),
-            Vec::new(),
-            Some((error_messages(error).join(": "), hint_of(error).cloned())),
-        ),
     };
 
     let mut commands: Vec<String> = Vec::new();
-    if let Some((message, hint)) = failure {
+    if let Some(failure) = &output.failure {
         commands.push(format_annotation(
             "error",
             "leeward",
-            &message,
-            hint.map(|hint| hint.to_string()).as_deref(),
+            &failure.message,
+            failure.hint_text().as_deref(),
         ));
     }
 
-    for finding in &findings {
+    for finding in &outputs.findings {
         let severity = match finding.level {
             Level::Refuse => "error",
             Level::Warn => "warning",
@@ -149,12 +146,12 @@ fn format_annotations(result: &StepResult) -> String {
     }
 
     commands.extend(
-        notes
+        output
+            .notes
             .iter()
             .map(|note| format_annotation("notice", "leeward", note, None)),
     );
     let mut seen = BTreeSet::new();
-    // Keep only the first occurrence of each line.
     commands.retain(|line| seen.insert(line.clone()));
 
     commands.concat()
@@ -173,6 +170,7 @@ fn format_annotation(severity: &str, title: &str, message: &str, hint: Option<&s
     )
 }
 
+/// Applies the escapes that GitHub Actions defines for workflow commands.
 fn escape_command_data(text: &str) -> String {
     text.replace('%', "%25")
         .replace('\r', "%0D")

@@ -1,6 +1,8 @@
 //! `leeward preview`: shows how merging a change affects the live cluster, and can post that on the
 //! pull request.
 
+use std::time::Duration;
+
 use super::CommandOutput;
 use super::comment::CommentStep;
 use super::outputs::{self, StepOutputs, StepResult};
@@ -11,6 +13,7 @@ use crate::workflow::RepositoryOptions;
 use crate::workflow::comments::PullSearch;
 use crate::workflow::preview::{self, LiveOptions, PreviewRequest, SecretAccess};
 
+/// The names of the values that later steps of a CI pipeline can read.
 const PIPELINE_OUTPUTS: [&str; 2] = ["pull-request-number", "operation"];
 /// GitHub limits the summary of a step to 1 MiB.
 const MAX_SUMMARY_BYTES: usize = 1_000_000;
@@ -41,27 +44,27 @@ fn preview_and_comment(args: &PreviewArgs, format: Format) -> StepResult {
         .comments("preview", MAX_SUMMARY_BYTES)
         .into_iter()
         .next();
-    let mut step = StepOutputs {
+    let mut step_outputs = StepOutputs {
         summary,
         findings: report.findings.clone(),
         ..StepOutputs::default()
     };
 
-    let comments = CommentStep {
+    let comment_step = CommentStep {
         args: &args.comment,
-        timeout_seconds: args.builder.timeout,
+        timeout: Duration::from_secs(args.builder.timeout),
         kind: "preview",
         branch: &report.head.name,
         search: PullSearch::OpenOnly,
     };
-    comments.post_if_requested(
+    comment_step.post_if_requested(
         &repository,
         |limit| report.comments("preview", limit),
         &mut output,
-        &mut step,
+        &mut step_outputs,
     );
 
-    Ok((output, step))
+    Ok((output, step_outputs))
 }
 
 fn to_request(args: &PreviewArgs) -> PreviewRequest {
@@ -79,7 +82,7 @@ fn to_request(args: &PreviewArgs) -> PreviewRequest {
         build,
         live: LiveOptions {
             files: live.live.clone(),
-            access: live.cluster.to_access(build.timeout),
+            access: live.api_server.to_kube_options(build.timeout),
             controller: live.controller,
             server_dry_run: live.dry_run == DryRunArg::Server,
             secrets: match live.secrets {

@@ -10,8 +10,8 @@ use crate::git::{Repository, Signing};
 use crate::report::{PlanReport, Report as _};
 use crate::workflow::propose::{self, ProposeRequest, PullRequestOptions, PushOptions};
 
-/// The values that later steps of a CI pipeline can read.
-const OUTPUT_NAMES: [&str; 5] = [
+/// The names of the values that later steps of a CI pipeline can read.
+const PIPELINE_OUTPUTS: [&str; 5] = [
     "branch",
     "commit",
     "pull-request-url",
@@ -28,7 +28,7 @@ pub(super) fn run(
 ) -> anyhow::Result<CommandOutput> {
     outputs::finish_step(
         &args.pipeline,
-        &OUTPUT_NAMES,
+        &PIPELINE_OUTPUTS,
         run_workflow(args, format, now),
     )
 }
@@ -80,7 +80,19 @@ fn to_request(args: &ProposeArgs) -> anyhow::Result<ProposeRequest> {
 fn step_outputs(report: &PlanReport) -> StepOutputs {
     let proposal = report.proposal.as_ref();
     let pull = proposal.and_then(|proposal| proposal.pull_request.as_ref());
-    let or_empty = |value: Option<String>| value.unwrap_or_default();
+    // An output that is left out here is written as empty.
+    let mut values = Vec::new();
+    if let Some(proposal) = proposal {
+        values.push(("branch", proposal.branch.clone()));
+        values.push(("commit", proposal.commit.clone()));
+    }
+    if let Some(pull) = pull {
+        values.push(("pull-request-url", pull.url.clone()));
+        values.push(("pull-request-number", pull.number.to_string()));
+    }
+    let operation = pull.map_or("none", |pull| pull.operation.as_str());
+    values.push(("operation", operation.to_owned()));
+
     // Without a pull request, link to the page that compares the branches.
     let url = pull
         .map(|pull| &pull.url)
@@ -89,28 +101,7 @@ fn step_outputs(report: &PlanReport) -> StepOutputs {
     let cluster_findings = report.clusters.iter().flat_map(|cluster| &cluster.findings);
 
     StepOutputs {
-        values: vec![
-            (
-                "branch",
-                or_empty(proposal.map(|proposal| proposal.branch.clone())),
-            ),
-            (
-                "commit",
-                or_empty(proposal.map(|proposal| proposal.commit.clone())),
-            ),
-            (
-                "pull-request-url",
-                or_empty(pull.map(|pull| pull.url.clone())),
-            ),
-            (
-                "pull-request-number",
-                or_empty(pull.map(|pull| pull.number.to_string())),
-            ),
-            (
-                "operation",
-                pull.map_or_else(|| "none".to_owned(), |pull| pull.operation.clone()),
-            ),
-        ],
+        values,
         summary: Some(format!("{}{link}\n", report.markdown(MAX_SUMMARY_BYTES))),
         findings: report
             .findings

@@ -39,7 +39,7 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
         IncidentId::parse(id)?;
     }
 
-    let inline = parse_inline_target(target)?;
+    let inline_target = parse_inline_target(target)?;
     if let Some(name) = &target.credentials_secret {
         parse_object_name("Secret", name)?;
     }
@@ -63,7 +63,7 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
         },
         target: TargetOptions {
             name: target.to.clone(),
-            inline,
+            inline: inline_target,
             credentials_secret: target.credentials_secret.clone(),
             key_expires: target.key_expires,
             retention: target.retention,
@@ -104,9 +104,9 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
             .map(|path| read_verdict_file(path))
             .collect::<anyhow::Result<_>>()?,
         access: incident
-            .live_cluster
+            .api_server
             .as_ref()
-            .map(|flags| flags.to_access(build.timeout)),
+            .map(|api_server| api_server.to_kube_options(build.timeout)),
         flags: repeat_recovery_flags(args),
     })
 }
@@ -135,6 +135,8 @@ fn read_verdict_file(path: &Path) -> anyhow::Result<SavedVerdict> {
 /// - `settings`: the builder, the failed storage, the target and the incident.
 /// - `clusters`: `--cluster`, `--all` and `--exclude`.
 /// - `stage`: `--stage`, and the flags that prove that a backup succeeded.
+///
+/// `clusters` and `stage` are what `settings` leaves of the selection and incident flags.
 fn repeat_recovery_flags(args: &RecoveryArgs) -> RecoveryFlags {
     let reason = args.incident.reason.as_deref().map(sanitize_line);
     let incident = repeat_flags(
@@ -155,15 +157,15 @@ fn repeat_recovery_flags(args: &RecoveryArgs) -> RecoveryFlags {
         .without(&["--stage", "--confirmed-backup", "--verdict"]);
     let setting_names: Vec<&str> = settings.flag_names().collect();
 
-    // `--all` is the default unless an incident is named.
     let mut clusters = selection.without(&setting_names);
+    // Without `--incident`, `--all` is the default and need not be repeated.
     if args.incident.incident.is_none() {
         clusters = clusters.without(&["--all"]);
     }
 
     let mut stage = incident.without(&setting_names);
     // Stages after the first (`protect`) read Backups from the API server, so they need its flags.
-    if let Some(api_server) = &args.incident.live_cluster
+    if let Some(api_server) = &args.incident.api_server
         && args.incident.stage != Stage::Protect
     {
         stage = stage.append(&api_server.to_flags());
@@ -207,6 +209,7 @@ fn parse_inline_target(args: &TargetArgs) -> Result<Option<Target>, Failure> {
         },
     };
 
+    // The name of the new storage, unless `--to` gives one.
     let default_name = if args.endpoint.is_some() {
         "secondary"
     } else {
@@ -237,14 +240,5 @@ pub(super) fn to_output(outcome: RecoveryOutcome, format: Format) -> CommandOutp
         failure,
         notes,
     } = outcome;
-    let exit_code = failure
-        .as_ref()
-        .map_or(0, |failure| failure.kind.exit_code());
-
-    CommandOutput {
-        exit_code,
-        failure,
-        notes,
-        ..CommandOutput::from_report(&report, format)
-    }
+    CommandOutput::from_outcome(&report, format, failure, notes)
 }

@@ -25,16 +25,7 @@ pub(super) fn run(
         failure,
         notes,
     } = read_status(&to_request(args), now)?;
-    let exit_code = failure
-        .as_ref()
-        .map_or(0, |failure| failure.kind.exit_code());
-
-    Ok(CommandOutput {
-        exit_code,
-        failure,
-        notes,
-        ..CommandOutput::from_report(&report, format)
-    })
+    Ok(CommandOutput::from_outcome(&report, format, failure, notes))
 }
 
 pub(super) fn run_overview(
@@ -42,7 +33,7 @@ pub(super) fn run_overview(
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
-    // The overview exists only as text.
+    // The overview exists only as text, so other formats get the report of `status`.
     if matches!(format, Format::Json | Format::Markdown) {
         return run(args, format, now);
     }
@@ -71,9 +62,9 @@ fn to_request(args: &StatusArgs) -> StatusRequest {
         build: args.builder.to_options(),
         restrictor: args.filter.load_restrictor.map(Into::into),
         access: args
-            .cluster
+            .api_server
             .is_explicit()
-            .then(|| args.cluster.to_access(timeout)),
+            .then(|| args.api_server.to_kube_options(timeout)),
         pull_requests: PullRequestLookup {
             is_enabled: args.forge.pr,
             remote: args.forge.remote.clone(),

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use super::CommandOutput;
 use super::comment::CommentStep;
 use super::outputs::{self, StepOutputs, StepResult};
-use crate::cli::{Format, SecretUse, VerifyArgs, repeat_flags};
+use crate::cli::{Format, VerifyArgs, VerifySecretsArg, repeat_flags};
 use crate::forge::Marker;
 use crate::git::Repository;
 use crate::kubernetes::ReadDetail;
@@ -47,15 +47,15 @@ fn to_request(args: &VerifyArgs) -> VerifyRequest {
         wait,
         ..
     } = args;
-    // Without these, the flags of `proposal` are those that control how kustomizations are built.
-    let selection_flags = [
+    // This leaves `--builder` and `--load-restrictor`, for the commands that the report suggests.
+    let build_flags = repeat_flags(Verify, proposal).without(&[
         "--repo",
         "--base",
         "--incident",
         "--stage",
         "--cluster",
         "--fetch",
-    ];
+    ]);
 
     VerifyRequest {
         proposal: ProposalQuery {
@@ -66,7 +66,7 @@ fn to_request(args: &VerifyArgs) -> VerifyRequest {
             incident: proposal.incident.clone(),
             stage: proposal.stage,
             cluster: proposal.cluster.clone(),
-            build_flags: repeat_flags(Verify, proposal).without(&selection_flags),
+            build_flags,
         },
         fetch: proposal.fetch,
         remote: args.comment.remote.clone(),
@@ -76,11 +76,11 @@ fn to_request(args: &VerifyArgs) -> VerifyRequest {
         },
         restrictor: proposal.load_restrictor.map(Into::into),
         operator_version: live.operator_version.clone(),
-        access: live.cluster.to_access(STEP_TIMEOUT),
+        access: live.api_server.to_kube_options(STEP_TIMEOUT),
         secrets: match live.secrets {
-            SecretUse::None => None,
-            SecretUse::Metadata => Some(ReadDetail::MetadataOnly),
-            SecretUse::Values => Some(ReadDetail::Whole),
+            VerifySecretsArg::None => None,
+            VerifySecretsArg::Metadata => Some(ReadDetail::MetadataOnly),
+            VerifySecretsArg::Values => Some(ReadDetail::Whole),
         },
         reconcile: wait.reconcile,
         timeout: Duration::from_secs(wait.timeout),
@@ -94,7 +94,7 @@ fn to_request(args: &VerifyArgs) -> VerifyRequest {
         ca_file: backup.ca_file.clone(),
         verdict_file: wait.verdict_out.clone(),
         restore_file: backup.restore_manifest.clone(),
-        access_flags: live.cluster.to_flags(),
+        access_flags: live.api_server.to_flags(),
         rerun_flags: rerun_flags(args),
     }
 }
@@ -150,11 +150,12 @@ fn publish(outcome: VerifyOutcome, args: &VerifyArgs, format: Format) -> StepRes
         ..StepOutputs::default()
     };
 
-    // The pull request is usually merged by now. The marker in its description still identifies it.
+    // The pull request is usually merged by now. The marker that `propose` put into its description
+    // still identifies it.
     let marker = Marker::new(&IncidentId::parse(&report.incident)?, report.stage);
-    let comments = CommentStep {
+    let comment_step = CommentStep {
         args: &args.comment,
-        timeout_seconds: FORGE_TIMEOUT.as_secs(),
+        timeout: FORGE_TIMEOUT,
         kind: "verify",
         branch: &branch_name(&report.incident, report.stage),
         search: PullSearch::IncludeClosed {
@@ -164,7 +165,7 @@ fn publish(outcome: VerifyOutcome, args: &VerifyArgs, format: Format) -> StepRes
     };
 
     let repository = Repository::open(&args.proposal.repo)?;
-    comments.post_if_requested(
+    comment_step.post_if_requested(
         &repository,
         |limit| report.comments("verify", limit),
         &mut output,

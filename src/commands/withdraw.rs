@@ -29,14 +29,5 @@ pub(super) fn run(args: &WithdrawArgs, format: Format) -> anyhow::Result<Command
         failure,
         notes,
     } = withdraw(&request)?;
-    let exit_code = failure
-        .as_ref()
-        .map_or(0, |failure| failure.kind.exit_code());
-
-    Ok(CommandOutput {
-        exit_code,
-        failure,
-        notes,
-        ..CommandOutput::from_report(&report, format)
-    })
+    Ok(CommandOutput::from_outcome(&report, format, failure, notes))
 }

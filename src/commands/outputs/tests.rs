@@ -13,11 +13,16 @@ fn formats_outputs_for_github_and_gitlab() {
         format_github_outputs(&values, "X"),
         "branch<<X\n\nX\nexit-meaning<<X\nrefused\nX\n"
     );
-    assert_ne!(random_delimiter().unwrap(), random_delimiter().unwrap());
+
     assert_eq!(
         format_dotenv(&values),
         "PROPOSAL_BRANCH=\nPROPOSAL_EXIT_MEANING=refused\n"
     );
+}
+
+#[test]
+fn the_delimiter_differs_in_each_run() {
+    assert_ne!(random_delimiter().unwrap(), random_delimiter().unwrap());
 }
 
 #[test]
@@ -79,10 +84,14 @@ fn annotates_failures_warnings_and_notes_once_each() {
                 ::notice title=leeward::closed by a person\n";
 
     assert_eq!(format_annotations(&Ok((output, step))), expected);
-    let refused =
+}
+
+#[test]
+fn annotates_the_error_of_a_failed_command() {
+    let error =
         anyhow::Error::new(refused("no storage `x`").hint("--storage y")).context("failed to plan");
     assert_eq!(
-        format_annotations(&Err(refused)),
+        format_annotations(&Err(error)),
         "::error title=leeward::failed to plan: no storage `x`%0Ahint: --storage y\n"
     );
 }
