@@ -16,7 +16,7 @@ use secrecy::ExposeSecret as _;
 use tokio::runtime::Runtime;
 
 use super::kubeconfig::{self, LoadedKubeconfig, SelectedContext};
-use super::transport::Transport;
+use super::transport::{Transport, double_timeout_hint};
 use super::{config_error, proxy};
 use crate::failure::{external, refused};
 use crate::suggestion::{Arguments, Hint, placeholder};
@@ -86,8 +86,11 @@ impl KubeOptions {
 
     /// Returns the current context of the kubeconfig, if there is a usable one. Contacts no server.
     pub fn current_context(&self) -> Option<String> {
-        let paths = kubeconfig_paths(self).ok()??;
-        Some(kubeconfig::read(&paths).ok()?.context(None).ok()?.name)
+        let Ok(ConfigSource::Kubeconfig(paths)) = find_config_source(self) else {
+            return None;
+        };
+        let loaded = kubeconfig::read(&paths).ok()?;
+        Some(loaded.select_context(None).ok()?.name)
     }
 
     /// Returns whether a context or a kubeconfig is named explicitly.
@@ -97,7 +100,7 @@ impl KubeOptions {
 
     /// Returns whether there is a kubeconfig or a service account to try. It may still be invalid.
     pub fn is_available(&self) -> bool {
-        kubeconfig_paths(self).is_ok()
+        find_config_source(self).is_ok()
     }
 }
 
@@ -107,6 +110,13 @@ pub(super) struct Connection {
     /// The context and the server, for messages.
     pub(super) description: String,
     pub(super) context: Option<String>,
+}
+
+enum ConfigSource {
+    /// These files, merged.
+    Kubeconfig(Vec<PathBuf>),
+    /// The service account of the pod that leeward runs in.
+    ServiceAccount,
 }
 
 /// The client configuration and its origin.
@@ -119,22 +129,24 @@ struct ResolvedConfig {
 }
 
 /// Creates the client without sending a request.
-pub(super) fn connect(access: &KubeOptions, runtime: &Runtime) -> anyhow::Result<Connection> {
+pub(super) fn connect(options: &KubeOptions, runtime: &Runtime) -> anyhow::Result<Connection> {
     let started = Instant::now();
     let ResolvedConfig {
         mut config,
         context,
         plugin,
-    } = match kubeconfig_paths(access)? {
-        None => ResolvedConfig {
+    } = match find_config_source(options)? {
+        ConfigSource::ServiceAccount => ResolvedConfig {
             config: in_cluster_config()?,
             context: None,
             plugin: None,
         },
-        Some(paths) => resolve_context(&kubeconfig::read(&paths)?, access, runtime)?,
+        ConfigSource::Kubeconfig(paths) => {
+            resolve_context(&kubeconfig::read(&paths)?, options, runtime)?
+        }
     };
 
-    let context_name = context
+    let context_description = context
         .as_ref()
         .map_or("the cluster this runs in".to_owned(), |name| {
             format!("context `{name}`")
@@ -143,7 +155,7 @@ pub(super) fn connect(access: &KubeOptions, runtime: &Runtime) -> anyhow::Result
 
     let (Some(scheme), Some(host)) = (uri.scheme_str(), uri.host()) else {
         return Err(refused(format!(
-            "the server of {context_name} is not a URL with a scheme and a host"
+            "the server of {context_description} is not a URL with a scheme and a host"
         ))
         .hint("server: https://HOST:PORT")
         .into());
@@ -157,48 +169,49 @@ pub(super) fn connect(access: &KubeOptions, runtime: &Runtime) -> anyhow::Result
     );
 
     // `Transport` handles read timeouts and retries.
-    config.connect_timeout = Some(CONNECT_TIMEOUT.min(access.request_timeout));
+    config.connect_timeout = Some(CONNECT_TIMEOUT.min(options.request_timeout));
     config.read_timeout = None;
     config.default_retry = false;
-    let client = build_client(config, plugin.as_deref(), access, runtime)?;
+    let client = build_client(config, plugin.as_deref(), options, runtime)?;
 
-    let description = format!("{context_name} at `{server}`");
+    let description = format!("{context_description} at `{server}`");
     Ok(Connection {
-        transport: Transport::new(client, server, started, access),
+        transport: Transport::new(client, server, started, options),
         description,
         context,
     })
 }
 
-/// Returns the kubeconfig files to read, or `None` to use the pod's service account.
 #[expect(
     clippy::disallowed_methods,
     reason = "the variables of kubectl and of pods, which clap does not know"
 )]
-fn kubeconfig_paths(access: &KubeOptions) -> anyhow::Result<Option<Vec<PathBuf>>> {
-    if let Some(path) = &access.kubeconfig {
-        return Ok(Some(vec![path.clone()]));
+fn find_config_source(options: &KubeOptions) -> anyhow::Result<ConfigSource> {
+    if let Some(path) = &options.kubeconfig {
+        return Ok(ConfigSource::Kubeconfig(vec![path.clone()]));
     }
 
-    let listed = std::env::var_os("KUBECONFIG").unwrap_or_default();
-    let listed: Vec<PathBuf> = std::env::split_paths(&listed)
+    let variable = std::env::var_os("KUBECONFIG").unwrap_or_default();
+    let listed_paths: Vec<PathBuf> = std::env::split_paths(&variable)
         .filter(|path| !path.as_os_str().is_empty())
         .collect();
-    if !listed.is_empty() {
-        return Ok(Some(listed));
+    if !listed_paths.is_empty() {
+        return Ok(ConfigSource::Kubeconfig(listed_paths));
     }
 
     let default_path = std::env::home_dir()
         .map(|home| home.join(".kube/config"))
         .filter(|path| path.exists());
-    if default_path.is_none() && std::env::var_os(IN_POD_VARIABLE).is_none() {
-        let message = "there is no kubeconfig, and this is not a pod";
-        return Err(refused(message)
-            .hint(Hint::flag("--kubeconfig", placeholder("FILE")))
-            .into());
+    if let Some(path) = default_path {
+        return Ok(ConfigSource::Kubeconfig(vec![path]));
+    }
+    if std::env::var_os(IN_POD_VARIABLE).is_some() {
+        return Ok(ConfigSource::ServiceAccount);
     }
 
-    Ok(default_path.map(|path| vec![path]))
+    Err(refused("there is no kubeconfig, and this is not a pod")
+        .hint(Hint::flag("--kubeconfig", placeholder("FILE")))
+        .into())
 }
 
 fn in_cluster_config() -> anyhow::Result<Config> {
@@ -213,7 +226,7 @@ fn in_cluster_config() -> anyhow::Result<Config> {
 
 fn resolve_context(
     loaded: &LoadedKubeconfig,
-    access: &KubeOptions,
+    options: &KubeOptions,
     runtime: &Runtime,
 ) -> anyhow::Result<ResolvedConfig> {
     let SelectedContext {
@@ -221,7 +234,7 @@ fn resolve_context(
         plugin,
         has_proxy,
     } = loaded
-        .context(access.context.as_deref())
+        .select_context(options.context.as_deref())
         .with_context(|| format!("failed to use kubeconfig {}", loaded.file_names))?;
     let error_context = || {
         format!(
@@ -230,13 +243,13 @@ fn resolve_context(
         )
     };
 
-    let options = KubeConfigOptions {
+    let selection = KubeConfigOptions {
         context: Some(name.clone()),
         ..KubeConfigOptions::default()
     };
     let config = runtime.block_on(Config::from_custom_kubeconfig(
         loaded.content.clone(),
-        &options,
+        &selection,
     ));
     let mut config = config
         .map_err(|error| config_error::from_kubeconfig_error(&error))
@@ -277,7 +290,7 @@ fn normalize_token(config: &mut Config) -> anyhow::Result<()> {
 fn build_client(
     config: Config,
     plugin: Option<&str>,
-    access: &KubeOptions,
+    options: &KubeOptions,
     runtime: &Runtime,
 ) -> anyhow::Result<Client> {
     let _span = plugin.map(|plugin| tracing::info_span!("credential plugin", %plugin));
@@ -286,13 +299,13 @@ fn build_client(
 
     // `kube` waits for the plugin without a timeout, so it runs on a thread that can be abandoned.
     std::thread::spawn(move || {
-        let _context = handle.enter();
+        let _runtime_guard = handle.enter();
         let client = ClientBuilder::try_from(config).map(ClientBuilder::build);
         // After a timeout, the receiver is gone.
         drop(sender.send(client));
     });
 
-    match receiver.recv_timeout(access.deadline) {
+    match receiver.recv_timeout(options.deadline) {
         Ok(client) => {
             client.map_err(|error| config_error::from_client_error(&error, plugin).into())
         }
@@ -304,14 +317,11 @@ fn build_client(
                 .unwrap_or_default();
             let message = format!(
                 "credential plugin {plugin_name}gave no credentials within {} s",
-                access.deadline.as_secs_f64()
+                options.deadline.as_secs_f64()
             );
 
             Err(external(message)
-                .hint(Hint::flag(
-                    "--timeout",
-                    2 * access.deadline.as_secs().max(1),
-                ))
+                .hint(double_timeout_hint(options.deadline))
                 .into())
         }
     }

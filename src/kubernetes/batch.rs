@@ -16,9 +16,9 @@ use crate::model::object::ObjectId;
 use crate::model::percent::encode_segment;
 use crate::redact::Redactor;
 
-/// The number of wanted objects from which their namespace is listed.
+/// A namespace is listed if at least this many objects of one kind are wanted from it.
 const MIN_NAMESPACE_BATCH: usize = 16;
-/// The number of remaining wanted objects from which all namespaces are listed at once.
+/// All namespaces are listed at once if the smaller groups of a kind add up to this many objects.
 const MIN_CLUSTER_BATCH: usize = 48;
 /// Paging stops when it would download more than about this many items for each object still
 /// missing.
@@ -28,32 +28,34 @@ const MAX_ITEMS_PER_WANTED_OBJECT: usize = 8;
 pub(super) struct ReadBatch<'a> {
     /// The URL path of the collection.
     path: String,
-    /// The objects, by namespace and name.
-    wanted: BTreeMap<(&'a str, &'a str), &'a ObjectToRead<'a>>,
+    /// The wanted objects, by namespace and name.
+    objects: BTreeMap<(&'a str, &'a str), &'a ObjectToRead<'a>>,
 }
 
 impl ReadBatch<'_> {
+    /// Returns whether the batch has this very request. One for only the metadata of the same
+    /// object is a different request.
     pub(super) fn contains(&self, object: &ObjectToRead<'_>) -> bool {
         let Some(namespace) = object.address.namespace.as_deref() else {
             return false;
         };
         let member = self
-            .wanted
-            .get(&(namespace, object.wanted.id.name.as_str()));
+            .objects
+            .get(&(namespace, object.request.id.name.as_str()));
         member.is_some_and(|member| {
-            member.wanted == object.wanted && member.address.path == object.address.path
+            member.request == object.request && member.address.path == object.address.path
         })
     }
 }
 
 /// Groups objects into batches. Objects in groups that are too small are left out.
-pub(super) fn plan<'a>(objects: &'a [ObjectToRead<'a>]) -> Vec<ReadBatch<'a>> {
+pub(super) fn group<'a>(objects: &'a [ObjectToRead<'a>]) -> Vec<ReadBatch<'a>> {
     // Group by kind and namespace. The path that lists a kind in all namespaces identifies the
     // kind.
     let mut by_namespace: BTreeMap<(&str, &str), ReadBatch<'a>> = BTreeMap::new();
     for object in objects {
-        let ObjectToRead { wanted, address } = object;
-        if wanted.detail != ReadDetail::Whole || wanted.id.is_secret() {
+        let ObjectToRead { request, address } = object;
+        if request.detail != ReadDetail::Whole || request.id.is_secret() {
             continue;
         }
         let Some(namespace) = &address.namespace else {
@@ -63,32 +65,32 @@ pub(super) fn plan<'a>(objects: &'a [ObjectToRead<'a>]) -> Vec<ReadBatch<'a>> {
         let entry = by_namespace.entry((&address.all_namespaces_path, namespace));
         let batch = entry.or_insert_with(|| ReadBatch {
             path: address.collection_path().to_owned(),
-            wanted: BTreeMap::new(),
+            objects: BTreeMap::new(),
         });
-        batch.wanted.insert((namespace, &wanted.id.name), object);
+        batch.objects.insert((namespace, &request.id.name), object);
     }
 
     // A large group gets its own request. The small groups of a kind are pooled across namespaces.
     let mut batches: Vec<ReadBatch<'a>> = Vec::new();
     let mut cluster_wide: BTreeMap<&str, ReadBatch<'a>> = BTreeMap::new();
     for ((all_namespaces_path, _), batch) in by_namespace {
-        if batch.wanted.len() >= MIN_NAMESPACE_BATCH {
+        if batch.objects.len() >= MIN_NAMESPACE_BATCH {
             batches.push(batch);
         } else {
             let combined = cluster_wide
                 .entry(all_namespaces_path)
                 .or_insert_with(|| ReadBatch {
                     path: all_namespaces_path.to_owned(),
-                    wanted: BTreeMap::new(),
+                    objects: BTreeMap::new(),
                 });
-            combined.wanted.extend(batch.wanted);
+            combined.objects.extend(batch.objects);
         }
     }
 
     batches.extend(
         cluster_wide
             .into_values()
-            .filter(|batch| batch.wanted.len() >= MIN_CLUSTER_BATCH),
+            .filter(|batch| batch.objects.len() >= MIN_CLUSTER_BATCH),
     );
     batches
 }
@@ -107,26 +109,27 @@ pub(super) async fn read_all(
 }
 
 async fn read_batch(transport: &Transport, batch: &ReadBatch<'_>) -> Vec<(ObjectId, Value)> {
-    let mut found = Vec::new();
+    let mut found_objects = Vec::new();
     let mut continue_token = String::new();
     while let Some(page) = fetch_page(transport, batch, &continue_token).await {
-        found.extend(
+        found_objects.extend(
             page.items
                 .into_iter()
-                .filter_map(|item| match_item(item, batch)),
+                .filter_map(|item| take_if_wanted(item, batch)),
         );
-        let missing = batch.wanted.len().saturating_sub(found.len());
+        let missing_count = batch.objects.len().saturating_sub(found_objects.len());
 
         let is_last_page = page.continue_token.is_empty();
-        let is_cheaper_by_name = page.remaining > PAGE_SIZE + missing * MAX_ITEMS_PER_WANTED_OBJECT;
-        if is_last_page || missing == 0 || is_cheaper_by_name {
+        let is_cheaper_by_name =
+            page.remaining_count > PAGE_SIZE + missing_count * MAX_ITEMS_PER_WANTED_OBJECT;
+        if is_last_page || missing_count == 0 || is_cheaper_by_name {
             break;
         }
 
         continue_token = page.continue_token;
     }
 
-    found
+    found_objects
 }
 
 /// Returns `None` after any error. There are no retries, because reading by name is the fallback.
@@ -136,31 +139,33 @@ async fn fetch_page(
     continue_token: &str,
 ) -> Option<ListPage> {
     // All objects of a batch have the same kind, so any of them can describe the request.
-    let ObjectToRead { wanted, address } = batch.wanted.values().next()?;
+    let ObjectToRead { request, address } = batch.objects.values().next()?;
     let continuation = if continue_token.is_empty() {
         String::new()
     } else {
         format!("&continue={}", encode_segment(continue_token))
     };
-    let request = ApiRequest {
+    let api_request = ApiRequest {
         allows_retry: false,
         ..ApiRequest::get(format!("{}?limit={PAGE_SIZE}{continuation}", batch.path))
     };
     let response = transport
         .execute(
-            &request,
-            &address.label("list", &wanted.id, Redactor::default()),
+            &api_request,
+            &address.label("list", &request.id, Redactor::default()),
         )
         .await;
 
-    listing::parse_page(response, &wanted.id.kind, &wanted.id.api_version()).ok()
+    listing::parse_page(response, &request.id.kind, &request.id.api_version()).ok()
 }
 
-/// Returns a list item with its id if it is one of the wanted objects.
-fn match_item(mut item: Value, batch: &ReadBatch<'_>) -> Option<(ObjectId, Value)> {
-    let text = |name: &str| item["metadata"][name].as_str().unwrap_or_default();
-    let ObjectToRead { wanted, address } = *batch.wanted.get(&(text("namespace"), text("name")))?;
-    let id = wanted.id.clone();
+/// Returns a list item with its id if it is one of the objects of the batch.
+fn take_if_wanted(mut item: Value, batch: &ReadBatch<'_>) -> Option<(ObjectId, Value)> {
+    let metadata = |name: &str| item["metadata"][name].as_str().unwrap_or_default();
+    let ObjectToRead { request, address } = *batch
+        .objects
+        .get(&(metadata("namespace"), metadata("name")))?;
+    let id = request.id.clone();
 
     let fields = item.as_object_mut()?;
     // Items of built-in kinds omit these fields.

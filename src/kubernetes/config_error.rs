@@ -90,6 +90,7 @@ pub(super) fn from_client_error(error: &Error, plugin: Option<&str>) -> Failure 
 }
 
 pub(super) fn from_auth_error(error: &AuthError, plugin: Option<&str>) -> Failure {
+    // If the command is not known, name the kubeconfig field that defines it.
     let plugin = plugin.unwrap_or("exec");
     match error {
         AuthError::AuthExecStart(error) => external(format!(

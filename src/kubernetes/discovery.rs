@@ -1,8 +1,8 @@
 //! API discovery: finds the resource name and scope of each kind, and fetches OpenAPI documents.
 //!
-//! Discovery costs one request per API version, so it is skipped for `known_kinds` until a response
-//! casts doubt on them. A failed request is an error. It never means that the version is not
-//! served.
+//! Discovery costs one request per API version, so it is skipped for the kinds in `known_kinds`.
+//! Callers run it for these only after an error that a wrong URL could explain. A failed request is
+//! an error. It never means that the version is not served.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,6 +15,26 @@ use super::transport::{Transport, run_concurrently};
 use crate::model::live::{ErrorReason, RequestError, ResourceScope};
 use crate::model::object::ObjectId;
 use crate::model::percent::encode_segment;
+
+/// A document that lists the API versions of a server.
+struct VersionIndex {
+    path: &'static str,
+    kind: &'static str,
+    list_field: &'static str,
+}
+
+/// Lists the versions without a group, such as `v1`.
+const CORE_INDEX: VersionIndex = VersionIndex {
+    path: "/api",
+    kind: "APIVersions",
+    list_field: "versions",
+};
+/// Lists the versions with a group, such as `apps/v1`.
+const GROUP_INDEX: VersionIndex = VersionIndex {
+    path: "/apis",
+    kind: "APIGroupList",
+    list_field: "groups",
+};
 
 /// OpenAPI v3 documents by API version.
 pub type OpenApiDocuments = BTreeMap<String, Result<Value, RequestError>>;
@@ -77,44 +97,48 @@ impl DiscoveryCache {
     /// Looks up an object's kind in the cache, then in `known_kinds`. Returns `None` if the kind is
     /// not served.
     pub(super) fn resource(&self, id: &ObjectId) -> Result<Option<ServedResource>, RequestError> {
-        match (
-            self.versions.borrow().get(&id.api_version()),
-            known_kinds::resource(id),
-        ) {
-            (Some(Ok(kinds)), _) => Ok(kinds
+        let versions = self.versions.borrow();
+        let discovered = versions.get(&id.api_version());
+        if let Some(Ok(kinds)) = discovered {
+            return Ok(kinds
                 .as_ref()
                 .and_then(|kinds| kinds.get(&id.kind))
-                .cloned()),
-            (_, Some(assumed)) => Ok(Some(assumed)),
-            (Some(Err(error)), None) => Err(error.clone()),
-            (None, None) => Err(RequestError::new(
+                .cloned());
+        }
+        if let Some(assumed) = known_kinds::resource(id) {
+            return Ok(Some(assumed));
+        }
+
+        Err(match discovered {
+            Some(Err(error)) => error.clone(),
+            _ => RequestError::new(
                 ErrorReason::CannotTell,
                 "the kinds of its API version were not read",
-            )),
-        }
+            ),
+        })
     }
 }
 
 async fn fetch_kinds(transport: &Transport, version: &str) -> Result<ServedKinds, RequestError> {
-    let api_root = if version.contains('/') {
-        "/apis"
+    let index = if version.contains('/') {
+        &GROUP_INDEX
     } else {
-        "/api"
+        &CORE_INDEX
     };
-    match transport.get(&format!("{api_root}/{version}")).await {
+    match transport.get(&format!("{}/{version}", index.path)).await {
         ApiResponse::Value(list) => parse_kinds(&list, version).map(Some),
         ApiResponse::Error(error) => Err(error),
         // The API server returns a plain-text 404 here, just as a proxy would, so it needs
         // confirmation.
         ApiResponse::NotFound(_) | ApiResponse::Bare404 => {
-            confirm_not_served(transport, api_root, version)
+            confirm_not_served(transport, index, version)
                 .await
                 .map(|()| None)
         }
     }
 }
 
-/// Parses an `APIResourceList`, skipping subresources.
+/// Parses an `APIResourceList`, skipping subresources such as `pods/log`.
 fn parse_kinds(
     list: &Value,
     version: &str,
@@ -152,30 +176,25 @@ fn parse_kinds(
     Ok(resources.iter().filter_map(parse_resource).collect())
 }
 
-/// Succeeds if the index at `api_root` (`/api` or `/apis`) does not list `version` either.
+/// Succeeds if the index does not list `version` either.
 async fn confirm_not_served(
     transport: &Transport,
-    api_root: &str,
+    index: &VersionIndex,
     version: &str,
 ) -> Result<(), RequestError> {
-    let (kind, field) = if api_root == "/api" {
-        ("APIVersions", "versions")
-    } else {
-        ("APIGroupList", "groups")
-    };
     let list = transport
-        .get(api_root)
+        .get(index.path)
         .await
         .into_value("the answer is not from an API server")?;
 
     // An entry of `/api` is a version string. An entry of `/apis` is a group with its versions.
-    let is_served = |entry: &Value| {
+    let lists_version = |entry: &Value| {
         let mut versions = entry["versions"].as_array().into_iter().flatten();
         entry == version || versions.any(|listed| listed["groupVersion"] == version)
     };
 
-    match list[field].as_array() {
-        Some(entries) if list["kind"] == kind && !entries.iter().any(is_served) => Ok(()),
+    match list[index.list_field].as_array() {
+        Some(entries) if list["kind"] == index.kind && !entries.iter().any(lists_version) => Ok(()),
         _ => {
             let message =
                 format!("the server says both that it serves `{version}` and that it does not");
@@ -210,11 +229,11 @@ async fn fetch_openapi_document(
         None => format!("/openapi/v3/api/{}", encode_segment(version)),
     };
 
-    let missing = format!("the API server publishes no schema of `{version}`");
-    let document = transport.get(&path).await.into_value(&missing)?;
+    let not_found_message = format!("the API server publishes no schema of `{version}`");
+    let document = transport.get(&path).await.into_value(&not_found_message)?;
     if document["openapi"]
         .as_str()
-        .is_some_and(|version| version.starts_with("3."))
+        .is_some_and(|openapi_version| openapi_version.starts_with("3."))
     {
         return Ok(document);
     }

@@ -54,16 +54,16 @@ pub(super) async fn apply_all(
     )
     .await;
 
-    let (unconfirmed, mut outcomes): (Vec<_>, Vec<_>) = outcomes
+    let (doubtful_outcomes, mut outcomes): (Vec<_>, Vec<_>) = outcomes
         .into_iter()
         .partition(|outcome| outcome.needs_discovery);
 
     // A dry run stores nothing, so it is safe to repeat after discovery.
-    let versions = unconfirmed
+    let versions = doubtful_outcomes
         .iter()
         .map(|outcome| outcome.request.id.api_version());
     client.discovery.fetch(&client.transport, versions).await;
-    let retries = unconfirmed
+    let retries = doubtful_outcomes
         .into_iter()
         .map(|outcome| locate_and_apply(client, outcome.request));
     outcomes.extend(run_concurrently(retries).await);
@@ -78,8 +78,9 @@ async fn locate_and_apply<'a>(
     client: &KubeClient,
     request: &'a DryRunRequest,
 ) -> DryRunOutcome<'a> {
-    let error = match locate::object(client, &request.id) {
+    let error = match locate::address_of(client, &request.id) {
         Ok(Some(address)) => return apply(&client.transport, request, &address).await,
+        // The kind is not served, so the object cannot be applied.
         Ok(None) => RequestError {
             reason: ErrorReason::Rejected,
             ..locate::not_served(&request.id)
@@ -109,10 +110,11 @@ async fn apply<'a>(
         "PATCH",
         path,
         "application/apply-patch+yaml",
-        &apply_body(request, address),
+        &request_body(request, address),
     );
 
     let label = address.label("patch", &request.id, Redactor::for_request(&request.object));
+    // A 404 that names neither the object nor its namespace may be due to a wrongly assumed URL.
     let unexplained_404 = |error| DryRunOutcome {
         request,
         result: Err(error),
@@ -134,7 +136,8 @@ async fn apply<'a>(
                 Ok(Absence::Namespace) => Err(missing_namespace(
                     address.namespace.as_deref().unwrap_or_default(),
                 )),
-                Ok(_) => Err(RequestError::new(
+                // Applying creates a missing object, so it can only be absent after a race.
+                Ok(Absence::Object | Absence::Kind) => Err(RequestError::new(
                     ErrorReason::CannotTell,
                     "the object was deleted during the request",
                 )),
@@ -151,7 +154,7 @@ async fn apply<'a>(
 
 /// Returns the object with the namespace of `address` and without the metadata that the server
 /// sets.
-fn apply_body(request: &DryRunRequest, address: &ObjectAddress) -> Value {
+fn request_body(request: &DryRunRequest, address: &ObjectAddress) -> Value {
     let mut object = request.object.clone();
     if let Some(Value::Object(metadata)) = object.get_mut("metadata") {
         for field in [

@@ -26,13 +26,14 @@ static RBAC_DENIAL: LazyLock<Regex> = LazyLock::new(|| {
 const ANONYMOUS_USER: &str = "system:anonymous";
 const MAX_USER_BYTES: usize = 253;
 
-/// Converts a 403 into an error. `server_message` is empty or has the form `: MESSAGE`.
-pub(super) fn explain(status: &Status, server_message: &str, label: &RequestLabel) -> RequestError {
-    let Some(denied) = RBAC_DENIAL.captures(&status.message) else {
-        return explain_other_denial(status, server_message, label);
+/// Converts a 403 into an error. `message_suffix` is the server's message as `: MESSAGE`, or empty
+/// if it must not be quoted.
+pub(super) fn explain(status: &Status, message_suffix: &str, label: &RequestLabel) -> RequestError {
+    let Some(captures) = RBAC_DENIAL.captures(&status.message) else {
+        return explain_other_denial(status, message_suffix, label);
     };
 
-    let capture = |name: &str| denied.name(name).map_or("", |capture| capture.as_str());
+    let capture = |name: &str| captures.name(name).map_or("", |capture| capture.as_str());
     let user = capture("user");
     let verb = capture("verb");
     let group = capture("group");
@@ -44,21 +45,21 @@ pub(super) fn explain(status: &Status, server_message: &str, label: &RequestLabe
         .hint("log in again, then: kubectl auth whoami");
     }
 
-    // The text comes from the server, so mask anything that does not look like a user name.
-    let is_name_char = |c: char| c.is_ascii_alphanumeric() || ":._@/+=-#|".contains(c);
-    let user = if user.len() <= MAX_USER_BYTES && user.chars().all(is_name_char) {
+    let user = if is_plausible_user_name(user) {
         user
     } else {
         "***"
     };
 
-    // For a Secret, take the resource name from the request instead of the server's message.
-    let resource = match group {
-        _ if !label.may_quote_server => label.resource.clone(),
-        "" => capture("resource").to_owned(),
-        group => format!("{}.{group}", capture("resource")),
+    let resource = if !label.may_quote_server {
+        // For a Secret, take the resource name from the request instead of the server's message.
+        label.resource.clone()
+    } else if group.is_empty() {
+        capture("resource").to_owned()
+    } else {
+        format!("{}.{group}", capture("resource"))
     };
-    let scope = match denied.name("namespace") {
+    let scope = match captures.name("namespace") {
         Some(namespace) => format!(" in namespace `{}`", namespace.as_str()),
         // A non-resource path such as `/apis` has no scope.
         None if resource.starts_with('/') => String::new(),
@@ -77,10 +78,16 @@ pub(super) fn explain(status: &Status, server_message: &str, label: &RequestLabe
     .hint(format!("grant verb `{verb}` on `{resource}`{scope}"))
 }
 
+/// The name comes from the server, so it is shown only if it looks like one.
+fn is_plausible_user_name(user: &str) -> bool {
+    let is_name_char = |c: char| c.is_ascii_alphanumeric() || ":._@/+=-#|".contains(c);
+    user.len() <= MAX_USER_BYTES && user.chars().all(is_name_char)
+}
+
 /// Handles a 403 from an admission policy, a quota, or an authorizer with another message format.
 fn explain_other_denial(
     status: &Status,
-    server_message: &str,
+    message_suffix: &str,
     label: &RequestLabel,
 ) -> RequestError {
     let RequestLabel { verb, resource, .. } = label;
@@ -91,6 +98,7 @@ fn explain_other_denial(
         "is being terminated",
     ];
 
+    // Admission control sees only writes.
     if ["create", "patch"].contains(verb)
         && admission_phrases
             .iter()
@@ -98,7 +106,7 @@ fn explain_other_denial(
     {
         return RequestError::new(
             ErrorReason::Rejected,
-            format!("an admission rule rejects the object{server_message}"),
+            format!("an admission rule rejects the object{message_suffix}"),
         );
     }
 
@@ -109,7 +117,7 @@ fn explain_other_denial(
         .unwrap_or_default();
     RequestError::new(
         ErrorReason::Forbidden,
-        format!("`{verb}` of `{resource}`{scope} is forbidden{server_message}"),
+        format!("`{verb}` of `{resource}`{scope} is forbidden{message_suffix}"),
     )
     .hint(format!("grant verb `{verb}` on `{resource}`{scope}"))
 }

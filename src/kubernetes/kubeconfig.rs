@@ -22,7 +22,7 @@ pub(super) struct LoadedKubeconfig {
 /// Merges the files as kubectl does: the first value wins, and missing files are skipped if several
 /// are given.
 pub(super) fn read(paths: &[PathBuf]) -> anyhow::Result<LoadedKubeconfig> {
-    let names = |paths: &[&PathBuf]| {
+    let format_paths = |paths: &[&PathBuf]| {
         paths
             .iter()
             .map(|path| format!("`{}`", path.display()))
@@ -37,7 +37,7 @@ pub(super) fn read(paths: &[PathBuf]) -> anyhow::Result<LoadedKubeconfig> {
     if existing.is_empty() {
         let message = format!(
             "none of {} exists",
-            names(&paths.iter().collect::<Vec<_>>())
+            format_paths(&paths.iter().collect::<Vec<_>>())
         );
         return Err(refused(message)
             .hint(Hint::flag("--kubeconfig", placeholder("FILE")))
@@ -57,7 +57,7 @@ pub(super) fn read(paths: &[PathBuf]) -> anyhow::Result<LoadedKubeconfig> {
 
     Ok(LoadedKubeconfig {
         content,
-        file_names: names(&existing),
+        file_names: format_paths(&existing),
     })
 }
 
@@ -79,11 +79,11 @@ fn read_file(path: &Path) -> Result<Kubeconfig, Failure> {
     Ok(content)
 }
 
-/// Removes the Git forge tokens from the environment of credential plugins, unless the kubeconfig
-/// sets them itself.
+/// Removes the tokens of Git hosts, such as `GITHUB_TOKEN`, from the environment of credential
+/// plugins, unless the kubeconfig sets them itself.
 fn hide_forge_tokens(user: &mut AuthInfo) {
     if let Some(exec) = &mut user.exec {
-        let explicit: Vec<&String> = exec
+        let set_by_kubeconfig: Vec<&String> = exec
             .env
             .iter()
             .flatten()
@@ -91,7 +91,7 @@ fn hide_forge_tokens(user: &mut AuthInfo) {
             .collect();
         let dropped = FORGE_TOKENS
             .into_iter()
-            .filter(|name| !explicit.iter().any(|explicit| *explicit == name));
+            .filter(|name| !set_by_kubeconfig.iter().any(|set_name| *set_name == name));
 
         exec.drop_env
             .get_or_insert_default()
@@ -119,11 +119,13 @@ pub(super) struct SelectedContext {
 impl LoadedKubeconfig {
     /// Returns the requested or else the current context, after checking that its cluster and user
     /// are defined.
-    pub(super) fn context(&self, requested: Option<&str>) -> Result<SelectedContext, Failure> {
+    pub(super) fn select_context(
+        &self,
+        requested: Option<&str>,
+    ) -> Result<SelectedContext, Failure> {
         let Kubeconfig {
             contexts,
             clusters,
-            auth_infos,
             current_context,
             ..
         } = &self.content;
@@ -134,7 +136,7 @@ impl LoadedKubeconfig {
         let context = contexts
             .iter()
             .find(|context| context.name == name)
-            .and_then(|found| found.context.as_ref());
+            .and_then(|entry| entry.context.as_ref());
         let context = context
             .ok_or_else(|| self.context_error(name, &format!("it has no context `{name}`")))?;
 
@@ -142,7 +144,7 @@ impl LoadedKubeconfig {
         let cluster = clusters
             .iter()
             .find(|cluster| cluster.name == *cluster_name)
-            .and_then(|found| found.cluster.as_ref());
+            .and_then(|entry| entry.cluster.as_ref());
         let cluster = cluster.ok_or_else(|| {
             self.context_error(
                 name,
@@ -156,23 +158,8 @@ impl LoadedKubeconfig {
         }
 
         let plugin = match context.user.as_deref().filter(|user| !user.is_empty()) {
+            Some(user) => self.credential_plugin(name, user)?,
             None => None,
-            Some(user) => {
-                let entry = auth_infos
-                    .iter()
-                    .find(|entry| entry.name == user)
-                    .ok_or_else(|| {
-                        self.context_error(
-                            name,
-                            &format!("context `{name}` uses user `{user}`, which it does not have"),
-                        )
-                    })?;
-
-                entry
-                    .auth_info
-                    .as_ref()
-                    .and_then(|user| user.exec.as_ref()?.command.clone())
-            }
         };
 
         let has_proxy = cluster
@@ -184,6 +171,23 @@ impl LoadedKubeconfig {
             plugin,
             has_proxy,
         })
+    }
+
+    /// Returns the command that provides the credentials of `user`, if there is one.
+    ///
+    /// # Errors
+    /// Fails if the user, which `context` refers to, is not defined.
+    fn credential_plugin(&self, context: &str, user: &str) -> Result<Option<String>, Failure> {
+        let users = &self.content.auth_infos;
+        let Some(entry) = users.iter().find(|entry| entry.name == user) else {
+            let message = format!("context `{context}` uses user `{user}`, which it does not have");
+            return Err(self.context_error(context, &message));
+        };
+
+        Ok(entry
+            .auth_info
+            .as_ref()
+            .and_then(|auth_info| auth_info.exec.as_ref()?.command.clone()))
     }
 
     /// Reports that context `name` is unusable, lists all contexts, and suggests the most similar
@@ -231,13 +235,14 @@ mod tests {
             .filter_map(|user| user.auth_info)
             .collect();
 
-        let others: Vec<&str> = FORGE_TOKENS
+        // User `a` sets `GITLAB_TOKEN` itself.
+        let other_tokens: Vec<&str> = FORGE_TOKENS
             .into_iter()
             .filter(|name| *name != "GITLAB_TOKEN")
             .collect();
         assert_eq!(
             users[0].exec.as_ref().unwrap().drop_env.as_ref().unwrap(),
-            &others
+            &other_tokens
         );
 
         let dropped = users[1].auth_provider.as_ref().unwrap().config["cmd-drop-env"].clone();

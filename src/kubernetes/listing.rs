@@ -45,7 +45,7 @@ pub(super) struct ListPage {
     /// Empty on the last page.
     pub(super) continue_token: String,
     /// The server's `remainingItemCount`, or 0 if it sent none.
-    pub(super) remaining: usize,
+    pub(super) remaining_count: usize,
 }
 
 struct ListOutcome {
@@ -101,7 +101,7 @@ pub(super) async fn list_all(client: &KubeClient, requests: &[ListRequest]) -> V
         .map(|(request, id)| limiter.run(list_one(client, request, id)));
     let outcomes: Vec<ListOutcome> = stream::iter(reads).buffered(MAX_IN_FLIGHT).collect().await;
 
-    let unconfirmed = ids
+    let doubtful_outcomes = ids
         .iter()
         .zip(&outcomes)
         .filter(|(_, outcome)| outcome.needs_discovery);
@@ -109,18 +109,18 @@ pub(super) async fn list_all(client: &KubeClient, requests: &[ListRequest]) -> V
         .discovery
         .fetch(
             &client.transport,
-            unconfirmed.map(|(id, _)| id.api_version()),
+            doubtful_outcomes.map(|(id, _)| id.api_version()),
         )
         .await;
 
     ids.iter()
         .zip(outcomes)
-        .map(|(id, outcome)| apply_discovery(client, id, outcome))
+        .map(|(id, outcome)| check_against_discovery(client, id, outcome))
         .collect()
 }
 
 /// Reports a kind as absent only if discovery confirms that it is not served.
-fn apply_discovery(client: &KubeClient, id: &ObjectId, outcome: ListOutcome) -> ListResult {
+fn check_against_discovery(client: &KubeClient, id: &ObjectId, outcome: ListOutcome) -> ListResult {
     if !outcome.needs_discovery {
         return outcome.result;
     }
@@ -137,12 +137,12 @@ fn apply_discovery(client: &KubeClient, id: &ObjectId, outcome: ListOutcome) -> 
 }
 
 async fn list_one(client: &KubeClient, request: &ListRequest, id: &ObjectId) -> ListOutcome {
-    let failed = |error| ListOutcome {
+    let final_error = |error| ListOutcome {
         result: Err(error),
         needs_discovery: false,
     };
     if id.is_secret() {
-        return failed(RequestError::new(
+        return final_error(RequestError::new(
             ErrorReason::NotRequested,
             "Secrets are never listed: each is asked for by its name",
         ));
@@ -154,8 +154,8 @@ async fn list_one(client: &KubeClient, request: &ListRequest, id: &ObjectId) -> 
         is_assumed,
     } = match client.discovery.resource(id) {
         Ok(Some(resource)) => resource,
-        Ok(None) => return failed(locate::not_served(id)),
-        Err(error) => return failed(error),
+        Ok(None) => return final_error(locate::not_served(id)),
+        Err(error) => return final_error(error),
     };
 
     let namespace = if scope == ResourceScope::Namespaced {
@@ -164,17 +164,17 @@ async fn list_one(client: &KubeClient, request: &ListRequest, id: &ObjectId) -> 
         None
     };
     let path = locate::collection_path(id, &plural, namespace.as_deref());
-    let label = RequestLabel::new("list", locate::resource(id, &plural), namespace);
-    let objects = fetch_all_pages(&client.transport, request, &path, &label).await;
+    let label = RequestLabel::new("list", locate::rbac_resource(id, &plural), namespace);
+    let result = fetch_all_pages(&client.transport, request, &path, &label).await;
 
-    let needs_discovery = match objects.as_ref().map_err(|error| error.reason) {
+    let needs_discovery = match result.as_ref().map_err(|error| error.reason) {
         Err(ErrorReason::Absent) => true,
         // Authorization comes first, so a kind that is not served can also result in a 403.
         Err(ErrorReason::Forbidden) => is_assumed,
         _ => false,
     };
     ListOutcome {
-        result: objects,
+        result,
         needs_discovery,
     }
 }
@@ -191,7 +191,7 @@ async fn fetch_all_pages(
         field_selector,
         ..
     } = request;
-    let version = api_version(&request.group, &request.version);
+    let group_version = api_version(&request.group, &request.version);
     let parameter = |name: &str, value: &str| format!("&{name}={}", encode_segment(value));
     let mut selectors = String::new();
     if let Some(selector) = label_selector {
@@ -216,7 +216,7 @@ async fn fetch_all_pages(
             )))
             .await?;
 
-        // A continue token expires after a few minutes. The list then has to start again.
+        // 410 means that the continue token has expired, so the list has to start again.
         if response.code == 410 && !continue_token.is_empty() && attempts < MAX_ATTEMPTS {
             objects.clear();
             continue_token.clear();
@@ -224,9 +224,11 @@ async fn fetch_all_pages(
             continue;
         }
 
-        let page = parse_page(response::classify(&response, label), kind, &version)?;
+        let page = parse_page(response::classify(&response, label), kind, &group_version)?;
         for item in page.items {
-            objects.push(complete_item(item, request, &version).ok_or_else(|| not_a_list(kind))?);
+            objects.push(
+                complete_item(item, request, &group_version).ok_or_else(|| not_a_list(kind))?,
+            );
         }
         if page.continue_token.is_empty() {
             return Ok(objects);
@@ -239,10 +241,10 @@ async fn fetch_all_pages(
 pub(super) fn parse_page(
     response: ApiResponse,
     kind: &str,
-    version: &str,
+    group_version: &str,
 ) -> Result<ListPage, RequestError> {
     let mut value = match response {
-        // `Absent` is provisional here: `apply_discovery` confirms or withdraws it.
+        // `Absent` is provisional here: `check_against_discovery` confirms or withdraws it.
         ApiResponse::NotFound(_) | ApiResponse::Bare404 => {
             return Err(RequestError {
                 reason: ErrorReason::Absent,
@@ -253,7 +255,8 @@ pub(super) fn parse_page(
         ApiResponse::Value(value) => value,
     };
 
-    let is_list = value["kind"] == format!("{kind}List").as_str() && value["apiVersion"] == version;
+    let is_list =
+        value["kind"] == format!("{kind}List").as_str() && value["apiVersion"] == group_version;
     // Mutable indexing would panic if the response is not an object. An empty list may have
     // `items: null`.
     let items = match value.get_mut("items").map(Value::take).unwrap_or_default() {
@@ -262,15 +265,15 @@ pub(super) fn parse_page(
         _ => return Err(not_a_list(kind)),
     };
     let metadata = &value["metadata"];
-    let remaining = metadata["remainingItemCount"]
+    let remaining_count = metadata["remainingItemCount"]
         .as_u64()
-        .and_then(|remaining| usize::try_from(remaining).ok())
+        .and_then(|count| usize::try_from(count).ok())
         .unwrap_or(0);
 
     Ok(ListPage {
         items,
         continue_token: metadata["continue"].as_str().unwrap_or_default().to_owned(),
-        remaining,
+        remaining_count,
     })
 }
 
@@ -283,16 +286,19 @@ fn not_a_list(kind: &str) -> RequestError {
 
 /// Adds `apiVersion` and `kind`, which list items may omit. Returns `None` if the item does not
 /// match the request.
-fn complete_item(mut item: Value, request: &ListRequest, version: &str) -> Option<Value> {
-    if let Some(wanted) = request.namespace.as_deref()
-        && let Some(found) = item["metadata"]["namespace"].as_str()
-        && found != wanted
+fn complete_item(mut item: Value, request: &ListRequest, group_version: &str) -> Option<Value> {
+    if let Some(requested_namespace) = request.namespace.as_deref()
+        && let Some(item_namespace) = item["metadata"]["namespace"].as_str()
+        && item_namespace != requested_namespace
     {
         return None;
     }
 
     let fields = item.as_object_mut()?;
-    for (field, expected) in [("apiVersion", version), ("kind", request.kind.as_str())] {
+    for (field, expected) in [
+        ("apiVersion", group_version),
+        ("kind", request.kind.as_str()),
+    ] {
         let value = fields.entry(field).or_insert_with(|| expected.into());
         if *value != expected {
             return None;

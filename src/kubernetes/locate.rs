@@ -65,13 +65,16 @@ impl ObjectAddress {
                 .and_then(Value::as_str)
                 .unwrap_or_default()
         };
-        let kind = (text("/apiVersion"), text("/kind"));
+        let type_meta = (text("/apiVersion"), text("/kind"));
         // The server sends a metadata-only response under a generic kind.
         let is_metadata_response = detail == ReadDetail::MetadataOnly
-            && kind == ("meta.k8s.io/v1", "PartialObjectMetadata");
-        let is_kind = is_metadata_response || kind == (id.api_version().as_str(), id.kind.as_str());
+            && type_meta == ("meta.k8s.io/v1", "PartialObjectMetadata");
+        let has_requested_kind =
+            is_metadata_response || type_meta == (id.api_version().as_str(), id.kind.as_str());
         let namespace = self.namespace.as_deref().unwrap_or_default();
-        if !is_kind || text("/metadata/name") != id.name || text("/metadata/namespace") != namespace
+        if !has_requested_kind
+            || text("/metadata/name") != id.name
+            || text("/metadata/namespace") != namespace
         {
             let message = "the answer is another object than the requested one";
             return Err(RequestError::new(ErrorReason::CannotTell, message));
@@ -88,7 +91,8 @@ impl ObjectAddress {
     }
 }
 
-/// Masks the values under `data` and `stringData` in a last-applied annotation.
+/// Masks the values under `data` and `stringData` in a last-applied annotation. If the annotation
+/// cannot be parsed, all of it is dropped.
 fn mask_secret_values(applied: &str) -> String {
     let Ok(Value::Object(mut object)) = serde_json::from_str(applied) else {
         return String::new();
@@ -112,7 +116,7 @@ fn mask_secret_values(applied: &str) -> String {
 }
 
 /// Returns the address of an object, or `None` if its kind is not served.
-pub(super) fn object(
+pub(super) fn address_of(
     client: &KubeClient,
     id: &ObjectId,
 ) -> Result<Option<ObjectAddress>, RequestError> {
@@ -124,6 +128,7 @@ pub(super) fn object(
         return Err(RequestError::new(ErrorReason::Rejected, message));
     }
 
+    // In a URL, these names would address something else.
     if [".", ".."].contains(&id.name.as_str()) {
         return Err(RequestError::new(
             ErrorReason::Rejected,
@@ -157,7 +162,7 @@ pub(super) fn object(
     let all_namespaces_path = collection_path(id, &plural, None);
 
     Ok(Some(ObjectAddress {
-        resource: resource(id, &plural),
+        resource: rbac_resource(id, &plural),
         namespace,
         path,
         all_namespaces_path,
@@ -195,7 +200,7 @@ pub(super) fn collection_path(id: &ObjectId, plural: &str, namespace: Option<&st
 }
 
 /// Returns the resource name with its API group, as used in RBAC messages.
-pub(super) fn resource(id: &ObjectId, plural: &str) -> String {
+pub(super) fn rbac_resource(id: &ObjectId, plural: &str) -> String {
     if id.group.is_empty() {
         plural.to_owned()
     } else {

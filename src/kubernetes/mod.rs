@@ -74,13 +74,13 @@ pub struct KubeClient {
 
 impl KubeClient {
     /// Creates a client from the kubeconfig or the pod's service account. Sends no request.
-    pub fn connect(access: &KubeOptions) -> anyhow::Result<Self> {
+    pub fn connect(options: &KubeOptions) -> anyhow::Result<Self> {
         let no_runtime = |error| external(format!("no runtime for the cluster: {error}"));
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build()
             .map_err(no_runtime)?;
-        match access::connect(access, &runtime) {
+        match access::connect(options, &runtime) {
             Ok(access::Connection {
                 transport,
                 description,
@@ -93,6 +93,7 @@ impl KubeClient {
                 context,
             }),
             Err(error) => {
+                // As in `drop`: a credential plugin may still hang.
                 runtime.shutdown_background();
                 Err(error)
             }
@@ -101,12 +102,12 @@ impl KubeClient {
 
     /// Restarts the time limit, for callers that do other work between connecting and reading.
     pub fn restart_deadline(&mut self) {
-        self.transport.restart_deadline();
+        self.transport.restart_time_limit();
     }
 
-    /// Sets the deadline for all requests from now on.
-    pub fn set_deadline(&mut self, time: Duration) {
-        self.transport.set_deadline(time);
+    /// Sets the time limit for all further requests together, and starts it.
+    pub fn set_deadline(&mut self, time_limit: Duration) {
+        self.transport.set_time_limit(time_limit);
     }
 
     /// Returns the kubeconfig context, or `None` for the service account of a pod.
@@ -133,25 +134,25 @@ impl KubeClient {
     }
 
     /// Reads every object, each with its own result.
-    pub fn read(&self, wanted: &[ReadRequest]) -> BTreeMap<ObjectId, ReadResult> {
-        self.block_on(read::read_all(self, wanted))
+    pub fn read(&self, reads: &[ReadRequest]) -> BTreeMap<ObjectId, ReadResult> {
+        self.block_on(read::read_all(self, reads))
     }
 
     /// Reads objects and OpenAPI v3 documents at the same time.
     pub fn read_with_schemas(
         &self,
-        wanted: &[ReadRequest],
-        versions: &[String],
+        reads: &[ReadRequest],
+        api_versions: &[String],
     ) -> (BTreeMap<ObjectId, ReadResult>, OpenApiDocuments) {
         self.block_on(join(
-            read::read_all(self, wanted),
-            discovery::fetch_openapi_documents(&self.transport, versions),
+            read::read_all(self, reads),
+            discovery::fetch_openapi_documents(&self.transport, api_versions),
         ))
     }
 
     /// Returns all objects of a kind in a namespace or in the cluster.
-    pub fn list(&self, listing: &ListRequest) -> ListResult {
-        self.list_all(std::slice::from_ref(listing)).remove(0)
+    pub fn list(&self, request: &ListRequest) -> ListResult {
+        self.list_all(std::slice::from_ref(request)).remove(0)
     }
 
     /// Runs list requests concurrently and returns their results in the same order.
@@ -162,12 +163,12 @@ impl KubeClient {
     /// Reads objects by name and lists at the same time.
     pub fn read_and_list(
         &self,
-        wanted: &[ReadRequest],
-        requests: &[ListRequest],
+        reads: &[ReadRequest],
+        lists: &[ListRequest],
     ) -> (BTreeMap<ObjectId, ReadResult>, Vec<ListResult>) {
         self.block_on(join(
-            read::read_all(self, wanted),
-            listing::list_all(self, requests),
+            read::read_all(self, reads),
+            listing::list_all(self, lists),
         ))
     }
 
@@ -196,10 +197,10 @@ impl KubeClient {
     }
 
     /// Reads the OpenAPI v3 documents of API versions (`pxc.percona.com/v1`, `v1`).
-    pub fn openapi_documents(&self, versions: &[String]) -> OpenApiDocuments {
+    pub fn openapi_documents(&self, api_versions: &[String]) -> OpenApiDocuments {
         self.block_on(discovery::fetch_openapi_documents(
             &self.transport,
-            versions,
+            api_versions,
         ))
     }
 

@@ -13,13 +13,15 @@ use crate::failure::{Failure, refused};
 
 /// Returns the proxy to use for `server`, or `None` for a direct connection.
 pub(super) fn from_environment(server: &Uri) -> Result<Option<Uri>, Failure> {
-    let https = server.scheme_str() == Some("https");
-    let names = if https {
-        ["HTTPS_PROXY", "https_proxy"]
+    let (variable, lowercase_variable) = if server.scheme_str() == Some("https") {
+        ("HTTPS_PROXY", "https_proxy")
     } else {
-        ["HTTP_PROXY", "http_proxy"]
+        ("HTTP_PROXY", "http_proxy")
     };
-    let Some(proxy) = names.into_iter().find_map(non_empty_variable) else {
+    let Some(proxy) = [variable, lowercase_variable]
+        .into_iter()
+        .find_map(non_empty_variable)
+    else {
         return Ok(None);
     };
 
@@ -37,8 +39,7 @@ pub(super) fn from_environment(server: &Uri) -> Result<Option<Uri>, Failure> {
         format!("http://{proxy}")
     };
     let invalid_url = |_| {
-        refused(format!("`{}` is not a URL", names[0]))
-            .hint(format!("{}=http://HOST:PORT", names[0]))
+        refused(format!("`{variable}` is not a URL")).hint(format!("{variable}=http://HOST:PORT"))
     };
 
     url.parse().map(Some).map_err(invalid_url)
@@ -94,8 +95,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_proxy_means_hosts_domains_addresses_and_networks() {
-        for (server, no_proxy, expected) in [
+    fn loopback_and_the_entries_of_no_proxy_bypass_the_proxy() {
+        for (server, no_proxy, is_bypassed) in [
             ("https://api.example.com", "", false),
             ("https://api.example.com", "api.example.com", true),
             ("https://api.example.com", "example.com", true),
@@ -114,7 +115,7 @@ mod tests {
         ] {
             assert_eq!(
                 bypasses_proxy(&server.parse().unwrap(), no_proxy),
-                expected,
+                is_bypassed,
                 "{server} {no_proxy}"
             );
         }

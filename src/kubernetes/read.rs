@@ -26,12 +26,12 @@ const ACCEPT_METADATA: &str = "application/json;as=PartialObjectMetadata;g=meta.
 /// A request whose URL has been resolved.
 #[derive(Clone)]
 pub(super) struct ObjectToRead<'a> {
-    pub(super) wanted: &'a ReadRequest,
+    pub(super) request: &'a ReadRequest,
     pub(super) address: ObjectAddress,
 }
 
 struct ReadOutcome<'a> {
-    wanted: &'a ReadRequest,
+    request: &'a ReadRequest,
     /// `None` if no request could be sent.
     address: Option<ObjectAddress>,
     result: ReadResult,
@@ -45,25 +45,28 @@ pub(super) async fn read_all(
 ) -> BTreeMap<ObjectId, ReadResult> {
     client
         .discovery
-        .fetch_unknown(&client.transport, requests.iter().map(|wanted| &wanted.id))
+        .fetch_unknown(
+            &client.transport,
+            requests.iter().map(|request| &request.id),
+        )
         .await;
 
     let outcomes = read_once(client, requests).await;
-    let (unconfirmed, mut outcomes): (Vec<_>, Vec<_>) = outcomes
+    let (doubtful_outcomes, mut outcomes): (Vec<_>, Vec<_>) = outcomes
         .into_iter()
         .partition(|outcome| outcome.needs_discovery);
-    outcomes.extend(retry_after_discovery(client, unconfirmed).await);
+    outcomes.extend(retry_after_discovery(client, doubtful_outcomes).await);
 
-    let missing = missing_namespaces(&client.transport, &outcomes).await;
+    let missing_namespaces = find_missing_namespaces(&client.transport, &outcomes).await;
     let mut results = BTreeMap::new();
     for outcome in outcomes {
         let result = match outcome.namespace_if_absent() {
-            Some(namespace) if missing.contains(namespace) => {
+            Some(namespace) if missing_namespaces.contains(namespace) => {
                 ReadResult::Absent(Absence::Namespace)
             }
             _ => outcome.result,
         };
-        results.insert(outcome.wanted.id.clone(), result);
+        results.insert(outcome.request.id.clone(), result);
     }
 
     results
@@ -73,47 +76,47 @@ pub(super) async fn read_all(
 async fn read_once<'a>(client: &KubeClient, requests: &'a [ReadRequest]) -> Vec<ReadOutcome<'a>> {
     let mut outcomes = Vec::new();
     let mut objects = Vec::new();
-    for wanted in requests {
-        match locate::object(client, &wanted.id) {
-            Ok(Some(address)) => objects.push(ObjectToRead { wanted, address }),
+    for request in requests {
+        match locate::address_of(client, &request.id) {
+            Ok(Some(address)) => objects.push(ObjectToRead { request, address }),
             Ok(None) => outcomes.push(ReadOutcome::without_address(
-                wanted,
+                request,
                 ReadResult::Absent(Absence::Kind),
             )),
             Err(error) => outcomes.push(ReadOutcome::without_address(
-                wanted,
+                request,
                 ReadResult::Unread(error),
             )),
         }
     }
 
     let transport = &client.transport;
-    let batches = batch::plan(&objects);
-    let (batched, single): (Vec<_>, Vec<_>) = objects
+    let batches = batch::group(&objects);
+    let (batched, unbatched): (Vec<_>, Vec<_>) = objects
         .iter()
         .cloned()
         .partition(|object| batches.iter().any(|batch| batch.contains(object)));
-    let (mut found, single_outcomes) = join(
+    let (mut found_in_batches, unbatched_outcomes) = join(
         batch::read_all(transport, &batches),
-        read_by_name(transport, single),
+        read_by_name(transport, unbatched),
     )
     .await;
-    outcomes.extend(single_outcomes);
+    outcomes.extend(unbatched_outcomes);
 
-    let mut missed = Vec::new();
+    let mut missed_by_batches = Vec::new();
     for object in batched {
-        match found.remove(&object.wanted.id) {
+        match found_in_batches.remove(&object.request.id) {
             Some(value) => outcomes.push(ReadOutcome {
-                wanted: object.wanted,
+                request: object.request,
                 address: Some(object.address),
                 result: ReadResult::Found(value),
                 needs_discovery: false,
             }),
-            None => missed.push(object),
+            None => missed_by_batches.push(object),
         }
     }
 
-    outcomes.extend(read_by_name(transport, missed).await);
+    outcomes.extend(read_by_name(transport, missed_by_batches).await);
     outcomes
 }
 
@@ -130,35 +133,32 @@ async fn read_by_name<'a>(
     .await
 }
 
-/// Runs discovery for the kinds of `unconfirmed`, and reads an object again if its URL turns out to
-/// be different.
+/// Runs discovery for the outcomes that need it, and reads an object again if its URL turns out to
+/// be different from the assumed one.
 async fn retry_after_discovery<'a>(
     client: &KubeClient,
-    unconfirmed: Vec<ReadOutcome<'a>>,
+    doubtful_outcomes: Vec<ReadOutcome<'a>>,
 ) -> Vec<ReadOutcome<'a>> {
-    let versions = unconfirmed
+    let versions = doubtful_outcomes
         .iter()
-        .map(|outcome| outcome.wanted.id.api_version());
+        .map(|outcome| outcome.request.id.api_version());
     client.discovery.fetch(&client.transport, versions).await;
 
     let mut outcomes = Vec::new();
     let mut retries = Vec::new();
-    for previous in unconfirmed {
-        let wanted = previous.wanted;
-        match locate::object(client, &wanted.id) {
-            Ok(Some(address))
-                if previous
-                    .address
-                    .as_ref()
-                    .is_some_and(|assumed| assumed.path != address.path) =>
-            {
-                retries.push(ObjectToRead { wanted, address });
+    for previous in doubtful_outcomes {
+        let request = previous.request;
+        let assumed_path = previous.address.as_ref().map(|address| &address.path);
+        match locate::address_of(client, &request.id) {
+            Ok(Some(address)) if assumed_path.is_some_and(|path| *path != address.path) => {
+                retries.push(ObjectToRead { request, address });
             }
             Ok(None) => outcomes.push(ReadOutcome::without_address(
-                wanted,
+                request,
                 ReadResult::Absent(Absence::Kind),
             )),
-            _ => outcomes.push(previous),
+            // The assumed URL was right, or discovery failed. The first error stands.
+            Ok(Some(_)) | Err(_) => outcomes.push(previous),
         }
     }
 
@@ -167,25 +167,25 @@ async fn retry_after_discovery<'a>(
 }
 
 async fn get<'a>(transport: &Transport, object: ObjectToRead<'a>) -> ReadOutcome<'a> {
-    let ObjectToRead { wanted, address } = object;
-    let accept = if wanted.detail == ReadDetail::MetadataOnly {
+    let ObjectToRead { request, address } = object;
+    let accept = if request.detail == ReadDetail::MetadataOnly {
         ACCEPT_METADATA
     } else {
         "application/json"
     };
-    let request = ApiRequest {
+    let api_request = ApiRequest {
         accept,
         ..ApiRequest::get(address.path.as_str())
     };
-    let label = address.label("get", &wanted.id, Redactor::default());
+    let label = address.label("get", &request.id, Redactor::default());
 
     let mut may_be_wrong_url = false;
-    let result = match transport.execute(&request, &label).await {
+    let result = match transport.execute(&api_request, &label).await {
         ApiResponse::Value(value) => address
-            .validate_object(value, &wanted.id, wanted.detail)
+            .validate_object(value, &request.id, request.detail)
             .map_or_else(ReadResult::Unread, ReadResult::Found),
         ApiResponse::NotFound(details) => {
-            let absence = classify_not_found(&details, &wanted.id, &address);
+            let absence = classify_not_found(&details, &request.id, &address);
             may_be_wrong_url = absence.is_err();
             absence.map_or_else(ReadResult::Unread, ReadResult::Absent)
         }
@@ -202,7 +202,7 @@ async fn get<'a>(transport: &Transport, object: ObjectToRead<'a>) -> ReadOutcome
 
     let needs_discovery = may_be_wrong_url && address.is_assumed;
     ReadOutcome {
-        wanted,
+        request,
         address: Some(address),
         result,
         needs_discovery,
@@ -210,9 +210,9 @@ async fn get<'a>(transport: &Transport, object: ObjectToRead<'a>) -> ReadOutcome
 }
 
 impl<'a> ReadOutcome<'a> {
-    fn without_address(wanted: &'a ReadRequest, result: ReadResult) -> Self {
+    fn without_address(request: &'a ReadRequest, result: ReadResult) -> Self {
         Self {
-            wanted,
+            request,
             address: None,
             result,
             needs_discovery: false,
@@ -254,7 +254,7 @@ pub(super) fn classify_not_found(
 
 /// Returns the namespaces of absent objects that are confirmed to be missing too. Failed lookups
 /// are ignored.
-async fn missing_namespaces(
+async fn find_missing_namespaces(
     transport: &Transport,
     outcomes: &[ReadOutcome<'_>],
 ) -> BTreeSet<String> {

@@ -43,6 +43,11 @@ impl RequestLabel {
     pub(super) fn path(path: &str) -> Self {
         Self::new("get", path.to_owned(), None)
     }
+
+    /// Redacts and shortens text from the response, for quoting it in an error.
+    fn sanitize(&self, text: &str) -> String {
+        self.redactor.redact_to_single_line(text, MAX_MESSAGE_CHARS)
+    }
 }
 
 #[derive(Debug)]
@@ -90,15 +95,10 @@ pub(super) fn classify(response: &RawResponse, label: &RequestLabel) -> ApiRespo
 
     match (response.code, value, status) {
         (200 | 201, Some(value), None) => ApiResponse::Value(value),
-        (
-            404,
-            _,
-            Some(Status {
-                details: Some(details),
-                reason,
-                ..
-            }),
-        ) if reason == "NotFound" => ApiResponse::NotFound(Box::new(details)),
+        (404, _, Some(status)) if status.reason == "NotFound" => match status.details {
+            Some(details) => ApiResponse::NotFound(Box::new(details)),
+            None => ApiResponse::Bare404,
+        },
         (404, ..) => ApiResponse::Bare404,
         (_, _, status) => ApiResponse::Error(to_error(response, status.as_ref(), label)),
     }
@@ -107,9 +107,7 @@ pub(super) fn classify(response: &RawResponse, label: &RequestLabel) -> ApiRespo
 /// Returns the server's message as `: MESSAGE` for appending to an error, or nothing if it must not
 /// be quoted.
 pub(super) fn message_suffix(status: &Status, label: &RequestLabel) -> String {
-    let line = label
-        .redactor
-        .redact_to_single_line(&status.message, MAX_MESSAGE_CHARS);
+    let line = label.sanitize(&status.message);
     if label.may_quote_server && !line.is_empty() {
         format!(": {line}")
     } else {
@@ -125,7 +123,7 @@ pub(super) fn parse_status(value: &Value) -> Option<Status> {
 }
 
 fn to_error(response: &RawResponse, status: Option<&Status>, label: &RequestLabel) -> RequestError {
-    let server_message = status
+    let suffix = status
         .map(|status| message_suffix(status, label))
         .unwrap_or_default();
     match (response.code, status) {
@@ -134,16 +132,16 @@ fn to_error(response: &RawResponse, status: Option<&Status>, label: &RequestLabe
             "the token or certificate is missing, wrong or expired",
         )
         .hint("log in again, then: kubectl auth whoami"),
-        (403, Some(status)) => forbidden::explain(status, &server_message, label),
-        (409, Some(status)) => conflict(status, &server_message, label),
-        (400 | 422, Some(status)) => rejected(status, &server_message, label),
+        (403, Some(status)) => forbidden::explain(status, &suffix, label),
+        (409, Some(status)) => conflict_error(status, &suffix, label),
+        (400 | 422, Some(status)) => rejection_error(status, &suffix, label),
         // Server-side apply reports a schema violation as an internal error.
         (500, Some(status))
             if status
                 .message
                 .starts_with("failed to create typed patch object") =>
         {
-            rejected(status, &server_message, label)
+            rejection_error(status, &suffix, label)
         }
         (429, _) => {
             let wait = response
@@ -161,7 +159,7 @@ fn to_error(response: &RawResponse, status: Option<&Status>, label: &RequestLabe
         ),
         (code, Some(_)) => RequestError::new(
             ErrorReason::CannotTell,
-            format!("the API server failed ({code}){server_message}"),
+            format!("the API server failed ({code}){suffix}"),
         ),
         (code, None) => unexpected_response(code, &response.media_type),
     }
@@ -189,7 +187,7 @@ fn causes(status: &Status) -> impl Iterator<Item = &StatusCause> {
 }
 
 /// Describes a 409, naming the field managers that own the conflicting fields.
-fn conflict(status: &Status, server_message: &str, label: &RequestLabel) -> RequestError {
+fn conflict_error(status: &Status, suffix: &str, label: &RequestLabel) -> RequestError {
     let describe_owner = |cause: &StatusCause| {
         let manager = cause
             .message
@@ -198,12 +196,8 @@ fn conflict(status: &Status, server_message: &str, label: &RequestLabel) -> Requ
             .replace('"', "`");
         format!(
             "{} owns `{}`",
-            label
-                .redactor
-                .redact_to_single_line(&manager, MAX_MESSAGE_CHARS),
-            label
-                .redactor
-                .redact_to_single_line(&cause.field, MAX_MESSAGE_CHARS)
+            label.sanitize(&manager),
+            label.sanitize(&cause.field)
         )
     };
 
@@ -212,7 +206,7 @@ fn conflict(status: &Status, server_message: &str, label: &RequestLabel) -> Requ
         .map(describe_owner)
         .collect();
     let message = match owners.as_slice() {
-        [] => format!("the object changed in the meantime, or already exists{server_message}"),
+        [] => format!("the object changed in the meantime, or already exists{suffix}"),
         owners => format!(
             "other field managers own what would change: {}",
             owners.join(", ")
@@ -223,7 +217,7 @@ fn conflict(status: &Status, server_message: &str, label: &RequestLabel) -> Requ
 }
 
 /// Describes a failed validation. The hint lists the invalid fields.
-fn rejected(status: &Status, server_message: &str, label: &RequestLabel) -> RequestError {
+fn rejection_error(status: &Status, suffix: &str, label: &RequestLabel) -> RequestError {
     let rejected_by = if status.message.contains("admission webhook") {
         "a webhook"
     } else {
@@ -231,13 +225,9 @@ fn rejected(status: &Status, server_message: &str, label: &RequestLabel) -> Requ
     };
     let error = RequestError::new(
         ErrorReason::Rejected,
-        format!("{rejected_by} rejects the object{server_message}"),
+        format!("{rejected_by} rejects the object{suffix}"),
     );
-    let fields = causes(status).map(|cause| {
-        label
-            .redactor
-            .redact_to_single_line(&cause.field, MAX_MESSAGE_CHARS)
-    });
+    let fields = causes(status).map(|cause| label.sanitize(&cause.field));
     // The server writes `<nil>` for a cause that concerns no particular field.
     let fields: Vec<String> = fields
         .filter(|field| !field.is_empty() && field != "<nil>")

@@ -21,11 +21,14 @@ use crate::suggestion::Hint;
 
 pub(super) const MAX_IN_FLIGHT: usize = 32;
 const MAX_RETRIES: u32 = 4;
+/// Throttling, and a gateway or server that is unavailable for the moment.
+const RETRIED_STATUSES: [u16; 4] = [429, 502, 503, 504];
 /// The delay before the first retry. It doubles with each further one.
 const INITIAL_BACKOFF: Duration = Duration::from_millis(100);
 const MAX_RESPONSE_BYTES: usize = 64 * 1024 * 1024;
 /// Caps the configured time limit, so that adding it to an `Instant` cannot overflow.
 const MAX_TIME_LIMIT: Duration = Duration::from_hours(24);
+// These two are explained at `ConnectionLimiter`.
 const REQUESTS_PER_CONNECTION: usize = 3;
 const MAX_QUEUE_TIME: Duration = Duration::from_millis(40);
 
@@ -107,10 +110,10 @@ impl Transport {
         client: Client,
         server: String,
         started: Instant,
-        access: &KubeOptions,
+        options: &KubeOptions,
     ) -> Self {
-        let time_limit = access.deadline;
-        let request_timeout = access.request_timeout;
+        let time_limit = options.deadline;
+        let request_timeout = options.request_timeout;
         Self {
             client,
             server,
@@ -121,14 +124,14 @@ impl Transport {
         }
     }
 
-    /// Sets the deadline for all requests from now on.
-    pub(super) fn set_deadline(&mut self, time_limit: Duration) {
+    /// Sets the time limit for all further requests together, and starts it.
+    pub(super) fn set_time_limit(&mut self, time_limit: Duration) {
         self.time_limit = time_limit;
         self.deadline = Instant::now() + time_limit.min(MAX_TIME_LIMIT);
     }
 
-    pub(super) fn restart_deadline(&mut self) {
-        self.set_deadline(self.time_limit);
+    pub(super) fn restart_time_limit(&mut self) {
+        self.set_time_limit(self.time_limit);
     }
 
     pub(super) fn request_count(&self) -> usize {
@@ -155,12 +158,12 @@ impl Transport {
         self.send_streaming(request, None, &mut |_| {}).await
     }
 
-    /// Like [`Self::send`], but streams the body of a 200 response with `media_type` to `on_chunk`.
-    /// There are no retries after the first chunk has been delivered.
+    /// Like [`Self::send`], but passes the body of a 200 response to `on_chunk` if its media type
+    /// is `streamed_type`. There are no retries after the first chunk has been delivered.
     pub(super) async fn send_streaming(
         &self,
         request: &ApiRequest,
-        media_type: Option<&str>,
+        streamed_type: Option<&str>,
         on_chunk: &mut ChunkHandler<'_>,
     ) -> Result<RawResponse, RequestError> {
         let now = Instant::now();
@@ -176,7 +179,7 @@ impl Transport {
             self.request_count.fetch_add(1, Ordering::Relaxed);
             let attempt = timeout_at(
                 request_deadline.into(),
-                self.send_once(request, media_type, on_chunk),
+                self.send_once(request, streamed_type, on_chunk),
             )
             .await;
             let Ok(outcome) = attempt else {
@@ -189,12 +192,12 @@ impl Transport {
                     .checked_add(delay)
                     .is_some_and(|end| end < request_deadline)
             };
-            let backoff = match retry_delay(&outcome, retries) {
+            let delay = match retry_delay(&outcome, retries) {
                 Some(delay) if request.allows_retry && ends_in_time(delay) => delay,
                 _ => return outcome.map_err(|failure| failure.error),
             };
             let _wait = tracing::info_span!("wait before the API server is asked again");
-            sleep(backoff).await;
+            sleep(delay).await;
 
             retries += 1;
         }
@@ -203,30 +206,35 @@ impl Transport {
     async fn send_once(
         &self,
         request: &ApiRequest,
-        media_type: Option<&str>,
+        streamed_type: Option<&str>,
         on_chunk: &mut ChunkHandler<'_>,
     ) -> Result<RawResponse, SendError> {
         let _span = self.span(request);
-        let (head, mut body) = self.open(request).await?;
-        let should_stream = head.code == 200 && media_type == Some(head.media_type.as_str());
-        if !should_stream {
-            let body = Limited::new(body, MAX_RESPONSE_BYTES)
-                .collect()
-                .await
-                .map_err(|error| {
-                    if error.is::<LengthLimitError>() {
-                        too_large_error()
-                    } else {
-                        send_error::connection_lost(&self.server)
-                    }
-                })?;
-
-            return Ok(RawResponse {
-                body: body.to_bytes().into(),
-                ..head
-            });
+        let (head, body) = self.open(request).await?;
+        if head.code == 200 && streamed_type == Some(head.media_type.as_str()) {
+            self.stream_body(body, on_chunk).await?;
+            return Ok(head);
         }
 
+        Ok(RawResponse {
+            body: self.collect_body(body).await?,
+            ..head
+        })
+    }
+
+    async fn collect_body(&self, body: Body) -> Result<Vec<u8>, SendError> {
+        match Limited::new(body, MAX_RESPONSE_BYTES).collect().await {
+            Ok(collected) => Ok(collected.to_bytes().into()),
+            Err(error) if error.is::<LengthLimitError>() => Err(too_large_error()),
+            Err(_) => Err(send_error::connection_lost(&self.server)),
+        }
+    }
+
+    async fn stream_body(
+        &self,
+        mut body: Body,
+        on_chunk: &mut ChunkHandler<'_>,
+    ) -> Result<(), SendError> {
         let mut has_delivered = false;
         while let Some(frame) = body.frame().await {
             // A retry would deliver the same chunks again, so it is allowed only before the first.
@@ -244,7 +252,7 @@ impl Transport {
             }
         }
 
-        Ok(head)
+        Ok(())
     }
 
     /// Starts the span that `-v` logs for a request.
@@ -318,8 +326,9 @@ impl Transport {
             let seconds = self.time_limit.as_secs_f64();
             let message =
                 format!("it was not read within the time limit for all reads, {seconds} s");
-            let longer = Hint::flag("--timeout", 2 * self.time_limit.as_secs().max(1));
-            return RequestError::new(ErrorReason::TimedOut, message).hint(longer);
+
+            return RequestError::new(ErrorReason::TimedOut, message)
+                .hint(double_timeout_hint(self.time_limit));
         }
 
         let message = format!(
@@ -329,6 +338,11 @@ impl Transport {
         );
         RequestError::new(ErrorReason::TimedOut, message)
     }
+}
+
+/// Suggests a `--timeout` of twice the limit that was exceeded.
+pub(super) fn double_timeout_hint(time_limit: Duration) -> Hint {
+    Hint::flag("--timeout", 2 * time_limit.as_secs().max(1))
 }
 
 fn too_large_error() -> SendError {
@@ -345,7 +359,7 @@ fn retry_delay(outcome: &Result<RawResponse, SendError>, retries: u32) -> Option
     let backoff = INITIAL_BACKOFF * 2_u32.pow(retries);
     match outcome {
         _ if retries == MAX_RETRIES => None,
-        Ok(response) if [429, 502, 503, 504].contains(&response.code) => {
+        Ok(response) if RETRIED_STATUSES.contains(&response.code) => {
             Some(backoff.max(response.retry_after.unwrap_or_default()))
         }
         Err(failure) if failure.is_transient => Some(backoff),
@@ -371,8 +385,10 @@ pub(super) async fn run_concurrently<T>(
 pub(super) struct ConnectionLimiter(Semaphore);
 
 impl ConnectionLimiter {
-    pub(super) fn new(requests: usize) -> Self {
-        Self(Semaphore::new(requests.div_ceil(REQUESTS_PER_CONNECTION)))
+    pub(super) fn new(request_count: usize) -> Self {
+        Self(Semaphore::new(
+            request_count.div_ceil(REQUESTS_PER_CONNECTION),
+        ))
     }
 
     pub(super) async fn run<T>(&self, request: impl Future<Output = T>) -> T {

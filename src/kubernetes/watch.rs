@@ -47,13 +47,13 @@ pub(super) async fn wait_for_change(
 ) {
     let _wait = tracing::info_span!("wait for a change", at_most = ?max_wait);
     let watches = objects.iter().filter_map(|watched| {
-        let address = locate::object(client, &watched.id).ok()??;
+        let address = locate::address_of(client, &watched.id).ok()??;
         let name = encode_segment(&watched.id.name);
         // Round up, so that the server does not end the watch before `max_wait`.
         let seconds = max_wait.as_secs() + 1;
 
-        // No `resourceVersion` is sent, because that of an object that rarely changes may have
-        // expired.
+        // The request has no `resourceVersion`, because the server may no longer accept the version
+        // of an object that rarely changes. The first event then has the current state.
         let query =
             format!("watch=true&fieldSelector=metadata.name%3D{name}&timeoutSeconds={seconds}");
         let path = format!("{}?{query}", address.collection_path());
@@ -79,8 +79,8 @@ pub(super) async fn wait_for_change(
     drop(timeout(max_wait, first_change).await);
 }
 
-/// Completes when the object is newer than `version`. Never completes if the watch fails or ends.
-async fn wait_for_event(transport: &Transport, request: ApiRequest, version: &str) {
+/// Completes when the object is newer than `seen_version`, and never if the watch fails or ends.
+async fn wait_for_event(transport: &Transport, request: ApiRequest, seen_version: &str) {
     let _span = transport.span(&request);
     if let Ok((head, mut body)) = transport.open(&request).await
         && head.code == 200
@@ -90,9 +90,13 @@ async fn wait_for_event(transport: &Transport, request: ApiRequest, version: &st
             && buffer.len() <= MAX_EVENT_BYTES
         {
             buffer.extend(frame.data_ref().into_iter().flatten());
+            // Each line is one event.
             while let Some(end) = buffer.iter().position(|byte| *byte == b'\n') {
                 let event: Vec<u8> = buffer.drain(..=end).collect();
-                if is_change(&serde_json::from_slice(&event).unwrap_or_default(), version) {
+                if is_change(
+                    &serde_json::from_slice(&event).unwrap_or_default(),
+                    seen_version,
+                ) {
                     return;
                 }
             }
@@ -104,13 +108,14 @@ async fn wait_for_event(transport: &Transport, request: ApiRequest, version: &st
 
 /// Ignores `ERROR` events and versions that were already seen, such as that in the first event of
 /// every watch.
-fn is_change(event: &Value, version: &str) -> bool {
-    let number = |version: &str| version.parse::<u64>().ok();
+fn is_change(event: &Value, seen_version: &str) -> bool {
+    // Resource versions are increasing numbers in practice.
+    let as_number = |version: &str| version.parse::<u64>().ok();
     let event_version = event
         .pointer("/object/metadata/resourceVersion")
         .and_then(Value::as_str);
     let is_already_seen = event_version.is_some_and(|event_version| {
-        event_version == version || number(event_version) < number(version)
+        event_version == seen_version || as_number(event_version) < as_number(seen_version)
     });
     event["type"].is_string() && event["type"] != "ERROR" && !is_already_seen
 }

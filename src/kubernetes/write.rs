@@ -106,5 +106,5 @@ async fn discover_address(
         .discovery
         .fetch(&client.transport, [id.api_version()].into_iter())
         .await;
-    locate::object(client, id)?.ok_or_else(|| locate::not_served(id))
+    locate::address_of(client, id)?.ok_or_else(|| locate::not_served(id))
 }
