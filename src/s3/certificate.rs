@@ -18,6 +18,8 @@ use x509_cert::time::Time;
 use super::send::{time_left, without_query};
 use crate::http_client;
 
+const MAX_NAME_CHARS: usize = 100;
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct CertificateInfo {
     subject: String,
@@ -57,8 +59,9 @@ pub(super) fn insecure_client() -> Option<Client> {
 
 impl CertificateInfo {
     fn from_der(der: &[u8]) -> Option<Self> {
-        let certificate = CertificateInner::<Raw>::from_der(der).ok()?;
-        let certificate = certificate.tbs_certificate();
+        let signed = CertificateInner::<Raw>::from_der(der).ok()?;
+        // The part that is "to be signed" has all fields except the signature.
+        let certificate = signed.tbs_certificate();
         let extension = certificate.get_extension::<SubjectAltName>().ok()?;
         let names = extension
             .iter()
@@ -87,14 +90,14 @@ impl CertificateInfo {
             valid_until: until,
             ..
         } = self;
-        let signed = if issuer == subject {
+        let signer_phrase = if issuer == subject {
             "signed by itself".to_owned()
         } else {
             format!("signed by {issuer}")
         };
 
         format!(
-            "certificate of {subject}, {signed}, for {}, from {from} until {until}",
+            "certificate of {subject}, {signer_phrase}, for {}, from {from} until {until}",
             self.name_list()
         )
     }
@@ -144,12 +147,12 @@ fn alt_name_text(name: &GeneralName) -> Option<String> {
     match name {
         GeneralName::DnsName(name) => Some(sanitize(name.as_str())),
         GeneralName::IpAddress(bytes) => {
-            let ipv4 = <[u8; 4]>::try_from(bytes.as_bytes()).map(IpAddr::from);
-            Some(
-                ipv4.or_else(|_| <[u8; 16]>::try_from(bytes.as_bytes()).map(IpAddr::from))
-                    .ok()?
-                    .to_string(),
-            )
+            let bytes = bytes.as_bytes();
+            let address = match <[u8; 4]>::try_from(bytes) {
+                Ok(ipv4) => IpAddr::from(ipv4),
+                Err(_) => IpAddr::from(<[u8; 16]>::try_from(bytes).ok()?),
+            };
+            Some(address.to_string())
         }
         _ => None,
     }
@@ -172,7 +175,7 @@ fn display_name(name: &Name) -> String {
 /// Truncates untrusted text and replaces its control characters.
 fn sanitize(text: &str) -> String {
     text.chars()
-        .take(100)
+        .take(MAX_NAME_CHARS)
         .map(|c| if c.is_control() { ' ' } else { c })
         .collect()
 }
@@ -225,14 +228,23 @@ mod tests {
     }
 
     #[test]
-    fn reports_a_wrong_host_and_invalid_dates() {
+    fn describes_a_certificate_from_a_ca() {
         let line = "certificate of CN=minio, signed by CN=ours, for *.a.example, 10.0.0.1, \
                     from 2026-11-22T00:00:00Z until 2026-11-23T00:00:00Z";
         assert_eq!(certificate().describe(), line);
+    }
 
+    #[test]
+    fn reports_a_wrong_host_and_invalid_dates() {
         let problems = |host: &str, now: &str| certificate().problems(host, now.parse().unwrap());
-        assert_eq!(problems("minio.a.example", "2026-11-22T10:00:00Z"), [""; 0]);
-        assert_eq!(problems("10.0.0.1", "2026-11-22T10:00:00Z"), [""; 0]);
+        assert_eq!(
+            problems("minio.a.example", "2026-11-22T10:00:00Z"),
+            Vec::<String>::new()
+        );
+        assert_eq!(
+            problems("10.0.0.1", "2026-11-22T10:00:00Z"),
+            Vec::<String>::new()
+        );
         assert!(
             problems("a.example", "2026-11-22T10:00:00Z")[0]
                 .starts_with("certificate is not valid for name a.example")

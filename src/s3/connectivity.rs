@@ -27,10 +27,8 @@ pub(super) async fn probe_connection(
 ) -> bool {
     let url = endpoint.url();
     let _span = tracing::info_span!("connect to", %url);
-    let lookup = timeout(time_left(deadline), lookup_host(endpoint.authority())).await;
-    // The outer `Result` is that of the timeout, and the inner one that of the lookup.
-    let reason = match lookup.map(|lookup| lookup.map(Iterator::collect::<Vec<_>>)) {
-        Ok(Ok(addresses)) if !addresses.is_empty() => {
+    let reason = match resolve(endpoint, deadline).await {
+        Ok(addresses) => {
             let ips: Vec<String> = addresses
                 .iter()
                 .map(|address| address.ip().to_string())
@@ -41,12 +39,10 @@ pub(super) async fn probe_connection(
             recorder.add_summary(format!("name ok ({})", ips.join(", ")));
             return connect(url, &addresses, deadline, recorder).await;
         }
-        Ok(Ok(_)) => "no such host".to_owned(),
-        Ok(Err(error)) => format!("failed to resolve: {error}"),
-        Err(_) => "failed to resolve in time".to_owned(),
+        Err(reason) => reason,
     };
 
-    // A cluster-internal name may still resolve for the pods.
+    // A cluster-internal name may still resolve for the pods, so do not log it as a DNS error.
     if is_cluster_internal(endpoint.authority()) {
         recorder.log.push_line(format!(
             "name: {url}: not asked, only a pod can ask this name"
@@ -58,6 +54,20 @@ pub(super) async fn probe_connection(
     }
 
     false
+}
+
+/// Returns at least one address, or the reason why there is none.
+async fn resolve(endpoint: &Endpoint, deadline: Instant) -> Result<Vec<SocketAddr>, String> {
+    let addresses: Vec<SocketAddr> =
+        timeout(time_left(deadline), lookup_host(endpoint.authority()))
+            .await
+            .map_err(|_| "failed to resolve in time".to_owned())?
+            .map_err(|error| format!("failed to resolve: {error}"))?
+            .collect();
+    if addresses.is_empty() {
+        return Err("no such host".to_owned());
+    }
+    Ok(addresses)
 }
 
 /// Returns whether the host is a Service name or has no dot. Only pods can resolve such names.
@@ -82,7 +92,7 @@ async fn connect(
 ) -> bool {
     let is_refused =
         |(_, error): &(SocketAddr, Error)| error.kind() == ErrorKind::ConnectionRefused;
-    let mut attempt = 1;
+    let mut attempt_count = 1;
     let errors = loop {
         let errors = match connect_to_any(addresses, deadline).await {
             Ok(address) => {
@@ -95,7 +105,7 @@ async fn connect(
             Err(errors) => errors,
         };
 
-        let should_retry = attempt < MAX_ATTEMPTS
+        let should_retry = attempt_count < MAX_ATTEMPTS
             && errors.iter().all(is_refused)
             && time_left(deadline) > RETRY_DELAY;
         if !should_retry {
@@ -103,7 +113,7 @@ async fn connect(
         }
 
         sleep(RETRY_DELAY).await;
-        attempt += 1;
+        attempt_count += 1;
     };
 
     for (address, error) in &errors {
@@ -113,7 +123,7 @@ async fn connect(
     }
 
     let summary = match errors.first() {
-        Some(error) if is_refused(error) => format!("connection refused, {attempt} times"),
+        Some(error) if is_refused(error) => format!("connection refused, {attempt_count} times"),
         Some((_, error)) if error.kind() == ErrorKind::TimedOut => {
             "connection timed out".to_owned()
         }

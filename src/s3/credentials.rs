@@ -8,12 +8,10 @@ use serde_json::Value;
 use super::credentials_file;
 use crate::failure::Failure;
 
-/// The names of keys in the operator's Secrets and in the environment.
-const VARIABLES: [&str; 3] = [
-    "AWS_ACCESS_KEY_ID",
-    "AWS_SECRET_ACCESS_KEY",
-    "AWS_SESSION_TOKEN",
-];
+// The environment variables. The entries of the operator's Secrets have the same names.
+const ACCESS_KEY_VARIABLE: &str = "AWS_ACCESS_KEY_ID";
+const SECRET_KEY_VARIABLE: &str = "AWS_SECRET_ACCESS_KEY";
+const TOKEN_VARIABLE: &str = "AWS_SESSION_TOKEN";
 
 #[derive(Debug, Clone)]
 pub struct S3Credentials {
@@ -28,22 +26,24 @@ pub struct S3Credentials {
 }
 
 impl S3Credentials {
-    /// Looks up each `AWS_*` variable with `value`. Returns `None` if the access key or the secret
-    /// key is missing.
+    /// Gets each `AWS_*` variable from `lookup`. Returns `None` if the access key or the secret key
+    /// is missing.
     pub fn from_variables(
-        mut value: impl FnMut(&str) -> Option<String>,
+        mut lookup: impl FnMut(&str) -> Option<String>,
         origin: impl Into<String>,
     ) -> Option<Self> {
         let mut non_empty = |name| {
-            value(name)
+            lookup(name)
                 .filter(|text| !text.is_empty())
                 .map(SecretString::from)
         };
-        let [access, secret, token] = VARIABLES.map(&mut non_empty);
+        let access_key = non_empty(ACCESS_KEY_VARIABLE);
+        let secret_key = non_empty(SECRET_KEY_VARIABLE);
+        let token = non_empty(TOKEN_VARIABLE);
 
         Some(Self {
-            access_key: access?,
-            secret_key: secret?,
+            access_key: access_key?,
+            secret_key: secret_key?,
             token,
             origin: origin.into(),
             is_from_environment: false,
@@ -59,13 +59,11 @@ impl S3Credentials {
         profile: Option<&str>,
         origin: impl Into<String>,
     ) -> Result<Self, Failure> {
-        let [access, secret, token] =
-            credentials_file::parse(text, profile)?.map(SecretString::from);
-        let token = Some(token).filter(|token| !token.expose_secret().is_empty());
+        let keys = credentials_file::parse(text, profile)?;
         Ok(Self {
-            access_key: access,
-            secret_key: secret,
-            token,
+            access_key: keys.access_key.into(),
+            secret_key: keys.secret_key.into(),
+            token: keys.token.map(SecretString::from),
             origin: origin.into(),
             is_from_environment: false,
         })
@@ -74,18 +72,31 @@ impl S3Credentials {
     /// Reads the Secret that a storage's `credentialsSecret` names.
     ///
     /// # Errors
-    /// Names the missing key, in the words of the event that Kubernetes would record for the backup
-    /// pod.
+    /// Names the missing entry of the Secret, in the words of the event that Kubernetes would
+    /// record for the backup pod.
     pub fn from_secret(secret: &Value, description: impl Into<String>) -> Result<Self, String> {
         let description = description.into();
-        let value = |name: &str| decode_base64(secret["data"][name].as_str()?);
-        let [required @ .., _optional_token] = VARIABLES;
-        let missing = required.iter().find(|name| value(name).is_none());
-        match missing {
-            Some(name) => Err(format!("couldn't find key {name} in {description}")),
-            None => Ok(Self::from_variables(value, format!("of {description}"))
-                .expect("the Secret has both keys")),
+        let entry = |name: &str| decode_base64(secret["data"][name].as_str()?);
+        for name in [ACCESS_KEY_VARIABLE, SECRET_KEY_VARIABLE] {
+            if entry(name).is_none() {
+                return Err(format!("couldn't find key {name} in {description}"));
+            }
         }
+
+        Ok(Self::from_variables(entry, format!("of {description}"))
+            .expect("the Secret has both keys"))
+    }
+
+    /// Returns the secret key, the session token if there is one, and the access key.
+    pub(super) fn exposed_values(&self) -> impl Iterator<Item = &str> {
+        [
+            Some(&self.secret_key),
+            self.token.as_ref(),
+            Some(&self.access_key),
+        ]
+        .into_iter()
+        .flatten()
+        .map(SecretString::expose_secret)
     }
 }
 
@@ -114,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn names_the_key_that_a_secret_lacks() {
+    fn reads_a_secret_or_names_the_entry_that_it_lacks() {
         let secret =
             json!({"data": {"AWS_ACCESS_KEY_ID": "YQ==", "AWS_SECRET_ACCESS_KEY": "Yg=="}});
         assert_eq!(
@@ -122,9 +133,9 @@ mod tests {
             ("a", "b", None)
         );
 
-        let lacking =
+        let misspelled =
             json!({"data": {"AWS_ACCESS_KEY_ID": "YQ==", "aws_secret_access_key": "Yg=="}});
-        let message = S3Credentials::from_secret(&lacking, "Secret `pxc/keys`").unwrap_err();
+        let message = S3Credentials::from_secret(&misspelled, "Secret `pxc/keys`").unwrap_err();
         assert_eq!(
             message,
             "couldn't find key AWS_SECRET_ACCESS_KEY in Secret `pxc/keys`"

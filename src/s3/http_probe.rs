@@ -1,4 +1,4 @@
-//! The HTTP part of a storage probe.
+//! The HTTP part of a storage probe, which sends the requests of a backup and logs their results.
 //!
 //! The health checks, `HeadBucket`, a listing and the certificate check run concurrently. The
 //! optional write test follows, but only if the server responded.
@@ -10,8 +10,10 @@ use jiff::Timestamp;
 use reqwest::Client;
 
 use super::certificate::{self, CertificateInfo};
+use super::exchange::{Exchange, copy_list_error_to_head};
 use super::request::RequestSigner;
-use super::response::{Exchange, RequestKind, ServerKind, copy_list_error_to_head};
+use super::request_kind::RequestKind;
+use super::response::ServerKind;
 use super::send::{build_client, send};
 use super::{
     ProbeRecorder, S3Credentials, S3Location, StorageProbe, TlsTrust, multipart, write_test,
@@ -24,14 +26,14 @@ const MAX_CLOCK_SKEW_SECONDS: i64 = 15 * 60;
 
 /// Sends the requests of a probe and records their results.
 pub(super) async fn run(
-    request: &StorageProbe,
+    probe: &StorageProbe,
     deadline: Instant,
     now: Timestamp,
     recorder: &mut ProbeRecorder,
 ) -> Result<(), Failure> {
-    let location = &request.location;
+    let location = &probe.location;
     let client = build_client(location)?;
-    let signer = RequestSigner::new(location, signing_keys(request), now)?;
+    let signer = RequestSigner::new(location, usable_credentials(probe), now)?;
 
     let insecure_client = if location.uses_tls() {
         certificate::insecure_client()
@@ -40,23 +42,23 @@ pub(super) async fn run(
     };
     let fetch_certificate: OptionFuture<_> = insecure_client
         .as_ref()
-        .map(|client| certificate::fetch(client, &signer.base, deadline))
+        .map(|client| certificate::fetch(client, &signer.server_url, deadline))
         .into();
     let (mut exchanges, certificate) =
         join(send_reads(&client, &signer, deadline), fetch_certificate).await;
     record_certificate(location, certificate.flatten().as_ref(), now, recorder);
     record_reads(location, &exchanges, recorder);
 
-    if let Some(name) = &request.test_object
-        && signing_keys(request).is_some()
+    if let Some(name) = &probe.test_object
+        && usable_credentials(probe).is_some()
         && is_safe_to_write(&exchanges)
     {
         exchanges
             .extend(write_test::run(&client, location, &signer, name, deadline, recorder).await);
 
-        if request.is_new_target && exchanges.iter().all(Exchange::is_ok) {
-            let key = signer.key(&format!("{name}-parts"));
-            for exchange in multipart::run(&client, &signer, &key, deadline).await {
+        if probe.is_new_target && exchanges.iter().all(Exchange::is_ok) {
+            let object_key = signer.object_key(&format!("{name}-parts"));
+            for exchange in multipart::run(&client, &signer, &object_key, deadline).await {
                 recorder.add_exchange(&exchange, location);
                 exchanges.push(exchange);
             }
@@ -69,7 +71,7 @@ pub(super) async fn run(
     {
         recorder.log.region = Some(region);
     }
-    record_conclusion(request, &exchanges, now, recorder);
+    record_conclusion(probe, &exchanges, now, recorder);
     Ok(())
 }
 
@@ -82,7 +84,7 @@ async fn send_reads(client: &Client, signer: &RequestSigner, deadline: Instant) 
         .map(|request| send(client, request, deadline));
     let mut exchanges = join_all(reads).await;
 
-    // Every exchange gets the verdict of all responses together.
+    // Whether the server is S3 is decided from all responses together.
     let server_kinds: Vec<ServerKind> = exchanges
         .iter()
         .filter_map(|exchange| exchange.response.as_ref().ok())
@@ -104,22 +106,19 @@ fn is_not_s3(server_kinds: &[ServerKind]) -> bool {
 /// Returns whether the server responded, may be S3, and did not report the bucket as missing.
 fn is_safe_to_write(reads: &[Exchange]) -> bool {
     let has_response = reads.iter().any(|read| read.response.is_ok());
+    let is_not_s3 = reads.iter().any(|read| read.is_not_s3);
     // SeaweedFS would create a missing bucket on the first write.
-    has_response
-        && !reads
-            .iter()
-            .any(|read| read.is_not_s3 || read.is_not_found())
+    let is_bucket_missing = reads.iter().any(Exchange::is_not_found);
+    has_response && !is_not_s3 && !is_bucket_missing
 }
 
 /// Returns the credentials, unless the server cannot be authenticated because its CA bundle was not
 /// read.
-fn signing_keys(request: &StorageProbe) -> Option<&S3Credentials> {
-    if request.location.uses_tls()
-        && matches!(request.location.trust, TlsTrust::UnreadBundle { .. })
-    {
+fn usable_credentials(probe: &StorageProbe) -> Option<&S3Credentials> {
+    if probe.location.uses_tls() && matches!(probe.location.trust, TlsTrust::UnreadBundle { .. }) {
         return None;
     }
-    request.keys.as_ref().ok()
+    probe.keys.as_ref().ok()
 }
 
 /// Records the certificate. Without the CA bundle the TLS client checks nothing, so name and dates
@@ -156,20 +155,23 @@ fn record_certificate(
 /// Records the read-only requests. If all of them failed with the same transport error, it is
 /// logged once.
 fn record_reads(location: &S3Location, exchanges: &[Exchange], recorder: &mut ProbeRecorder) {
-    let first = &exchanges[0];
+    let first_exchange = exchanges
+        .first()
+        .expect("every probe sends the health checks");
     let has_unanswered = exchanges.iter().any(|exchange| exchange.response.is_err());
     let has_same_error =
-        |other: &Exchange| other.response.as_ref().err() == first.response.as_ref().err();
+        |other: &Exchange| other.response.as_ref().err() == first_exchange.response.as_ref().err();
 
     if has_unanswered && exchanges.iter().all(has_same_error) {
-        recorder.log.add_result(&first.to_result(location));
+        recorder.log.add_result(&first_exchange.to_result(location));
         recorder.add_summary("no answer");
     } else {
         for exchange in exchanges {
             recorder.log.add_result(&exchange.to_result(location));
         }
 
-        if first.is_not_s3 {
+        // `send_reads` has set this flag to the same value in every exchange.
+        if first_exchange.is_not_s3 {
             recorder
                 .log
                 .push_finding(ProbeFinding::NotS3, location.endpoint.url());
@@ -222,28 +224,32 @@ fn record_clock_skew(
     now: Timestamp,
     recorder: &mut ProbeRecorder,
 ) {
-    let Some(ahead) = exchanges
+    let Some(seconds_ahead) = exchanges
         .iter()
         .find_map(|exchange| exchange.clock_offset(now))
     else {
         return;
     };
 
-    let is_skewed = ahead.abs() > MAX_CLOCK_SKEW_SECONDS;
-    let is_accepted = exchanges.iter().any(Exchange::is_signature_accepted);
-    let direction = if ahead > 0 { "ahead of" } else { "behind" };
+    let is_skewed = seconds_ahead.abs() > MAX_CLOCK_SKEW_SECONDS;
+    let is_signature_accepted = exchanges.iter().any(Exchange::is_signature_accepted);
+    let direction = if seconds_ahead > 0 {
+        "ahead of"
+    } else {
+        "behind"
+    };
     let skew = format!(
         "the server's clock is {} s {direction} this machine's",
-        ahead.abs()
+        seconds_ahead.abs()
     );
-    let remark = if is_skewed && is_accepted {
+    let remark = if is_skewed && is_signature_accepted {
         ", signatures taken all the same"
     } else {
         ""
     };
-    recorder.add_summary(format!("clock {ahead:+} s{remark}"));
+    recorder.add_summary(format!("clock {seconds_ahead:+} s{remark}"));
 
-    if is_skewed && is_accepted {
+    if is_skewed && is_signature_accepted {
         recorder.log.push_finding(
             ProbeFinding::Note,
             &format!("{skew}, and it takes signatures of this time all the same"),
@@ -259,16 +265,16 @@ fn record_clock_skew(
 
 /// Records the overall result, the credentials that were used, and the latency.
 fn record_conclusion(
-    request: &StorageProbe,
+    probe: &StorageProbe,
     exchanges: &[Exchange],
     now: Timestamp,
     recorder: &mut ProbeRecorder,
 ) {
-    record_clock_skew(&request.location, exchanges, now, recorder);
-    match (signing_keys(request), &request.keys) {
+    record_clock_skew(&probe.location, exchanges, now, recorder);
+    match (usable_credentials(probe), &probe.keys) {
         (Some(keys), _) => {
             if exchanges.iter().all(Exchange::is_ok) {
-                let (finding, detail) = match request.test_object {
+                let (finding, detail) = match probe.test_object {
                     Some(_) => (ProbeFinding::WritesWork, ""),
                     None => (ProbeFinding::ReadsWork, "; no write was tried"),
                 };
@@ -276,7 +282,7 @@ fn record_conclusion(
             }
 
             recorder.add_summary(format!("keys {}", keys.origin));
-            if request.test_object.is_none() {
+            if probe.test_object.is_none() {
                 recorder.add_summary("no write tried");
             }
         }

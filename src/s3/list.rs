@@ -18,7 +18,7 @@ use crate::failure::Failure;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::suggestion::{Hint, placeholder};
 
-/// A page holds up to 1,000 keys.
+/// A page holds up to 1,000 objects.
 const MAX_PAGES: usize = 1000;
 const MAX_PAGE_BYTES: usize = 8 * 1024 * 1024;
 
@@ -43,7 +43,7 @@ struct ObjectPage {
 /// Fails if the server denies the request or does not return the complete listing in time.
 pub fn list_objects(
     location: &S3Location,
-    keys: &S3Credentials,
+    credentials: &S3Credentials,
     prefix: &str,
     timeout: Duration,
     now: Timestamp,
@@ -63,7 +63,7 @@ pub fn list_objects(
         hint: failure.hint,
     };
     let client = build_client(location).map_err(setup_error)?;
-    let signer = RequestSigner::new(location, Some(keys), now).map_err(setup_error)?;
+    let signer = RequestSigner::new(location, Some(credentials), now).map_err(setup_error)?;
 
     block_on(fetch_all_pages(
         &client,
@@ -123,36 +123,25 @@ async fn fetch_page(
     };
 
     if status == 200 {
-        let qualifier = if body.len() == MAX_PAGE_BYTES {
-            "too large to be"
-        } else {
-            "not"
-        };
-        let no_list = || {
+        let is_cut_off = body.len() == MAX_PAGE_BYTES;
+        let qualifier = if is_cut_off { "too large to be" } else { "not" };
+        let not_a_list = || {
             RequestError::new(
                 ErrorReason::CannotTell,
                 format!("the answer is {qualifier} the list of a bucket"),
             )
         };
 
-        return parse_page(&String::from_utf8_lossy(&body)).ok_or_else(no_list);
+        return parse_page(&String::from_utf8_lossy(&body)).ok_or_else(not_a_list);
     }
 
     let code = code.unwrap_or_else(|| "no code".to_owned());
-    let reason = if status == 403 {
-        ErrorReason::Forbidden
-    } else {
-        ErrorReason::CannotTell
-    };
-    let error = RequestError::new(
-        reason,
-        format!("the storage refuses to list the objects ({status} {code})"),
-    );
-
+    let message = format!("the storage refuses to list the objects ({status} {code})");
     Err(if status == 403 {
-        error.hint("allow `s3:ListBucket` on the bucket and its prefix")
+        RequestError::new(ErrorReason::Forbidden, message)
+            .hint("allow `s3:ListBucket` on the bucket and its prefix")
     } else {
-        error
+        RequestError::new(ErrorReason::CannotTell, message)
     })
 }
 
@@ -219,14 +208,14 @@ fn parse_object(reader: &mut XmlReader<'_>) -> Option<StoredObject> {
 mod tests {
     use super::*;
 
-    /// Returns a `ListBucketResult` with `objects` and the extra elements in `more`.
-    fn body(objects: &[(&str, u64)], more: &str) -> String {
+    /// Returns a `ListBucketResult` with `objects` and `extra_elements`.
+    fn body(objects: &[(&str, u64)], extra_elements: &str) -> String {
         let object = |(key, size): &(&str, u64)| {
             format!("<Contents><Key>{key}</Key><Size>{size}</Size></Contents>")
         };
         let objects = objects.iter().map(object).collect::<Vec<_>>().concat();
         format!(
-            "<?xml version=\"1.0\"?><ListBucketResult xmlns=\"http://s3\"><Name>b</Name>{more}{objects}</ListBucketResult>\n"
+            "<?xml version=\"1.0\"?><ListBucketResult xmlns=\"http://s3\"><Name>b</Name>{extra_elements}{objects}</ListBucketResult>\n"
         )
     }
 
@@ -249,11 +238,11 @@ mod tests {
             })
         );
 
-        let more =
+        let extra_elements =
             "<IsTruncated>true</IsTruncated><NextContinuationToken>t=</NextContinuationToken>";
         let continuation_token = Some("t=".to_owned());
         assert_eq!(
-            parse_page(&body(&[], more)),
+            parse_page(&body(&[], extra_elements)),
             Some(ObjectPage {
                 objects: Vec::new(),
                 continuation_token

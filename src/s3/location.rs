@@ -120,12 +120,12 @@ impl S3Location {
         let bucket_path = bucket_path.unwrap_or_default();
         let (bucket, bucket_prefix) = bucket_path.split_once('/').unwrap_or((bucket_path, ""));
         let invalid_setting = |failure: Failure| UnsupportedStorage::Setting(failure.message);
-        let parts = [
+        let prefixes = [
             target::parse_prefix(bucket_prefix).map_err(invalid_setting)?,
             target::parse_prefix(storage.string_field("prefix").unwrap_or_default())
                 .map_err(invalid_setting)?,
         ];
-        let parts: Vec<&str> = parts
+        let prefix_parts: Vec<&str> = prefixes
             .iter()
             .map(String::as_str)
             .filter(|part| !part.is_empty())
@@ -134,10 +134,10 @@ impl S3Location {
         Ok(Self {
             endpoint,
             bucket: target::parse_bucket(bucket).map_err(invalid_setting)?,
-            prefix: parts.join("/"),
+            prefix: prefix_parts.join("/"),
             region: target::parse_region(&region).map_err(invalid_setting)?,
             style,
-            trust: trust(storage),
+            trust: tls_trust(storage),
         })
     }
 
@@ -151,8 +151,9 @@ impl S3Location {
         format!("{}{slash}{}", self.bucket, self.prefix)
     }
 
+    /// Returns the line about this location in the log of a probe.
     pub(super) fn describe(&self) -> String {
-        let trusted = match &self.trust {
+        let trust_description = match &self.trust {
             _ if !self.uses_tls() => "none needed".to_owned(),
             TlsTrust::System => "as this machine trusts them".to_owned(),
             TlsTrust::Bundle(_) => "of the given bundle alone".to_owned(),
@@ -166,21 +167,28 @@ impl S3Location {
             endpoint, region, ..
         } = self;
         format!(
-            "place {} s3://{} in {region}; certificates: {trusted}",
+            "place {} s3://{} in {region}; certificates: {trust_description}",
             endpoint.url(),
             self.path()
         )
     }
 }
 
-/// Parses `url`. An error blames the setting `field` and shows `text` as its value.
-fn parse_endpoint(field: &str, text: &str, url: &str) -> Result<Endpoint, UnsupportedStorage> {
+/// Parses `url`. An error blames the setting `field` and shows `shown_value` as its value.
+fn parse_endpoint(
+    field: &str,
+    shown_value: &str,
+    url: &str,
+) -> Result<Endpoint, UnsupportedStorage> {
     Endpoint::parse(url).map_err(|error| {
-        UnsupportedStorage::Setting(format!("`{field}` `{}` {error}", text.escape_debug()))
+        UnsupportedStorage::Setting(format!(
+            "`{field}` `{}` {error}",
+            shown_value.escape_debug()
+        ))
     })
 }
 
-fn trust(storage: &Storage) -> TlsTrust {
+fn tls_trust(storage: &Storage) -> TlsTrust {
     let ca_bundle_field = |field: &str| {
         storage
             .value
@@ -225,7 +233,10 @@ mod tests {
             (location.bucket.as_str(), location.prefix.as_str()),
             ("pxc-a", "c1/daily")
         );
+    }
 
+    #[test]
+    fn rejects_an_invalid_url_without_showing_its_password() {
         for url in [
             "minio:9000/b",
             "https://minio",
@@ -241,31 +252,33 @@ mod tests {
     #[test]
     fn reads_every_form_of_bucket_and_prefix_as_the_operator_does() {
         for (s3, expected) in [
-            (json!({"bucket": "b"}), "s3://b in"),
-            (json!({"bucket": "b/c1/daily/"}), "s3://b/c1/daily in"),
-            (json!({"bucket": "b", "prefix": "c1/"}), "s3://b/c1 in"),
+            (json!({"bucket": "b"}), "s3://b"),
+            (json!({"bucket": "b/c1/daily/"}), "s3://b/c1/daily"),
+            (json!({"bucket": "b", "prefix": "c1/"}), "s3://b/c1"),
             (
                 json!({"bucket": "b/c1", "prefix": "daily"}),
-                "s3://b/c1/daily in",
+                "s3://b/c1/daily",
             ),
         ] {
             let mut s3 = s3;
             s3["endpointUrl"] = json!("https://minio:9000/");
             let line = location_for(&s3).unwrap().describe();
             assert!(
-                line.starts_with("place https://minio:9000 ") && line.contains(expected),
+                line.starts_with(&format!(
+                    "place https://minio:9000 {expected} in {DEFAULT_REGION};"
+                )),
                 "{line}"
             );
         }
     }
 
     #[test]
-    fn derives_tls_trust_and_the_amazon_endpoint() {
+    fn reads_the_tls_settings_and_the_region() {
         // `verifyTLS` is a field of the storage itself. All other settings are under `s3`.
-        let minio = |more: Value| {
+        let location_with = |settings: Value| {
             let mut value =
                 json!({"type": "s3", "s3": {"bucket": "b", "endpointUrl": "https://minio"}});
-            let fields = more.as_object().unwrap().clone();
+            let fields = settings.as_object().unwrap().clone();
             for (name, field) in fields {
                 if name == "verifyTLS" {
                     value[name] = field;
@@ -286,16 +299,19 @@ mod tests {
             secret: "minio-ca".to_owned(),
             key: "ca.crt".to_owned(),
         };
-        assert_eq!(minio(json!({"caBundle": bundle})).trust, unread);
+        assert_eq!(location_with(json!({"caBundle": bundle})).trust, unread);
         assert_eq!(
-            minio(json!({"caBundle": bundle, "verifyTLS": false})).trust,
+            location_with(json!({"caBundle": bundle, "verifyTLS": false})).trust,
             TlsTrust::Any
         );
         assert_eq!(
-            minio(json!({"verifyTLS": true, "region": "eu-1"})).region,
+            location_with(json!({"verifyTLS": true, "region": "eu-1"})).region,
             "eu-1"
         );
+    }
 
+    #[test]
+    fn a_storage_without_an_endpoint_is_on_amazon() {
         let amazon = location_for(&json!({"bucket": "b", "region": "eu-central-1"})).unwrap();
         assert_eq!(
             (amazon.endpoint.url(), amazon.style),
@@ -308,11 +324,11 @@ mod tests {
 
     #[test]
     fn rejects_settings_that_the_operator_would_misread() {
-        let refused = |s3: Value| match location_for(&s3) {
+        let setting_error = |s3: Value| match location_for(&s3) {
             Err(UnsupportedStorage::Setting(reason)) => reason,
             other => panic!("{other:?}"),
         };
-        let url_error = |url: &str| refused(json!({"bucket": "b", "endpointUrl": url}));
+        let url_error = |url: &str| setting_error(json!({"bucket": "b", "endpointUrl": url}));
         assert_eq!(
             url_error("minio:9000"),
             "`endpointUrl` `minio:9000` has no scheme: the operator would use plain http"
@@ -322,10 +338,16 @@ mod tests {
             "`endpointUrl` `https://minio/b` has a path: bucket and prefix have fields of their own"
         );
         assert!(!url_error("https://key:sesame@minio").contains("sesame"));
-        assert!(refused(json!({"endpointUrl": "https://minio"})).starts_with("bucket is empty"));
+        assert!(
+            setting_error(json!({"endpointUrl": "https://minio"})).starts_with("bucket is empty")
+        );
 
         let slash = json!({"bucket": "b", "endpointUrl": "https://minio", "prefix": "/c1"});
-        assert_eq!(refused(slash), "prefix `/c1` starts with a slash");
+        assert_eq!(setting_error(slash), "prefix `/c1` starts with a slash");
+    }
+
+    #[test]
+    fn rejects_a_storage_that_is_not_s3() {
         let azure = Storage {
             name: "a".to_owned(),
             value: json!({"type": "azure", "azure": {}}),

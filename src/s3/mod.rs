@@ -6,11 +6,11 @@
 //! redacted from its responses. All public functions block; async code stays inside this module.
 
 mod admin;
-mod admin_encryption;
 mod certificate;
 mod connectivity;
 mod credentials;
 mod credentials_file;
+mod exchange;
 mod http_probe;
 mod list;
 mod location;
@@ -18,6 +18,7 @@ mod multipart;
 mod permissions;
 mod policy;
 mod request;
+mod request_kind;
 mod response;
 mod send;
 mod sign;
@@ -33,11 +34,11 @@ use crate::failure::{Failure, external};
 use crate::model::probe::{ProbeFinding, ProbeLog};
 pub use admin::{Account, MinioAdmin, is_access_key_rejected};
 pub use credentials::S3Credentials;
+use exchange::Exchange;
 pub use list::{StoredObject, list_objects};
 pub use location::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
 pub use permissions::{OperationTest, PermissionReport, test_permissions};
 pub use policy::backup_policy;
-use response::Exchange;
 
 /// The settings for probing one location.
 #[derive(Debug, Clone)]

@@ -1,14 +1,14 @@
-//! Extra checks for a new storage. A server that accepts plain uploads may still lack these
-//! operations.
+//! Tests two more operations on a new storage: `ListObjects` (v1), which the backup tool needs, and
+//! a multipart upload, which the binlog collector needs.
 //!
-//! The backup tool needs `ListObjects` (v1), and the binlog collector needs multipart uploads.
+//! A server that accepts plain uploads may still lack them.
 
 use std::time::Instant;
 
 use reqwest::Client;
 
+use super::exchange::Exchange;
 use super::request::RequestSigner;
-use super::response::Exchange;
 use super::send::send;
 
 const PART_BYTES: usize = 1024 * 1024;
@@ -22,13 +22,13 @@ pub(super) async fn run(
 ) -> Vec<Exchange> {
     let mut exchanges = vec![send(client, signer.list_v1(), deadline).await];
 
-    let created = send(client, signer.create_upload(key), deadline).await;
-    let upload_id = created
+    let creation = send(client, signer.create_upload(key), deadline).await;
+    let upload_id = creation
         .response
         .as_ref()
         .ok()
         .and_then(|response| response.upload_id.clone());
-    exchanges.push(created);
+    exchanges.push(creation);
     let Some(upload_id) = upload_id else {
         return exchanges;
     };
@@ -54,12 +54,12 @@ pub(super) async fn run(
         exchanges.push(completion);
     }
 
-    let removal = if is_complete {
-        signer.delete(key, None)
+    let cleanup = if is_complete {
+        signer.delete(key)
     } else {
         signer.abort_upload(key, &upload_id)
     };
-    exchanges.push(send(client, removal, deadline).await);
+    exchanges.push(send(client, cleanup, deadline).await);
 
     exchanges
 }

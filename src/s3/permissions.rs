@@ -1,17 +1,17 @@
-//! Tests whether a key has the permissions that backups need, and whether it has more.
+//! Tests whether credentials have the permissions that backups need, and whether they have more.
 //!
 //! Every operation is really sent, so a permission is only reported as missing after the server
 //! denied it. The test objects are small and are deleted immediately.
 
 use std::time::{Duration, Instant};
 
-use futures_util::StreamExt as _;
-use futures_util::stream::iter;
+use futures_util::{StreamExt as _, stream};
 use jiff::Timestamp;
 use reqwest::Client;
 
+use super::exchange::Exchange;
 use super::request::RequestSigner;
-use super::response::{Exchange, RequestKind};
+use super::request_kind::RequestKind;
 use super::send::{build_client, send};
 use super::{S3Credentials, S3Location, block_on};
 use crate::failure::Failure;
@@ -38,43 +38,43 @@ impl OperationTest {
     }
 }
 
-/// The permissions of a key at one location.
+/// The permissions of the credentials at one location.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PermissionReport {
     pub operations: Vec<OperationTest>,
-    /// Whether the key can also list objects outside the location. `None` if the test was
-    /// inconclusive.
+    /// Whether they can also list objects outside the location. `None` if that was inconclusive.
     pub has_wider_access: Option<bool>,
     /// The key of a test object that may not have been deleted.
     pub leftover_key: Option<String>,
 }
 
-/// Tests `keys` at every location, using a test object called `name`.
+/// Tests `credentials` at every location, using a test object called `object_name`.
 ///
 /// # Errors
 /// Fails if a location or the credentials cannot be used to build a request.
 pub fn test_permissions(
     locations: &[S3Location],
-    keys: &S3Credentials,
-    name: &str,
+    credentials: &S3Credentials,
+    object_name: &str,
     timeout: Duration,
     now: Timestamp,
 ) -> Result<Vec<PermissionReport>, Failure> {
     let deadline = Instant::now() + timeout;
     let tests = locations.iter().map(|location| async move {
-        let outside = location_outside(location, locations, name);
+        let outside_location = location_outside(location, locations, object_name);
         let client = build_client(location)?;
-        let signer = RequestSigner::new(location, Some(keys), now)?;
-        let mut report = test_location(&client, &signer, name, deadline).await;
-        let exchange = send(
+        let signer = RequestSigner::new(location, Some(credentials), now)?;
+        let mut report = test_location(&client, &signer, object_name, deadline).await;
+        let outside_listing = send(
             &client,
-            RequestSigner::new(&outside, Some(keys), now)?.list_without_prefix(),
+            RequestSigner::new(&outside_location, Some(credentials), now)?.list_without_prefix(),
             deadline,
         )
         .await;
 
-        // The server only reveals that a bucket is missing to a key that may list it.
-        report.has_wider_access = match exchange.status() {
+        // A 404 counts as access: the server reveals that a bucket is missing only to credentials
+        // that may list it.
+        report.has_wider_access = match outside_listing.status() {
             Some(403) => Some(false),
             Some(200 | 404) => Some(true),
             _ => None,
@@ -83,7 +83,7 @@ pub fn test_permissions(
     });
 
     block_on(
-        iter(tests)
+        stream::iter(tests)
             .buffered(MAX_CONCURRENT_LOCATIONS)
             .collect::<Vec<_>>(),
     )?
@@ -91,7 +91,7 @@ pub fn test_permissions(
     .collect()
 }
 
-/// Returns a location that a key limited to `allowed` should not be able to list.
+/// Returns a location that credentials limited to `allowed` should not be able to list.
 ///
 /// That is the top of the bucket of `location`. If the whole bucket is allowed, it is a bucket
 /// called `unused_name`, which does not exist.
@@ -118,10 +118,10 @@ fn location_outside(
 async fn test_location(
     client: &Client,
     signer: &RequestSigner,
-    name: &str,
+    object_name: &str,
     deadline: Instant,
 ) -> PermissionReport {
-    let key = signer.key(name);
+    let object_key = signer.object_key(object_name);
     let mut report = PermissionReport {
         operations: Vec::new(),
         has_wider_access: None,
@@ -129,9 +129,10 @@ async fn test_location(
     };
 
     // The listings come first, because a HEAD response has no body that explains an error.
+    let prefix = signer.object_key("");
     for request in [
         signer.list_v1(),
-        signer.list(&signer.key(""), None),
+        signer.list(&prefix, None),
         signer.head_bucket(),
     ] {
         let exchange = send(client, request, deadline).await;
@@ -142,42 +143,62 @@ async fn test_location(
         }
     }
 
-    let put = send(client, signer.put(&key, BODY.to_vec()), deadline).await;
+    test_plain_upload(client, signer, &object_key, deadline, &mut report).await;
+    test_multipart_upload(client, signer, &object_key, deadline, &mut report).await;
+    report
+}
+
+/// Writes, reads and deletes an object. Each request is sent even if an earlier one was denied.
+async fn test_plain_upload(
+    client: &Client,
+    signer: &RequestSigner,
+    object_key: &str,
+    deadline: Instant,
+    report: &mut PermissionReport,
+) {
+    let put = send(client, signer.put(object_key, BODY.to_vec()), deadline).await;
     report.add(&put);
-    report.add(&send(client, signer.get(&key), deadline).await);
+    report.add(&send(client, signer.get(object_key), deadline).await);
 
-    let removal = send(client, signer.delete(&key, None), deadline).await;
+    let deletion = send(client, signer.delete(object_key), deadline).await;
     let may_be_written = !put.is_refusal();
-    if may_be_written && !removal.is_ok() {
-        report.leftover_key = Some(key.clone());
+    if may_be_written && !deletion.is_ok() {
+        report.leftover_key = Some(object_key.to_owned());
     }
-    report.add(&removal);
+    report.add(&deletion);
+}
 
-    let created = send(client, signer.create_upload(&key), deadline).await;
-    report.add(&created);
-    if let Some(upload_id) = created
+/// Starts an upload, sends one part, and aborts the upload.
+async fn test_multipart_upload(
+    client: &Client,
+    signer: &RequestSigner,
+    object_key: &str,
+    deadline: Instant,
+    report: &mut PermissionReport,
+) {
+    let creation = send(client, signer.create_upload(object_key), deadline).await;
+    report.add(&creation);
+    let Some(upload_id) = creation
         .response
         .ok()
         .and_then(|response| response.upload_id)
-    {
-        report.add(
-            &send(
-                client,
-                signer.upload_part(&key, &upload_id, BODY.to_vec()),
-                deadline,
-            )
-            .await,
-        );
+    else {
+        return;
+    };
 
-        let removal = send(client, signer.abort_upload(&key, &upload_id), deadline).await;
-        if !removal.is_ok() {
-            report.leftover_key = Some(key);
-        }
+    let part = signer.upload_part(object_key, &upload_id, BODY.to_vec());
+    report.add(&send(client, part, deadline).await);
 
-        report.add(&removal);
+    let abort = send(
+        client,
+        signer.abort_upload(object_key, &upload_id),
+        deadline,
+    )
+    .await;
+    if !abort.is_ok() {
+        report.leftover_key = Some(object_key.to_owned());
     }
-
-    report
+    report.add(&abort);
 }
 
 impl PermissionReport {
@@ -191,7 +212,7 @@ impl PermissionReport {
                     .code
                     .clone()
                     .unwrap_or_else(|| response.status.to_string());
-                // A server error says nothing about the key's permissions.
+                // A server error says nothing about the permissions.
                 if exchange.is_refusal() {
                     Permission::Refused { code }
                 } else {

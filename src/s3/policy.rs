@@ -22,21 +22,21 @@ const OBJECT_ACTIONS: [&str; 4] = [
 /// MinIO releases up to July 2025 only allow `HeadBucket` to keys that may list the bucket without
 /// a prefix. `is_old_minio` grants that too, although backups do not need it otherwise.
 pub fn backup_policy(locations: &[S3Location], is_old_minio: bool) -> Value {
-    let mut buckets: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    let mut prefixes_by_bucket: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for location in locations {
-        buckets
+        prefixes_by_bucket
             .entry(&location.bucket)
             .or_default()
             .insert(&location.prefix);
     }
 
     // MinIO limits the size of a policy, so drop prefixes that another prefix covers.
-    for prefixes in buckets.values_mut() {
-        let all = prefixes.clone();
-        prefixes.retain(|prefix| !all.iter().any(|other| is_below(prefix, other)));
+    for prefixes in prefixes_by_bucket.values_mut() {
+        let all_prefixes = prefixes.clone();
+        prefixes.retain(|prefix| !all_prefixes.iter().any(|other| is_below(prefix, other)));
     }
 
-    let bucket_arn = |name: &str| format!("arn:aws:s3:::{name}");
+    let bucket_arn = |bucket: &str| format!("arn:aws:s3:::{bucket}");
     let pattern = |prefix: &str| {
         if prefix.is_empty() {
             "*".to_owned()
@@ -45,32 +45,35 @@ pub fn backup_policy(locations: &[S3Location], is_old_minio: bool) -> Value {
         }
     };
 
-    let object_arns = |(name, prefixes): (&&str, &BTreeSet<&str>)| {
+    let object_arns = |(bucket, prefixes): (&&str, &BTreeSet<&str>)| {
         prefixes
             .iter()
-            .map(|prefix| format!("{}/{}", bucket_arn(name), pattern(prefix)))
+            .map(|prefix| format!("{}/{}", bucket_arn(bucket), pattern(prefix)))
             .collect::<Vec<_>>()
     };
     let mut statements = vec![
         // `HeadBucket` has no prefix, so the conditional `s3:ListBucket` below does not cover it.
         allow(
             &["s3:GetBucketLocation", "s3:HeadBucket"],
-            buckets.keys().map(|name| bucket_arn(name)).collect(),
+            prefixes_by_bucket
+                .keys()
+                .map(|bucket| bucket_arn(bucket))
+                .collect(),
         ),
         allow(
             &OBJECT_ACTIONS,
-            buckets.iter().flat_map(object_arns).collect(),
+            prefixes_by_bucket.iter().flat_map(object_arns).collect(),
         ),
     ];
 
-    for (name, prefixes) in &buckets {
-        let mut list = allow(&["s3:ListBucket"], vec![bucket_arn(name)]);
+    for (bucket, prefixes) in &prefixes_by_bucket {
+        let mut list_statement = allow(&["s3:ListBucket"], vec![bucket_arn(bucket)]);
         let is_whole_bucket = prefixes.contains("");
         if !is_whole_bucket {
             let patterns: Vec<String> = prefixes.iter().map(|prefix| pattern(prefix)).collect();
-            list["Condition"] = json!({"StringLike": {"s3:prefix": patterns}});
+            list_statement["Condition"] = json!({"StringLike": {"s3:prefix": patterns}});
             if is_old_minio {
-                let mut list_without_prefix = allow(&["s3:ListBucket"], vec![bucket_arn(name)]);
+                let mut list_without_prefix = allow(&["s3:ListBucket"], vec![bucket_arn(bucket)]);
                 // `Null` matches only requests that have none of these parameters.
                 list_without_prefix["Condition"] =
                     json!({"Null": {"s3:prefix": true, "s3:delimiter": true, "s3:max-keys": true}});
@@ -78,7 +81,7 @@ pub fn backup_policy(locations: &[S3Location], is_old_minio: bool) -> Value {
             }
         }
 
-        statements.push(list);
+        statements.push(list_statement);
     }
 
     json!({"Version": "2012-10-17", "Statement": statements})

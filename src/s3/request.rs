@@ -3,10 +3,9 @@
 use jiff::Timestamp;
 use reqwest::header::HeaderMap;
 use reqwest::{Method, Url};
-use secrecy::ExposeSecret;
 
-use super::response::RequestKind;
-use super::sign::{encode_key, is_header_safe, query, sign_request};
+use super::request_kind::RequestKind;
+use super::sign::{canonical_query, encode_key, is_header_safe, sign_request};
 use super::{AddressingStyle, S3Credentials, S3Location};
 use crate::failure::{Failure, refused};
 use crate::redact::Redactor;
@@ -37,14 +36,13 @@ impl S3Request {
 
 /// Builds signed requests for one bucket.
 pub(super) struct RequestSigner {
-    /// The URL of the server.
-    pub(super) base: Url,
-    bucket: Url,
+    pub(super) server_url: Url,
+    bucket_url: Url,
     region: String,
     /// Empty, or ends with a slash.
     prefix: String,
     /// Without credentials, requests stay unsigned.
-    keys: Option<S3Credentials>,
+    credentials: Option<S3Credentials>,
     /// The time of the signatures.
     now: Timestamp,
 }
@@ -54,7 +52,7 @@ impl RequestSigner {
     /// Fails if the endpoint is not a valid URL, or if the credentials cannot be sent in a header.
     pub(super) fn new(
         location: &S3Location,
-        keys: Option<&S3Credentials>,
+        credentials: Option<&S3Credentials>,
         now: Timestamp,
     ) -> Result<Self, Failure> {
         let invalid_endpoint = || {
@@ -63,32 +61,25 @@ impl RequestSigner {
                 location.endpoint.url()
             ))
         };
-        let base = Url::parse(location.endpoint.url()).map_err(|_| invalid_endpoint())?;
-        let secrets = keys.into_iter().flat_map(|keys| {
-            [
-                Some(&keys.access_key),
-                Some(&keys.secret_key),
-                keys.token.as_ref(),
-            ]
-        });
-
-        if secrets
-            .flatten()
-            .any(|text| !is_header_safe(text.expose_secret()))
+        let server_url = Url::parse(location.endpoint.url()).map_err(|_| invalid_endpoint())?;
+        if credentials
+            .into_iter()
+            .flat_map(S3Credentials::exposed_values)
+            .any(|value| !is_header_safe(value))
         {
             return Err(refused("the keys hold a character that no key has"));
         }
 
-        let mut bucket = base.clone();
+        let mut bucket_url = server_url.clone();
         match location.style {
-            AddressingStyle::Path => bucket.set_path(&format!("/{}/", location.bucket)),
+            AddressingStyle::Path => bucket_url.set_path(&format!("/{}/", location.bucket)),
             AddressingStyle::Host => {
                 let host = format!(
                     "{}.{}",
                     location.bucket,
-                    base.host_str().unwrap_or_default()
+                    server_url.host_str().unwrap_or_default()
                 );
-                bucket
+                bucket_url
                     .set_host(Some(&host))
                     .map_err(|_| invalid_endpoint())?;
             }
@@ -100,28 +91,28 @@ impl RequestSigner {
             format!("{}/", location.prefix)
         };
         Ok(Self {
-            base,
-            bucket,
+            server_url,
+            bucket_url,
             region: location.region.clone(),
             prefix,
-            keys: keys.cloned(),
+            credentials: credentials.cloned(),
             now,
         })
     }
 
     /// Returns the key of an object below the prefix.
-    pub(super) fn key(&self, name: &str) -> String {
+    pub(super) fn object_key(&self, name: &str) -> String {
         format!("{}{name}", self.prefix)
     }
 
     /// Returns MinIO's health checks and an anonymous `HeadBucket`. With credentials, adds a signed
-    /// one and a listing.
+    /// `HeadBucket` and a listing.
     pub(super) fn read_only_requests(&self) -> Vec<S3Request> {
         let health = |kind, path: &str| {
             S3Request::unsigned(
                 kind,
                 Method::GET,
-                self.base.join(path).expect("the path is a constant"),
+                self.server_url.join(path).expect("the path is a constant"),
             )
         };
         let mut requests = vec![
@@ -130,11 +121,11 @@ impl RequestSigner {
             S3Request::unsigned(
                 RequestKind::AnonymousHead,
                 Method::HEAD,
-                self.bucket.clone(),
+                self.bucket_url.clone(),
             ),
         ];
 
-        if self.keys.is_some() {
+        if self.credentials.is_some() {
             requests.push(self.head_bucket());
             let url = self.bucket_url_with(&[
                 ("list-type", "2"),
@@ -151,7 +142,7 @@ impl RequestSigner {
         self.sign(S3Request::unsigned(
             RequestKind::Head,
             Method::HEAD,
-            self.bucket.clone(),
+            self.bucket_url.clone(),
         ))
     }
 
@@ -159,7 +150,7 @@ impl RequestSigner {
         self.sign(S3Request::unsigned(
             RequestKind::CreateBucket,
             Method::PUT,
-            self.bucket.clone(),
+            self.bucket_url.clone(),
         ))
     }
 
@@ -190,15 +181,18 @@ impl RequestSigner {
         ))
     }
 
-    /// Deletes an object, or one version of it.
-    pub(super) fn delete(&self, key: &str, version: Option<&str>) -> S3Request {
-        let mut url = self.object_url(key);
-        url.set_query(
-            version
-                .map(|version| query(&[("versionId", version)]))
-                .as_deref(),
-        );
+    pub(super) fn delete(&self, key: &str) -> S3Request {
+        self.sign(S3Request::unsigned(
+            RequestKind::Delete,
+            Method::DELETE,
+            self.object_url(key),
+        ))
+    }
 
+    /// Deletes one version of an object in a versioned bucket.
+    pub(super) fn delete_version(&self, key: &str, version: &str) -> S3Request {
+        let mut url = self.object_url(key);
+        url.set_query(Some(&canonical_query(&[("versionId", version)])));
         self.sign(S3Request::unsigned(
             RequestKind::Delete,
             Method::DELETE,
@@ -274,7 +268,7 @@ impl RequestSigner {
         body: Vec<u8>,
     ) -> S3Request {
         let mut url = self.object_url(key);
-        url.set_query(Some(&query(fields)));
+        url.set_query(Some(&canonical_query(fields)));
         self.sign(S3Request {
             body,
             ..S3Request::unsigned(kind, method, url)
@@ -282,46 +276,40 @@ impl RequestSigner {
     }
 
     fn bucket_url_with(&self, fields: &[(&str, &str)]) -> Url {
-        let mut url = self.bucket.clone();
-        url.set_query(Some(&query(fields)));
+        let mut url = self.bucket_url.clone();
+        url.set_query(Some(&canonical_query(fields)));
         url
     }
 
     fn object_url(&self, key: &str) -> Url {
-        let mut url = self.bucket.clone();
+        let mut url = self.bucket_url.clone();
         url.set_path(&format!("{}{}", url.path(), encode_key(key)));
         url
     }
 
     /// Signs the request if there are credentials.
     pub(super) fn sign(&self, request: S3Request) -> S3Request {
-        let Some(keys) = &self.keys else {
+        let Some(credentials) = &self.credentials else {
             return request;
         };
-        let (headers, signature) = sign_request(keys, &self.region, self.now, &request);
+        let (headers, signature) = sign_request(credentials, &self.region, self.now, &request);
         S3Request {
             headers,
-            redactor: redactor(keys, &signature),
+            redactor: redactor(credentials, &signature),
             ..request
         }
     }
 }
 
-fn redactor(keys: &S3Credentials, signature: &str) -> Redactor {
-    let secrets = [
-        Some(&keys.secret_key),
-        keys.token.as_ref(),
-        Some(&keys.access_key),
-    ]
-    .into_iter()
-    .flatten();
-    Redactor::new(secrets.map(ExposeSecret::expose_secret).chain([signature]))
+fn redactor(credentials: &S3Credentials, signature: &str) -> Redactor {
+    Redactor::new(credentials.exposed_values().chain([signature]))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    /// All three credentials contain `sesame`, so that one search finds any of them.
     fn example_redactor() -> Redactor {
         let value = |name: &str| {
             let text = match name {
@@ -357,7 +345,10 @@ mod tests {
                 "{redacted}"
             );
         }
+    }
 
+    #[test]
+    fn leaves_other_text_undecoded() {
         assert_eq!(
             example_redactor().redact_external_message("100% of a+b", 99),
             "100% of a+b"

@@ -6,8 +6,9 @@ use std::time::{Duration, Instant};
 
 use reqwest::{Certificate, Client, Url};
 
+use super::exchange::Exchange;
 use super::request::S3Request;
-use super::response::Exchange;
+use super::response::S3Response;
 use super::{S3Location, TlsTrust};
 use crate::failure::{Failure, external, refused};
 use crate::http_client;
@@ -76,7 +77,7 @@ pub(super) async fn send_and_read(
         method,
         url,
         headers,
-        body,
+        body: request_body,
         redactor,
     } = request;
 
@@ -86,7 +87,7 @@ pub(super) async fn send_and_read(
         let mut response = client
             .request(method, url)
             .headers(headers)
-            .body(body)
+            .body(request_body)
             .send()
             .await?;
         let status = response.status().as_u16();
@@ -102,19 +103,17 @@ pub(super) async fn send_and_read(
         }
 
         let body_start = &body[..body.len().min(MAX_BODY_BYTES)];
-        Ok::<_, reqwest::Error>((
-            Exchange::from_response(kind, status, &headers, body_start, &redactor),
-            body,
-        ))
+        let parsed = S3Response::parse(kind, status, &headers, body_start, &redactor);
+        Ok::<_, reqwest::Error>((parsed, body))
     };
 
     let (exchange, body) = match tokio::time::timeout(time_left(deadline), round_trip).await {
-        Ok(Ok(response)) => response,
+        Ok(Ok((response, body))) => (Exchange::answered(kind, response), body),
         Ok(Err(error)) => (
-            Exchange::unanswered(kind, Some(&error.without_url())),
+            Exchange::from_transport_error(kind, &error.without_url()),
             Vec::new(),
         ),
-        Err(_) => (Exchange::unanswered(kind, None), Vec::new()),
+        Err(_timeout) => (Exchange::timed_out(kind), Vec::new()),
     };
 
     (

@@ -28,8 +28,8 @@ pub(super) fn encode_key(key: &str) -> String {
     utf8_percent_encode(key, KEY_ESCAPES).to_string()
 }
 
-/// Returns the canonical query string: percent-encoded and sorted.
-pub(super) fn query(fields: &[(&str, &str)]) -> String {
+/// Returns the fields percent-encoded and sorted, as the signature requires.
+pub(super) fn canonical_query(fields: &[(&str, &str)]) -> String {
     let encoded = |text: &str| utf8_percent_encode(text, QUERY_ESCAPES).to_string();
     let mut fields: Vec<String> = fields
         .iter()
@@ -41,7 +41,7 @@ pub(super) fn query(fields: &[(&str, &str)]) -> String {
 
 /// Returns the headers that sign a request, and the signature.
 pub(super) fn sign_request(
-    keys: &S3Credentials,
+    credentials: &S3Credentials,
     region: &str,
     now: Timestamp,
     request: &S3Request,
@@ -56,7 +56,8 @@ pub(super) fn sign_request(
         ("x-amz-date", time.as_str()),
     ];
     amz_headers.extend(
-        keys.token
+        credentials
+            .token
             .as_ref()
             .map(|token| ("x-amz-security-token", token.expose_secret())),
     );
@@ -88,7 +89,7 @@ pub(super) fn sign_request(
     );
 
     // The signing key is a chain of HMACs over the day, the region, `s3` and `aws4_request`.
-    let secret = format!("AWS4{}", keys.secret_key.expose_secret());
+    let secret = format!("AWS4{}", credentials.secret_key.expose_secret());
     let signing_key = scope
         .split('/')
         .fold(secret.into_bytes(), |signing_key, part| {
@@ -96,9 +97,9 @@ pub(super) fn sign_request(
         });
     let signature = hex(&hmac_sha256(&signing_key, &string_to_sign));
 
-    let access = keys.access_key.expose_secret();
+    let access_key = credentials.access_key.expose_secret();
     let authorization = format!(
-        "{ALGORITHM} Credential={access}/{scope},SignedHeaders={header_names},Signature={signature}"
+        "{ALGORITHM} Credential={access_key}/{scope},SignedHeaders={header_names},Signature={signature}"
     );
     let mut headers: HeaderMap = amz_headers
         .iter()
@@ -142,11 +143,11 @@ fn hex(bytes: &[u8]) -> String {
 mod tests {
     use reqwest::Method;
 
-    use super::super::response::RequestKind;
+    use super::super::request_kind::RequestKind;
     use super::*;
 
     /// Returns the credentials of the example in the AWS documentation.
-    fn example_keys(token: Option<&str>) -> S3Credentials {
+    fn example_credentials(token: Option<&str>) -> S3Credentials {
         let value = |name: &str| match name {
             "AWS_ACCESS_KEY_ID" => Some("AKIAIOSFODNN7EXAMPLE".to_owned()),
             "AWS_SECRET_ACCESS_KEY" => Some("wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY".to_owned()),
@@ -156,11 +157,11 @@ mod tests {
     }
 
     fn sign_example_list(token: Option<&str>) -> (HeaderMap, String) {
-        let query = query(&[("prefix", "J"), ("max-keys", "2")]);
+        let query = canonical_query(&[("prefix", "J"), ("max-keys", "2")]);
         let url = Url::parse(&format!("https://examplebucket.s3.amazonaws.com/?{query}")).unwrap();
         let request = S3Request::unsigned(RequestKind::List, Method::GET, url);
         sign_request(
-            &example_keys(token),
+            &example_credentials(token),
             "us-east-1",
             "2013-05-24T00:00:00Z".parse().unwrap(),
             &request,
@@ -190,13 +191,19 @@ mod tests {
         assert_eq!(headers["x-amz-security-token"], "sesame+/=");
         let names = "SignedHeaders=host;x-amz-content-sha256;x-amz-date;x-amz-security-token,";
         assert!(headers[AUTHORIZATION].to_str().unwrap().contains(names));
-        assert!(!is_header_safe("a\nb") && !is_header_safe("ä") && is_header_safe("a+/="));
+    }
+
+    #[test]
+    fn only_printable_ascii_is_safe_in_a_header() {
+        assert!(is_header_safe("a+/="));
+        assert!(!is_header_safe("a\nb"));
+        assert!(!is_header_safe("ä"));
     }
 
     #[test]
     fn encodes_queries_and_keys_canonically() {
         assert_eq!(
-            query(&[("prefix", "c 1/+~"), ("list-type", "2")]),
+            canonical_query(&[("prefix", "c 1/+~"), ("list-type", "2")]),
             "list-type=2&prefix=c%201%2F%2B~"
         );
         assert_eq!(encode_key("c1/ä b"), "c1/%C3%A4%20b");

@@ -6,8 +6,8 @@ use std::time::Instant;
 
 use reqwest::Client;
 
+use super::exchange::Exchange;
 use super::request::RequestSigner;
-use super::response::Exchange;
 use super::send::{send, send_and_read, time_left};
 use super::{ProbeRecorder, S3Location};
 use crate::model::probe::ProbeFinding;
@@ -29,7 +29,7 @@ pub(super) async fn run(
     deadline: Instant,
     recorder: &mut ProbeRecorder,
 ) -> Vec<Exchange> {
-    let key = &signer.key(name);
+    let key = &signer.object_key(name);
     let reserve = time_left(deadline) / CLEANUP_TIME_DIVISOR;
     let write_deadline = deadline.checked_sub(reserve).unwrap_or(deadline);
 
@@ -37,6 +37,7 @@ pub(super) async fn run(
     body.resize(MARKER_BYTES, b' ');
     let put = send(client, signer.put(key, body.clone()), write_deadline).await;
     if put.is_refusal() {
+        // Nothing was written, so there is nothing to read or delete.
         recorder.add_exchange(&put, location);
         return vec![put];
     }
@@ -64,29 +65,28 @@ pub(super) async fn run(
         });
     }
 
-    let (removal, remaining_version) =
+    let (deletion, remaining_version) =
         delete_marker(client, signer, key, version.as_deref(), deadline).await;
-    for exchange in exchanges.iter().chain([&removal]) {
+    for exchange in exchanges.iter().chain([&deletion]) {
         recorder.add_exchange(exchange, location);
     }
 
-    match remaining_version {
-        _ if !removal.is_ok() => record_leftover(
+    if !deletion.is_ok() {
+        record_leftover(
             recorder,
             &format!("the marker `{key}` is left behind, or may be"),
-        ),
-        Some(version) => record_leftover(
+        );
+    } else if let Some(version) = remaining_version {
+        record_leftover(
             recorder,
             &format!("version `{version}` of the marker `{key}` is left behind"),
-        ),
+        );
+    } else if !is_written {
         // A write that timed out may still complete after the deletion.
-        None if !is_written => {
-            record_leftover(recorder, &format!("the marker `{key}` may be left behind"));
-        }
-        None => {}
+        record_leftover(recorder, &format!("the marker `{key}` may be left behind"));
     }
 
-    exchanges.push(removal);
+    exchanges.push(deletion);
     exchanges
 }
 
@@ -129,16 +129,13 @@ async fn delete_marker<'a>(
     version: Option<&'a str>,
     deadline: Instant,
 ) -> (Exchange, Option<&'a str>) {
-    if version.is_some() {
-        let removal = send(client, signer.delete(key, version), deadline).await;
-        if !removal.is_refusal() {
-            return (removal, None);
+    if let Some(version) = version {
+        let deletion = send(client, signer.delete_version(key, version), deadline).await;
+        if !deletion.is_refusal() {
+            return (deletion, None);
         }
     }
-    (
-        send(client, signer.delete(key, None), deadline).await,
-        version,
-    )
+    (send(client, signer.delete(key), deadline).await, version)
 }
 
 fn record_leftover(recorder: &mut ProbeRecorder, message: &str) {

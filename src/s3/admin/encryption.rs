@@ -131,10 +131,10 @@ pub(super) fn encrypt(secret: &str, plaintext: &[u8]) -> Result<Vec<u8>, Failure
 fn encrypt_with_header(secret: &str, plaintext: &[u8], header: &[u8; HEADER_LEN]) -> Vec<u8> {
     let cipher = BodyCipher::derive(secret, header).expect("the cipher is known");
     let mut body = header.to_vec();
-    let count = plaintext.chunks(BLOCK_LEN).len();
+    let block_count = plaintext.chunks(BLOCK_LEN).len();
     for (number, block) in (1..).zip(plaintext.chunks(BLOCK_LEN)) {
         let mut block = block.to_vec();
-        let associated_data = cipher.associated_data(number as usize == count);
+        let associated_data = cipher.associated_data(number as usize == block_count);
         cipher
             .key
             .seal_in_place_append_tag(cipher.block_nonce(number), associated_data, &mut block)
@@ -147,12 +147,12 @@ fn encrypt_with_header(secret: &str, plaintext: &[u8], header: &[u8; HEADER_LEN]
 
 /// Returns `None` if the body is corrupt or was encrypted with another secret key.
 pub(super) fn decrypt(secret: &str, body: &[u8]) -> Option<Vec<u8>> {
-    let (header, rest) = body.split_first_chunk::<HEADER_LEN>()?;
+    let (header, blocks) = body.split_first_chunk::<HEADER_LEN>()?;
     let cipher = BodyCipher::derive(secret, header)?;
     let mut plaintext = Vec::new();
-    let count = rest.chunks(BLOCK_LEN + TAG_LEN).len();
-    for (number, block) in (1..).zip(rest.chunks(BLOCK_LEN + TAG_LEN)) {
-        let associated_data = cipher.associated_data(number as usize == count);
+    let block_count = blocks.chunks(BLOCK_LEN + TAG_LEN).len();
+    for (number, block) in (1..).zip(blocks.chunks(BLOCK_LEN + TAG_LEN)) {
+        let associated_data = cipher.associated_data(number as usize == block_count);
         plaintext.extend_from_slice(
             cipher
                 .key
@@ -194,10 +194,10 @@ mod tests {
         let encrypted = |plaintext: &[u8]| {
             encrypt_with_header(SECRET, plaintext, header.first_chunk().unwrap())
         };
-        let short = "6465666768696a6b6c6d6e6f707172737475767778797a7b7c7d7e7f80818283000001020304050607\
+        let expected_hex = "6465666768696a6b6c6d6e6f707172737475767778797a7b7c7d7e7f80818283000001020304050607\
                      bd16e3fd40ba4a4ce45935ef522724b8fd00ab031bdb95f742c32176290568";
 
-        assert_eq!(encrypted(br#"{"status":"ok"}"#), from_hex(short));
+        assert_eq!(encrypted(br#"{"status":"ok"}"#), from_hex(expected_hex));
         // The first length ends in a partial block. The second fills exactly two blocks.
         for (length, digest) in [
             (
@@ -234,29 +234,35 @@ mod tests {
             plaintext.starts_with(r#"{"parentUser":"leeward-root","accountStatus":"on","#),
             "{plaintext}"
         );
+    }
+
+    #[test]
+    fn rejects_another_secret_and_a_damaged_body() {
         assert_eq!(decrypt("another secret", &from_hex(RESPONSE)), None);
-        let mut changed = from_hex(RESPONSE);
-        *changed.last_mut().unwrap() ^= 1;
-        assert_eq!(decrypt(SECRET, &changed), None);
+        let mut tampered = from_hex(RESPONSE);
+        *tampered.last_mut().unwrap() ^= 1;
+        assert_eq!(decrypt(SECRET, &tampered), None);
         assert_eq!(decrypt(SECRET, b"<html>"), None);
     }
 
     #[test]
     fn decrypts_the_chacha20_and_fips_variants() {
         // MinIO uses the first without hardware AES, and the second in FIPS mode.
-        for rest in [
+        for after_salt in [
             "01000102030405060701d6236eb0321902b1c3be4afdced87bacc4ffe54f17e75993b62d39da128e",
             "020001020304050607ae99939f66e799629724df60c047215523981accdbe0aa7f118e5803594f91",
         ] {
             let salt: Vec<u8> = (100..132).collect();
-            let body = [salt, from_hex(rest)].concat();
+            let body = [salt, from_hex(after_salt)].concat();
             assert_eq!(
                 decrypt(SECRET, &body).as_deref(),
                 Some(&br#"{"status":"ok"}"#[..])
             );
         }
+    }
 
-        // There is no algorithm 3.
+    #[test]
+    fn rejects_an_unknown_algorithm() {
         assert_eq!(decrypt(SECRET, &[3; HEADER_LEN]), None);
     }
 }

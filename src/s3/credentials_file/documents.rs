@@ -1,0 +1,75 @@
+//! Reads the accounts of a credentials file in JSON, YAML or CSV. Text in another format gives no
+//! profile with keys.
+
+use serde_json::Value;
+
+use super::profile::{NOT_LITERAL, Profile};
+use crate::model::yaml;
+
+/// Returns one profile per object. It is named after the enclosing Kubernetes object, or else after
+/// its map key.
+pub(super) fn parse_json_or_yaml(text: &str) -> Vec<Profile> {
+    let mut profiles = Vec::new();
+    // `mc` writes one JSON object per line, which is not valid YAML.
+    let json: Result<Vec<Value>, _> = serde_json::Deserializer::from_str(text)
+        .into_iter()
+        .collect();
+    let documents = json
+        .or_else(|_| yaml::parse_documents(text))
+        .unwrap_or_default();
+    for document in &documents {
+        collect_profiles("", document, &mut profiles);
+    }
+
+    profiles
+}
+
+/// Adds a profile for each object in `value`, at any depth. `name` is that of `value` itself.
+fn collect_profiles(name: &str, value: &Value, profiles: &mut Vec<Profile>) {
+    match value {
+        Value::Array(values) => values
+            .iter()
+            .for_each(|value| collect_profiles(name, value, profiles)),
+        Value::Object(fields) => {
+            let declared_name = value.pointer("/metadata/name").and_then(Value::as_str);
+            let mut profile = Profile::new(name);
+            for (key, value) in fields {
+                collect_profiles(declared_name.unwrap_or(key), value, profiles);
+                match value {
+                    // The values of a SealedSecret are encrypted.
+                    Value::String(_) if name == "encryptedData" => profile.add(key, NOT_LITERAL),
+                    Value::String(text) => profile.add(key, text),
+                    // The YAML parser loses the original spelling: `1e3` becomes 1000.
+                    Value::Number(_) | Value::Bool(_) => profile.add(key, NOT_LITERAL),
+                    _ => {}
+                }
+            }
+
+            profiles.push(profile);
+        }
+        _ => {}
+    }
+}
+
+/// Returns one profile per row after the header.
+pub(super) fn parse_csv(text: &str) -> Vec<Profile> {
+    let cells = |line: &str| {
+        line.split([',', ';', '\t'])
+            .map(|cell| cell.trim_matches(['"', ' ']).to_owned())
+            .collect()
+    };
+    let mut rows = text.lines().map(cells);
+    let header: Vec<String> = rows.next().unwrap_or_default();
+    let mut profiles = Vec::new();
+
+    // The header is line 1.
+    for (line_number, row) in (2..).zip(rows) {
+        let mut profile = Profile::new(&format!("line {line_number}"));
+        for (name, value) in header.iter().zip(row) {
+            profile.add(name, value);
+        }
+        profiles.push(profile);
+    }
+
+    profiles
+}
