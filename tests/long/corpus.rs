@@ -28,7 +28,7 @@ struct CorpusResults {
     /// Builds that fail although kustomize succeeds, or that fail for the wrong reason.
     failed: Vec<String>,
     /// Builds that succeed although kustomize fails.
-    accepted: Vec<String>,
+    wrongly_accepted: Vec<String>,
     /// Builds that the built-in builder declines, by the unsupported feature.
     unsupported: BTreeMap<String, Vec<String>>,
 }
@@ -59,7 +59,7 @@ impl CorpusResults {
             (None, Err(error)) => self
                 .failed
                 .push(format!("{name}, which must fail as invalid: {error}")),
-            (None, Ok(_)) => self.accepted.push(name.to_owned()),
+            (None, Ok(_)) => self.wrongly_accepted.push(name.to_owned()),
         }
     }
 
@@ -86,7 +86,7 @@ impl CorpusResults {
         for (outcome, names) in [
             ("differs", &self.different),
             ("fails", &self.failed),
-            ("is accepted", &self.accepted),
+            ("is accepted", &self.wrongly_accepted),
         ] {
             for name in names {
                 println!("  {outcome}: {name}");
@@ -180,12 +180,14 @@ fn builds_the_cases_of_kustomize_itself() {
 
         // A case is a valid reference only if `kubectl kustomize` reproduced its expectation when
         // it was extracted.
-        let check = metadata["kubectl_check"].as_str().unwrap_or_default();
+        let kubectl_result = metadata["kubectl_check"].as_str().unwrap_or_default();
         if !matches!(
-            check,
+            kubectl_result,
             "match-asis" | "match-fifo" | "error-match" | "error-textdiff"
         ) {
-            println!("left out: case `{name}`, which kustomize itself does not confirm ({check})");
+            println!(
+                "left out: case `{name}`, which kustomize itself does not confirm ({kubectl_result})"
+            );
             continue;
         }
         run_case(case, &name, &metadata, &cache, &mut results);
@@ -195,7 +197,7 @@ fn builds_the_cases_of_kustomize_itself() {
     assert!(results.different.is_empty(), "silent differences");
     assert!(results.percent_identical() >= 97.0, "less than 97 % right");
     assert!(
-        results.accepted.is_empty(),
+        results.wrongly_accepted.is_empty(),
         "cases are accepted that kustomize refuses"
     );
 }

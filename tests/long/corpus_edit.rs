@@ -22,12 +22,12 @@ fn nearly_all_kustomizations_can_be_edited_and_restored() {
     let files = read_kustomizations();
     for item in [component_entry("recovery/minio-a-1122"), patch_entry()] {
         let mut refusals: BTreeMap<String, Vec<&Path>> = BTreeMap::new();
-        let mut accepted = 0;
+        let mut accepted_count = 0;
         for (path, bytes) in &files {
             match insert_item(bytes, &item) {
                 Ok(after) => {
                     assert_correct_edit(path, bytes, &after, &item);
-                    accepted += 1;
+                    accepted_count += 1;
                 }
                 Err(failure) => refusals
                     .entry(without_line_number(&failure.message))
@@ -36,7 +36,11 @@ fn nearly_all_kustomizations_can_be_edited_and_restored() {
             }
         }
 
-        println!("{}: {accepted} of {} accepted", item.key(), files.len());
+        println!(
+            "{}: {accepted_count} of {} accepted",
+            item.key(),
+            files.len()
+        );
         for (reason, paths) in refusals {
             println!(
                 "  {} refused: {reason}, as {}",
@@ -46,7 +50,7 @@ fn nearly_all_kustomizations_can_be_edited_and_restored() {
         }
 
         assert!(
-            accepted * 100 >= files.len() * 95,
+            accepted_count * 100 >= files.len() * 95,
             "fewer than 95 % accepted"
         );
     }
@@ -188,10 +192,10 @@ fn read_kustomizations() -> Vec<(PathBuf, Vec<u8>)> {
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(&folder).unwrap().map(Result::unwrap) {
             let path = entry.path();
-            let kind = entry.file_type().unwrap();
-            if kind.is_dir() {
+            let file_type = entry.file_type().unwrap();
+            if file_type.is_dir() {
                 folders.push(path);
-            } else if kind.is_file()
+            } else if file_type.is_file()
                 && KUSTOMIZATION_NAMES
                     .iter()
                     .any(|name| entry.file_name() == *name)

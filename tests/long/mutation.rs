@@ -86,7 +86,7 @@ fn mutate(random: &mut Random, bytes: &mut Vec<u8>) {
             2 => {
                 let end = (offset + random.below(200)).min(bytes.len());
                 let copy = bytes[offset..end].to_vec();
-                let times = if random.below(50) == 0 {
+                let times = if random.one_in(50) {
                     300
                 } else {
                     1 + random.below(3)
@@ -96,7 +96,7 @@ fn mutate(random: &mut Random, bytes: &mut Vec<u8>) {
             3 => bytes.truncate(offset),
             _ => {
                 let piece = random.pick(&FRAGMENTS);
-                let times = if random.below(100) == 0 { 2000 } else { 1 };
+                let times = if random.one_in(100) { 2000 } else { 1 };
                 bytes.splice(offset..offset, piece.repeat(times).into_bytes());
             }
         }
@@ -113,11 +113,11 @@ fn arbitrary_bytes_give_a_result_or_an_error() {
     for seed in 0..count {
         let mut random = Random::new(seed);
         let mut files = fixtures[random.below(fixtures.len())].clone();
-        let keys: Vec<String> = files.keys().cloned().collect();
-        let chosen = &keys[random.below(keys.len())];
+        let paths: Vec<String> = files.keys().cloned().collect();
+        let damaged_path = &paths[random.below(paths.len())];
         mutate(
             &mut random,
-            files.get_mut(chosen).expect("the key is there"),
+            files.get_mut(damaged_path).expect("the key is there"),
         );
 
         // Fixtures with an overlay are built from its folder, `over`.
@@ -226,16 +226,16 @@ fn build_outcome(kustomization: &str, file: &str) -> String {
     clippy::format_collect,
     reason = "a table of cases and their small inputs"
 )]
-fn oversized_input_is_stopped_by_a_limit() {
-    let deep = format!(
+fn oversized_or_hostile_input_needs_bounded_time_and_memory() {
+    let deeply_nested = format!(
         "apiVersion: v1\nkind: A\nmetadata: {{name: a}}\nspec: {}{}\n",
         "[".repeat(50_000),
         "]".repeat(50_000)
     );
     let copy =
         |index| format!("{{\"op\": \"copy\", \"from\": \"/spec\", \"path\": \"/spec/a{index}\"}}");
-    let copies = (0..60).map(copy).collect::<Vec<_>>().join(",");
-    let patched = |patch: &str| {
+    let copy_operations = (0..60).map(copy).collect::<Vec<_>>().join(",");
+    let with_json_patch = |patch: &str| {
         format!("resources: [f]\npatches: [{{target: {{kind: A}}, patch: '{patch}'}}]")
     };
     let folders: Vec<String> = (0..200).map(|index| format!("b{index}")).collect();
@@ -245,7 +245,7 @@ fn oversized_input_is_stopped_by_a_limit() {
     let objects: Vec<String> = (0..2000)
         .map(|index| OBJECT.replace("name: a", &format!("name: a{index}")))
         .collect();
-    let inline = format!(
+    let inline_bomb_patch = format!(
         "patches:\n- target: {{kind: A}}\n  patch: |\n    {}",
         many_alias_bombs(1).replace('\n', "\n    ")
     );
@@ -271,7 +271,7 @@ fn oversized_input_is_stopped_by_a_limit() {
         ),
         // One such document as a patch for many objects.
         (
-            format!("resources: [f]\n{inline}"),
+            format!("resources: [f]\n{inline_bomb_patch}"),
             objects.join("---\n"),
             "Limit { file: \"kustomization.yaml\", limit: \"8000000 nodes in one build\" }",
         ),
@@ -284,23 +284,23 @@ fn oversized_input_is_stopped_by_a_limit() {
         // Deep nesting in a resource, and then in the kustomization.
         (
             "resources: [f]".to_owned(),
-            deep.clone(),
+            deeply_nested.clone(),
             "Unsupported { file: \"f\", field: \"YAML that does not parse: recursion limit exceeded at byte 304 line 4 column 262\" }",
         ),
         (
-            deep.replace("spec", "patches"),
+            deeply_nested.replace("spec", "patches"),
             OBJECT.to_owned(),
             "Unsupported { file: \"kustomization.yaml\", field: \"YAML that does not parse: recursion limit exceeded at byte 307 line 4 column 265\" }",
         ),
         // Each `copy` doubles the object.
         (
-            patched(&format!("[{copies}]")),
+            with_json_patch(&format!("[{copy_operations}]")),
             OBJECT.to_owned(),
             "Limit { file: \"kustomization.yaml\", limit: \"the size of a patched object\" }",
         ),
         // Deep nesting in a JSON patch.
         (
-            patched(&"[".repeat(20_000)),
+            with_json_patch(&"[".repeat(20_000)),
             OBJECT.to_owned(),
             "Limit { file: \"kustomization.yaml\", limit: \"nested JSON levels\" }",
         ),

@@ -6,19 +6,17 @@
 use std::collections::BTreeMap;
 
 use leeward::kubernetes::{ReadDetail, ReadRequest};
-use leeward::model::live::{Absence, ErrorReason, ReadResult, ResourceScope};
+use leeward::model::live::{Absence, ErrorReason, ReadResult};
 use leeward::model::object::ObjectId;
 use serde_json::{Value, json};
 
 use super::fixtures::{
     NAMESPACE_PATH, PXC_PATH, config_map, healthy_api, healthy_api_with, namespace_not_found,
-    object_id, pxc_id, pxc_object, read_request, truncated_body, truncated_headers, typed_response,
+    object_id, pxc_id, read_request, truncated_body, truncated_headers, typed_response,
 };
 use crate::support::http::Response;
 use crate::support::kube_api::Route;
-use crate::support::kube_api::responses::{
-    failure, failure_with_details, page_not_found, plain_text,
-};
+use crate::support::kube_api::responses::{failure, failure_with_details, plain_text};
 
 const CONFIG_MAPS_PATH: &str = "/api/v1/namespaces/pxc/configmaps";
 const FIRST_PAGE: &str = "/api/v1/namespaces/pxc/configmaps?limit=500";
@@ -243,9 +241,10 @@ fn after_a_failed_list_each_object_gets_its_own_result() {
         plain_text(503, ""),
     ] {
         let mut routes = vec![route(FIRST_PAGE, first_page)];
+        // Whether each object exists, or why it could not be read.
         let mut expected = BTreeMap::new();
         for (index, name) in names.iter().enumerate() {
-            let missing = failure_with_details(
+            let not_found = failure_with_details(
                 404,
                 "NotFound",
                 "x",
@@ -253,7 +252,7 @@ fn after_a_failed_list_each_object_gets_its_own_result() {
             );
             let (response, exists) = match index % 4 {
                 0 => (truncated_body(), Err(ErrorReason::Unreachable)),
-                1 => (missing, Ok(false)),
+                1 => (not_found, Ok(false)),
                 2 => (failure(403, "Forbidden", "no"), Err(ErrorReason::Forbidden)),
                 _ => (Response::json(200, &config_map(name)), Ok(true)),
             };
@@ -293,7 +292,7 @@ fn an_empty_list_alone_does_not_prove_absence() {
     assert!(results.values().all(is_inconclusive), "{results:?}");
 
     // Now each object gets a 404 that names it.
-    let missing = |name: &String| {
+    let not_found = |name: &String| {
         failure_with_details(
             404,
             "NotFound",
@@ -302,11 +301,13 @@ fn an_empty_list_alone_does_not_prove_absence() {
         )
     };
 
-    let missing = names
+    let not_found_routes = names
         .iter()
-        .map(|name| (format!("{CONFIG_MAPS_PATH}/{name}"), missing(name)));
-    let (results, reads_by_name) =
-        read_config_maps(routes().into_iter().chain(missing).collect(), &names);
+        .map(|name| (format!("{CONFIG_MAPS_PATH}/{name}"), not_found(name)));
+    let (results, reads_by_name) = read_config_maps(
+        routes().into_iter().chain(not_found_routes).collect(),
+        &names,
+    );
     assert!(
         results
             .values()
@@ -383,54 +384,6 @@ fn secrets_and_metadata_are_never_listed() {
         );
         assert!(!lines.iter().any(|line| line.contains('?')), "{lines:?}");
     }
-}
-
-#[test]
-fn discovery_corrects_a_wrong_built_in_scope() {
-    // The client assumes that this kind is namespaced, but this server has it at cluster scope.
-    let path = "/apis/pxc.percona.com/v1/perconaxtradbclusters/c1";
-    let mut object = pxc_object();
-    object["metadata"]
-        .as_object_mut()
-        .unwrap()
-        .remove("namespace");
-    let resource = json!({
-        "name": "perconaxtradbclusters",
-        "kind": "PerconaXtraDBCluster",
-        "namespaced": false,
-    });
-    let kinds = json!({
-        "kind": "APIResourceList",
-        "groupVersion": "pxc.percona.com/v1",
-        "resources": [resource],
-    });
-    let api = healthy_api_with([
-        (PXC_PATH, page_not_found()),
-        (path, Response::json(200, &object)),
-        ("/apis/pxc.percona.com/v1", Response::json(200, &kinds)),
-    ]);
-    let client = api.client();
-    let scope = |scopes: BTreeMap<ObjectId, Option<ResourceScope>>| scopes[&pxc_id()];
-
-    assert_eq!(
-        scope(client.scopes(&[pxc_id()])),
-        Some(ResourceScope::Namespaced)
-    );
-    assert_eq!(
-        client.read(&[read_request(&pxc_id(), ReadDetail::Whole)]),
-        [(pxc_id(), ReadResult::Found(object))].into()
-    );
-    assert_eq!(
-        scope(client.cached_scopes(&[pxc_id()])),
-        Some(ResourceScope::Cluster)
-    );
-
-    let expected = [
-        format!("GET {PXC_PATH}"),
-        "GET /apis/pxc.percona.com/v1".to_owned(),
-        format!("GET {path}"),
-    ];
-    assert_eq!(api.request_lines(), expected);
 }
 
 #[test]

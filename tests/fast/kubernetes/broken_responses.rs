@@ -1,5 +1,6 @@
 //! Responses that are truncated, slow, endless or not from an API server. The client must report an
-//! error, and never conclude that the object exists or is absent.
+//! error, and never conclude that the object exists or is absent. Only the API server itself can
+//! report an absence.
 //!
 //! The client knows the API path of `pxc_id()`, but needs discovery for `thing_id()`. In messages,
 //! `SERVER` stands for the server's URL.
@@ -21,7 +22,7 @@ use crate::support::kube_api::responses::{
     group_list, object_not_found, page_not_found, plain_text, resource_list,
 };
 
-const HINT: &str = "`server` and `proxy-url` of the cluster in the kubeconfig";
+const SERVER_HINT: &str = "`server` and `proxy-url` of the cluster in the kubeconfig";
 
 /// A broken response, and the error that the client should report for it.
 struct BrokenResponse {
@@ -178,19 +179,29 @@ fn a_404_that_does_not_name_the_object_does_not_prove_absence() {
     let other_object = "the API server reports that something else is missing, not the object";
 
     for (name, response, message, hint) in [
-        ("page", page("text/html"), not_an_api_server, Some(HINT)),
-        ("text", page("text/plain"), not_an_api_server, Some(HINT)),
+        (
+            "page",
+            page("text/html"),
+            not_an_api_server,
+            Some(SERVER_HINT),
+        ),
+        (
+            "text",
+            page("text/plain"),
+            not_an_api_server,
+            Some(SERVER_HINT),
+        ),
         (
             "page as JSON",
             page("application/json"),
             not_an_api_server,
-            Some(HINT),
+            Some(SERVER_HINT),
         ),
         (
             "another JSON",
             Response::json(404, &json!({"message": "no Route matched"})),
             not_an_api_server,
-            Some(HINT),
+            Some(SERVER_HINT),
         ),
         (
             "status of nothing",
@@ -227,7 +238,6 @@ fn a_response_with_another_object_is_an_error() {
         *object.pointer_mut(pointer).unwrap() = value.into();
         object
     };
-    let status = json!({"kind": "Status", "apiVersion": "v1", "status": "Success"});
 
     for object in [
         edited_object("/kind", "PerconaXtraDBBackup"),
@@ -250,7 +260,11 @@ fn a_response_with_another_object_is_an_error() {
         let expected = ReadResult::Unread(RequestError::new(ErrorReason::CannotTell, message));
         assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), expected, "{object}");
     }
+}
 
+#[test]
+fn a_status_in_place_of_the_object_is_an_error() {
+    let status = json!({"kind": "Status", "apiVersion": "v1", "status": "Success"});
     let api = healthy_api_with([(PXC_PATH, Response::json(200, &status))]);
     assert!(
         matches!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Unread(error) if error.reason == ErrorReason::CannotTell)
@@ -258,7 +272,7 @@ fn a_response_with_another_object_is_an_error() {
 }
 
 #[test]
-fn a_missing_object_namespace_and_kind_are_distinguished() {
+fn a_missing_object_and_a_missing_namespace_are_distinguished() {
     for (name, api, expected) in [
         (
             "object",
@@ -285,7 +299,10 @@ fn a_missing_object_namespace_and_kind_are_distinguished() {
             "{name}"
         );
     }
+}
 
+#[test]
+fn discovery_shows_that_a_kind_is_missing() {
     // After a plain 404, the client uses discovery even for a kind that it knows.
     for (id, path, group) in [
         (pxc_id(), PXC_PATH, "pxc.percona.com"),
@@ -355,7 +372,7 @@ fn a_version_is_absent_only_if_the_group_list_confirms_it() {
 }
 
 #[test]
-fn the_deadline_keeps_finished_reads_and_stops_new_ones() {
+fn the_deadline_keeps_finished_reads_and_stops_new_ones_until_it_is_restarted() {
     let api = healthy_api_with([("/api/v1/namespaces/pxc/configmaps/slow", Response::Stall)]);
     let slow = object_id("", "ConfigMap", "slow");
     let deadline = Duration::from_secs(1);

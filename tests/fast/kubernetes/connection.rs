@@ -159,7 +159,11 @@ fn an_unusable_kubeconfig_is_refused_with_the_faulty_entry() {
             "{text}"
         );
     }
+}
 
+#[test]
+fn a_missing_kubeconfig_is_refused() {
+    let folder = TempDir::new().unwrap();
     let missing = KubeOptions {
         kubeconfig: Some(folder.path().join("missing")),
         ..KubeOptions::default()
@@ -175,13 +179,15 @@ fn an_unusable_kubeconfig_is_refused_with_the_faulty_entry() {
     );
 }
 
+/// Returns a kubeconfig whose user runs `command`, which may be followed by `, args: [...]`.
+fn kubeconfig_with_plugin(command: &str) -> String {
+    let user = "{exec: {apiVersion: client.authentication.k8s.io/v1, interactiveMode: Never, command: COMMAND}}";
+    kubeconfig_for(1, &user.replace("COMMAND", command))
+}
+
 #[test]
 fn a_failing_credential_plugin_is_named_but_not_quoted() {
     let folder = TempDir::new().unwrap();
-    let exec = |command: &str| {
-        let user = "{exec: {apiVersion: client.authentication.k8s.io/v1, interactiveMode: Never, command: COMMAND}}";
-        kubeconfig_for(1, &user.replace("COMMAND", command))
-    };
     let whoami = Some("kubectl auth whoami".to_owned());
 
     for (command, message, hint) in [
@@ -202,15 +208,19 @@ fn a_failing_credential_plugin_is_named_but_not_quoted() {
         ),
     ] {
         assert_eq!(
-            error_for_kubeconfig(folder.path(), &exec(command), None),
+            error_for_kubeconfig(folder.path(), &kubeconfig_with_plugin(command), None),
             (FailureKind::External, message.to_owned(), hint),
             "{command}"
         );
     }
+}
 
+#[test]
+fn a_hanging_credential_plugin_is_abandoned_at_the_deadline() {
+    let folder = TempDir::new().unwrap();
     std::fs::write(
         folder.path().join("kubeconfig"),
-        exec("/bin/sh, args: [-c, \"exec sleep 5\"]"),
+        kubeconfig_with_plugin("/bin/sh, args: [-c, \"exec sleep 5\"]"),
     )
     .unwrap();
     let options = KubeOptions {

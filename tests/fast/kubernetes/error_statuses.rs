@@ -119,7 +119,7 @@ fn each_error_status_has_its_own_reason_and_hint() {
         let result = api.read(&pxc_id(), ReadDetail::Whole);
         assert_eq!(result, ReadResult::Unread(expected.clone()), "{code} {message}");
 
-// The same status during discovery gives the same reason.
+        // The same status during discovery gives the same reason.
         let api = healthy_api_with([(THING_DISCOVERY_PATH, failure(code, reason, &message))]);
         let ReadResult::Unread(error) = api.read(&thing_id(), ReadDetail::Whole) else { panic!("{code} {message}") };
         assert_eq!(error.reason, expected.reason, "{code} {message}");

@@ -81,7 +81,10 @@ fn all_pages_are_read_and_items_get_their_kind() {
         requests,
         [format!("GET {FIRST_PAGE}"), format!("GET {SECOND_PAGE}")]
     );
+}
 
+#[test]
+fn a_list_with_empty_or_null_items_is_empty() {
     for no_items in [json!([]), Value::Null] {
         let (result, _) = list_pods([(FIRST_PAGE, page(&no_items, ""))]);
         assert_eq!(result, Ok(Vec::new()));
@@ -102,7 +105,7 @@ fn a_field_selector_is_sent_with_the_label_selector() {
 }
 
 #[test]
-fn an_expired_continue_token_restarts_the_list() {
+fn an_expired_continue_token_restarts_the_list_at_most_twice() {
     let expired = || failure(410, "Expired", "too old");
     let first_page = || page(&json!([list_item("a")]), "t+k");
     let api = healthy_api_with([
@@ -265,13 +268,14 @@ fn secrets_are_never_listed() {
         "Secrets are never listed: each is asked for by its name",
     );
     assert_eq!(result, [Err(refusal.clone()), Err(refusal)]);
-    assert_eq!(api.sorted_requests(), [""; 0]);
+    assert_eq!(api.sorted_requests(), Vec::<String>::new());
 }
 
 #[test]
 fn concurrent_lists_get_independent_results() {
     let api = healthy_api_with([(FIRST_PAGE, page(&json!([list_item("a")]), ""))]);
     let client = api.client();
+    // The server has no route for this namespace.
     let unserved_query = ListRequest {
         namespace: Some("lost".to_owned()),
         ..pod_query()
@@ -283,7 +287,11 @@ fn concurrent_lists_get_independent_results() {
         ErrorReason::CannotTell
     );
     assert_eq!(result[1], Ok(vec![pod("a")]));
+}
 
-    let (objects, result) = client.read_and_list(&[], &[pod_query()]);
-    assert_eq!((objects.len(), result), (0, vec![Ok(vec![pod("a")])]));
+#[test]
+fn read_and_list_works_without_objects_to_read() {
+    let api = healthy_api_with([(FIRST_PAGE, page(&json!([list_item("a")]), ""))]);
+    let (objects, lists) = api.client().read_and_list(&[], &[pod_query()]);
+    assert_eq!((objects.len(), lists), (0, vec![Ok(vec![pod("a")])]));
 }

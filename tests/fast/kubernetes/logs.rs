@@ -51,6 +51,10 @@ fn log_options_become_query_parameters() {
     let requests = api.requests();
     assert_eq!(api.sorted_requests(), [format!("GET {url}")]);
     assert_eq!(requests[0].headers["accept"], "application/json, */*");
+}
+
+#[test]
+fn an_empty_log_is_not_an_error() {
     assert_eq!(read_log(log_response("")), Ok(String::new()));
 }
 
@@ -138,13 +142,13 @@ fn each_failure_to_read_a_log_has_its_own_error() {
 #[test]
 fn a_partly_received_log_is_an_error_and_is_not_retried() {
     let truncated = "HTTP/1.1 200 OK\r\ncontent-type: text/plain\r\ncontent-length: 100\r\n\r\nline 1\nline 2\n";
-    let broken = RequestError::new(
+    let connection_error = RequestError::new(
         ErrorReason::Unreachable,
         "the connection to `SERVER` broke before the answer was complete",
     );
     assert_eq!(
         read_log(Response::Raw(truncated.into())),
-        Err(broken.clone())
+        Err(connection_error.clone())
     );
 
     // When streaming, the caller keeps the lines that arrived. A retry would deliver them twice.
@@ -167,7 +171,7 @@ fn a_partly_received_log_is_an_error_and_is_not_retried() {
         .into_iter()
         .map(|result| result.map_err(|error| api.mask_error(error)))
         .collect();
-    assert_eq!(results, [Err(broken), Ok(())]);
+    assert_eq!(results, [Err(connection_error), Ok(())]);
     assert_eq!(received, ["line 1\nline 2\n", "whole\n"]);
     assert_eq!(api.sorted_requests().len(), 2);
 }

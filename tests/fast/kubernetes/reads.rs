@@ -1,10 +1,11 @@
-//! Reading objects by name. Each object costs one request and gets its own result.
+//! Reading objects by name, and the API discovery that finds their URLs. Each object costs one
+//! request and gets its own result.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use leeward::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
-use leeward::model::live::{Absence, ErrorReason, ReadResult};
+use leeward::model::live::{Absence, ErrorReason, ReadResult, ResourceScope};
 use leeward::model::object::ObjectId;
 use serde_json::json;
 
@@ -13,12 +14,14 @@ use super::fixtures::{
     object_id, pxc_id, pxc_object, read_request, thing_id, thing_object, truncated_body,
 };
 use crate::support::http::Response;
-use crate::support::kube_api::responses::{failure, failure_with_details, plain_text};
+use crate::support::kube_api::responses::{
+    failure, failure_with_details, page_not_found, plain_text,
+};
 
 #[test]
 fn a_failed_read_does_not_affect_other_objects() {
     let path = |name: &str| format!("/api/v1/namespaces/pxc/configmaps/{name}");
-    let missing = |name: &str| {
+    let not_found = |name: &str| {
         failure_with_details(
             404,
             "NotFound",
@@ -37,7 +40,7 @@ fn a_failed_read_does_not_affect_other_objects() {
         let name = format!("m{index:02}");
         let (response, result) = match index % 4 {
             0 => (truncated_body(), Err(ErrorReason::Unreachable)),
-            1 => (missing(&name), Ok(None)),
+            1 => (not_found(&name), Ok(None)),
             2 => (failure(403, "Forbidden", "no"), Err(ErrorReason::Forbidden)),
             _ => (
                 Response::json(200, &config_map(&name)),
@@ -80,13 +83,13 @@ fn a_failed_read_does_not_affect_other_objects() {
 #[test]
 fn discovery_is_cached_but_objects_are_not() {
     let names = ["a", "b", "c"];
-    let maps = names.map(|name| {
+    let routes = names.map(|name| {
         (
             format!("/api/v1/namespaces/pxc/configmaps/{name}"),
             Response::json(200, &config_map(name)),
         )
     });
-    let api = healthy_api_with(maps);
+    let api = healthy_api_with(routes);
     let client = api.client();
 
     assert_eq!(
@@ -95,9 +98,13 @@ fn discovery_is_cached_but_objects_are_not() {
         "connecting sends no request"
     );
 
-    let maps = names.map(|name| read_request(&object_id("", "ConfigMap", name), ReadDetail::Whole));
-    client.read(&maps);
-    client.read(&[read_request(&pxc_id(), ReadDetail::Whole), maps[0].clone()]);
+    let map_requests =
+        names.map(|name| read_request(&object_id("", "ConfigMap", name), ReadDetail::Whole));
+    client.read(&map_requests);
+    client.read(&[
+        read_request(&pxc_id(), ReadDetail::Whole),
+        map_requests[0].clone(),
+    ]);
     client.read(&[read_request(&thing_id(), ReadDetail::Whole)]);
     client.read(&[read_request(&thing_id(), ReadDetail::Whole)]);
 
@@ -136,6 +143,54 @@ fn failed_discovery_is_not_cached() {
 }
 
 #[test]
+fn discovery_corrects_a_wrong_built_in_scope() {
+    // The client assumes that this kind is namespaced, but this server has it at cluster scope.
+    let path = "/apis/pxc.percona.com/v1/perconaxtradbclusters/c1";
+    let mut object = pxc_object();
+    object["metadata"]
+        .as_object_mut()
+        .unwrap()
+        .remove("namespace");
+    let resource = json!({
+        "name": "perconaxtradbclusters",
+        "kind": "PerconaXtraDBCluster",
+        "namespaced": false,
+    });
+    let kinds = json!({
+        "kind": "APIResourceList",
+        "groupVersion": "pxc.percona.com/v1",
+        "resources": [resource],
+    });
+    let api = healthy_api_with([
+        (PXC_PATH, page_not_found()),
+        (path, Response::json(200, &object)),
+        ("/apis/pxc.percona.com/v1", Response::json(200, &kinds)),
+    ]);
+    let client = api.client();
+    let scope = |scopes: BTreeMap<ObjectId, Option<ResourceScope>>| scopes[&pxc_id()];
+
+    assert_eq!(
+        scope(client.scopes(&[pxc_id()])),
+        Some(ResourceScope::Namespaced)
+    );
+    assert_eq!(
+        client.read(&[read_request(&pxc_id(), ReadDetail::Whole)]),
+        [(pxc_id(), ReadResult::Found(object))].into()
+    );
+    assert_eq!(
+        scope(client.cached_scopes(&[pxc_id()])),
+        Some(ResourceScope::Cluster)
+    );
+
+    let expected = [
+        format!("GET {PXC_PATH}"),
+        "GET /apis/pxc.percona.com/v1".to_owned(),
+        format!("GET {path}"),
+    ];
+    assert_eq!(api.request_lines(), expected);
+}
+
+#[test]
 fn maximal_timeouts_do_not_overflow() {
     let api = healthy_api();
     let deadline = Duration::MAX;
@@ -157,7 +212,7 @@ fn maximal_timeouts_do_not_overflow() {
 fn reading_no_objects_sends_no_request() {
     let api = healthy_api();
     assert_eq!(api.client().read(&[]), BTreeMap::new());
-    assert_eq!(api.sorted_requests(), [""; 0]);
+    assert_eq!(api.sorted_requests(), Vec::<String>::new());
 }
 
 #[test]

@@ -33,7 +33,7 @@ fn write_requests(api: &FakeKubeApi) -> Vec<(String, Value)> {
 }
 
 #[test]
-fn create_never_overwrites_an_existing_object() {
+fn create_posts_the_object() {
     let api = healthy_api_with([(COLLECTION_PATH, Response::json(201, &pxc_object()))]);
     assert_eq!(
         api.client().create(&pxc_id(), &pxc_object()),
@@ -46,7 +46,10 @@ fn create_never_overwrites_an_existing_object() {
             pxc_object()
         )]
     );
+}
 
+#[test]
+fn create_reports_an_existing_object() {
     let conflict = failure_with_details(
         409,
         "AlreadyExists",
@@ -116,7 +119,10 @@ fn a_refused_write_reports_the_reason() {
             (expected_reason, expected_message)
         );
     }
+}
 
+#[test]
+fn an_object_of_an_unknown_kind_is_not_sent() {
     let api_without_crd = healthy_api_with([
         ("/apis/pxc.percona.com/v1", plain_text(404, "")),
         (

@@ -1,6 +1,8 @@
 //! Generates the input of one fuzz case: a base, an overlay and sometimes a component, with random
 //! transformers and patches.
 //!
+//! The base is in the folder `base`, the overlay in `over`, and the component in `part`.
+//!
 //! Most functions return YAML text. They add any file that this text needs to `files`, and record
 //! new objects in `objects`, so that later patches can target them.
 #![expect(
@@ -251,8 +253,7 @@ fn patch_entry(
     } else {
         strategic_merge_patch(random, objects)
     };
-    let form = random.below(4);
-    let mut out = match form {
+    let mut out = match random.below(4) {
         0 | 1 => {
             files.insert(file.to_owned(), text);
             format!(
@@ -345,15 +346,15 @@ fn strategic_merge_patch(random: &mut Random, objects: &[GeneratedObject]) -> St
             "spec:\n  ports:\n  - {port: 9000, protocol: UDP}\n  selector: {$patch: replace, z: y}\n",
         ])),
         "ConfigMap" | "Secret" => {
-            let mut yaml = YamlGenerator { random, anchors: Vec::new() };
+            let mut yaml = YamlGenerator::new(random);
             out.push_str("data:\n");
             for index in 0..=yaml.random.below(3) {
                 out.push_str(&format!("  k{index}:{}", yaml.value(2, 0)));
             }
         }
         "Foo" => {
-            let mut yaml = YamlGenerator { random, anchors: Vec::new() };
-            out.push_str(&format!("spec:{}", yaml.block_map(2, 3, false)));
+            let mut yaml = YamlGenerator::new(random);
+            out.push_str(&format!("spec:{}", yaml.block_map(2, 3)));
         }
         _ => {}
     }
@@ -366,8 +367,8 @@ fn json_patch(random: &mut Random) -> String {
     let mut out = String::new();
     let is_json = random.one_in(4);
     for index in 0..=random.below(2) {
-        let may_fail = random.one_in(5);
-        let path = if may_fail {
+        let path_may_be_missing = random.one_in(5);
+        let path = if path_may_be_missing {
             random.pick(&[
                 "/metadata/labels/app",
                 "/metadata/annotations/example.com~1z",
@@ -392,7 +393,7 @@ fn json_patch(random: &mut Random) -> String {
             ])
         };
 
-        let operation = random.pick(if may_fail {
+        let operation = random.pick(if path_may_be_missing {
             &["add", "replace", "remove", "test", "copy", "move"]
         } else {
             &["add", "add", "replace"]
@@ -411,10 +412,7 @@ fn json_patch(random: &mut Random) -> String {
                 ])
                 .to_owned()
         } else {
-            let mut yaml = YamlGenerator {
-                random,
-                anchors: Vec::new(),
-            };
+            let mut yaml = YamlGenerator::new(random);
             if yaml.random.one_in(3) {
                 yaml.flow(1)
             } else {

@@ -71,6 +71,7 @@ fn all_seeds() -> Range<u64> {
     first..first + count
 }
 
+/// Compares the builders for each seed. The oracle is a program that runs the real kustomize.
 fn fuzz(oracle_name: &str, version: Version, seeds: Range<u64>) {
     let mut oracle = Oracle::compile_and_start(oracle_name);
     let mut counts: BTreeMap<FuzzOutcome, usize> = BTreeMap::new();
@@ -118,12 +119,12 @@ fn run_case(oracle: &mut Oracle, version: Version, seed: u64) -> FuzzOutcome {
 
     let outcome = compare(&built_in_result, &kustomize_result);
     if matches!(outcome, FuzzOutcome::Mismatch(_)) {
-        let (Ok(kustomize_result) | Err(kustomize_result)) = kustomize_result;
+        let (Ok(kustomize_text) | Err(kustomize_text)) = kustomize_result;
         save_mismatch(
             seed,
             &files,
             &built_in_result.unwrap_or_else(|error| error.to_string()),
-            &kustomize_result,
+            &kustomize_text,
         );
     }
 
@@ -147,7 +148,7 @@ fn compare(
             let reason = field.split(" at byte").next().unwrap_or_default();
             FuzzOutcome::Unsupported(reason.to_owned())
         }
-        (Ok(built_in_result), Ok(kustomize_result)) if built_in_result == kustomize_result => {
+        (Ok(built_in_text), Ok(kustomize_text)) if built_in_text == kustomize_text => {
             FuzzOutcome::Identical
         }
         (Err(_), Err(message)) => FuzzOutcome::BothFail(
@@ -207,16 +208,11 @@ fn write_files(root: &Path, files: &case::CaseFiles) {
     }
 }
 
-fn save_mismatch(
-    seed: u64,
-    files: &case::CaseFiles,
-    built_in_result: &str,
-    kustomize_result: &str,
-) {
+fn save_mismatch(seed: u64, files: &case::CaseFiles, built_in_text: &str, kustomize_text: &str) {
     let folder: PathBuf = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("target/fuzz-misses")
         .join(seed.to_string());
     write_files(&folder.join("input"), files);
-    std::fs::write(folder.join("ours"), built_in_result).expect("the result can be written");
-    std::fs::write(folder.join("theirs"), kustomize_result).expect("the result can be written");
+    std::fs::write(folder.join("ours"), built_in_text).expect("the result can be written");
+    std::fs::write(folder.join("theirs"), kustomize_text).expect("the result can be written");
 }

@@ -81,10 +81,7 @@ pub(crate) fn generate_object(random: &mut Random) -> (GeneratedObject, String) 
 
 fn labels_and_annotations(random: &mut Random) -> String {
     let mut out = String::new();
-    let mut yaml = YamlGenerator {
-        random,
-        anchors: Vec::new(),
-    };
+    let mut yaml = YamlGenerator::new(random);
     for field in ["labels", "annotations"] {
         match yaml.random.below(7) {
             0 | 1 => {
@@ -203,7 +200,7 @@ pub(crate) fn pod(random: &mut Random, indent: usize) -> String {
 /// Returns the fields that follow `metadata`, such as `spec` or `data`.
 fn body(random: &mut Random, kind: &str) -> String {
     // The object that this one refers to, if its kind has a reference.
-    let name = random.pick(&NAMES);
+    let referenced_name = random.pick(&NAMES);
     match kind {
         "Deployment" | "StatefulSet" | "DaemonSet" => workload_body(random),
         "CronJob" => format!(
@@ -218,34 +215,36 @@ fn body(random: &mut Random, kind: &str) -> String {
         ),
         "Pod" => format!("spec:\n{}", pod(random, 2)),
         "Service" => service_body(random),
-        "RoleBinding" | "ClusterRoleBinding" => binding_body(random, name),
+        "RoleBinding" | "ClusterRoleBinding" => binding_body(random, referenced_name),
         "Role" | "ClusterRole" => format!(
             "rules:
 - apiGroups: ['']
   resources: [configmaps]
-  resourceNames: [{name}, other]
+  resourceNames: [{referenced_name}, other]
   verbs: [get]
 "
         ),
         "Ingress" => format!(
             "spec:
   tls:
-  - secretName: {name}
+  - secretName: {referenced_name}
   rules:
   - http:
       paths:
       - path: /
-        backend: {{service: {{name: {name}, port: {{number: 80}}}}}}
+        backend: {{service: {{name: {referenced_name}, port: {{number: 80}}}}}}
 "
         ),
         "HorizontalPodAutoscaler" => format!(
             "spec:
-  scaleTargetRef: {{apiVersion: apps/v1, kind: Deployment, name: {name}}}
+  scaleTargetRef: {{apiVersion: apps/v1, kind: Deployment, name: {referenced_name}}}
   maxReplicas: 3
 "
         ),
         "PersistentVolumeClaim" => {
-            format!("spec:\n  accessModes: [ReadWriteOnce]\n  storageClassName: {name}\n")
+            format!(
+                "spec:\n  accessModes: [ReadWriteOnce]\n  storageClassName: {referenced_name}\n"
+            )
         }
         "NetworkPolicy" => "spec:
   podSelector: {matchLabels: {app: l1}}
@@ -258,7 +257,7 @@ fn body(random: &mut Random, kind: &str) -> String {
             "webhooks:
 - name: w.example.com
   clientConfig:
-    service: {{name: {name}, namespace: default}}
+    service: {{name: {referenced_name}, namespace: default}}
 "
         ),
         "CustomResourceDefinition" => "spec:
@@ -268,10 +267,7 @@ fn body(random: &mut Random, kind: &str) -> String {
         .to_owned(),
         "Namespace" | "ServiceAccount" => String::new(),
         "ConfigMap" | "Secret" => {
-            let mut yaml = YamlGenerator {
-                random,
-                anchors: Vec::new(),
-            };
+            let mut yaml = YamlGenerator::new(random);
             let mut out = "data:\n".to_owned();
             for index in 0..=yaml.random.below(4) {
                 out.push_str(&format!("  k{index}:{}", yaml.value(2, 0)));
@@ -279,11 +275,8 @@ fn body(random: &mut Random, kind: &str) -> String {
             out
         }
         _ => {
-            let mut yaml = YamlGenerator {
-                random,
-                anchors: Vec::new(),
-            };
-            format!("spec:{}", yaml.block_map(2, 4, false))
+            let mut yaml = YamlGenerator::new(random);
+            format!("spec:{}", yaml.block_map(2, 4))
         }
     }
 }

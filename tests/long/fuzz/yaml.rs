@@ -116,16 +116,22 @@ const TEXTS: [&str; 30] = [
 pub(crate) struct YamlGenerator<'a> {
     pub(crate) random: &'a mut Random,
     /// Names of anchors written so far in this document.
-    pub(crate) anchors: Vec<String>,
+    anchors: Vec<String>,
 }
 
-impl YamlGenerator<'_> {
+impl<'a> YamlGenerator<'a> {
+    pub(crate) fn new(random: &'a mut Random) -> Self {
+        Self {
+            random,
+            anchors: Vec::new(),
+        }
+    }
+
     /// Returns everything after the colon of a key that is indented by `indent`, including the
     /// final line break.
     pub(crate) fn value(&mut self, indent: usize, depth: usize) -> String {
-        let roll = self.random.below(20);
-        match roll {
-            0..=2 if depth > 0 => self.block_map(indent + 2, depth - 1, true),
+        match self.random.below(20) {
+            0..=2 if depth > 0 => self.block_map_with_optional_anchor(indent + 2, depth - 1),
             3..=4 if depth > 0 => {
                 // A list may be indented below its key, or level with it.
                 let deeper = 2 * self.random.below(2);
@@ -186,17 +192,22 @@ impl YamlGenerator<'_> {
         out
     }
 
-    /// A block mapping; `may_anchor` allows an anchor in front.
-    pub(crate) fn block_map(&mut self, indent: usize, depth: usize, may_anchor: bool) -> String {
-        let mut out = String::new();
-        let anchor =
-            (may_anchor && self.random.one_in(6)).then(|| format!("a{}", self.random.below(1000)));
-        if let Some(anchor) = &anchor {
-            out.push_str(&format!(" &{anchor}"));
+    fn block_map_with_optional_anchor(&mut self, indent: usize, depth: usize) -> String {
+        if !self.random.one_in(6) {
+            return self.block_map(indent, depth);
         }
 
-        out.push('\n');
-        let mut used = Vec::new();
+        let anchor = format!("a{}", self.random.below(1000));
+        let out = format!(" &{anchor}{}", self.block_map(indent, depth));
+        // The anchor is recorded last, so that the mapping cannot refer to itself.
+        self.anchors.push(anchor);
+        out
+    }
+
+    /// Returns a line break and a block mapping.
+    pub(crate) fn block_map(&mut self, indent: usize, depth: usize) -> String {
+        let mut out = "\n".to_owned();
+        let mut used_keys = Vec::new();
         if !self.anchors.is_empty() && self.random.one_in(6) {
             let index = self.random.below(self.anchors.len());
             out.push_str(&format!(
@@ -208,7 +219,7 @@ impl YamlGenerator<'_> {
 
         for _ in 0..=self.random.below(4) {
             let key = self.key();
-            if used.contains(&key) {
+            if used_keys.contains(&key) {
                 continue;
             }
             if self.random.one_in(8) {
@@ -216,11 +227,9 @@ impl YamlGenerator<'_> {
             }
             let value = self.value(indent, depth);
             out.push_str(&format!("{}{key}:{value}", " ".repeat(indent)));
-            used.push(key);
+            used_keys.push(key);
         }
 
-        // The anchor is recorded last, so that the mapping cannot refer to itself.
-        self.anchors.extend(anchor);
         out
     }
 
@@ -247,7 +256,7 @@ impl YamlGenerator<'_> {
         for _ in 0..=self.random.below(3) {
             match self.random.below(8) {
                 0 if depth > 0 => {
-                    let map = self.block_map(indent + 2, depth - 1, false);
+                    let map = self.block_map(indent + 2, depth - 1);
                     let map = map.trim_start_matches('\n');
                     // The first key goes on the line of the dash, so skip a mapping that starts
                     // with a comment.

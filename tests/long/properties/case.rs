@@ -30,7 +30,7 @@ pub(crate) struct GeneratedCase {
     /// The arguments of leeward.
     args: Vec<String>,
     /// The root whose first cluster is selected with `--cluster`, or `None` for `--all`.
-    pub(crate) selected: Option<GeneratedRoot>,
+    pub(crate) selected_root: Option<GeneratedRoot>,
     pub(crate) final_override: Option<FinalOverride>,
     /// Whether the target stores backups on volumes instead of S3.
     pub(crate) is_buffer: bool,
@@ -56,11 +56,12 @@ struct Draft {
     files: BTreeMap<String, Vec<u8>>,
     clusters: Vec<GeneratedCluster>,
     /// The `namePrefix` of the layer, or empty.
-    prefix: &'static str,
+    layer_prefix: &'static str,
     /// The folder that each root lists in `resources`: the layer if there is one, otherwise the
     /// base.
     included_folder: &'static str,
-    /// Whether the repository has a Flux Kustomization or an Argo CD Application for each root.
+    /// Whether each root has an owner: a Flux Kustomization or Argo CD Application that deploys
+    /// it.
     has_owners: bool,
 }
 
@@ -69,6 +70,7 @@ pub(crate) fn generate_case(seed: u64, kind: CaseKind) -> GeneratedCase {
     let mut draft = generate_base(&mut random);
     let final_override =
         (kind == CaseKind::FinalOverride).then(|| random.pick(&FinalOverride::ALL));
+    // The empty folder is the top of the repository.
     let folders: Vec<&str> = match random.below(8) {
         0 => vec![""],
         1..=4 => vec!["clusters/prod-a/pxc"],
@@ -99,7 +101,7 @@ pub(crate) fn generate_case(seed: u64, kind: CaseKind) -> GeneratedCase {
     }
 
     let selects_one = (folders.len() == 1 && draft.clusters.len() == 1) || random.one_in(2);
-    let selected = selects_one.then(|| roots[0].clone());
+    let selected_root = selects_one.then(|| roots[0].clone());
 
     // `archive` is a storage that the clusters already have. The other targets are in `CONFIG`.
     let has_archive = draft
@@ -115,13 +117,13 @@ pub(crate) fn generate_case(seed: u64, kind: CaseKind) -> GeneratedCase {
     draft
         .files
         .insert("leeward.yaml".to_owned(), CONFIG.as_bytes().to_vec());
-    let args = propose_args(&mut random, selected.as_ref(), target);
+    let args = propose_args(&mut random, selected_root.as_ref(), target);
 
     GeneratedCase {
         files: draft.files,
         roots,
         args,
-        selected,
+        selected_root,
         final_override,
         is_buffer: target == "nas",
     }
@@ -154,20 +156,20 @@ fn generate_base(random: &mut Random) -> Draft {
         return Draft {
             files,
             clusters,
-            prefix: "",
+            layer_prefix: "",
             included_folder: "base/pxc",
             has_owners,
         };
     }
 
-    let prefix = random.pick(&["", "eu-"]);
+    let layer_prefix = random.pick(&["", "eu-"]);
     let mut fields = vec![Field::list(
         "resources",
         vec![vec!["../../base/pxc".to_owned()]],
     )];
     fields.push(Field::list("patches", vec![RootPatch::AddLabel.item()]));
-    if !prefix.is_empty() {
-        fields.push(Field::scalar("namePrefix", prefix));
+    if !layer_prefix.is_empty() {
+        fields.push(Field::scalar("namePrefix", layer_prefix));
     }
 
     files.insert(
@@ -177,7 +179,7 @@ fn generate_base(random: &mut Random) -> Draft {
     Draft {
         files,
         clusters,
-        prefix,
+        layer_prefix,
         included_folder: "layers/eu",
         has_owners,
     }
@@ -259,7 +261,10 @@ fn add_root(
         draft.files.insert(path, text.into_bytes());
     }
 
-    let cluster_name = format!("{prefix}{}{}{suffix}", draft.prefix, draft.clusters[0].name);
+    let cluster_name = format!(
+        "{prefix}{}{}{suffix}",
+        draft.layer_prefix, draft.clusters[0].name
+    );
     GeneratedRoot {
         folder: folder.to_owned(),
         kustomization: path,
@@ -307,13 +312,13 @@ fn generate_owner(random: &mut Random, folder: &str) -> (String, String) {
 
 fn propose_args(
     random: &mut Random,
-    selected: Option<&GeneratedRoot>,
+    selected_root: Option<&GeneratedRoot>,
     target: &str,
 ) -> Vec<String> {
     let mut args: Vec<String> = ["propose", "--storage", "minio-a", "--to", target]
         .map(str::to_owned)
         .to_vec();
-    match selected {
+    match selected_root {
         Some(root) => {
             let folder = if root.folder.is_empty() {
                 "."

@@ -9,6 +9,7 @@
 //!
 //! A root is a deployed folder, and an overlay is the folder `recovery/INCIDENT` that leeward adds.
 
+use leeward::model::incident::Stage;
 use serde_json::Value;
 
 use crate::properties::case::{CaseKind, GeneratedCase, GeneratedRoot, generate_case};
@@ -43,16 +44,19 @@ struct CaseCounts {
     refused: u64,
 }
 
-/// Checks cases of one kind. At least half must have the outcome that `expected` counts, so
-/// refusing everything fails.
-fn check_cases(kind: CaseKind, expected: impl Fn(&CaseCounts) -> u64) {
+/// Checks cases of one kind. At least half must have the outcome that `count_expected` counts, so
+/// that refusing everything fails. A single seed that is being reproduced is exempt.
+fn check_cases(kind: CaseKind, count_expected: impl Fn(&CaseCounts) -> u64) {
     let mut counts = CaseCounts::default();
     let total = for_each_seed(0..case_count(), |seed| {
         check_case(&generate_case(seed, kind), &mut counts);
     });
 
     println!("{kind:?}: {counts:?}");
-    assert!(total == 1 || expected(&counts) * 2 >= total, "{counts:?}");
+    assert!(
+        total == 1 || count_expected(&counts) * 2 >= total,
+        "{counts:?}"
+    );
 }
 
 fn check_case(case: &GeneratedCase, counts: &mut CaseCounts) {
@@ -103,12 +107,12 @@ fn check_case(case: &GeneratedCase, counts: &mut CaseCounts) {
 
     assert_repeatable(case, &proposal, &branch);
 
-    let is_resumed = false;
-    let activations = check_commit(case, &proposal, is_resumed);
+    let activations = check_commit(case, &proposal, Stage::Protect);
     counts.accepted += 1;
     counts.by_component += u64::from(activations.contains(&ActivatedBy::Component));
     counts.by_patch += u64::from(activations.contains(&ActivatedBy::Patch));
 
+    // The report numbers the stages of the recovery.
     let has_resume_stage = run.stdout.contains("1 of 2");
     if has_resume_stage {
         check_resume(case, &proposal, &branch);
@@ -194,11 +198,7 @@ fn assert_repeatable(case: &GeneratedCase, proposal: &ProposedCommit, branch: &s
 }
 
 /// Checks the changed files and the build of every root. Returns how each overlay was activated.
-fn check_commit(
-    case: &GeneratedCase,
-    proposal: &ProposedCommit,
-    is_resumed: bool,
-) -> Vec<ActivatedBy> {
+fn check_commit(case: &GeneratedCase, proposal: &ProposedCommit, stage: Stage) -> Vec<ActivatedBy> {
     let paths = proposal.changed_paths();
     for path in &paths {
         let root = case
@@ -215,12 +215,12 @@ fn check_commit(
     let expected = ExpectedRecovery {
         incident: proposal.incident,
         is_buffer: case.is_buffer,
-        is_resumed,
+        is_resumed: stage == Stage::Resume,
     };
     let mut activations = Vec::new();
 
     for root in &case.roots {
-        let is_selected = |cluster: &Value| match &case.selected {
+        let is_selected = |cluster: &Value| match &case.selected_root {
             Some(selected) => {
                 selected.folder == root.folder
                     && cluster["metadata"]["name"] == selected.cluster_name
@@ -246,7 +246,7 @@ fn check_resume(case: &GeneratedCase, protect: &ProposedCommit, branch: &str) {
 
     let mut args = vec!["propose", "--stage", "resume", "--incident", incident];
     let verdict_flags;
-    if case.selected.is_some() {
+    if case.selected_root.is_some() {
         // The value of `--cluster` has the form `ROOT:NAME`.
         let cluster = case
             .args()
@@ -287,8 +287,7 @@ fn check_resume(case: &GeneratedCase, protect: &ProposedCommit, branch: &str) {
         tip: "HEAD",
         ..*protect
     };
-    let is_resumed = true;
-    check_commit(case, &resume, is_resumed);
+    check_commit(case, &resume, Stage::Resume);
 }
 
 /// Checks the first generated case that has a combination too rare for a short run.
@@ -324,7 +323,7 @@ fn a_field_that_overrides_every_patch_is_refused_by_name() {
 #[test]
 fn two_clusters_under_a_flux_target_namespace_are_recovered() {
     let counts = check_rare_case(CaseKind::OverridingPatch, |case| {
-        case.selected.is_none()
+        case.selected_root.is_none()
             && !case.is_buffer
             && case.files.contains_key("base/pxc/shop.yaml")
             && case.any_file_contains("targetNamespace")

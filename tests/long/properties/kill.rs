@@ -43,11 +43,11 @@ struct Baseline {
 struct KillCounts {
     killed: u64,
     /// Killed after the branch was updated.
-    moved: u64,
+    killed_after_update: u64,
     /// Killed after writing Git objects, but before the branch was updated.
-    writing: u64,
+    killed_while_writing: u64,
     /// Killed while holding the lock file of the branch.
-    locked: u64,
+    killed_while_locked: u64,
     /// Finished before the signal arrived.
     finished: u64,
     /// The second run gave the commit of the baseline.
@@ -133,19 +133,20 @@ fn kill_and_rerun(random: &mut Random, baseline: &Baseline, counts: &mut KillCou
         "{kill_point:?}: the work tree, the index or a ref of the user changed"
     );
 
-    let lock = repo.path().join(format!(".git/refs/heads/{BRANCH}.lock"));
-    let has_moved = tip.as_ref() == Some(&baseline.new_tip);
+    let lock = branch_lock_path(&repo);
+    let is_branch_updated = tip.as_ref() == Some(&baseline.new_tip);
     counts.finished += u64::from(!is_killed);
     counts.killed += u64::from(is_killed);
-    counts.moved += u64::from(is_killed && has_moved);
-    counts.writing += u64::from(is_killed && !has_moved && count_objects(&repo) > objects_before);
+    counts.killed_after_update += u64::from(is_killed && is_branch_updated);
+    counts.killed_while_writing +=
+        u64::from(is_killed && !is_branch_updated && count_objects(&repo) > objects_before);
 
     if lock.exists() {
-        counts.locked += 1;
+        counts.killed_while_locked += 1;
         // libgit2 creates a branch as a hard link to the lock file, then removes the lock file.
         // After a kill between these two steps, the next run has nothing to write and does not need
         // the lock.
-        if !has_moved {
+        if !is_branch_updated {
             remove_lock_as_hinted(&repo, &lock);
         }
     }
@@ -158,6 +159,10 @@ fn kill_and_rerun(random: &mut Random, baseline: &Baseline, counts: &mut KillCou
     );
 
     counts.converged += 1;
+}
+
+fn branch_lock_path(repo: &TestRepo) -> PathBuf {
+    repo.path().join(format!(".git/refs/heads/{BRANCH}.lock"))
 }
 
 fn spawn_propose(repo: &TestRepo) -> Child {
@@ -187,15 +192,15 @@ fn pick_kill_point(random: &mut Random, baseline: &Baseline) -> KillPoint {
 /// sleep would miss the lock.
 fn wait_for_kill_point(child: &mut Child, kill_point: KillPoint, repo: &TestRepo) -> bool {
     let start = Instant::now();
-    let lock = repo.path().join(format!(".git/refs/heads/{BRANCH}.lock"));
-    let before = count_objects(repo);
+    let lock = branch_lock_path(repo);
+    let objects_before = count_objects(repo);
     let mut first_write: Option<Instant> = None;
     let mut polls = 0_u32;
     while start.elapsed() < RUN_TIMEOUT {
         let is_reached = match kill_point {
             KillPoint::AfterStart(time) => start.elapsed() >= time,
             KillPoint::AfterFirstWrite(delay) => {
-                if first_write.is_none() && count_objects(repo) > before {
+                if first_write.is_none() && count_objects(repo) > objects_before {
                     first_write = Some(Instant::now());
                 }
                 first_write.is_some_and(|first_write| first_write.elapsed() >= delay)
@@ -245,7 +250,7 @@ fn assert_repository_valid(repo: &TestRepo, baseline: &Baseline, tip: Option<&St
 
     let mut locks = Vec::new();
     collect_locks(&repo.path().join(".git"), &mut locks);
-    let branch_lock = repo.path().join(format!(".git/refs/heads/{BRANCH}.lock"));
+    let branch_lock = branch_lock_path(repo);
     assert!(locks.iter().all(|lock| *lock == branch_lock), "{locks:?}");
 }
 
@@ -292,7 +297,7 @@ fn remove_lock_as_hinted(repo: &TestRepo, lock: &Path) {
 }
 
 #[test]
-fn a_killed_run_leaves_nothing_behind_and_the_next_one_converges() {
+fn a_killed_run_leaves_a_valid_repository_and_the_next_one_converges() {
     let rounds = env_number("LEEWARD_LAWS_KILLS").unwrap_or(DEFAULT_KILLS);
     let baselines = [Baseline::without_branch(), Baseline::with_outdated_branch()];
     let mut random = Random::new(env_number("LEEWARD_LAWS_SEED").unwrap_or(5));

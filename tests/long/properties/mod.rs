@@ -49,15 +49,18 @@ fn case_count() -> u64 {
 /// A failure does not stop the loop, so that a long run reports all failing seeds.
 fn for_each_seed(seeds: Range<u64>, mut test: impl FnMut(u64)) -> u64 {
     let seeds = env_number("LEEWARD_LAWS_SEED").map_or(seeds, |seed| seed..seed + 1);
-    let mut failed = Vec::new();
+    let mut failed_seeds = Vec::new();
     for seed in seeds.clone() {
         println!("LEEWARD_LAWS_SEED={seed}");
         if catch_unwind(AssertUnwindSafe(|| test(seed))).is_err() {
-            failed.push(seed);
+            failed_seeds.push(seed);
         }
     }
 
-    assert!(failed.is_empty(), "LEEWARD_LAWS_SEED={failed:?} failed");
+    assert!(
+        failed_seeds.is_empty(),
+        "LEEWARD_LAWS_SEED={failed_seeds:?} failed"
+    );
     seeds.end - seeds.start
 }
 

@@ -21,6 +21,8 @@ use crate::support::kube_api::FakeKubeApi;
 use crate::support::random::Random;
 use crate::support::repo::TestRepo;
 
+const INCIDENT: &str = "out";
+/// The key of each site's database cluster in [`BuiltObjects`].
 const CLUSTER_KEY: &str = "PerconaXtraDBCluster shop/db";
 const CONFIG: &str = "version: 1
 targets:
@@ -86,18 +88,18 @@ impl PlainSite {
     }
 
     fn add_optional_files(&mut self, repo: &TestRepo, random: &mut Random) {
-        let object =
+        let secret =
             |name: &str| json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}});
         let list = json!({
             "apiVersion": "v1",
             "kind": "List",
-            "items": [object("first"), object("second")],
+            "items": [secret("first"), secret("second")],
         });
         let is_flux = self.controller == Controller::Flux;
 
         for (name, text, is_deployed) in [
             ("list.yml", serde_yaml::to_string(&list).unwrap(), true),
-            ("users.json", object("users").to_string(), !is_flux),
+            ("users.json", secret("users").to_string(), !is_flux),
             (
                 "empty.yaml",
                 random.pick(&["", "# Disabled.\n", "---\n"]).to_owned(),
@@ -208,7 +210,7 @@ impl PlainSite {
         let command = [
             "propose",
             "--incident",
-            "out",
+            INCIDENT,
             "--cluster",
             &cluster,
             "--stage",
@@ -218,7 +220,7 @@ impl PlainSite {
         let run = repo.leeward(&[&command, flags].concat());
         assert_eq!(run.code, 0, "{run:?}");
 
-        let branch = format!("leeward/out/{stage}");
+        let branch = format!("leeward/{INCIDENT}/{stage}");
         let outside_this_site = format!(":!{}/", self.folder);
         assert_eq!(
             repo.git(&["diff", "main", &branch, "--", &outside_this_site]),
@@ -272,10 +274,10 @@ fn without_backup_settings(objects: &BuiltObjects) -> BuiltObjects {
 
 /// Runs the stages after `protect`, with or without a failback.
 fn finish_incident(repo: &TestRepo, site: &PlainSite, fails_back: bool) {
-    let pitr =
+    let pitr_enabled =
         |objects: &BuiltObjects| objects[CLUSTER_KEY]["spec"]["backup"]["pitr"]["enabled"].clone();
     let mut deployed = site.read_deployed(repo);
-    let binlogs_are_paused = pitr(&deployed) != pitr(&site.objects);
+    let binlogs_are_paused = pitr_enabled(&deployed) != pitr_enabled(&site.objects);
     if binlogs_are_paused {
         deployed = site.merge_stage(repo, "resume", &["--confirmed-backup", "full-1"]);
     }
@@ -313,7 +315,7 @@ fn run_incident(seed: u64) {
     repo.write("leeward.yaml", CONFIG);
     repo.commit("Add two sites");
     repo.git(&["tag", "start"]);
-    let files = repo.git(&["ls-files"]);
+    let files_before = repo.git(&["ls-files"]);
 
     let activation = random.pick(&["auto", "auto", "append"]);
     let flags = [
@@ -341,7 +343,7 @@ fn run_incident(seed: u64) {
             assert!(repo.snapshot() == before);
         } else {
             let expected = ExpectedRecovery {
-                incident: "out",
+                incident: INCIDENT,
                 is_buffer: false,
                 is_resumed: false,
             };
@@ -357,7 +359,7 @@ fn run_incident(seed: u64) {
     for site in sites.iter().filter(|site| !site.is_ambiguous) {
         finish_incident(&repo, site, random.one_in(2));
     }
-    assert_eq!(repo.git(&["ls-files"]), files);
+    assert_eq!(repo.git(&["ls-files"]), files_before);
 }
 
 #[test_with::executable(kustomize || kubectl)]

@@ -61,16 +61,19 @@ impl ProposedCommit<'_> {
             folder.contains(&format!("/recovery/{}", self.incident))
                 || folder.starts_with(&format!("recovery/{}", self.incident))
         });
-        let items: Vec<&str> = overlays
+        let overlay_paths: Vec<&str> = overlays
             .map(|folder| folder.strip_prefix(root).unwrap().trim_start_matches('/'))
             .collect();
 
-        assert!(!items.is_empty(), "no overlay in `{root}`:\n{files}");
+        assert!(
+            !overlay_paths.is_empty(),
+            "no overlay in `{root}`:\n{files}"
+        );
 
         // The order of removal must not matter.
-        let (forwards, _) = remove_overlays(&after, items.iter());
-        let (backwards, activations) = remove_overlays(&after, items.iter().rev());
-        for restored in [forwards, backwards] {
+        let (removed_forwards, _) = remove_overlays(&after, overlay_paths.iter());
+        let (removed_backwards, activations) = remove_overlays(&after, overlay_paths.iter().rev());
+        for restored in [removed_forwards, removed_backwards] {
             assert_eq!(
                 String::from_utf8_lossy(&restored),
                 String::from_utf8_lossy(&before),
@@ -94,16 +97,16 @@ impl ProposedCommit<'_> {
 /// each entry.
 fn remove_overlays<'a>(
     file: &[u8],
-    items: impl Iterator<Item = &'a &'a str>,
+    overlay_paths: impl Iterator<Item = &'a &'a str>,
 ) -> (Vec<u8>, Vec<ActivatedBy>) {
     let mut file = file.to_vec();
     let mut activations = Vec::new();
-    for item in items {
+    for overlay_path in overlay_paths {
         // A component entry names the overlay's folder, and a patch entry names a file in it.
-        let (restored, activation) = match remove_item(&file, item).unwrap() {
+        let (restored, activation) = match remove_item(&file, overlay_path).unwrap() {
             Some(restored) => (restored, ActivatedBy::Component),
             None => (
-                remove_item(&file, &format!("{item}/backup-patch.yaml"))
+                remove_item(&file, &format!("{overlay_path}/backup-patch.yaml"))
                     .unwrap()
                     .unwrap(),
                 ActivatedBy::Patch,

@@ -78,11 +78,11 @@ fn replace_schedules_patch() -> Vec<String> {
     let mut item = lines("target: {kind: PerconaXtraDBCluster}\npatch: |");
     let head = "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\nmetadata:\n  name: any\nspec:\n  backup:\n    schedule:";
     item.extend(head.lines().map(|line| format!("  {line}")));
-    let other = ROOT_SCHEDULE
+    let second_schedule = ROOT_SCHEDULE
         .replace("late", "later")
         .replace("10 1", "50 2");
 
-    for schedule in [ROOT_SCHEDULE, &other] {
+    for schedule in [ROOT_SCHEDULE, &second_schedule] {
         for (index, line) in schedule.lines().enumerate() {
             let prefix = if index == 0 { "- " } else { "  " };
             item.push(format!("      {prefix}{line}"));

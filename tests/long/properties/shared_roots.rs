@@ -83,7 +83,7 @@ fn generate_case(seed: u64) -> SharedRootsCase {
 
     let has_flux_objects = !random.one_in(4);
     let mut folders: Vec<String> = Vec::new();
-    let mut included: Vec<String> = Vec::new();
+    let mut included_folders: Vec<String> = Vec::new();
     for number in 0..2 + random.below(3) {
         let folder = format!("{}/r{number}", random.pick(&["apps", "clusters"]));
         let mut text = String::new();
@@ -92,7 +92,7 @@ fn generate_case(seed: u64) -> SharedRootsCase {
         match (random.below(5), folders.last().cloned()) {
             (0, Some(other)) => {
                 writeln!(text, "resources:\n- ../../{other}").unwrap();
-                included.push(other);
+                included_folders.push(other);
             }
             (1, _) => text.push_str("components:\n- ../../components/mysql\n"),
             (2, _) => {
@@ -104,7 +104,7 @@ fn generate_case(seed: u64) -> SharedRootsCase {
             }
             _ => {
                 text.push_str("resources:\n- ../../base\n");
-                included.push("base".to_owned());
+                included_folders.push("base".to_owned());
             }
         }
 
@@ -114,7 +114,7 @@ fn generate_case(seed: u64) -> SharedRootsCase {
     }
 
     // The base can be deployed itself. If nothing includes it, it always is.
-    if random.one_in(2) || !included.contains(&"base".to_owned()) {
+    if random.one_in(2) || !included_folders.contains(&"base".to_owned()) {
         folders.push("base".to_owned());
     }
 
@@ -144,7 +144,7 @@ fn generate_case(seed: u64) -> SharedRootsCase {
 
     let mut roots: Vec<String> = folders
         .iter()
-        .filter(|folder| !included.contains(folder))
+        .filter(|folder| !included_folders.contains(folder))
         .cloned()
         .collect();
     if has_flux_objects {
@@ -238,8 +238,8 @@ fn check_case(case: &SharedRootsCase) -> bool {
         &tip,
     ]);
 
-    let listed: Vec<&str> = trailer.split_whitespace().collect();
-    assert_only_listed_clusters_changed(&before, &after, &listed);
+    let listed_clusters: Vec<&str> = trailer.split_whitespace().collect();
+    assert_only_listed_clusters_changed(&before, &after, &listed_clusters);
     true
 }
 
@@ -247,9 +247,9 @@ fn check_case(case: &SharedRootsCase) -> bool {
 fn assert_only_listed_clusters_changed(
     before: &BTreeMap<String, BuildResult>,
     after: &BTreeMap<String, BuildResult>,
-    listed: &[&str],
+    listed_clusters: &[&str],
 ) {
-    let mut buckets: BTreeMap<String, String> = BTreeMap::new();
+    let mut cluster_by_bucket: BTreeMap<String, String> = BTreeMap::new();
     for (root, old_objects) in before {
         let Ok(old_objects) = old_objects else {
             continue;
@@ -267,20 +267,20 @@ fn assert_only_listed_clusters_changed(
             let text = |field: &str| object["metadata"][field].as_str().unwrap_or("-").to_owned();
             let id = format!("{root}:{}/{}", text("namespace"), text("name"));
             let has_changed = *object != new_objects[key];
-            let is_listed = listed.contains(&id.as_str());
-            assert_eq!(has_changed, is_listed, "{id} of {listed:?}");
+            let is_listed = listed_clusters.contains(&id.as_str());
+            assert_eq!(has_changed, is_listed, "{id} of {listed_clusters:?}");
 
             if has_changed {
-                let other = buckets.insert(target_bucket(&new_objects[key]), id.clone());
+                let other = cluster_by_bucket.insert(target_bucket(&new_objects[key]), id.clone());
                 assert_eq!(other, None, "{id} shares its location");
             }
         }
     }
 
     assert_eq!(
-        buckets.len(),
-        listed.len(),
-        "{listed:?} are named, {buckets:?} changed"
+        cluster_by_bucket.len(),
+        listed_clusters.len(),
+        "{listed_clusters:?} are named, {cluster_by_bucket:?} changed"
     );
 }
 
@@ -319,14 +319,14 @@ fn target_bucket(cluster: &Value) -> String {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn only_listed_clusters_change_when_roots_share_files() {
-    let mut accepted = 0;
+    let mut checked_count = 0;
     let total = for_each_seed(0..case_count(), |seed| {
-        accepted += u64::from(check_case(&generate_case(seed)));
+        checked_count += u64::from(check_case(&generate_case(seed)));
     });
 
     // Most cases must have been checked, unless a single seed is being reproduced.
     assert!(
-        total == 1 || accepted * 2 > total,
-        "{accepted} of {total} accepted"
+        total == 1 || checked_count * 2 > total,
+        "{checked_count} of {total} accepted"
     );
 }

@@ -83,13 +83,20 @@ fn schedules(backup_spec: &Value) -> Vec<(String, String)> {
         .collect()
 }
 
+fn schedule_names(backup_spec: &Value) -> Vec<String> {
+    schedules(backup_spec)
+        .into_iter()
+        .map(|(name, _)| name)
+        .collect()
+}
+
 #[test_with::executable(kustomize || kubectl)]
 #[test]
-fn resume_is_refused_until_protect_is_merged() {
+fn resume_waits_for_the_merge_of_protect_and_then_only_enables_binlogs() {
     let repo = repo_with_third_target();
     assert_success(&repo.leeward(&FAILOVER));
 
-    let early = repo.leeward(
+    let resume_before_merge = repo.leeward(
         &[
             &RESUME[..],
             &["--storage", "minio-a", "--incident", "minio-a-1122"],
@@ -97,13 +104,13 @@ fn resume_is_refused_until_protect_is_merged() {
         .concat(),
     );
 
-    assert_eq!(early.code, REFUSED);
+    assert_eq!(resume_before_merge.code, REFUSED);
     assert!(
-        early
+        resume_before_merge
             .stderr
             .contains("stage protect of incident `minio-a-1122` is not merged yet"),
         "{}",
-        early.stderr
+        resume_before_merge.stderr
     );
 
     repo.git(&["merge", "-q", "--no-ff", "--no-edit", PROTECT_BRANCH]);
@@ -125,6 +132,7 @@ fn resume_is_refused_until_protect_is_merged() {
         "{paths}"
     );
 
+    // Proposing the same stage again changes nothing.
     let rerun = repo.leeward(&RESUME);
     assert!(
         rerun.stdout.contains("already proposed: "),
@@ -135,20 +143,17 @@ fn resume_is_refused_until_protect_is_merged() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
-fn a_second_failover_derives_schedule_names_from_the_originals() {
+fn a_second_failover_renames_from_the_original_schedules_and_can_be_undone() {
     let repo = repo_with_third_target();
     propose_and_merge(&repo, &FAILOVER, PROTECT_BRANCH);
     propose_and_merge(&repo, &RESUME, "leeward/minio-a-1122/resume");
 
-    let first = backup_spec(&repo, "main");
+    let after_first_incident = backup_spec(&repo, "main");
     propose_and_merge(&repo, &SECOND_FAILOVER, "leeward/b-1125/protect");
 
     let after = backup_spec(&repo, "main");
-    let moved: Vec<String> = schedules(&after)
-        .into_iter()
-        .map(|(name, _)| name)
-        .collect();
-    assert_eq!(moved, ["daily-b-1125", "weekly-b-1125", "monthly"]);
+    let names = schedule_names(&after);
+    assert_eq!(names, ["daily-b-1125", "weekly-b-1125", "monthly"]);
     assert!(
         schedules(&after)[..2]
             .iter()
@@ -173,7 +178,7 @@ fn a_second_failover_derives_schedule_names_from_the_originals() {
 
     // Removing the second overlay restores the state after the first incident.
     remove_overlays(&repo, &["b-1125"]);
-    assert_eq!(backup_spec(&repo, "HEAD"), first);
+    assert_eq!(backup_spec(&repo, "HEAD"), after_first_incident);
 }
 
 #[test_with::executable(kustomize || kubectl)]
@@ -200,7 +205,7 @@ fn a_failover_before_binlogs_were_resumed_resumes_them_at_its_own_target() {
 fn the_branch_is_rendered_again_when_the_base_changes_its_input() {
     let repo = repo_with_third_target();
     assert_success(&repo.leeward(&FAILOVER));
-    let old = repo.git(&["rev-parse", PROTECT_BRANCH]);
+    let old_tip = repo.git(&["rev-parse", PROTECT_BRANCH]);
 
     repo.replace(
         KUSTOMIZATION,
@@ -213,17 +218,14 @@ fn the_branch_is_rendered_again_when_the_base_changes_its_input() {
 
     assert_success(&repo.leeward(&FAILOVER));
     // The new tip builds on both the old tip and `main`. Otherwise these commands fail.
-    repo.git(&["merge-base", "--is-ancestor", &old, PROTECT_BRANCH]);
+    repo.git(&["merge-base", "--is-ancestor", &old_tip, PROTECT_BRANCH]);
     repo.git(&["merge-base", "--is-ancestor", "main", PROTECT_BRANCH]);
     assert!(
         repo.show(PROTECT_BRANCH, KUSTOMIZATION)
             .contains("# Ours since March.\n")
     );
 
-    let names: Vec<String> = schedules(&backup_spec(&repo, PROTECT_BRANCH))
-        .into_iter()
-        .map(|(name, _)| name)
-        .collect();
+    let names = schedule_names(&backup_spec(&repo, PROTECT_BRANCH));
     assert_eq!(
         names,
         [
@@ -368,6 +370,7 @@ fn remove_overlays(repo: &TestRepo, incidents: &[&str]) {
 
         std::fs::remove_dir_all(repo.path().join(ROOT).join("recovery").join(incident)).unwrap();
         repo.commit("Remove an overlay");
+        // This panics if the commit does not build.
         backup_spec(repo, "HEAD");
     }
 }
@@ -430,10 +433,7 @@ fn failback_of_one_incident_leaves_the_other_in_effect() {
         "leeward/minio-a-1122/failback",
     );
 
-    let names: Vec<String> = schedules(&backup_spec(&repo, "main"))
-        .into_iter()
-        .map(|(name, _)| name)
-        .collect();
+    let names = schedule_names(&backup_spec(&repo, "main"));
     assert_eq!(names, ["daily", "weekly", "monthly-archive-1122"]);
     let status = repo.leeward(&["status", "--details"]).stdout;
     assert!(!status.contains("without effect"), "{status}");

@@ -81,15 +81,15 @@ impl StartState {
 
         // Each block of nine seeds has every combination of `first` and `second`. Within a block,
         // these sums make each flag both true and false for every value of `first` and of `second`.
-        let merged = (first + second).is_multiple_of(3);
-        let pitr = (first + 2 * second).is_multiple_of(3);
+        let merged_pattern = (first + second).is_multiple_of(3);
+        let pitr_pattern = (first + 2 * second).is_multiple_of(3);
 
         // The four blocks invert the flags in all four ways, so together they reach every state.
         let (is_merged, has_pitr) = match index / 9 {
-            0 => (!merged, !pitr),
-            1 => (!merged, pitr),
-            2 => (merged, !pitr),
-            _ => (merged, pitr),
+            0 => (!merged_pattern, !pitr_pattern),
+            1 => (!merged_pattern, pitr_pattern),
+            2 => (merged_pattern, !pitr_pattern),
+            _ => (merged_pattern, pitr_pattern),
         };
         Self {
             first: FIRST_RECOVERIES[first],
@@ -201,13 +201,13 @@ impl SimulatedUser {
 
     /// Merges every proposal, oldest first. Returns whether there was any.
     fn merge_proposals(&mut self) -> bool {
-        let branches = [
+        let git_args = [
             "for-each-ref",
             "--sort=committerdate",
             "--format=%(refname:short)",
             "refs/heads/leeward",
         ];
-        let branches = self.simulation.repo.git(&branches);
+        let branches = self.simulation.repo.git(&git_args);
         for branch in branches.lines() {
             self.simulation.merge(branch);
             println!("merged {branch}");
@@ -253,12 +253,12 @@ impl SimulatedUser {
     /// Follows leeward's suggestions until no incident is open.
     fn close_all_incidents(&mut self, random: &mut Random) {
         // Half of the users first try to withdraw the incident, even if it is merged.
-        let first = if random.one_in(2) {
+        let first_command = if random.one_in(2) {
             "leeward withdraw minio-a-1122"
         } else {
             SHOW_STATUS
         };
-        let mut next = Some(first.to_owned());
+        let mut next = Some(first_command.to_owned());
         for _ in 0..MAX_COMMANDS {
             let Some(line) = next else { return };
             next = self.run_and_choose_next(&line, random);
@@ -273,8 +273,8 @@ impl SimulatedUser {
         if line.starts_with("leeward backups ") {
             // The user decides that the listed backups are no longer needed.
             let args = parse_leeward_args(line).unwrap();
-            let flag = args.iter().position(|arg| arg == "--storage").unwrap();
-            self.simulation.delete_backups(&args[flag + 1]);
+            let flag_index = args.iter().position(|arg| arg == "--storage").unwrap();
+            self.simulation.delete_backups(&args[flag_index + 1]);
             return Some(SHOW_STATUS.to_owned());
         }
 

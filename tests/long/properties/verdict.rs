@@ -68,7 +68,8 @@ fn backup_destination(cluster: &Value, built: &BuiltObjects, storage: &Value) ->
     format!("s3://{}/full", path.join("/"))
 }
 
-/// Returns a passed verdict for the content of an `incident.yaml`.
+/// Returns a passed verdict. `record` is the `incident.yaml` in which leeward describes the
+/// recovery of one cluster.
 fn passed_verdict(record: &Value, built: &BuiltObjects, commit: &str) -> Value {
     let target = &record["to"];
     let cluster = &record["cluster"];

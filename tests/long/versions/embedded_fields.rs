@@ -99,7 +99,7 @@ fn collect_parsed_defaults(path: &str, node: &SchemaNode, defaults: &mut BTreeMa
 
 #[test_with::path(../shared/data/pxc-operator)]
 #[test]
-fn the_embedded_schemas_know_every_field_of_the_samples() {
+fn the_embedded_schemas_know_keep_and_compare_every_field_of_the_samples() {
     for (version, _) in SAMPLES {
         let objects = read_custom_resources(&operator_files().join(version).join("deploy"));
         for Object { id, value } in &objects {
@@ -107,7 +107,7 @@ fn the_embedded_schemas_know_every_field_of_the_samples() {
                 .unwrap_or_else(|| panic!("no {id} of {version}"));
             assert_eq!(
                 schema.undeclared_fields(value),
-                [""; 0],
+                Vec::<String>::new(),
                 "{version} {id} by {}",
                 schema.source
             );

@@ -79,7 +79,7 @@ fn new_storages_copy_the_existing_one_except_for_the_path() {
             );
             assert_eq!(
                 validate(crd.schema("v1"), built.cluster()),
-                [""; 0],
+                Vec::<String>::new(),
                 "{sample}"
             );
         }

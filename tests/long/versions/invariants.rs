@@ -3,6 +3,9 @@
 //! The table in docs/operator.md 0 lists common recovery steps that do not work. This file has one
 //! invariant for each row. They read only kustomize output, files and the report, and share no code
 //! with leeward's planner.
+//!
+//! The stage `protect` makes backups work again, and `resume` turns binlog collection back on. A
+//! *buffer* stores backups on volumes. The *overlay* is the folder of files that leeward adds.
 
 mod operator;
 mod self_test;
@@ -45,7 +48,7 @@ pub(crate) const INVARIANTS: [(&str, Invariant); 16] = [
     ("old storages", old_storages_are_unchanged),
     ("new storages", new_storages_are_used),
     ("other objects", nothing_else_changes),
-    ("endpoints", new_storages_can_be_probed),
+    ("endpoints", new_endpoints_work_with_every_client),
     ("changed files", only_overlay_files_change),
     ("reported risks", risks_are_reported),
     ("binlog pause", binlogs_pause_until_resume),
@@ -170,10 +173,10 @@ fn old_storages_are_unchanged(case: &MergedStage) -> Result<(), String> {
                 let annotations = new["annotations"]
                     .as_object_mut()
                     .ok_or(format!("{name} is not annotated"))?;
-                let before = annotations.len();
+                let annotation_count = annotations.len();
                 annotations.retain(|key, _| !key.starts_with("leeward/"));
                 ensure(
-                    annotations.len() + 1 == before,
+                    annotations.len() + 1 == annotation_count,
                     format!("{name}: no annotation restarts the binlog collector"),
                 )?;
                 let is_empty = annotations.is_empty();
@@ -241,17 +244,17 @@ fn nothing_else_changes(case: &MergedStage) -> Result<(), String> {
     ensure(old == new, "an object outside the backup block differs")
 }
 
-/// Each new endpoint is a URL with a scheme and no path, which all S3 clients read alike. No
-/// rendered file runs `mc`.
-fn new_storages_can_be_probed(case: &MergedStage) -> Result<(), String> {
+/// Each new storage is off the failed endpoint, has a URL with a scheme and no path, which all S3
+/// clients read alike, and has no `prefix`. No rendered file runs `mc`, the client of MinIO.
+fn new_endpoints_work_with_every_client(case: &MergedStage) -> Result<(), String> {
     for (name, storage) in case.new_storages() {
         let endpoint = text(&storage["s3"]["endpointUrl"]);
         let host = endpoint
             .strip_prefix("https://")
             .or_else(|| endpoint.strip_prefix("http://"));
-        let is_plain = storage["type"] != "s3"
+        let is_plain_url = storage["type"] != "s3"
             || host.is_some_and(|host| !host.is_empty() && !host.contains('/'));
-        ensure(is_plain, format!("endpoint of {name} is {endpoint}"))?;
+        ensure(is_plain_url, format!("endpoint of {name} is {endpoint}"))?;
         ensure(
             endpoint != FAILED_ENDPOINT,
             format!("{name} is on the endpoint that failed"),
@@ -309,18 +312,18 @@ fn only_overlay_files_change(case: &MergedStage) -> Result<(), String> {
 /// The report names each risk to old backups and binlogs exactly when it applies.
 fn risks_are_reported(case: &MergedStage) -> Result<(), String> {
     let has_finding = |id: &str| case.report.contains(&format!("\"id\": \"{id}\""));
-    let protects = case.stage == ScenarioStage::Protect;
-    let moves = protects && case.kind.moves_schedules();
+    let is_protect_stage = case.stage == ScenarioStage::Protect;
+    let moves_schedules = is_protect_stage && case.kind.moves_schedules();
     let stops_binlogs =
-        protects && case.pitr == PitrState::On && case.kind != RecoveryKind::SameSecret;
+        is_protect_stage && case.pitr == PitrState::On && case.kind != RecoveryKind::SameSecret;
     let mentions_purge = case.report.contains("binlog_expire_logs_seconds");
 
     ensure(
-        has_finding("retention-frozen") == moves,
+        has_finding("retention-frozen") == moves_schedules,
         "retention-frozen is missing or unexpected",
     )?;
     ensure(
-        has_finding("bucket-lifecycle") == moves,
+        has_finding("bucket-lifecycle") == moves_schedules,
         "bucket-lifecycle is missing or unexpected",
     )?;
     ensure(
@@ -338,8 +341,9 @@ fn risks_are_reported(case: &MergedStage) -> Result<(), String> {
 /// `resume` turns it on.
 fn binlogs_pause_until_resume(case: &MergedStage) -> Result<(), String> {
     let is_on = case.after.binlog_storage().is_some();
-    let may_run = case.kind == RecoveryKind::SameSecret || case.stage == ScenarioStage::Resume;
-    let must_be_on = may_run && case.pitr == PitrState::On;
+    let collector_may_run =
+        case.kind == RecoveryKind::SameSecret || case.stage == ScenarioStage::Resume;
+    let must_be_on = collector_may_run && case.pitr == PitrState::On;
     ensure(is_on == must_be_on, format!("collector is on: {is_on}"))?;
 
     let storage = text(&case.after.backup()["pitr"]["storageName"]);

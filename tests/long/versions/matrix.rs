@@ -62,11 +62,11 @@ pub(crate) fn run_scenario(
     };
     runner.check_schema(&runner.before);
 
-    let mut last = None;
+    let mut last_merged = None;
     for step in scenario.steps {
         match step.outcome {
             ExpectedOutcome::Commits => {
-                last = Some(runner.expect_commit(step));
+                last_merged = Some(runner.expect_commit(step));
                 counts.commits += 1;
             }
             ExpectedOutcome::Refuses(id) => {
@@ -76,7 +76,7 @@ pub(crate) fn run_scenario(
         }
     }
 
-    last
+    last_merged
 }
 
 impl ScenarioRunner<'_> {
@@ -193,7 +193,7 @@ impl ScenarioRunner<'_> {
         for version in [self.spec.api_version, "v1"] {
             assert_eq!(
                 validate(self.crd.schema(version), built.cluster()),
-                [""; 0],
+                Vec::<String>::new(),
                 "{}, {version}",
                 self.scenario.name
             );
@@ -203,11 +203,11 @@ impl ScenarioRunner<'_> {
 
 /// Asserts that `id` is the only refusing finding, that stderr names it too, and that nothing was
 /// proposed.
-pub(crate) fn assert_refused(run: &Run, id: &str, name: &str) {
-    assert_eq!(run.code, REFUSED, "{name}: {run:?}");
+pub(crate) fn assert_refused(run: &Run, id: &str, case_name: &str) {
+    assert_eq!(run.code, REFUSED, "{case_name}: {run:?}");
     let report: Value = serde_json::from_str(&run.stdout).unwrap();
     let refusing: Vec<&str> = finding_ids(&report, "refuse");
-    assert_eq!(refusing, [id], "{name}: {}", run.stdout);
+    assert_eq!(refusing, [id], "{case_name}: {}", run.stdout);
     assert!(
         run.stderr.starts_with(&format!(
             "error: the recovery of `pxc/cluster1` is refused: {id}: "
@@ -224,10 +224,11 @@ pub(crate) fn assert_refused(run: &Run, id: &str, name: &str) {
 
 /// Returns the ids of the findings at `level` for the first cluster of a report.
 pub(crate) fn finding_ids<'a>(report: &'a Value, level: &str) -> Vec<&'a str> {
-    let all = report["clusters"][0]["findings"]
+    let findings = report["clusters"][0]["findings"]
         .as_array()
         .unwrap_or_else(|| panic!("no plan: {report}"));
-    all.iter()
+    findings
+        .iter()
         .filter(|finding| finding["level"] == level)
         .map(|finding| finding["id"].as_str().unwrap())
         .collect()

@@ -91,6 +91,7 @@ impl RepoSpec {
             } else {
                 RetentionField::Retention
             },
+            // `caBundle` exists since operator 1.19.
             has_ca: minor_version(sample) >= 19,
         }
     }
@@ -98,8 +99,7 @@ impl RepoSpec {
     pub(crate) fn create(&self) -> TestRepo {
         let repo = TestRepo::empty();
         let crd = ClusterCrd::load(self.sample);
-        let sample = crd.prune(&read_sample(self.sample));
-        let sample = sample.replace(
+        let sample = crd.prune(&read_sample(self.sample)).replace(
             "pxc.percona.com/v1\n",
             &format!("pxc.percona.com/{}\n", self.api_version),
         );
@@ -121,10 +121,12 @@ impl RepoSpec {
 
     /// Returns the patch that gives the sample its storages and schedules.
     fn render_backup_patch(&self) -> String {
-        let retention = |count: u32, delete: bool| match self.retention_field {
+        let retention = |count: u32, deletes_from_storage: bool| match self.retention_field {
             RetentionField::Keep => format!("keep: {count}"),
             RetentionField::Retention => {
-                format!("retention: {{type: count, count: {count}, deleteFromStorage: {delete}}}")
+                format!(
+                    "retention: {{type: count, count: {count}, deleteFromStorage: {deletes_from_storage}}}"
+                )
             }
         };
         let cr_version = match self.cr_version {
@@ -132,7 +134,7 @@ impl RepoSpec {
             CrVersion::Unset => "  crVersion: null\n".to_owned(),
             CrVersion::Is(version) => format!("  crVersion: {version}\n"),
         };
-        let archive = match self.archive {
+        let archive_access = match self.archive {
             ArchiveKind::Server => {
                 "endpointUrl: https://s3.archive.example, credentialsSecret: archive-credentials, "
             }
@@ -151,7 +153,7 @@ impl RepoSpec {
 
         // Fill in the template's upper-case placeholders.
         BACKUP
-            .replace("ARCHIVE, ", archive)
+            .replace("ARCHIVE, ", archive_access)
             .replace("API", self.api_version)
             .replace("  CR_VERSION\n", &cr_version)
             .replace("FAILED", FAILED_ENDPOINT)

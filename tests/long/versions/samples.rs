@@ -90,18 +90,18 @@ impl ClusterCrd {
     pub(crate) fn prune(&self, manifest: &str) -> String {
         let mut object: Value = serde_yaml::from_str(manifest).unwrap();
         let errors = validate(self.schema("v1"), &object);
-        let pruned: Vec<&str> = errors
+        let pruned_paths: Vec<&str> = errors
             .iter()
             .filter_map(|error| error.strip_suffix(": pruned"))
             .collect();
 
-        for path in &pruned {
+        for path in &pruned_paths {
             let (parent, field) = path.rsplit_once('/').unwrap();
             let parent = object.pointer_mut(parent).unwrap();
             parent.as_object_mut().unwrap().remove(field);
         }
 
-        if pruned.is_empty() {
+        if pruned_paths.is_empty() {
             manifest.to_owned()
         } else {
             serde_yaml::to_string(&object).unwrap()
@@ -109,11 +109,11 @@ impl ClusterCrd {
     }
 
     /// Returns the schema of an API version such as `v1`.
-    pub(crate) fn schema(&self, name: &str) -> &Value {
+    pub(crate) fn schema(&self, api_version: &str) -> &Value {
         let versions = self.0["spec"]["versions"].as_array().unwrap();
         let version = versions
             .iter()
-            .find(|version| version["name"] == name && version["served"] == true);
+            .find(|version| version["name"] == api_version && version["served"] == true);
         version.unwrap().pointer("/schema/openAPIV3Schema").unwrap()
     }
 }

@@ -31,6 +31,22 @@ fn propose_and_merge(repo: &TestRepo, args: &[&str]) -> (Value, BuiltRoot) {
     (report, BuiltRoot::from_main(repo))
 }
 
+/// Returns the flags that open `incident`, and move the backups from `storage` to `target`.
+fn move_args<'a>(incident: &'a str, storage: &'a str, target: &'a str) -> [&'a str; 6] {
+    ["--storage", storage, "--to", target, "--incident", incident]
+}
+
+fn resume_args(incident: &str) -> [&str; 6] {
+    [
+        "--stage",
+        "resume",
+        "--confirmed-backup",
+        "backup-1",
+        "--incident",
+        incident,
+    ]
+}
+
 /// The state of binlog collection, with the name of its storage.
 #[derive(Debug, PartialEq)]
 enum Pitr<'a> {
@@ -61,26 +77,12 @@ fn schedule_names(built: &BuiltRoot) -> Vec<&str> {
 #[test]
 fn takes_over_paused_binlogs_whose_new_storage_fails_too() {
     let repo = RepoSpec::new("1.20.0-dev").create();
-    let first = [
-        "--storage",
-        "minio-a",
-        "--to",
-        "minio-b",
-        "--incident",
-        "one",
-    ];
+    let first = move_args("one", "minio-a", "minio-b");
 
     let (_, built) = propose_and_merge(&repo, &first);
     assert_eq!(pitr_settings(&built), Pitr::Off("minio-b-binlogs"));
 
-    let second = [
-        "--storage",
-        "minio-b-daily",
-        "--to",
-        "archive",
-        "--incident",
-        "two",
-    ];
+    let second = move_args("two", "minio-b-daily", "archive");
 
     let (report, built) = propose_and_merge(&repo, &second);
     assert_eq!(
@@ -93,28 +95,15 @@ fn takes_over_paused_binlogs_whose_new_storage_fails_too() {
         ["daily-two", "weekly-two", "monthly"]
     );
 
-    let resume = [
-        "--stage",
-        "resume",
-        "--confirmed-backup",
-        "backup-1",
-        "--incident",
-    ];
-    let resume_first = repo.leeward(
-        &[
-            &["propose", "--format", "json"],
-            resume.as_slice(),
-            &["one"],
-        ]
-        .concat(),
-    );
+    let resume_first =
+        repo.leeward(&[&["propose", "--format", "json"][..], &resume_args("one")].concat());
 
     let message = "incident `two` builds on incident `one`, which therefore cannot change";
     assert_eq!(
         (resume_first.code, resume_first.stderr),
         (REFUSED, format!("error: {message}\nhint: --incident two\n"))
     );
-    let (_, built) = propose_and_merge(&repo, &[resume.as_slice(), &["two"]].concat());
+    let (_, built) = propose_and_merge(&repo, &resume_args("two"));
     assert_eq!(pitr_settings(&built), Pitr::On("archive-binlogs"));
 }
 
@@ -123,11 +112,11 @@ fn takes_over_paused_binlogs_whose_new_storage_fails_too() {
 #[test]
 fn takes_binlogs_along_from_a_buffer_to_s3() {
     let repo = RepoSpec::new("1.19.0").create();
-    let first = ["--storage", "minio-a", "--to", "nas", "--incident", "one"];
+    let first = move_args("one", "minio-a", "nas");
     let (_, built) = propose_and_merge(&repo, &first);
     assert_eq!(pitr_settings(&built), Pitr::Off("minio-a-binlogs"));
 
-    let second = ["--storage", "nas", "--to", "minio-b", "--incident", "two"];
+    let second = move_args("two", "nas", "minio-b");
     let (_, built) = propose_and_merge(&repo, &second);
     assert_eq!(pitr_settings(&built), Pitr::Off("minio-b-binlogs"));
     assert_eq!(
@@ -135,16 +124,7 @@ fn takes_binlogs_along_from_a_buffer_to_s3() {
         ["daily-two", "weekly-two", "monthly"]
     );
 
-    let resume = [
-        "--stage",
-        "resume",
-        "--confirmed-backup",
-        "backup-1",
-        "--incident",
-        "two",
-    ];
-
-    let (_, built) = propose_and_merge(&repo, &resume);
+    let (_, built) = propose_and_merge(&repo, &resume_args("two"));
     assert_eq!(pitr_settings(&built), Pitr::On("minio-b-binlogs"));
 }
 
@@ -153,29 +133,9 @@ fn takes_binlogs_along_from_a_buffer_to_s3() {
 #[test]
 fn leaves_paused_binlogs_on_a_healthy_storage_to_the_first_incident() {
     let repo = RepoSpec::new("1.18.0").create();
-    propose_and_merge(
-        &repo,
-        &[
-            "--storage",
-            "minio-a",
-            "--to",
-            "minio-b",
-            "--incident",
-            "one",
-        ],
-    );
+    propose_and_merge(&repo, &move_args("one", "minio-a", "minio-b"));
 
-    let (report, built) = propose_and_merge(
-        &repo,
-        &[
-            "--storage",
-            "archive",
-            "--to",
-            "minio-b",
-            "--incident",
-            "two",
-        ],
-    );
+    let (report, built) = propose_and_merge(&repo, &move_args("two", "archive", "minio-b"));
 
     assert_eq!(
         report["clusters"][0]["stage_number"],
@@ -183,16 +143,7 @@ fn leaves_paused_binlogs_on_a_healthy_storage_to_the_first_incident() {
     );
     assert_eq!(pitr_settings(&built), Pitr::Off("minio-b-binlogs"));
 
-    let resume = [
-        "--stage",
-        "resume",
-        "--confirmed-backup",
-        "backup-1",
-        "--incident",
-        "one",
-    ];
-
-    let (_, built) = propose_and_merge(&repo, &resume);
+    let (_, built) = propose_and_merge(&repo, &resume_args("one"));
     assert_eq!(pitr_settings(&built), Pitr::On("minio-b-binlogs"));
 }
 
@@ -205,29 +156,9 @@ fn leaves_binlogs_off_that_were_off_before() {
         ..RepoSpec::new("1.20.0-dev")
     }
     .create();
-    propose_and_merge(
-        &repo,
-        &[
-            "--storage",
-            "minio-a",
-            "--to",
-            "minio-b",
-            "--incident",
-            "one",
-        ],
-    );
+    propose_and_merge(&repo, &move_args("one", "minio-a", "minio-b"));
 
-    let (report, built) = propose_and_merge(
-        &repo,
-        &[
-            "--storage",
-            "minio-b-daily",
-            "--to",
-            "archive",
-            "--incident",
-            "two",
-        ],
-    );
+    let (report, built) = propose_and_merge(&repo, &move_args("two", "minio-b-daily", "archive"));
 
     assert_eq!(
         report["clusters"][0]["stage_number"],

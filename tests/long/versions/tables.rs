@@ -79,7 +79,7 @@ pub(crate) fn read_crds(file: &Path) -> Vec<Value> {
 
 /// Returns each kind and served API version in a file, together with its CRD.
 fn read_served_kinds(file: &Path) -> Vec<(ObjectId, Value)> {
-    let mut found = Vec::new();
+    let mut served_kinds = Vec::new();
     for crd in read_crds(file) {
         let text = |pointer: &str| crd.pointer(pointer).unwrap().as_str().unwrap();
         let served = crd["spec"]["versions"]
@@ -89,14 +89,14 @@ fn read_served_kinds(file: &Path) -> Vec<(ObjectId, Value)> {
             .filter(|version| version["served"] == true);
 
         for version in served.map(|version| version["name"].as_str().unwrap()) {
-            found.push((
+            served_kinds.push((
                 kind_id(text("/spec/group"), version, text("/spec/names/kind")),
                 crd.clone(),
             ));
         }
     }
 
-    found
+    served_kinds
 }
 
 /// Returns the definitions for the table of one operator version.
@@ -115,15 +115,15 @@ fn operator_definitions(served: &[(ObjectId, Value)]) -> Map<String, Value> {
     };
 
     let roots: Vec<(String, Value)> = served.iter().map(root).collect();
-    let mut definitions = write::Deduplicator::default();
+    let mut deduplicator = write::Deduplicator::default();
     for (_, root) in &roots {
-        definitions.count(root);
+        deduplicator.count(root);
     }
     for (name, root) in &roots {
-        definitions.add(name, root);
+        deduplicator.add(name, root);
     }
 
-    definitions.written
+    deduplicator.written
 }
 
 /// Downloads the Kubernetes module unless Go has cached it, and returns the folder of its OpenAPI
@@ -191,7 +191,8 @@ fn assert_table_file(name: &str, text: &str) {
     );
 }
 
-/// Compares each embedded schema with the schema parsed from its source.
+/// Compares each embedded schema with the schema parsed from its source. `operator` is the version
+/// of the operator, or `None` for built-in kinds.
 fn assert_embedded_schemas(schemas: &[(ObjectId, KindSchema)], operator: Option<&str>) {
     // During an update, this binary still contains the old tables.
     if is_update() {

@@ -152,14 +152,12 @@ fn find_missing_field<'a>(
     value: &Value,
 ) -> Option<&'a str> {
     let has_default = |name: &str| schema["properties"][name].get("default").is_some();
-    let names = required
+    let mut names = required
         .as_array()
         .unwrap()
         .iter()
         .map(|name| name.as_str().unwrap());
-    names
-        .into_iter()
-        .find(|name| value.get(name).is_none() && !has_default(name))
+    names.find(|name| value.get(name).is_none() && !has_default(name))
 }
 
 fn matches_format(format: &str, value: &Value) -> bool {
@@ -183,9 +181,9 @@ fn matches_pattern(pattern: &str, value: &Value) -> bool {
 fn is_quantity(text: &str) -> bool {
     let digits = text.trim_start_matches(['+', '-']);
     let suffix = digits.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
-    let is_suffix = [
+    let has_valid_suffix = [
         "", "n", "u", "m", "k", "K", "M", "G", "T", "P", "E", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei",
     ]
     .contains(&suffix);
-    is_suffix && digits.starts_with(|c: char| c.is_ascii_digit())
+    has_valid_suffix && digits.starts_with(|c: char| c.is_ascii_digit())
 }

@@ -1,7 +1,7 @@
 //! Tests combinations of the operator's version and the cluster's `spec.crVersion`.
 //!
 //! The operator's version decides which fields exist, and `crVersion` decides how they behave
-//! (docs/operator.md 12.22).
+//! (docs/operator.md 12.22). The last test checks the quota of a target, which no version changes.
 
 use serde_json::{Value, json};
 
@@ -376,7 +376,7 @@ fn refuses_to_resume_where_no_collector_can_start() {
 /// quota of the target `nas`.
 #[test_with::path(../shared/data/pxc-operator)]
 #[test]
-fn refuses_the_buffer_that_a_quota_cannot_hold_on_every_version() {
+fn refuses_the_buffer_that_a_quota_cannot_hold_on_the_oldest_and_newest_version() {
     for sample in ["1.12.0", "1.20.0-dev"] {
         let repo = RepoSpec::new(sample).create();
         let run = repo.leeward(&[

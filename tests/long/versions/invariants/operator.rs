@@ -1,5 +1,7 @@
 //! Invariants that protect against behaviour observed on a running operator (docs/operator.md 0,
 //! below the table).
+//!
+//! A *buffer* is a recovery that stores backups on volumes instead of S3.
 
 use std::collections::BTreeSet;
 
@@ -60,14 +62,14 @@ pub(crate) fn binlogs_go_to_s3(case: &MergedStage) -> Result<(), String> {
         format!("binlogs go to {binlogs}, a {}", storage_type(binlogs)),
     )?;
 
-    let on_volumes = case
+    let schedule_on_volumes = case
         .after
         .schedules()
         .iter()
         .find(|schedule| storage_type(text(&schedule["storageName"])) == "filesystem");
     ensure(
-        on_volumes.is_none(),
-        format!("{on_volumes:?} writes to volumes while binlogs are collected"),
+        schedule_on_volumes.is_none(),
+        format!("{schedule_on_volumes:?} writes to volumes while binlogs are collected"),
     )
 }
 
@@ -79,8 +81,8 @@ pub(crate) fn volumes_are_as_declared(case: &MergedStage) -> Result<(), String> 
         "accessModes": ["ReadWriteMany"],
         "resources": {"requests": {"storage": "200Gi"}},
     });
-    let added = case.new_storages();
-    let mut volumes = added
+    let new_storages = case.new_storages();
+    let mut volumes = new_storages
         .values()
         .filter(|storage| storage["type"] == "filesystem");
 
@@ -119,27 +121,27 @@ pub(crate) fn simultaneous_backups_do_not_collide(case: &MergedStage) -> Result<
         }
     }
 
-    let binlogs = case
+    let binlog_location = case
         .after
         .binlog_storage()
         .and_then(|name| destination(storages[name]));
-    let shared = schedules
+    let schedule_at_binlog_location = schedules
         .iter()
-        .find(|schedule| binlogs.is_some() && location(schedule) == binlogs);
+        .find(|schedule| binlog_location.is_some() && location(schedule) == binlog_location);
 
     ensure(
-        shared.is_none(),
-        format!("{shared:?} writes where binlogs go"),
+        schedule_at_binlog_location.is_none(),
+        format!("{schedule_at_binlog_location:?} writes where binlogs go"),
     )
 }
 
 /// Restoring a Backup needs the storage and the Secret that it names, so both must remain.
 pub(crate) fn old_backups_stay_readable(case: &MergedStage) -> Result<(), String> {
     let after = case.after.storages();
-    let lost = FAILED_STORAGES
+    let lost_storage = FAILED_STORAGES
         .iter()
         .find(|name| !after.contains_key(**name));
-    ensure(lost.is_none(), format!("{lost:?} is gone"))?;
+    ensure(lost_storage.is_none(), format!("{lost_storage:?} is gone"))?;
     let is_secret = |object: &&Value| object["kind"] == "ExternalSecret";
     let secrets = |objects: &[Value]| {
         objects
@@ -185,9 +187,12 @@ pub(crate) fn names_fit(case: &MergedStage) -> Result<(), String> {
                 .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
     };
 
-    let added = case.new_storages();
-    let invalid = added.keys().find(|name| !is_label(name));
-    ensure(invalid.is_none(), format!("{invalid:?} is not a DNS label"))
+    let new_storages = case.new_storages();
+    let invalid_name = new_storages.keys().find(|name| !is_label(name));
+    ensure(
+        invalid_name.is_none(),
+        format!("{invalid_name:?} is not a DNS label"),
+    )
 }
 
 /// Only the name and storage of a moved schedule change. `keep` may become `retention`, and a
@@ -197,15 +202,15 @@ pub(crate) fn schedules_keep_their_settings(case: &MergedStage) -> Result<(), St
     let new = case.after.schedules();
     ensure(old.len() == new.len(), "a schedule was added or removed")?;
     for (old, new) in old.iter().zip(new) {
-        let moves =
+        let is_moved =
             case.kind.moves_schedules() && FAILED_STORAGES.contains(&text(&old["storageName"]));
         let mut expected = old.clone();
-        if moves {
+        if is_moved {
             expected["name"] = new["name"].clone();
             expected["storageName"] = new["storageName"].clone();
         }
 
-        if moves
+        if is_moved
             && new.get("retention").is_some()
             && let Some(count) = old.get("keep")
         {
@@ -214,7 +219,7 @@ pub(crate) fn schedules_keep_their_settings(case: &MergedStage) -> Result<(), St
             expected.as_object_mut().unwrap().remove("keep");
         }
 
-        if moves && case.kind == RecoveryKind::Buffer {
+        if is_moved && case.kind == RecoveryKind::Buffer {
             match expected.get("keep") {
                 Some(_) => expected["keep"] = json!(2),
                 None => {
@@ -266,6 +271,6 @@ fn crons_coincide(a: &str, b: &str) -> bool {
     let a = fields(a);
     let b = fields(b);
     // A day of the month and a day of the week fall together sooner or later.
-    let same = |index: usize| a[index] == b[index] || a[index] == "*" || b[index] == "*";
-    (0..5).all(same)
+    let fields_overlap = |index: usize| a[index] == b[index] || a[index] == "*" || b[index] == "*";
+    (0..5).all(fields_overlap)
 }

@@ -40,6 +40,7 @@ fn finds_the_fields_that_each_version_prunes() {
         &json!({"retention": {"type": "count", "count": 3}}),
     );
     let with_prefix = cluster(&json!({"prefix": "p"}), &json!({"keep": 3}));
+    // For each version, the errors of the three clusters. An empty string means none.
     let errors = SAMPLES.map(|(version, _)| {
         let crd = ClusterCrd::load(version);
         [&with_ca, &with_retention, &with_prefix]
@@ -82,18 +83,19 @@ fn finds_invalid_values() {
         format!("{s3}/forcePathStyle: not of type \"boolean\"")
     );
 
-    let wrong = errors(
+    let retention_errors = errors(
         json!({}),
         json!({"retention": {"type": "days", "count": -1}}),
     );
     let retention = "/spec/backup/schedule/0/retention";
     assert_eq!(
-        wrong,
+        retention_errors,
         format!(
             "{retention}/count: -1 against minimum 0, {retention}/type: \"days\" against enum [\"count\"]"
         )
     );
 
+    // All errors of one object are reported together.
     let mut invalid = cluster(&json!({}), &json!({"storageName": "x"}));
     invalid["spec"]["backup"]["schedule"][0]
         .as_object_mut()
@@ -140,7 +142,7 @@ fn passes_every_sample_of_the_operator() {
         let object: Value = serde_yaml::from_str(&read_sample(version)).unwrap();
         assert_eq!(
             validate(ClusterCrd::load(version).schema("v1"), &object),
-            [""; 0],
+            Vec::<String>::new(),
             "{version}"
         );
     }
