@@ -72,7 +72,10 @@ pub(crate) fn state_name(state: &PullRequestState) -> &'static str {
 }
 
 /// Converts a pull request into its entry in a report.
-pub(crate) fn pull_line(pull: &PullRequest, operation: PullRequestAction) -> PullRequestResult {
+pub(crate) fn pull_request_result(
+    pull: &PullRequest,
+    operation: PullRequestAction,
+) -> PullRequestResult {
     let merged_as = match &pull.state {
         PullRequestState::Merged { commit } => commit.clone(),
         _ => None,

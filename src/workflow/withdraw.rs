@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::RepositoryOptions;
 use super::errors::to_external_failure;
-use super::forges::{connect, detect_project, pull_line};
+use super::forges::{connect, detect_project, pull_request_result};
 use super::incidents::{IncidentBranches, IncidentStages, branch_name, read_branches};
 use crate::failure::{Failure, refused};
 use crate::forge::{self, Marker, PullRequestAction, PullRequestOutcome, PullRequestState};
@@ -95,13 +95,13 @@ impl Withdrawal<'_> {
     fn run(&self) -> anyhow::Result<WithdrawOutcome> {
         let stage = self.select_stage()?;
         let branch = branch_name(self.request.incident.as_str(), stage);
-        let deleted = self
+        let deletion = self
             .repository
             .withdraw(&branch, &self.base.name, self.remote.as_ref())?;
 
         let mut notes = Vec::new();
         let (pull_request, forge_failure) =
-            match self.close_pull_request(&branch, stage, &deleted, &mut notes) {
+            match self.close_pull_request(&branch, stage, &deletion, &mut notes) {
                 Ok(pull_request) => (pull_request, None),
                 Err(error) => (None, Some(to_external_failure(&error))),
             };
@@ -110,7 +110,7 @@ impl Withdrawal<'_> {
             .as_ref()
             .is_some_and(|result| result.action == PullRequestAction::Closed);
         let was_withdrawn =
-            deleted.local_tip.is_some() || deleted.remote_tip.is_some() || was_closed;
+            deletion.local_tip.is_some() || deletion.remote_tip.is_some() || was_closed;
         // Nothing was open and no stage was named, so the user must mean the merged stage.
         if !was_withdrawn
             && self.request.stage.is_none()
@@ -121,7 +121,7 @@ impl Withdrawal<'_> {
 
         // Either the id is mistyped or the proposal is already gone. Listing the open incidents
         // helps in both cases.
-        let found_nothing = !was_withdrawn && deleted.failure.is_none() && forge_failure.is_none();
+        let found_nothing = !was_withdrawn && deletion.failure.is_none() && forge_failure.is_none();
         let open_ids = if found_nothing {
             self.open_incident_ids()
         } else {
@@ -135,12 +135,12 @@ impl Withdrawal<'_> {
             incident: self.request.incident.to_string(),
             stage,
             branch,
-            commit: deleted
+            commit: deletion
                 .remote_tip
                 .as_ref()
-                .or(deleted.local_tip.as_ref())
+                .or(deletion.local_tip.as_ref())
                 .map(|commit| commit.id.clone()),
-            local: if deleted.local_tip.is_some() {
+            local: if deletion.local_tip.is_some() {
                 Removal::Removed
             } else {
                 Removal::Absent
@@ -148,14 +148,15 @@ impl Withdrawal<'_> {
             remote: self
                 .remote
                 .as_ref()
-                .map(|remote| remote_line(remote, &deleted)),
-            pull_request: pull_request.map(|result| pull_line(&result.pull, result.action)),
+                .map(|remote| describe_remote(remote, &deletion)),
+            pull_request: pull_request
+                .map(|result| pull_request_result(&result.pull, result.action)),
             next: Some(self.suggest_next(open_ids.first(), needs_new_plan)),
             open_incidents: open_ids,
         };
 
         // The first failure decides the exit code. A second one becomes a note.
-        let mut failures = deleted.failure.into_iter().chain(forge_failure);
+        let mut failures = deletion.failure.into_iter().chain(forge_failure);
         let failure = failures.next();
         notes.extend(failures.map(|failure| failure.message));
         Ok(WithdrawOutcome {
@@ -167,13 +168,12 @@ impl Withdrawal<'_> {
 
     fn select_stage(&self) -> Result<Stage, Failure> {
         match (self.request.stage, self.stages.proposed.as_slice()) {
-            // A merged stage can be withdrawn only if it is proposed again, as a repair.
-            (Some(stage), proposed)
-                if proposed.contains(&stage) || !self.stages.is_merged(stage) =>
-            {
-                Ok(stage)
+            // This includes a merged stage that is proposed again, as a repair.
+            (Some(stage), proposed) if proposed.contains(&stage) => Ok(stage),
+            (Some(stage), _) if self.stages.is_merged(stage) => {
+                Err(self.already_merged_error(stage))
             }
-            (Some(stage), _) => Err(self.already_merged_error(stage)),
+            (Some(stage), _) => Ok(stage),
             (None, [only]) => Ok(*only),
             // No stage is known to be proposed, but the next one may still have a pull request
             // or an unreadable branch.
@@ -217,7 +217,7 @@ impl Withdrawal<'_> {
         &self,
         branch: &str,
         stage: Stage,
-        deleted: &BranchDeletion,
+        deletion: &BranchDeletion,
         notes: &mut Vec<String>,
     ) -> anyhow::Result<Option<PullRequestOutcome>> {
         // A remote that is a local path has no pull requests.
@@ -235,7 +235,7 @@ impl Withdrawal<'_> {
         {
             Ok(forge) => forge,
             // A branch that is not on the remote usually has no pull request either.
-            Err(error) if deleted.remote_tip.is_none() && deleted.failure.is_none() => {
+            Err(error) if deletion.remote_tip.is_none() && deletion.failure.is_none() => {
                 notes.push(format!(
                     "pull requests of `{branch}` were not looked for: {}",
                     error.message
@@ -252,7 +252,7 @@ impl Withdrawal<'_> {
             return Ok(None);
         };
 
-        if deleted.remote_tip.is_some() && self.was_merged_since_fetch(&result.pull.state)? {
+        if deletion.remote_tip.is_some() && self.was_merged_since_fetch(&result.pull.state)? {
             let message = format!("the pull request of `{branch}` was merged in the meantime");
             return Err(refused(message)
                 .hint(self.command_for_incident(Subcommand::Status))
@@ -262,6 +262,7 @@ impl Withdrawal<'_> {
         Ok(Some(result))
     }
 
+    /// Returns whether a pull request has a merge that the fetched base lacks, or may lack.
     fn was_merged_since_fetch(&self, state: &PullRequestState) -> anyhow::Result<bool> {
         Ok(match state {
             PullRequestState::Merged {
@@ -303,8 +304,8 @@ impl Withdrawal<'_> {
     }
 }
 
-fn remote_line(remote: &Remote<'_>, deleted: &BranchDeletion) -> RemoteLine {
-    let branch = match (&deleted.remote_tip, &deleted.failure) {
+fn describe_remote(remote: &Remote<'_>, deletion: &BranchDeletion) -> RemoteLine {
+    let branch = match (&deletion.remote_tip, &deletion.failure) {
         (Some(_), _) => Removal::Removed,
         (None, Some(_)) => Removal::Failed,
         (None, None) => Removal::Absent,

@@ -1,5 +1,7 @@
 //! Reports the changes, risks and files of a recovery without committing it. Only the optional
 //! output folder is written.
+//!
+//! The plan starts from the *base*, the branch that Flux or Argo CD deploys.
 
 use std::path::{Path, PathBuf};
 
@@ -50,13 +52,11 @@ pub fn run(
             .insert(0, Finding::note("config-uncommitted", message));
     }
 
-    // `proven` holds the files that were built and found to match the plan. A refused plan has
-    // none.
+    // `proven` holds the file changes, which were built and found to match the plan. A refused plan
+    // has none.
     let Some(proven) = &recovery.proven else {
-        return Ok(RecoveryOutcome::new(
-            report,
-            plan_refusal(&recovery, &request),
-        ));
+        let refusal = plan_refusal(&recovery, &request);
+        return Ok(RecoveryOutcome::new(report, refusal));
     };
 
     let propose = request
@@ -85,16 +85,12 @@ pub fn run(
             .with_context(|| format!("failed to write to `{}`", folder.display()))?;
     }
 
-    let base_has_change = proven.changes.is_empty();
-    report.next = if base_has_change {
+    report.next = if proven.is_already_merged() {
         command_after_merge(&recovery, &request)
     } else {
         Some(propose.into())
     };
-    Ok(RecoveryOutcome::new(
-        report,
-        plan_refusal(&recovery, &request),
-    ))
+    Ok(RecoveryOutcome::success(report))
 }
 
 /// Reads the work tree's `leeward.yaml` if it is not committed, so that users can try a

@@ -1,7 +1,8 @@
 //! Commits the files of a recovery, for a merge into the base branch.
 //!
-//! The files are already "proven": they were built, and the result matches the plan. An existing
-//! branch can contain other people's changes, so its tree is proven again.
+//! To "prove" files is to build them and check that the result matches the plan. The files of the
+//! recovery are already proven. An existing branch can contain other people's changes, so its tree
+//! is proven too.
 
 use anyhow::Context as _;
 use jiff::Timestamp;
@@ -29,6 +30,24 @@ pub(super) enum CommitMode<'a> {
     },
     /// By a push to the base branch itself.
     Direct,
+}
+
+#[derive(Clone, Copy)]
+enum CommitOutcome {
+    Committed,
+    AlreadyProposed,
+    AlreadyMerged,
+}
+
+impl CommitOutcome {
+    /// Returns the words that the report prints before the commit id.
+    fn label(self) -> &'static str {
+        match self {
+            Self::Committed => "committed",
+            Self::AlreadyProposed => "already proposed:",
+            Self::AlreadyMerged => "in the base already:",
+        }
+    }
 }
 
 pub(super) struct CommittedRecovery {
@@ -60,9 +79,9 @@ pub(super) fn commit_recovery(
     };
 
     let branch = proposal_branch(recovery);
-    if proven.changes.is_empty() {
+    if proven.is_already_merged() {
         let proposal = describe_proposal(
-            "in the base already:",
+            CommitOutcome::AlreadyMerged,
             &recovery.base.commit,
             &recovery.base.name,
         );
@@ -88,12 +107,11 @@ pub(super) fn commit_recovery(
     match prepared.outcome() {
         BranchUpdate::AlreadyProposed(commit) => {
             if prepared.has_user_changes() {
-                let is_shared = true;
-                recovery.prove_branch(prepared.files(), commit, is_shared)?;
+                recovery.prove_edited_branch(prepared.files(), commit)?;
             }
 
             let proposal = describe_proposal(
-                "already proposed:",
+                CommitOutcome::AlreadyProposed,
                 commit,
                 &repository.branch_name_at(&branch, commit)?,
             );
@@ -102,19 +120,19 @@ pub(super) fn commit_recovery(
                 commit: Some(commit.clone()),
             }))
         }
-        outcome => {
+        update => {
             if let CommitMode::RemoteBranch { remote, push } = mode
-                && matches!(outcome, BranchUpdate::Merge { .. })
+                && matches!(update, BranchUpdate::Merge { .. })
             {
                 check_pull_request_base(remote, push, &branch, &recovery.base.name)?;
             }
 
-            if let BranchUpdate::FastForward { tip } | BranchUpdate::Merge { tip, .. } = outcome {
-                recovery.prove_again(prepared.files(), tip, request)?;
+            if let BranchUpdate::FastForward { tip } | BranchUpdate::Merge { tip, .. } = update {
+                recovery.prove_new_commit(prepared.files(), tip, request)?;
             }
 
             let commit = repository.commit(prepared, &commit_message(recovery), now, signing)?;
-            let proposal = describe_proposal("committed", &commit, &branch);
+            let proposal = describe_proposal(CommitOutcome::Committed, &commit, &branch);
             Ok(Some(CommittedRecovery {
                 proposal,
                 commit: Some(commit),
@@ -140,10 +158,10 @@ fn check_pull_request_base(
     let find_open_pull = || -> anyhow::Result<_> {
         connect(detect_project(remote, options.forge)?, push.timeout)?.find_open_pull(branch)
     };
-    let open = find_open_pull()
+    let open_pull = find_open_pull()
         .with_context(|| format!("`{branch}` was not updated, because its target is not known"))
         .map_err(|error| to_external_failure(&error))?;
-    let Some(pull) = open.filter(|pull| pull.base != base) else {
+    let Some(pull) = open_pull.filter(|pull| pull.base != base) else {
         return Ok(());
     };
 
@@ -154,9 +172,9 @@ fn check_pull_request_base(
     Err(refused(message).hint(Hint::flag("--incident", placeholder("ID"))))
 }
 
-fn describe_proposal(outcome: &str, commit: &Commit, branch: &str) -> ProposalLine {
+fn describe_proposal(outcome: CommitOutcome, commit: &Commit, branch: &str) -> ProposalLine {
     ProposalLine {
-        outcome: outcome.to_owned(),
+        outcome: outcome.label().to_owned(),
         commit: commit.id.clone(),
         branch: branch.to_owned(),
         pushed: None,

@@ -67,6 +67,7 @@ fn subject_line(recovery: &Recovery) -> String {
 }
 
 fn describe_reason(plan: &Plan) -> String {
+    // All clusters share the cause and the endpoint, so any incident record will do.
     let incident = plan
         .clusters
         .iter()

@@ -117,8 +117,7 @@ fn publish(
     report.proposal.clone_from(&proposal);
 
     let mut notes = Vec::new();
-    // Stays true if there is no pull request. Only a merged or closed one makes it false.
-    let mut may_still_be_merged = true;
+    let mut is_pull_request_finished = false;
     if failure.is_none()
         && let Some(options) = &push.pull_request
         && let Some(proposal) = &mut proposal
@@ -136,9 +135,9 @@ fn publish(
 
         match update.apply(proposal, &mut notes) {
             Ok(state) => {
-                may_still_be_merged = matches!(
+                is_pull_request_finished = matches!(
                     state,
-                    None | Some(PullRequestState::Open | PullRequestState::Draft)
+                    Some(PullRequestState::Merged { .. } | PullRequestState::Closed)
                 );
             }
             Err(error) => failure = Some(to_external_failure(&error)),
@@ -148,10 +147,10 @@ fn publish(
     if failure.is_none()
         && let Some(proposal) = &proposal
     {
-        let base_has_change = report.files.is_empty() || push.direct_branch.is_some();
-        if base_has_change {
+        let needs_merge = !report.files.is_empty() && push.direct_branch.is_none();
+        if !needs_merge {
             report.next = command_after_merge(&recovery, &request);
-        } else if may_still_be_merged {
+        } else if !is_pull_request_finished {
             let commit = repository
                 .commit_by_id(&proposal.commit)
                 .context("the commit is not here")?;

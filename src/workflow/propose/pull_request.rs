@@ -14,9 +14,9 @@ use crate::kubernetes::KubeOptions;
 use crate::report::{PlanReport, PreviewReport, ProposalLine, pull_body, pull_title};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::errors::error_messages;
-use crate::workflow::forges::{connect, detect_project, pull_line};
+use crate::workflow::forges::{connect, detect_project, pull_request_result};
 use crate::workflow::preview::{self, LiveOptions, PreviewRequest};
-use crate::workflow::recovery::{Recovery, RecoveryRequest, pull_request_follow_up};
+use crate::workflow::recovery::{Proven, Recovery, RecoveryRequest, pull_request_follow_up};
 
 pub(super) struct PullRequestUpdate<'a> {
     pub repository: &'a Repository,
@@ -43,11 +43,15 @@ impl PullRequestUpdate<'_> {
     ) -> anyhow::Result<Option<PullRequestState>> {
         let branch = proposal_branch(self.recovery);
         let base = self.remote.short_branch_name(&self.recovery.base.name);
-        let base_has_change = self.report.files.is_empty();
+        let is_already_merged = self
+            .recovery
+            .proven
+            .as_ref()
+            .is_some_and(Proven::is_already_merged);
 
         // Prepare the manual fallback first, so that the user gets it if any later step fails.
         let project = detect_project(self.remote, self.options.forge);
-        if !base_has_change {
+        if !is_already_merged {
             match &project {
                 Ok(project) => proposal.compare_url = Some(project.compare_url(base, &branch)),
                 Err(_) => notes.push(format!(
@@ -59,42 +63,35 @@ impl PullRequestUpdate<'_> {
 
         let forge = connect(project?, self.push.timeout)?;
         let marker = Marker::new(&self.recovery.plan.incident, self.recovery.plan.stage);
-        if base_has_change {
+        if is_already_merged {
             let pull = forge.find(&branch, base, &marker)?;
             proposal.pull_request = pull
                 .as_ref()
-                .map(|pull| pull_line(pull, PullRequestAction::Nothing));
+                .map(|pull| pull_request_result(pull, PullRequestAction::Nothing));
             return Ok(pull.map(|pull| pull.state));
         }
 
-        // After a merge, another pull request is needed if there is a new commit or if the merge
-        // was reverted.
         let content = self.build_content(&forge, base, notes);
-        let reopen = self.options.reopen;
-        let mut updated = forge.open_or_update(
-            &content,
-            &marker,
-            ReopenPolicy {
-                reopen,
-                open_another: self.has_moved_branch,
-            },
-        )?;
+        // If the pull request is already merged, a new commit needs another one.
+        let policy = ReopenPolicy {
+            reopen: self.options.reopen,
+            open_another: self.has_moved_branch,
+        };
+        let mut updated = forge.open_or_update(&content, &marker, policy)?;
 
+        // A reverted merge also needs another pull request, even without a new commit.
         if let PullRequestState::Merged { commit } = &updated.pull.state
             && self.is_reverted(commit.as_deref(), base)?
         {
-            updated = forge.open_or_update(
-                &content,
-                &marker,
-                ReopenPolicy {
-                    reopen,
-                    open_another: true,
-                },
-            )?;
+            let policy = ReopenPolicy {
+                reopen: self.options.reopen,
+                open_another: true,
+            };
+            updated = forge.open_or_update(&content, &marker, policy)?;
         }
 
         notes.extend(collect_notes(&updated));
-        proposal.pull_request = Some(pull_line(&updated.pull, updated.action));
+        proposal.pull_request = Some(pull_request_result(&updated.pull, updated.action));
         proposal.compare_url = None;
         Ok(Some(updated.pull.state))
     }

@@ -1,5 +1,5 @@
-//! Pushes a proposal. If the remote's base moves in the meantime, the recovery is planned and
-//! proven again on it.
+//! Pushes the commit of a recovery. If the remote's base branch moves in the meantime, the recovery
+//! is planned, built and checked again on the new tip.
 
 use std::collections::BTreeMap;
 
@@ -51,14 +51,12 @@ pub(super) fn push_recovery(
     now: Timestamp,
 ) -> anyhow::Result<PushResult> {
     let initial = recover(repository, request, now)?;
-    let is_refused = initial.proven.is_none();
-    if is_refused {
-        let failure = plan_refusal(&initial, request);
+    if let Some(refusal) = plan_refusal(&initial, request) {
         return Ok(PushResult {
             recovery: initial,
             proposal: None,
             has_moved_branch: false,
-            failure,
+            failure: Some(refusal),
         });
     }
 
@@ -77,7 +75,7 @@ pub(super) fn push_recovery(
 
     // `publish` calls the closure once for each push attempt. Only the first call can reuse the
     // initial plan, and only if that plan is still current.
-    let mut initial = Some(initial);
+    let mut unused_initial = Some(initial);
     let mut last_attempt = None;
     let published = remote.publish(
         &PushDestination {
@@ -86,7 +84,7 @@ pub(super) fn push_recovery(
             max_attempts: PUSH_ATTEMPTS,
         },
         |_attempt| {
-            let recovery = match initial.take() {
+            let recovery = match unused_initial.take() {
                 Some(initial) if initial.is_current(repository, request)? => initial,
                 _ => recover(repository, request, now)?,
             };

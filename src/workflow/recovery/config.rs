@@ -16,7 +16,7 @@ use crate::redact;
 use crate::suggestion::{Hint, placeholder};
 use crate::workflow::files;
 
-/// A configuration file that replaces the `leeward.yaml` of the base.
+/// A configuration file that replaces the `leeward.yaml` of the base branch.
 pub struct ConfigFile {
     pub path: PathBuf,
     pub config: Config,
@@ -42,7 +42,7 @@ impl ConfigFile {
     }
 }
 
-/// Returns the request's configuration, else that of the base, else an empty one. Warns if
+/// Returns the request's configuration, else that of `tree`, else an empty one. Warns if
 /// uncommitted edits are ignored.
 pub(crate) fn load_config(
     repository: &Repository,
@@ -113,12 +113,9 @@ pub fn config_text(tree: &Tree<'_>) -> anyhow::Result<Option<(&'static str, Stri
 
     let bytes = tree.read(name)?;
     let text = encoding::text(&bytes)
-        .map_err(|problem| refused(format!("it is {problem}")).hint("save it as UTF-8"));
-    Ok(Some((
-        name,
-        text.with_context(|| format!("failed to read config `{name}`"))?
-            .into_owned(),
-    )))
+        .map_err(|problem| refused(format!("it is {problem}")).hint("save it as UTF-8"))
+        .with_context(|| format!("failed to read config `{name}`"))?;
+    Ok(Some((name, text.into_owned())))
 }
 
 /// Returns the path of the work tree's `leeward.yaml` if it has uncommitted changes or is missing

@@ -2,7 +2,7 @@
 //!
 //! [`recover`] runs these steps, each in its own module:
 //!
-//! 1. `base` builds the roots (the deployed kustomizations) of the Git revision to start from.
+//! 1. `base` builds the roots (the deployed folders) of the base, the Git revision to start from.
 //! 2. `selection` decides on the clusters, the failed storage, the target and the incident.
 //! 3. `inputs` and `evidence` collect the data for the planner, [`crate::plan`].
 //! 4. `overlay` or `cleanup` renders the files and *proves* them: it builds the result and compares
@@ -124,6 +124,13 @@ pub struct Proven {
     original_files: BTreeMap<RepoPath, Vec<u8>>,
 }
 
+impl Proven {
+    /// Returns whether the base already has every file as planned, which leaves nothing to commit.
+    pub fn is_already_merged(&self) -> bool {
+        self.changes.is_empty()
+    }
+}
+
 /// Plans, renders and proves a recovery.
 ///
 /// If the planner refuses a cluster, the result is still `Ok`, so that the report can show the
@@ -134,7 +141,7 @@ pub fn recover(
     now: Timestamp,
 ) -> anyhow::Result<Recovery> {
     let base = repository.base(request.repository.base.as_deref())?;
-    let heads = list_branch_heads(repository)?;
+    let branch_heads = list_branch_heads(repository)?;
     let tree = repository.tree(&base.commit)?;
     let builder = request.build.create_builder();
     let mut state = BaseState::read(repository, &base, &tree, request, &builder)?;
@@ -155,7 +162,7 @@ pub fn recover(
     // The new stage replaces the incident's merged patches, so it is planned without them.
     let without_incident = state.without_incident(&incident.id, incident.stage, &ids)?;
     let subjects = collect_subjects(&state, &without_incident, selected, &incident, now)?;
-    let unread_note = note_unread_roots(request, &subjects);
+    let unread_roots_note = note_unread_roots(request, &subjects);
 
     let mut plan = plan::plan(
         &planner_request(request, &incident)?,
@@ -170,8 +177,9 @@ pub fn recover(
     let mut proven = None;
     if !plan.is_refused() {
         refuse_roots_in_plain_folders(&state, &plan)?;
-        let (result, plain_findings) = prove_stage(&state, &tree, &without_incident, &mut plan)?;
-        findings.extend(plain_findings);
+        let (result, kustomization_findings) =
+            prove_stage(&state, &tree, &without_incident, &mut plan)?;
+        findings.extend(kustomization_findings);
         neighbours = Neighbours::find(&state, &plan, &result.changes);
         neighbours.check_unchanged(
             &with_changes(state.files, &result.changes),
@@ -193,15 +201,15 @@ pub fn recover(
     findings.extend(selection.findings);
     findings.extend(neighbours.findings.iter().cloned());
     findings.extend(incident.findings);
-    findings.extend(unread_note);
+    findings.extend(unread_roots_note);
     findings.extend(warn_assumed_storage(&state, selected, proven.as_ref()));
     findings.extend(warn_unset_variables(&state, selected));
 
-    let planned = plan
+    let planned_incident = plan
         .clusters
         .iter()
         .find_map(|cluster| cluster.incident.as_ref());
-    let target = planned
+    let target = planned_incident
         .map(|incident| incident.destination.target.clone())
         .or_else(|| state.target.clone());
     let cluster_names = selected
@@ -211,9 +219,10 @@ pub fn recover(
     let roots = keep_planned_roots(state.roots, &plan);
 
     Ok(Recovery {
-        branch_heads: heads,
+        branch_heads,
         remote_urls: tree.remote_addresses()?,
         config: state.config,
+        // The selection is never empty. Other clusters may have other names for this storage.
         storage: selected[0].storage.clone(),
         target: target.unwrap_or_default(),
         clock: incident.clock,

@@ -1,5 +1,5 @@
-//! Spreads work on roots over the CPU cores. Each thread has its own repository handle and builder,
-//! with shared caches.
+//! Spreads kustomize builds over the CPU cores. Each thread has its own repository handle and
+//! builder. The builders share their caches.
 
 use std::num::NonZero;
 use std::panic::resume_unwind;

@@ -27,7 +27,15 @@ pub struct RecoveryOutcome {
 }
 
 impl RecoveryOutcome {
-    /// Also records the failure in the report.
+    pub fn success(report: PlanReport) -> Self {
+        Self {
+            report,
+            failure: None,
+            notes: Vec::new(),
+        }
+    }
+
+    /// Returns an outcome whose report also records the failure, if there is one.
     pub fn new(mut report: PlanReport, failure: Option<Failure>) -> Self {
         report.refusal = failure.as_ref().map(|failure| RefusalLine {
             error: redact::redact_url_credentials(&failure.message),
@@ -126,11 +134,15 @@ fn warn_unknown_builder(recovery: &Recovery) -> Option<Finding> {
     )
 }
 
+/// `index` is the position of `plan` among the clusters of the recovery.
 fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -> ClusterReport {
-    let redactor = create_redactor(recovery, index, plan);
     let name = recovery.cluster_names[index].clone();
-    let proven = recovery.proven.as_ref();
-    let activated = proven.map(|proven| &proven.clusters[index]);
+    // The cluster as it builds with the new files. A refused plan has no such build.
+    let activated = recovery
+        .proven
+        .as_ref()
+        .map(|proven| &proven.clusters[index]);
+    let redactor = create_redactor(plan, activated);
     let diff = activated.map(|activated| {
         report::unified_diff(
             &redactor.redact_yaml(&activated.yaml_before),
@@ -177,16 +189,12 @@ fn unchanged_schedule_names(plan: &ClusterPlan) -> Vec<String> {
 }
 
 /// Returns a redactor for the secrets in a cluster before and after the change.
-fn create_redactor(recovery: &Recovery, index: usize, plan: &ClusterPlan) -> Redactor {
-    let activated = recovery
-        .proven
-        .as_ref()
-        .map(|proven| &proven.clusters[index]);
-    let built = activated
+fn create_redactor(plan: &ClusterPlan, activated: Option<&ActivatedCluster>) -> Redactor {
+    let built_secrets = activated
         .into_iter()
         .flat_map(|activated| activated.secret_values.iter().cloned());
     let backup_specs = [&plan.cluster.backup.value, &plan.desired_spec.value];
-    Redactor::new(built.chain(backup_specs.into_iter().flat_map(secret_values)))
+    Redactor::new(built_secrets.chain(backup_specs.into_iter().flat_map(secret_values)))
 }
 
 fn redact_findings(findings: &[Finding], redactor: &Redactor) -> Vec<Finding> {
@@ -199,6 +207,7 @@ fn redact_findings(findings: &[Finding], redactor: &Redactor) -> Vec<Finding> {
         .collect()
 }
 
+/// Names the edit that makes kustomize apply the change to a cluster.
 fn describe_activation(activated: &ActivatedCluster) -> String {
     let description = match activated.method {
         None => "the cluster's own manifest",

@@ -1,4 +1,6 @@
 //! The input of a recovery. Settings that are `None` or empty are inferred from the repository.
+//!
+//! The *base* is the branch that Flux or Argo CD deploys, and a *root* is a folder that it deploys.
 
 use jiff::civil::Date;
 

@@ -27,7 +27,7 @@ pub struct RecoveryFlags {
     pub settings: Arguments,
     /// The selection of clusters.
     pub clusters: Arguments,
-    /// The stage, and the proof that it requires.
+    /// The stage, and the flags that name the successful backup that it requires.
     pub stage: Arguments,
     /// Flags that `propose` does not accept.
     pub plan_only: Arguments,
@@ -93,10 +93,10 @@ impl RecoveryRequest {
 /// comes first.
 pub fn command_after_merge(recovery: &Recovery, request: &RecoveryRequest) -> Option<Hint> {
     let clusters = &recovery.plan.clusters;
-    let waiting = clusters
+    let awaiting_backup = clusters
         .iter()
         .find(|plan| step_after_merge(plan) == Some(NextStep::TakeTestBackup));
-    let plan = waiting.or(clusters.first())?;
+    let plan = awaiting_backup.or(clusters.first())?;
 
     verify_command(recovery, plan, &request.repository, request.access.as_ref()).map(Into::into)
 }
@@ -153,6 +153,7 @@ fn select_planned_clusters(recovery: &Recovery, request: &RecoveryRequest) -> Ar
     flags
 }
 
+/// Returns the flags with which a later failback can read the Backups of all planned clusters.
 fn failback_access_flags(recovery: &Recovery, request: &RecoveryRequest) -> Arguments {
     let has_configured_context =
         |plan: &ClusterPlan| recovery.config.context(&plan.cluster.id).is_some();

@@ -38,18 +38,17 @@ impl BaseState<'_> {
         let has_unknown_files = |broken: &&BrokenRoot| {
             discovery::list_build_inputs(self.files, &broken.root.path).is_err()
         };
-        let mentioning = self
-            .broken_roots
+        self.broken_roots
             .iter()
-            .find(|broken| self.mentions(&broken.root, &[name]));
-        mentioning.or_else(|| self.broken_roots.iter().find(has_unknown_files))
+            .find(|broken| self.mentions(&broken.root, &[name]))
+            .or_else(|| self.broken_roots.iter().find(has_unknown_files))
     }
 
     /// Returns a finding for each skipped root. It is a warning if the root's files mention the
     /// failed storage.
     pub(crate) fn describe_broken_roots(
         &self,
-        broken: &[BrokenRoot],
+        broken_roots: &[BrokenRoot],
         selected: &[SelectedCluster],
     ) -> Vec<Finding> {
         // Search for the name and the endpoint URL of each failed storage.
@@ -87,7 +86,7 @@ impl BaseState<'_> {
             Finding { hint, ..finding }
         };
 
-        broken.iter().map(describe).collect()
+        broken_roots.iter().map(describe).collect()
     }
 
     /// Returns whether any file that a root reads contains one of `words`.

@@ -47,8 +47,8 @@ pub fn load_fleet(tree: &Tree<'_>, builder: &Builder, config: Config) -> anyhow:
 }
 
 impl BaseState<'_> {
-    /// Warns about each configured context whose key matches no cluster, unless a cluster may be
-    /// unread.
+    /// Warns about each entry of `clusters` in `leeward.yaml` that sets a context but matches no
+    /// cluster. Does not warn if the entry could be about a cluster that this run has not read.
     pub(crate) fn find_unused_contexts(&self) -> Vec<Finding> {
         let knows_all_clusters = self.has_all_roots
             && self.broken_roots.is_empty()
@@ -57,26 +57,26 @@ impl BaseState<'_> {
             return Vec::new();
         }
 
-        let is_used = |key: &str| {
+        let is_used = |selector: &str| {
             self.clusters
                 .iter()
-                .any(|cluster| cluster.id.matches_selector(key))
+                .any(|cluster| cluster.id.matches_selector(selector))
                 || self
                     .inventory
                     .unmanaged
                     .iter()
-                    .any(|cluster| cluster.matches_selector(key))
+                    .any(|cluster| cluster.matches_selector(selector))
         };
 
         let unused = self
             .config
             .clusters
             .iter()
-            .filter(|(key, entry)| entry.context.is_some() && !is_used(key));
-        let messages = unused.map(|(key, _)| {
+            .filter(|(selector, entry)| entry.context.is_some() && !is_used(selector));
+        let messages = unused.map(|(selector, _)| {
             format!(
                 "`{}` in leeward.yaml matches no cluster, so its `context` has no effect",
-                key.escape_debug()
+                selector.escape_debug()
             )
         });
 

@@ -80,12 +80,12 @@ impl BaseState<'_> {
     /// recorded cluster.
     pub(crate) fn missing_cluster_error(&self) -> Option<Failure> {
         let requested_id = self.request.incident.id.as_ref();
-        let mut merged = self
+        let mut overlays = self
             .incidents
             .iter()
-            .filter(|found| requested_id.is_none_or(|id| *id == found.incident.id));
+            .filter(|overlay| requested_id.is_none_or(|id| *id == overlay.incident.id));
 
-        for FoundIncident { incident, .. } in merged.clone() {
+        for FoundIncident { incident, .. } in overlays.clone() {
             if let Some(broken) = self
                 .broken_roots
                 .iter()
@@ -103,25 +103,25 @@ impl BaseState<'_> {
             }
         }
 
-        let found = merged.find(|found| {
-            self.roots.contains_key(&found.incident.cluster.id().root)
-                && self.find_cluster(&found.incident).is_none()
+        let orphaned = overlays.find(|overlay| {
+            self.roots.contains_key(&overlay.incident.cluster.id().root)
+                && self.find_cluster(&overlay.incident).is_none()
         })?;
-        let Incident { id, cluster, .. } = &found.incident;
+        let Incident { id, cluster, .. } = &orphaned.incident;
         let message = format!(
             "incident `{id}` is for `{}`, but its root no longer has this cluster",
             cluster.to_selector()
         );
         let hint = format!(
             "if its name or namespace changed, correct `cluster` in {}/incident.yaml",
-            found.folder
+            orphaned.folder
         );
 
         Some(refused(message).hint(hint))
     }
 
     pub(crate) fn incidents_in_base(&self) -> impl Iterator<Item = &Incident> {
-        self.incidents.iter().map(|found| &found.incident)
+        self.incidents.iter().map(|overlay| &overlay.incident)
     }
 
     /// Returns every open incident, in the base or on a branch.
@@ -130,8 +130,8 @@ impl BaseState<'_> {
             .chain(self.branches.open.iter().map(|(_, incident)| incident))
     }
 
-    /// Returns the open incidents that the request could refer to. Without an id, later stages
-    /// consider only merged ones.
+    /// Returns the open incidents that the request could refer to. Without an id, the stages after
+    /// protect consider only merged incidents.
     pub(crate) fn candidate_incidents(&self) -> Vec<&Incident> {
         let IncidentOptions { id, stage, .. } = &self.request.incident;
         if let Some(id) = id {

@@ -14,8 +14,9 @@ use crate::model::object::Object;
 use crate::model::yaml;
 use crate::plan::ClusterInstance;
 
-/// Returns the distinct instances of a cluster in `built`, or nothing if only one is known.
-pub(crate) fn find_instances(
+/// Returns the distinct instances of a cluster in `built`, if it runs or may run more than once.
+/// Otherwise the list is empty.
+pub(crate) fn find_multiple_instances(
     cluster: &Cluster,
     built: &BuildOutput,
     installations: &[Installation],
@@ -49,7 +50,7 @@ pub(crate) fn find_instances(
             .or_else(|| owner.namespace.clone());
 
         // Two owners that apply the same object to the same site create one instance.
-        let key = (site, namespace, object.id.name, backup.value.to_string());
+        let identity = (site, namespace, object.id.name, backup.value.to_string());
         let repetition = if installation.is_template {
             ", once for each generated destination"
         } else {
@@ -57,7 +58,7 @@ pub(crate) fn find_instances(
         };
         let description = format!("`{}` {site}{repetition}", owner.display_name);
 
-        distinct.entry(key).or_insert(ClusterInstance {
+        distinct.entry(identity).or_insert(ClusterInstance {
             description,
             backup,
             is_template: installation.is_template,

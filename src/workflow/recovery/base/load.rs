@@ -32,30 +32,30 @@ impl<'a> BaseState<'a> {
         let remotes = tree.remote_addresses()?;
         let (config, config_warning) = load_config(repository, tree, request)?;
 
-        let discovered = IndexedTree::read(tree, &paths, &remotes)?;
-        let deployed = discovered.deployed_roots()?;
+        let index = IndexedTree::read(tree, &paths, &remotes)?;
+        let deployed_roots = index.deployed_roots()?;
         let named = named_roots(request);
         let RepoDiscovery {
             roots,
             mut findings,
-            incidents,
+            incidents: incident_files,
         } = match &named {
-            Some(named) => discover_named_roots(&discovered, tree, &paths, &deployed, named)?,
-            None => discovered.discover()?,
+            Some(named) => discover_named_roots(&index, tree, &paths, &deployed_roots, named)?,
+            None => index.discover()?,
         };
 
         // Warn about manifests that are missing from a kustomization that leeward created earlier.
         for root in &roots {
             if let Some(created) = CreatedKustomization::read(tree, &root.path)? {
-                findings.extend(created.check_complete(&discovered)?);
+                findings.extend(created.check_complete(&index)?);
             }
         }
 
-        let inventory = discovered.inventory(&roots)?;
+        let inventory = index.inventory(&roots)?;
         // Free the text of all kustomizations before the builds start.
-        drop(discovered);
+        drop(index);
 
-        let (incidents, warnings) = parse_incidents(&incidents, &roots)?;
+        let (incidents, incident_warnings) = parse_incidents(&incident_files, &roots)?;
         let mut state = Self {
             request,
             builder,
@@ -75,9 +75,9 @@ impl<'a> BaseState<'a> {
             findings: findings
                 .into_iter()
                 .chain(config_warning)
-                .chain(warnings)
+                .chain(incident_warnings)
                 .collect(),
-            deployed_roots: deployed,
+            deployed_roots,
             inventory,
             unset_variable_warnings: Vec::new(),
             broken_roots: Vec::new(),
@@ -124,7 +124,8 @@ impl<'a> BaseState<'a> {
                 continue;
             }
 
-            // A build can fail only because leeward's merged patch no longer fits the manifests.
+            // If the only problem is that a merged patch no longer fits the manifests, the root can
+            // still be loaded.
             match result.or_else(|error| self.load_with_stale_overlays(&root).ok_or(error)) {
                 Ok(loaded) => {
                     if loaded.conversion_refusal.is_none() {
@@ -151,12 +152,12 @@ impl<'a> BaseState<'a> {
             root,
             built,
             clusters,
-            created_kustomization: created,
+            created_kustomization,
             conversion_refusal,
-            unset_variable_warning: unset_variables,
+            unset_variable_warning,
         } = loaded;
 
-        self.unset_variable_warnings.extend(unset_variables);
+        self.unset_variable_warnings.extend(unset_variable_warning);
         for cluster in &clusters {
             *self
                 .short_name_counts
@@ -164,16 +165,15 @@ impl<'a> BaseState<'a> {
                 .or_default() += 1;
         }
 
-        let first = self.clusters.len();
+        let first_index = self.clusters.len();
         self.clusters.extend(clusters);
-        self.created_kustomizations.extend(created);
-        let clusters = first..self.clusters.len();
+        self.created_kustomizations.extend(created_kustomization);
         self.roots.insert(
             root.path.clone(),
             BuiltRoot {
                 root,
                 built,
-                clusters,
+                cluster_range: first_index..self.clusters.len(),
                 conversion_refusal,
             },
         );
@@ -193,19 +193,19 @@ fn named_roots(request: &RecoveryRequest) -> Option<Vec<&str>> {
 }
 
 fn discover_named_roots(
-    discovered: &IndexedTree<'_>,
+    index: &IndexedTree<'_>,
     tree: &Tree<'_>,
     paths: &[(String, Entry)],
-    deployed: &[Root],
+    deployed_roots: &[Root],
     named: &[&str],
 ) -> anyhow::Result<RepoDiscovery> {
     let mut roots: Vec<Root> = Vec::new();
     for path in named {
         let path = RepoPath::parse(path)?;
         if !roots.iter().any(|root| root.path == path) {
-            roots.push(match deployed.iter().find(|root| root.path == path) {
+            roots.push(match deployed_roots.iter().find(|root| root.path == path) {
                 Some(root) => root.clone(),
-                None => discovered.root_at(&path)?,
+                None => index.root_at(&path)?,
             });
         }
     }

@@ -40,7 +40,7 @@ pub(crate) struct BuiltRoot {
     pub root: Root,
     pub built: BuildOutput,
     /// The positions of its clusters in [`BaseState::clusters`].
-    clusters: Range<usize>,
+    cluster_range: Range<usize>,
     /// Why this plain folder cannot get a kustomization. `built` then covers only the files with
     /// clusters.
     conversion_refusal: Option<Failure>,
@@ -78,7 +78,7 @@ pub(crate) struct BaseState<'a> {
     pub findings: Vec<Finding>,
     /// The roots that a Flux or Argo CD object in this repository deploys, sorted by path.
     pub deployed_roots: Vec<Root>,
-    /// The installations of each root, and the clusters outside all roots.
+    /// The Flux and Argo CD objects that deploy each root, and the clusters outside all roots.
     pub inventory: Inventory,
     /// A warning for each root that uses a Flux variable without a value.
     pub unset_variable_warnings: Vec<(RepoPath, Finding)>,
@@ -98,7 +98,7 @@ impl BaseState<'_> {
     pub(crate) fn clusters_of(&self, root: &RepoPath) -> &[Cluster] {
         self.roots
             .get(root)
-            .map(|root| &self.clusters[root.clusters.clone()])
+            .map(|root| &self.clusters[root.cluster_range.clone()])
             .unwrap_or_default()
     }
 
@@ -114,10 +114,10 @@ impl BaseState<'_> {
             .trim_start_matches('/')
             .to_owned();
         // The incidents are sorted by folder, so those of one root are adjacent.
-        let first = self
+        let first_index = self
             .incidents
-            .partition_point(|found| *found.folder.as_str() < *folder);
-        let in_root = self.incidents[first..]
+            .partition_point(|overlay| *overlay.folder.as_str() < *folder);
+        let in_root = self.incidents[first_index..]
             .iter()
             .take_while(|overlay| overlay.folder.as_str().starts_with(&folder));
 

@@ -1,5 +1,5 @@
-//! An index of the kustomizations that read each file. It finds the roots that a change affects
-//! without building them.
+//! An index of the kustomizations that read each file. It finds the roots (deployed folders)
+//! that a change affects, without building them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,8 +15,8 @@ use crate::model::path::RepoPath;
 pub(crate) struct ReaderIndex {
     /// For each path, the folders whose kustomizations refer to it directly.
     by_path: BTreeMap<RepoPath, BTreeSet<RepoPath>>,
-    /// Components and included kustomizations. They are not roots, unless a controller deploys them
-    /// directly.
+    /// Components and included kustomizations. They are not roots, unless Flux or Argo CD deploys
+    /// them directly.
     included: BTreeSet<RepoPath>,
 }
 
@@ -35,14 +35,15 @@ impl ReaderIndex {
             if !KUSTOMIZATION_FILE_NAMES.contains(&file.name()) {
                 continue;
             }
-            let Ok(Some(found)) = resolve(files, &file) else {
+            let Ok(Some(resolved_file)) = resolve(files, &file) else {
                 continue;
             };
-            if found.kind != PathKind::File {
+            if resolved_file.kind != PathKind::File {
                 continue;
             }
 
-            let Ok(kustomization) = Kustomization::parse(&file, &files.read(found.real.as_str())?)
+            let Ok(kustomization) =
+                Kustomization::parse(&file, &files.read(resolved_file.real.as_str())?)
             else {
                 continue;
             };
@@ -60,13 +61,16 @@ impl ReaderIndex {
 
             // The folder's build reads the kustomization file itself (`real` is its path with links
             // followed), and possibly any path that the file mentions.
-            let mut referenced = BTreeSet::from([found.real]);
+            let mut referenced = BTreeSet::from([resolved_file.real]);
             for value in kustomization.fields.values() {
                 collect_paths(value, &folder, &mut referenced);
             }
             for path in referenced {
                 let resolved = if has_links {
-                    resolve(files, &path).ok().flatten().map(|found| found.real)
+                    resolve(files, &path)
+                        .ok()
+                        .flatten()
+                        .map(|resolved| resolved.real)
                 } else {
                     None
                 };
@@ -107,20 +111,20 @@ impl ReaderIndex {
 
 /// Collects every string in `value` that could be a path, including the `key=path` form of
 /// generators.
-fn collect_paths(value: &Value, folder: &RepoPath, found: &mut BTreeSet<RepoPath>) {
+fn collect_paths(value: &Value, folder: &RepoPath, paths: &mut BTreeSet<RepoPath>) {
     match value {
         Value::String(text) => {
-            found.extend(folder.join(text).ok());
+            paths.extend(folder.join(text).ok());
             if let Some((_key, path)) = text.split_once('=') {
-                found.extend(folder.join(path).ok());
+                paths.extend(folder.join(path).ok());
             }
         }
         Value::Array(items) => items
             .iter()
-            .for_each(|item| collect_paths(item, folder, found)),
+            .for_each(|item| collect_paths(item, folder, paths)),
         Value::Object(fields) => fields
             .values()
-            .for_each(|value| collect_paths(value, folder, found)),
+            .for_each(|value| collect_paths(value, folder, paths)),
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
 }

@@ -79,7 +79,7 @@ impl LoadedRoot {
     }
 
     fn from_build(root: Root, built: BuildOutput) -> anyhow::Result<Self> {
-        let unset_variables = find_unset_variable(&root, &built);
+        let unset_variable_warning = find_unset_variable(&root, &built);
         let built = built.with_flux_changes(&root);
         let clusters = read_clusters(&root, &built)?;
         Ok(Self {
@@ -88,7 +88,7 @@ impl LoadedRoot {
             clusters,
             created_kustomization: FileChanges::new(),
             conversion_refusal: None,
-            unset_variable_warning: unset_variables,
+            unset_variable_warning,
         })
     }
 }
@@ -115,7 +115,7 @@ fn explain_build_error(
     anyhow::Error::from(failure).context(format!("failed to build `{}`", root.path))
 }
 
-/// Warns about a variable that Flux cannot fill in.
+/// Warns about the first variable that Flux cannot fill in.
 fn find_unset_variable(root: &Root, built: &BuildOutput) -> Option<(RepoPath, Finding)> {
     let substitution = root
         .owners()

@@ -15,12 +15,12 @@ use crate::workflow::recovery::changes::{FileChanges, with_changes};
 use crate::workflow::recovery::overlay::removal::remove_overlay;
 
 impl BaseState<'_> {
-    /// Loads the root with its overlays either removed or adapted. `removal` holds the file changes
+    /// Loads the root with its overlays either removed or rebased. `removal` holds the file changes
     /// that remove all of them.
     ///
     /// The first stage, protect, renders its overlay from the bare manifests. Later stages continue
-    /// from the patched cluster, so for them the patches are adapted to the edited manifests.
-    pub(crate) fn read_stale_root(&self, root: &Root, removal: &FileChanges) -> Option<LoadedRoot> {
+    /// from the patched cluster, so for them the patches are rebased onto the edited manifests.
+    fn load_removed_or_rebased(&self, root: &Root, removal: &FileChanges) -> Option<LoadedRoot> {
         let load_with = |changes: &FileChanges| {
             LoadedRoot::load(
                 &with_changes(self.files, changes),
@@ -53,7 +53,7 @@ impl BaseState<'_> {
             return Some(rebased);
         }
 
-        // The patches cannot be adapted. Going on without them is safe only if no cluster needs
+        // The patches cannot be rebased. Going on without them is safe only if no cluster needs
         // them: a failback would drop the new storages, and a cleanup would return to the failed
         // one.
         if unpatched_clusters
@@ -65,8 +65,8 @@ impl BaseState<'_> {
         load_with(removal)
     }
 
-    /// Returns the patches, adapted to `clusters`, which were built without them. A cluster with
-    /// several overlays is skipped, because those may build on each other.
+    /// Returns the patches, rebased onto `clusters`, which were built without them. A cluster
+    /// with several overlays is skipped, because those may build on each other.
     fn rebase_overlays(&self, clusters: &[Cluster]) -> Option<FileChanges> {
         let mut changes = FileChanges::new();
         for cluster in clusters {
@@ -122,7 +122,7 @@ impl BaseState<'_> {
         for overlay in overlays {
             remove_overlay(overlay, &kustomization, self.files, &mut removal).ok()?;
         }
-        let loaded = self.read_stale_root(root, &removal)?;
+        let loaded = self.load_removed_or_rebased(root, &removal)?;
         let message = format!(
             "`{}` does not build since its manifests changed below leeward's overlay: merging this fixes it",
             root.path

@@ -59,8 +59,8 @@ pub(crate) fn warn_assumed_storage(
 ) -> Option<Finding> {
     let request = state.request;
     let user_named_failure = request.selection.storage.is_some() || request.incident.id.is_some();
-    let is_already_merged = proven.is_some_and(|proven| proven.changes.is_empty())
-        && request.incident.stage == Stage::Protect;
+    let is_already_merged =
+        proven.is_some_and(Proven::is_already_merged) && request.incident.stage == Stage::Protect;
     if user_named_failure || !is_already_merged {
         return None;
     }
@@ -69,10 +69,10 @@ pub(crate) fn warn_assumed_storage(
         .iter()
         .filter_map(|selected_cluster| state.cluster(&selected_cluster.id))
         .collect();
-    let in_use = storages_in_use(&clusters).into_iter().next()?;
-    let storage = &selected[0].storage;
+    let busiest_storage = storages_in_use(&clusters).into_iter().next()?;
+    let assumed_storage = &selected.first()?.storage;
     let message = format!(
-        "the base already has this recovery of `{storage}`; if another storage failed, name it"
+        "the base already has this recovery of `{assumed_storage}`; if another storage failed, name it"
     );
-    Some(Finding::warn("storage-assumed", message).hint(Hint::flag("--storage", in_use)))
+    Some(Finding::warn("storage-assumed", message).hint(Hint::flag("--storage", busiest_storage)))
 }

@@ -31,6 +31,13 @@ pub(crate) fn list_branch_heads(repository: &Repository) -> anyhow::Result<Vec<B
         .collect())
 }
 
+/// Whether a branch may change objects in ways that the plan does not ask for.
+#[derive(Clone, Copy)]
+enum UnrelatedChanges {
+    Allowed,
+    Refused,
+}
+
 impl Recovery {
     /// Returns whether the base and leeward's branches are unchanged since planning.
     pub fn is_current(
@@ -43,31 +50,36 @@ impl Recovery {
             && list_branch_heads(repository)? == self.branch_heads)
     }
 
-    /// Checks the tree of a proposal again after other people, or a newer base, changed it.
+    /// Checks `files`, the tree of a new commit on the existing branch at `tip`. That tree also has
+    /// the other commits of the branch, which the plan did not see.
     ///
     /// # Errors
-    /// Refuses a tree that does not match the plan, or that changes other roots.
-    pub fn prove_again(
+    /// Refuses a tree that does not match the plan, or that changes anything else.
+    pub fn prove_new_commit(
         &self,
         files: &dyn Files,
         tip: &Commit,
         request: &RecoveryRequest,
     ) -> anyhow::Result<()> {
-        let is_shared = false;
-        self.prove_branch(files, tip, is_shared)?;
+        self.prove_files(files, tip, UnrelatedChanges::Refused)?;
         self.neighbours
             .check_unchanged(files, &self.plan, request, &self.builder)
     }
 
-    /// Refuses a branch whose merge result, `files`, does not match the plan.
+    /// Checks `files`, the merge result of a branch that needs no new commit but that people have
+    /// edited.
     ///
-    /// `is_shared` means that other people committed to the branch, and allows their unrelated
-    /// changes.
-    pub fn prove_branch(
+    /// # Errors
+    /// Refuses if their edits change the planned settings.
+    pub fn prove_edited_branch(&self, files: &dyn Files, tip: &Commit) -> anyhow::Result<()> {
+        self.prove_files(files, tip, UnrelatedChanges::Allowed)
+    }
+
+    fn prove_files(
         &self,
         files: &dyn Files,
         tip: &Commit,
-        is_shared: bool,
+        unrelated_changes: UnrelatedChanges,
     ) -> anyhow::Result<()> {
         let plans_by_root = group_by_root(&self.plan);
         let roots = self.roots.iter().map(|(root, _)| root);
@@ -80,7 +92,10 @@ impl Recovery {
             let after = after.with_flux_changes(root);
             // The proof checks the planned settings, and that nothing else differs from the
             // baseline. With the build itself as the baseline, only the first check can fail.
-            let baseline = if is_shared { &after } else { before };
+            let baseline = match unrelated_changes {
+                UnrelatedChanges::Allowed => &after,
+                UnrelatedChanges::Refused => before,
+            };
 
             prove_plans(&plans, baseline, &after).map_err(|mismatch| {
                 let message = format!(

@@ -1,8 +1,9 @@
 //! Checks a plan against every installation of its roots (deployed folders).
 //!
 //! An installation is one Flux or Argo CD object, the owner, that applies a root to an API server.
-//! Several installations may write backups to the same location, and an installation that follows
-//! another revision does not receive the merged change.
+//! Each installation runs its own *instance* of the root's database clusters. Several instances may
+//! write backups to the same location. An installation that follows another revision than the base
+//! branch does not receive the merged change.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +12,7 @@ use crate::git::BaseBranch;
 use crate::model::finding::Finding;
 use crate::plan::{Plan, check_instances, describe_instances};
 use crate::workflow::recovery::base::BaseState;
-use crate::workflow::recovery::base::instances::find_instances;
+use crate::workflow::recovery::base::instances::find_multiple_instances;
 
 /// Adds the findings to the plan of each cluster.
 pub(crate) fn add_installation_findings(state: &BaseState, plan: &mut Plan) -> anyhow::Result<()> {
@@ -22,16 +23,17 @@ pub(crate) fn add_installation_findings(state: &BaseState, plan: &mut Plan) -> a
         };
         let root = state.root(&cluster.id.root)?;
         let installations = state.inventory.installations(&cluster.id.root);
-        let instances = find_instances(cluster, &root.built, installations);
-        let merged = state
+        let instances = find_multiple_instances(cluster, &root.built, installations);
+        let merged_incident = state
             .merged_overlay(&plan.incident, &cluster.id)
-            .map(|found| &found.incident);
+            .map(|overlay| &overlay.incident);
 
-        // Discovery already warns about several owners, unless the root was named.
-        let is_reported = state.has_all_roots && !root.root.other_owners.is_empty();
-        if let Some(finding) = check_instances(planned, plan.stage, merged, &instances) {
+        let has_multiple_instances = !instances.is_empty();
+        // The discovery of all roots warns about several owners. `--cluster ROOT:NAME` skips it.
+        let has_discovery_warning = state.has_all_roots && !root.root.other_owners.is_empty();
+        if let Some(finding) = check_instances(planned, plan.stage, merged_incident, &instances) {
             planned.findings.push(finding);
-        } else if !instances.is_empty() && !is_reported {
+        } else if has_multiple_instances && !has_discovery_warning {
             let message = format!(
                 "the change affects the clusters of {}",
                 describe_instances(&instances)
@@ -54,6 +56,7 @@ fn check_revisions(installations: &[Installation], base_branch: &BaseBranch) -> 
         .branch
         .as_ref()
         .map_or_else(|| "the base".to_owned(), |branch| format!("`{branch}`"));
+    // One owner can have several installations, and gets only one warning.
     let mut messages = BTreeSet::new();
     for Installation {
         owner, revision, ..

@@ -15,7 +15,7 @@ use crate::plan::Plan;
 use crate::redact;
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::base::broken_roots::BrokenRoot;
-use crate::workflow::recovery::base::instances::find_instances;
+use crate::workflow::recovery::base::instances::find_multiple_instances;
 use crate::workflow::recovery::base::root::LoadedRoot;
 use crate::workflow::recovery::parallel::map_in_parallel;
 use crate::workflow::recovery::selection::clusters::SelectedCluster;
@@ -42,14 +42,15 @@ struct OldStorage<'a> {
     secrets: BTreeSet<&'a str>,
 }
 
-/// Returns the warnings about clusters that the plan does not cover. Those in `left_out` have a
-/// warning already.
+/// Returns the warnings about clusters that the plan does not cover. `left_out` lists the clusters
+/// that the selection skipped and has already warned about.
 pub(crate) fn find_left_behind(
     state: &BaseState,
     selected: &[SelectedCluster],
     left_out: &[ClusterId],
     plan: &Plan,
 ) -> anyhow::Result<Vec<Finding>> {
+    // Only a stage that takes backups off the old storage or key can leave a cluster behind.
     match plan.stage {
         Stage::Resume if plan.action == Action::Rotate => return Ok(Vec::new()),
         Stage::Failback | Stage::Cleanup => return Ok(Vec::new()),
@@ -59,18 +60,18 @@ pub(crate) fn find_left_behind(
     let old = OldStorage::new(selected, plan);
     let mut findings = Vec::new();
     let other_roots = read_other_roots(state, selected, &mut findings)?;
-    let selected_roots = state
+    let loaded_roots = state
         .roots
         .iter()
         .map(|(path, root)| (state.clusters_of(path), &root.built));
-    let roots = selected_roots.chain(
+    let roots = loaded_roots.chain(
         other_roots
             .iter()
             .map(|root| (root.clusters.as_slice(), &root.built)),
     );
 
-    let selected = selected.iter().map(|selected_cluster| &selected_cluster.id);
-    let reported: BTreeSet<&ClusterId> = selected.chain(left_out).collect();
+    let selected_ids = selected.iter().map(|selected_cluster| &selected_cluster.id);
+    let reported: BTreeSet<&ClusterId> = selected_ids.chain(left_out).collect();
     // No Flux or Argo CD object in Git deploys these roots, so their clusters may not be running.
     let unowned: BTreeSet<_> = state
         .inventory
@@ -114,6 +115,12 @@ pub(crate) fn find_left_behind(
         findings.push(Finding::warn(FINDING_ID, message));
     }
 
+    findings.extend(warn_about_unmanaged(state, &old, plan.action));
+    Ok(findings)
+}
+
+/// Returns the warnings about the unmanaged clusters that use, or may use, the old storage.
+fn warn_about_unmanaged(state: &BaseState, old: &OldStorage<'_>, action: Action) -> Vec<Finding> {
     let mut unmanaged: BTreeMap<Usage, Vec<&UnmanagedCluster>> = BTreeMap::new();
     for cluster in &state.inventory.unmanaged {
         if let Some(usage) = old.usage_by_unmanaged(cluster) {
@@ -121,18 +128,18 @@ pub(crate) fn find_left_behind(
         }
     }
 
+    let mut findings = Vec::new();
     for (usage, clusters) in unmanaged {
         let message = format!(
             "left out, and {}: {}",
             old.describe(usage),
             list_clusters(&clusters)
         );
-        findings.push(
-            Finding::warn(FINDING_ID, message).hint(manual_change_advice(&clusters, plan.action)),
-        );
+        findings
+            .push(Finding::warn(FINDING_ID, message).hint(manual_change_advice(&clusters, action)));
     }
 
-    Ok(findings)
+    findings
 }
 
 /// Builds the roots that the run has not read, and adds findings for those that cannot be read.
@@ -159,7 +166,7 @@ fn read_other_roots(
         );
     }
 
-    let paths: BTreeSet<_> = discovery.roots.iter().map(|root| &root.path).collect();
+    let root_paths: BTreeSet<_> = discovery.roots.iter().map(|root| &root.path).collect();
     // A kustomization that is created for a plain folder includes the roots inside it.
     let mut loaded: BTreeSet<_> = state
         .roots
@@ -171,7 +178,8 @@ fn read_other_roots(
     roots.retain(|root| !loaded.contains(&root.path));
     for root in &mut roots {
         root.restrictor = state.request.restrictor.unwrap_or(root.restrictor);
-        root.manifests.retain(|path| !paths.contains(path));
+        // Leave out nested roots, whose clusters would otherwise be counted twice.
+        root.manifests.retain(|path| !root_paths.contains(path));
     }
 
     // A builder of its own keeps these builds out of the report's `builder` field.
@@ -245,14 +253,14 @@ impl<'a> OldStorage<'a> {
         ))
     }
 
-    /// Checks every deployment of a cluster, since variables can give each one other settings.
+    /// Checks all instances of a cluster, since variables can give them different settings.
     fn usage_by_instances(
         &self,
         state: &BaseState,
         cluster: &Cluster,
         built: &BuildOutput,
     ) -> Option<Usage> {
-        let instances = find_instances(
+        let instances = find_multiple_instances(
             cluster,
             built,
             state.inventory.installations(&cluster.id.root),

@@ -45,7 +45,7 @@ struct UnintendedChange {
 impl Neighbours {
     /// Finds the neighbours and builds them in the base.
     pub(crate) fn find(state: &BaseState, plan: &Plan, changes: &FileChanges) -> Self {
-        let planned: BTreeSet<&RepoPath> = plan
+        let planned_roots: BTreeSet<&RepoPath> = plan
             .clusters
             .iter()
             .map(|plan| &plan.cluster.id.root)
@@ -56,7 +56,7 @@ impl Neighbours {
             .readers
             .find_readers(changes.keys())
             .into_iter()
-            .filter(|folder| !planned.contains(folder))
+            .filter(|folder| !planned_roots.contains(folder))
         {
             let known_root = find_kustomized_root(state, &folder);
             // A folder that only other kustomizations include is checked as a part of those.
@@ -100,26 +100,26 @@ impl Neighbours {
         request: &RecoveryRequest,
         builder: &Builder,
     ) -> anyhow::Result<()> {
-        let mut changed: Vec<UnintendedChange> = Vec::new();
+        let mut changes: Vec<UnintendedChange> = Vec::new();
         for neighbour in &self.built {
-            changed.extend(neighbour.find_change(files, builder)?);
+            changes.extend(neighbour.find_change(files, builder)?);
         }
-        let Some(first) = changed.first() else {
+        let Some(first_change) = changes.first() else {
             return Ok(());
         };
 
-        let more = if changed.len() > 1 {
-            format!(" (and {} more)", changed.len() - 1)
+        let more = if changes.len() > 1 {
+            format!(" (and {} more)", changes.len() - 1)
         } else {
             String::new()
         };
-        let failure = refused(format!("{}{more}", first.message));
-        if changed.iter().all(|changed| changed.clusters.is_empty()) {
+        let failure = refused(format!("{}{more}", first_change.message));
+        if changes.iter().all(|change| change.clusters.is_empty()) {
             return Err(failure.into());
         }
 
         let planned = plan.clusters.iter().map(|plan| &plan.cluster.id);
-        let clusters = planned.chain(changed.iter().flat_map(|changed| &changed.clusters));
+        let clusters = planned.chain(changes.iter().flat_map(|change| &change.clusters));
         Err(failure.hint(request.propose_command_for(clusters)).into())
     }
 }
@@ -160,10 +160,10 @@ impl Neighbour {
             }
         };
 
-        let moved = before
+        let changed_specs = before
             .into_iter()
             .filter(|(id, backup)| after.get(id) != Some(backup));
-        let clusters: Vec<ClusterId> = moved.map(|(id, _)| id).collect();
+        let clusters: Vec<ClusterId> = changed_specs.map(|(id, _)| id).collect();
         let names: Vec<String> = clusters.iter().map(ToString::to_string).collect();
         let affected = if names.is_empty() {
             path.to_string()
@@ -183,14 +183,11 @@ impl Neighbour {
             .find_map(|owner| owner.namespace.as_deref());
 
         let mut specs = BTreeMap::new();
-        for built in built
-            .objects
-            .iter()
-            .filter(|built| built.object.is_cluster())
-        {
+        let objects = built.objects.iter().map(|built| &built.object);
+        for object in objects.filter(|object| object.is_cluster()) {
             // The name is not validated, because it may contain a variable whose value is not in
             // Git.
-            let cluster = Cluster::from_partial_object(&self.root.path, &built.object, namespace)?;
+            let cluster = Cluster::from_partial_object(&self.root.path, object, namespace)?;
             specs.insert(cluster.id, cluster.backup);
         }
 

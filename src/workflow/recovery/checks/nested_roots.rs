@@ -1,7 +1,8 @@
-//! Checks that no controller would apply the files of an overlay as if they were manifests.
+//! Checks that Flux or Argo CD would not apply the files of a recovery as if they were manifests.
 //!
 //! For example, Argo CD may apply every file below `apps/`, while the recovery writes its patch and
-//! `incident.yaml` (the overlay) into the kustomization folder (root) `apps/db/`.
+//! `incident.yaml` into `apps/db/`. Both are roots (deployed folders), but `apps/` is "plain": it
+//! has no kustomization.
 
 use std::collections::BTreeSet;
 
@@ -14,9 +15,9 @@ use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::request::RecoveryRequest;
 
 /// Refuses a root inside a folder that a controller applies file by file, because it would apply
-/// the overlay's files too.
+/// the recovery's files too.
 pub(crate) fn refuse_roots_in_plain_folders(state: &BaseState, plan: &Plan) -> anyhow::Result<()> {
-    let planned: BTreeSet<&RepoPath> = plan
+    let planned_roots: BTreeSet<&RepoPath> = plan
         .clusters
         .iter()
         .map(|plan| &plan.cluster.id.root)
@@ -31,7 +32,7 @@ pub(crate) fn refuse_roots_in_plain_folders(state: &BaseState, plan: &Plan) -> a
             .manifests
             .iter()
             .flat_map(RepoPath::ancestors)
-            .filter(|folder| *folder != outer.path && planned.contains(folder))
+            .filter(|folder| *folder != outer.path && planned_roots.contains(folder))
             .collect();
         if !nested.is_empty() {
             return Err(nested_roots_error(state.request, plan, outer, &nested).into());

@@ -12,14 +12,15 @@ use crate::suggestion::{Arguments, placeholder};
 
 /// Refuses a cluster whose context could be that of a cluster with the same name.
 ///
-/// `planned` has the access to each cluster that the script changes.
+/// `patched_clusters` has the kubeconfig and context of each cluster that the script changes.
+/// `root` is the folder that deploys the cluster `id`.
 pub(super) fn check_context(
     fleet: &Fleet,
-    planned: &BTreeMap<&ClusterId, KubeOptions>,
+    patched_clusters: &BTreeMap<&ClusterId, KubeOptions>,
     id: &ClusterId,
     root: &Root,
 ) -> Result<(), Failure> {
-    let context_of = |id| match planned.get(id) {
+    let context_of = |id| match patched_clusters.get(id) {
         Some(access) => access.context.as_deref(),
         None => fleet.config().context(id),
     };
@@ -31,7 +32,7 @@ pub(super) fn check_context(
     let conflict = fleet.name_clashes(id).find(|other| match context {
         Some(_) => context_of(other) == context,
         // The script uses the current context, which can be right for only one of the two.
-        None => planned.contains_key(other) || !can_verify_server,
+        None => patched_clusters.contains_key(other) || !can_verify_server,
     });
     let Some(other) = conflict else { return Ok(()) };
 

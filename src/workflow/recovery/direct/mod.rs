@@ -1,5 +1,5 @@
-//! The script of `plan --direct`, which makes a change with `kubectl` while the forge or the
-//! controller is down.
+//! The script of `plan --direct`, which makes a change with `kubectl` while the forge (such as
+//! GitHub) or the controller (Flux or Argo CD) is down.
 //!
 //! leeward only prints the script. It is safe to run as a whole: the steps that belong after the
 //! merge are comments.
@@ -63,11 +63,11 @@ impl Recovery {
 
         let tree = repository.tree(&self.base.commit)?;
         let paths = tree.walk()?;
-        let discovered = IndexedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
-        let mut roots = discovered.deployed_roots()?;
+        let index = IndexedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
+        let mut roots = index.deployed_roots()?;
         roots.extend(self.roots.iter().map(|(root, _)| root.clone()));
 
-        let inventory = discovered.inventory(&roots)?;
+        let inventory = index.inventory(&roots)?;
         let fleet = load_fleet(&tree, &self.builder, self.config.clone())?;
         let suspender = Suspender {
             parents: Parents::new(&tree, &roots, &inventory),
@@ -77,9 +77,9 @@ impl Recovery {
         };
 
         // Each cluster as the base branch has it, with its root (the folder that deploys it).
-        let mut in_base = BTreeMap::new();
+        let mut base_clusters = BTreeMap::new();
         for (root, built) in &self.roots {
-            in_base.extend(
+            base_clusters.extend(
                 read_clusters(root, built)?
                     .into_iter()
                     .map(|cluster| (cluster.id.clone(), (root, cluster))),
@@ -87,13 +87,13 @@ impl Recovery {
         }
 
         // Only the clusters that the plan changes get an entry, and therefore commands.
-        let changed = self
+        let changed_ids = self
             .plan
             .clusters
             .iter()
             .filter(|plan| !plan.changes_on_merge.is_empty())
             .map(|plan| &plan.cluster.id);
-        let access_by_cluster: BTreeMap<_, _> = changed
+        let access_by_cluster: BTreeMap<_, _> = changed_ids
             .map(|id| (id, access_for(&self.config, id, &options.access)))
             .collect();
         let current_context = options.access.current_context();
@@ -110,7 +110,7 @@ impl Recovery {
                 continue;
             };
 
-            let (root, current) = in_base
+            let (root, current) = base_clusters
                 .get(id)
                 .with_context(|| format!("`{id}` is not in the base"))?;
             check_context(&fleet, &access_by_cluster, id, root)?;
@@ -120,7 +120,7 @@ impl Recovery {
                 context: access.context.clone().or_else(|| current_context.clone()),
                 ..access.clone()
             };
-            blocks.push(write_block(plan, current, root, &access, &suspender)?);
+            blocks.push(build_block(plan, current, root, &access, &suspender)?);
         }
 
         Ok(render_script(&blocks, &options.propose.to_string()))
@@ -149,7 +149,7 @@ impl Recovery {
 }
 
 /// Returns the steps for one cluster. `current` is the cluster as the base has it.
-fn write_block(
+fn build_block(
     plan: &ClusterPlan,
     current: &Cluster,
     root: &Root,

@@ -18,12 +18,12 @@ pub(super) struct Parents<'a> {
 }
 
 impl<'a> Parents<'a> {
-    pub(super) fn new(files: &dyn Files, deployed: &[Root], inventory: &'a Inventory) -> Self {
+    pub(super) fn new(files: &dyn Files, roots: &[Root], inventory: &'a Inventory) -> Self {
         let mut by_file: HashMap<_, Vec<_>> = HashMap::new();
 
-        for root in deployed {
-            // A root that cannot be read must not block a recovery. It counts like a parent in
-            // another repository.
+        for root in roots {
+            // A root (deployed folder) that cannot be read must not block a recovery. Its children
+            // then have no known parent, as if it were in another repository.
             let included = if root.kustomization.is_some() {
                 discovery::list_build_inputs(files, &root.path).ok()
             } else {

@@ -70,13 +70,13 @@ impl<'a> Reconciler<'a> {
             &parent.owner.manifest["spec"]["syncPolicy"]["syncOptions"],
             self.annotation("argocd.argoproj.io/sync-options"),
         ];
-        let replaces = options
+        let replaces_object = options
             .iter()
             .any(|options| options.to_string().contains("Replace=true"));
         let may_set_field =
             !self.declared_suspension().is_null() || !parent.owner.transforms.is_empty();
 
-        (replaces || may_set_field).then_some(parent)
+        (replaces_object || may_set_field).then_some(parent)
     }
 
     /// Returns the source of a Flux Kustomization.
@@ -96,14 +96,17 @@ impl<'a> Reconciler<'a> {
         })
     }
 
-    /// Returns whether a Flux parent might reset the suspension. Such a parent can be in another
-    /// repository.
+    /// Returns whether a Flux parent might reset the suspension.
     fn needs_flux_annotation(&self) -> bool {
-        self.controller == Controller::Flux
-            || !self.declared_suspension().is_null()
-            || self
-                .parent
-                .is_some_and(|parent| parent.owner.controller == Controller::Flux)
+        let has_flux_parent = self
+            .parent
+            .is_some_and(|parent| parent.owner.controller == Controller::Flux);
+        // A parent in another repository is not known. A Flux Kustomization is likely to have one,
+        // and any parent would restore a value that Git declares.
+        let may_have_unknown_parent =
+            self.controller == Controller::Flux || !self.declared_suspension().is_null();
+
+        has_flux_parent || may_have_unknown_parent
     }
 
     /// Returns the value that Git gives the suspension field, or null if it gives none.

@@ -25,6 +25,7 @@ pub(super) struct Suspender<'a> {
     pub inventory: &'a Inventory,
     /// The context of controllers that deploy to another API server.
     pub controller_context: Option<&'a str>,
+    /// Whether any manifest in the repository mentions an `ApplicationSet`.
     pub has_application_set: bool,
 }
 
@@ -49,11 +50,11 @@ impl<'a> Suspender<'a> {
             .iter()
             .map(|installation| &installation.site)
             .collect();
-        if sites.len() > 1
-            || installations
-                .iter()
-                .any(|installation| installation.is_template)
-        {
+        // A template, such as an `ApplicationSet`, can deploy to any number of sites.
+        let has_template = installations
+            .iter()
+            .any(|installation| installation.is_template);
+        if sites.len() > 1 || has_template {
             let message = format!(
                 "`{}` is deployed to several sites, and the script would change only one",
                 root.path
@@ -61,11 +62,11 @@ impl<'a> Suspender<'a> {
             return Err(refused(message).hint("leave out --direct"));
         }
 
-        if installations.is_empty()
-            || installations
-                .iter()
-                .any(|installation| installation.is_generated)
-        {
+        // An `ApplicationSet` would undo the suspension of an Application that it generates.
+        let has_generated = installations
+            .iter()
+            .any(|installation| installation.is_generated);
+        if installations.is_empty() || has_generated {
             return self.add_for_unknown_controller(block, cluster, cluster_kubectl);
         }
 
@@ -73,7 +74,7 @@ impl<'a> Suspender<'a> {
         block
             .commands
             .push(cluster_kubectl.command("get", cluster, &["-o", "name"])?);
-        let mut suspend = Vec::new();
+        let mut suspend_commands = Vec::new();
 
         for Suspension {
             reconciler,
@@ -104,7 +105,7 @@ impl<'a> Suspender<'a> {
                 }
             }
 
-            suspend.push(merge_patch(kubectl, id, &reconciler.suspend_patch())?);
+            suspend_commands.push(merge_patch(kubectl, id, &reconciler.suspend_patch())?);
             block
                 .resume
                 .push(merge_patch(kubectl, id, &reconciler.resume_patch())?);
@@ -117,11 +118,12 @@ impl<'a> Suspender<'a> {
         }
 
         // Suspend after all checks, and parents first, so that they cannot resume their children.
-        block.commands.extend(suspend.into_iter().rev());
+        block.commands.extend(suspend_commands.into_iter().rev());
         Ok(())
     }
 
-    /// Returns the owners of a root, followed by the ancestors that would undo their suspension.
+    /// Returns the reconcilers of `installations`, followed by the ancestors that would undo their
+    /// suspension.
     fn find_suspensions(
         &self,
         installations: &'a [Installation],

@@ -43,7 +43,7 @@ pub fn find_backup_bounds(
     incident: &Incident,
 ) -> anyhow::Result<BackupBounds> {
     let tree = repository.tree(base)?;
-    let mut since: Option<Timestamp> = incident.opened_at.parse().ok();
+    let mut merged_at: Option<Timestamp> = incident.opened_at.parse().ok();
     for name in CONTENT_FILES {
         let file = folder.join(name)?;
 
@@ -64,13 +64,13 @@ pub fn find_backup_bounds(
             continue;
         };
 
-        if let Some(landed) = merge.or(commit) {
-            since = since.max(Some(repository.commit_time(&landed)?));
+        if let Some(merging_commit) = merge.or(commit) {
+            merged_at = merged_at.max(Some(repository.commit_time(&merging_commit)?));
         }
     }
 
     Ok(BackupBounds {
-        merged_at: since,
+        merged_at,
         change_digest: overlay_digest(&tree, folder, incident.action)?,
     })
 }
@@ -100,8 +100,8 @@ pub(crate) fn overlay_digest(
     // Sixteen hex digits fit into a label, and are enough to tell the versions of one overlay
     // apart.
     let digest = digest.finalize();
-    let first = digest.first_chunk().expect("a digest has 32 bytes");
-    Ok(format!("{:016x}", u64::from_be_bytes(*first)))
+    let first_bytes = digest.first_chunk().expect("a digest has 32 bytes");
+    Ok(format!("{:016x}", u64::from_be_bytes(*first_bytes)))
 }
 
 /// Extracts the settings that decide where backups go from a file of an overlay.
@@ -128,6 +128,7 @@ fn destination_settings(bytes: &[u8], action: Action) -> Option<Value> {
         };
         operations.retain(|operation| match action {
             Action::Move => is_storage(&operation["path"]),
+            // Stages protect and resume differ only in these operations.
             _ => operation["path"] != PITR_ENABLED && operation["path"] != NO_OP_PATH,
         });
     }
@@ -140,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn destination_settings_depend_on_the_storage_but_not_on_the_stage() {
+    fn settings_of_a_patch_depend_on_the_storage_but_not_on_pitr() {
         let patch = |bucket: &str, extra_operations: &str| {
             let text = format!(
                 "- {{op: add, path: /spec/backup/storages/b, value: {{bucket: {bucket}}}}}\n{extra_operations}"
@@ -152,10 +153,13 @@ mod tests {
 
         assert_eq!(patch("dr", disable_pitr), patch("dr", ""));
         assert_ne!(patch("dr", ""), patch("dr-2", ""));
-        // In `incident.yaml`, only the last of these four fields decides where backups go.
-        let file = |stage: &str, proof: &str, reason: &str, to: &str| {
+    }
+
+    #[test]
+    fn settings_of_an_incident_file_ignore_stage_backup_and_cause() {
+        let file = |stage: &str, backup: &str, reason: &str, to: &str| {
             let text = format!(
-                "stage: {stage}\nconfirmed_backup: {proof}\ncause: {{reason: {reason}}}\nto: {to}\n"
+                "stage: {stage}\nconfirmed_backup: {backup}\ncause: {{reason: {reason}}}\nto: {to}\n"
             );
             destination_settings(text.as_bytes(), Action::Failover).unwrap()
         };
@@ -168,6 +172,10 @@ mod tests {
             file("protect", "null", "disks", "b"),
             file("protect", "null", "disks", "c")
         );
+    }
+
+    #[test]
+    fn invalid_yaml_has_no_settings() {
         assert_eq!(destination_settings(b"a: [\n", Action::Failover), None);
     }
 }

@@ -50,7 +50,9 @@ pub(crate) fn attach_backup_proofs(
                 BackupLookup::Found(backups) => {
                     requirement.check_backups(backups, confirmed_backup)
                 }
-                BackupLookup::NotRequested => accept_confirmation(&requirements, confirmed_backup),
+                BackupLookup::NotRequested => {
+                    check_without_api_server(&requirements, confirmed_backup)
+                }
                 BackupLookup::Unknown(reason) => {
                     let advice = reason
                         .hint
@@ -85,7 +87,7 @@ fn find_requirement<'a>(
     incident: &ResolvedIncident,
     now: Timestamp,
 ) -> anyhow::Result<Option<BackupRequirement<'a>>> {
-    let Some((merged, cluster)) = state
+    let Some((overlay, cluster)) = state
         .merged_overlay(&incident.id, id)
         .zip(state.cluster(id))
     else {
@@ -95,33 +97,34 @@ fn find_requirement<'a>(
     let bounds = find_backup_bounds(
         state.repository,
         &state.base.commit,
-        &merged.folder,
-        &merged.incident,
+        &overlay.folder,
+        &overlay.incident,
     )?;
 
     Ok(Some(BackupRequirement {
         stage: incident.stage,
         repository: state.repository,
         base: state.base,
-        merged_incident: merged,
+        merged_incident: overlay,
         cluster,
         bounds,
         now,
     }))
 }
 
-/// Leaves the user's confirmation unchecked, but refutes a single Backup for several clusters.
-fn accept_confirmation(
+/// Handles `--confirmed-backup` if no API server is selected. The Backup cannot be looked up, but
+/// it is refuted if several clusters need one.
+fn check_without_api_server(
     requirements: &[BackupRequirement<'_>],
     confirmed_backup: Option<&str>,
 ) -> BackupProof {
-    let resuming = requirements
+    let resuming_count = requirements
         .iter()
         .filter(|requirement| has_resume_stage(&requirement.merged_incident.incident))
         .count();
     match confirmed_backup {
-        Some(name) if resuming > 1 => refuted(format!(
-            "Backup `{name}` belongs to one cluster, but {resuming} clusters resume: \
+        Some(name) if resuming_count > 1 => refuted(format!(
+            "Backup `{name}` belongs to one cluster, but {resuming_count} clusters resume: \
              name one with `--cluster`, or give a verdict for each"
         )),
         _ => BackupProof::Unchecked,

@@ -48,19 +48,19 @@ pub(crate) fn find_failed_storages<'a>(
             .iter()
             .filter_map(|name| locate(incident, name))
         {
-            let last = last_moved_to.entry(location).or_default();
-            *last = (*last).max(&incident.opened_at);
+            let moved_at = last_moved_to.entry(location).or_default();
+            *moved_at = (*moved_at).max(&incident.opened_at);
         }
     }
 
     let mut seen = BTreeSet::new();
     let mut failed_storages = Vec::new();
-    let others = current
+    let other_incidents = current
         .open_incidents
         .iter()
         .filter(|incident| incident.id != current.id.as_str());
 
-    for incident in others.filter(|incident| incident.action.is_outage()) {
+    for incident in other_incidents.filter(|incident| incident.action.is_outage()) {
         for name in &incident.affected.storages {
             let endpoint = incident.affected.endpoint.clone();
             // The incident records only the endpoint. Take the bucket from the cluster's storage,
@@ -72,7 +72,7 @@ pub(crate) fn find_failed_storages<'a>(
 
             let is_used_again = last_moved_to
                 .get(&location)
-                .is_some_and(|last| **last > *incident.opened_at);
+                .is_some_and(|moved_at| *moved_at > incident.opened_at.as_str());
             if is_used_again {
                 continue;
             }

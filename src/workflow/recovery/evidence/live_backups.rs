@@ -15,7 +15,7 @@ use crate::model::observed::BackupObject;
 use crate::plan::PlanSubject;
 use crate::suggestion::{Hint, placeholder};
 use crate::workflow::recovery::base::BaseState;
-use crate::workflow::recovery::base::instances::find_instances;
+use crate::workflow::recovery::base::instances::find_multiple_instances;
 use crate::workflow::recovery::request::SavedVerdict;
 use crate::workflow::sites::{Observation, Observations, Unobserved, observe};
 
@@ -23,7 +23,7 @@ use crate::workflow::sites::{Observation, Observations, Unobserved, observe};
 pub(crate) enum BackupLookup<'a> {
     /// Neither a flag nor `leeward.yaml` selects an API server.
     NotRequested,
-    /// The cluster's own API server was not read.
+    /// The Backups are not known, for a reason that does not end the run.
     Unknown(Failure),
     Found(&'a [BackupObject]),
 }
@@ -38,11 +38,12 @@ pub(crate) struct LiveBackups<'a> {
 impl<'a> LiveBackups<'a> {
     pub(crate) fn new(state: &'a BaseState<'a>, ids: &BTreeSet<ClusterId>) -> Self {
         let request = state.request;
-        // With a proof on the command line, contexts from `leeward.yaml` are not contacted, so that
-        // the command also works where no API server can be reached.
-        let has_proof = request.incident.confirmed_backup.is_some() || !request.verdicts.is_empty();
+        // `--confirmed-backup` and `--verdict` name a successful backup. Contexts from
+        // `leeward.yaml` are then not contacted, so that the command also works offline.
+        let names_backup =
+            request.incident.confirmed_backup.is_some() || !request.verdicts.is_empty();
         let is_requested = |id: &&ClusterId| {
-            request.access.is_some() || (!has_proof && state.config.context(id).is_some())
+            request.access.is_some() || (!names_backup && state.config.context(id).is_some())
         };
 
         Self {
@@ -63,7 +64,7 @@ impl<'a> LiveBackups<'a> {
         {
             None => Ok(BackupLookup::NotRequested),
             Some(Ok(backups)) => Ok(BackupLookup::Found(backups)),
-            Some(Err(reason)) => unknown_or_error(self.state, id, reason),
+            Some(Err(reason)) => self.handle_unobserved(id, reason),
         }
     }
 
@@ -98,8 +99,7 @@ impl<'a> LiveBackups<'a> {
         let id = &cluster.id;
         let built = &self.state.root(&id.root)?.built;
         let installations = self.state.inventory.installations(&id.root);
-        let is_deployed_several_times = !find_instances(cluster, built, installations).is_empty();
-        if is_deployed_several_times {
+        if !find_multiple_instances(cluster, built, installations).is_empty() {
             let message = format!(
                 "`{}` is deployed several times, and leeward can read only one of these clusters",
                 id.root
@@ -109,7 +109,7 @@ impl<'a> LiveBackups<'a> {
         }
 
         match self.observation(id)?.map(|observation| &observation.state) {
-            Some(Err(reason)) => unknown_or_error(self.state, id, reason),
+            Some(Err(reason)) => self.handle_unobserved(id, reason),
             Some(Ok(live)) if !has_storages_of_git(&live.backup()?, &cluster.backup) => {
                 let message = format!(
                     "the live `{}` does not back up where Git says",
@@ -123,6 +123,34 @@ impl<'a> LiveBackups<'a> {
         }
     }
 
+    /// Returns [`BackupLookup::Unknown`] for a cluster that could not be read.
+    ///
+    /// # Errors
+    /// Fails instead if a request failed on the API server that the flags select.
+    fn handle_unobserved(
+        &self,
+        id: &ClusterId,
+        reason: &Unobserved,
+    ) -> anyhow::Result<BackupLookup<'_>> {
+        let mut failure = reason.failure.clone();
+        if !reason.is_fatal {
+            return Ok(BackupLookup::Unknown(failure));
+        }
+
+        let request = self.state.request;
+        failure.hint = failure
+            .hint
+            .or_else(|| offline_hint(request.incident.stage, &request.verdicts));
+        Err(failure).with_context(|| {
+            format!(
+                "failed to look for a backup of `{}`",
+                self.state.display_name(id)
+            )
+        })
+    }
+
+    /// Returns the live state of a cluster, or `None` if no API server is selected for it. The
+    /// first call reads all clusters.
     fn observation(&self, id: &ClusterId) -> anyhow::Result<Option<&Observation>> {
         if !self.requested.contains(id) {
             return Ok(None);
@@ -176,30 +204,8 @@ fn is_same_storage(live: &Storage, git: &Storage) -> bool {
     }
 }
 
-fn unknown_or_error<'a>(
-    state: &BaseState,
-    id: &ClusterId,
-    reason: &Unobserved,
-) -> anyhow::Result<BackupLookup<'a>> {
-    if reason.is_fatal {
-        let mut failure = reason.failure.clone();
-        let request = state.request;
-        failure.hint = failure
-            .hint
-            .or_else(|| offline_hint(request.incident.stage, &request.verdicts));
-
-        return Err(failure).with_context(|| {
-            format!(
-                "failed to look for a backup of `{}`",
-                state.display_name(id)
-            )
-        });
-    }
-
-    Ok(BackupLookup::Unknown(reason.failure.clone()))
-}
-
-/// Returns the advice for running a stage without the API server that the flags select.
+/// Returns the advice for running a stage without the API server that the flags select. A verdict
+/// is a saved report of `leeward verify`.
 fn offline_hint(stage: Stage, verdicts: &[SavedVerdict]) -> Option<Hint> {
     match stage {
         // A verdict cannot replace the list of all Backups.
@@ -211,8 +217,10 @@ fn offline_hint(stage: Stage, verdicts: &[SavedVerdict]) -> Option<Hint> {
     }
 }
 
+/// Records the number of Backups on each storage, and the Backups that are being deleted from a
+/// failed one.
 fn record_backups(subject: &mut PlanSubject, backups: &[BackupObject]) {
-    let failed = subject
+    let failed_storages = subject
         .incident_in_base
         .as_ref()
         .map(|incident| incident.affected.storages.as_slice())
@@ -221,7 +229,8 @@ fn record_backups(subject: &mut PlanSubject, backups: &[BackupObject]) {
     let mut counts = BTreeMap::new();
     for backup in backups {
         *counts.entry(backup.storage.clone()).or_default() += 1;
-        if backup.meta.deletion_requested_at.is_some() && failed.contains(&backup.storage) {
+        if backup.meta.deletion_requested_at.is_some() && failed_storages.contains(&backup.storage)
+        {
             subject.terminating_backups.push(backup.meta.name.clone());
         }
     }

@@ -46,11 +46,11 @@ impl BackupRequirement<'_> {
         verdicts: &[SavedVerdict],
         confirmed_backup: Option<&str>,
     ) -> anyhow::Result<BackupProof> {
-        let recorded = &self.incident().cluster;
+        let recorded_cluster = &self.incident().cluster;
         let is_for_cluster = |saved: &&SavedVerdict| {
             let cluster = &saved.report.cluster;
-            cluster.root == recorded.root
-                && cluster.name == recorded.name
+            cluster.root == recorded_cluster.root
+                && cluster.name == recorded_cluster.name
                 && cluster.namespace == self.namespace()
         };
 
@@ -61,7 +61,7 @@ impl BackupRequirement<'_> {
         else {
             return Ok(refuted(format!(
                 "no verdict is for `{}`",
-                recorded.to_selector()
+                recorded_cluster.to_selector()
             )));
         };
 
@@ -215,10 +215,10 @@ impl BackupRequirement<'_> {
             };
         }
 
-        let valid = backups.iter().filter(|backup| criteria.is_met_by(backup));
-        if let Some(backup) = valid.max_by(|a, b| {
-            (a.meta.created_at, &a.meta.name).cmp(&(b.meta.created_at, &b.meta.name))
-        }) {
+        let valid_backups = backups.iter().filter(|backup| criteria.is_met_by(backup));
+        let newest =
+            valid_backups.max_by_key(|&backup| (backup.meta.created_at, &backup.meta.name));
+        if let Some(backup) = newest {
             return match self.find_age_problem(backup.meta.created_at) {
                 Some(reason) => refuted(format!("the newest backup there {reason}")),
                 None => accept(backup),
@@ -302,11 +302,12 @@ impl BackupRequirement<'_> {
         if self.stage == Stage::Failback {
             return self.incident().original_storages();
         }
-        let to = &self.incident().destination;
-        if to.storages.is_empty() {
-            vec![to.binlog_storage.clone()]
+        let destination = &self.incident().destination;
+        if destination.storages.is_empty() {
+            // The incident moved only the binlogs.
+            vec![destination.binlog_storage.clone()]
         } else {
-            to.storages.clone()
+            destination.storages.clone()
         }
     }
 
@@ -314,6 +315,7 @@ impl BackupRequirement<'_> {
         &self.merged_incident.incident
     }
 
+    /// Returns the namespace that the incident recorded, or else the one that Git has now.
     fn namespace(&self) -> &str {
         let recorded = self.incident().cluster.namespace.as_str();
         if recorded.is_empty() {

@@ -38,7 +38,7 @@ pub(crate) fn collect_subjects(
     state: &BaseState,
     without_incident: &BaseWithoutIncident,
     selected: &[SelectedCluster],
-    resolved: &ResolvedIncident,
+    this_incident: &ResolvedIncident,
     now: Timestamp,
 ) -> anyhow::Result<Vec<PlanSubject>> {
     let ids = selected
@@ -46,7 +46,7 @@ pub(crate) fn collect_subjects(
         .map(|selected_cluster| selected_cluster.id.clone())
         .collect();
     let live = LiveBackups::new(state, &ids);
-    let failed_storages = find_failed_storages(state, resolved);
+    let failed_storages = find_failed_storages(state, this_incident);
 
     let mut subjects = Vec::new();
     for selected_cluster in selected {
@@ -55,7 +55,7 @@ pub(crate) fn collect_subjects(
             &live,
             without_incident,
             selected_cluster,
-            resolved,
+            this_incident,
             &failed_storages,
         )
         .with_context(|| {
@@ -68,8 +68,8 @@ pub(crate) fn collect_subjects(
         subjects.push(subject);
     }
 
-    attach_backup_proofs(&mut subjects, state, &live, resolved, now)?;
-    live.count_by_storage(&mut subjects, resolved.stage)?;
+    attach_backup_proofs(&mut subjects, state, &live, this_incident, now)?;
+    live.count_by_storage(&mut subjects, this_incident.stage)?;
     Ok(subjects)
 }
 
@@ -78,7 +78,7 @@ fn build_subject(
     live: &LiveBackups,
     without_incident: &BaseWithoutIncident,
     selected_cluster: &SelectedCluster,
-    resolved: &ResolvedIncident,
+    this_incident: &ResolvedIncident,
     failed_storages: &[FailedStorage],
 ) -> anyhow::Result<PlanSubject> {
     // The planner needs the cluster twice: as the base branch builds it, and without the overlay
@@ -97,16 +97,16 @@ fn build_subject(
     let BuiltRoot { root, built, .. } = state.root(&selected_cluster.id.root)?;
     let objects: Vec<&Object> = built.objects.iter().map(|built| &built.object).collect();
     let cluster_config = state.config.cluster(&current.id);
-    let merged = state.incidents_of(&selected_cluster.id);
-    let incidents = || merged.iter().map(|merged| &merged.incident);
-    let is_this_incident = |incident: &&Incident| incident.id == resolved.id.as_str();
+    let overlays = state.incidents_of(&selected_cluster.id);
+    let incidents = || overlays.iter().map(|overlay| &overlay.incident);
+    let is_this_incident = |incident: &&Incident| incident.id == this_incident.id.as_str();
     let secrets = produced_secrets(&objects, current.id.namespace.as_deref());
 
     let has_name_clash = has_name_clash(state, &current);
-    let target = resolve_target(state, resolved, &without_overlay, has_name_clash)?;
+    let target = resolve_target(state, this_incident, &without_overlay, has_name_clash)?;
     let work_tree_config = find_uncommitted_config(state, target.as_ref(), &without_overlay);
 
-    let targets = state.config.targets.keys().chain(
+    let target_names = state.config.targets.keys().chain(
         cluster_config
             .into_iter()
             .flat_map(|entry| entry.targets.keys()),
@@ -138,7 +138,7 @@ fn build_subject(
             .collect(),
         underlying_incidents: without_incident
             .prerequisites(&selected_cluster.id)
-            .map(|merged| merged.incident.clone())
+            .map(|overlay| overlay.incident.clone())
             .collect(),
         // `collect_subjects` fills in the next four fields.
         proof: BackupProof::Unchecked,
@@ -146,7 +146,7 @@ fn build_subject(
         backup_count_error: None,
         terminating_backups: Vec::new(),
         failed_storages: prior_failures,
-        target_names: targets.cloned().collect(),
+        target_names: target_names.cloned().collect(),
         local_config_path: work_tree_config.map(|path| path.to_string_lossy().into_owned()),
         target,
         without_overlay,
@@ -169,7 +169,7 @@ fn find_uncommitted_config(
     target: Option<&Target>,
     cluster: &Cluster,
 ) -> Option<PathBuf> {
-    // A name that the configuration lacks is taken for one of the cluster's listed storages.
+    // `Listed` means that `leeward.yaml` lacks the name, so it should be a storage of the cluster.
     let Some(Target::Listed(name)) = target else {
         return None;
     };
@@ -226,7 +226,7 @@ pub(crate) fn planner_request(
             .into());
     }
 
-    let confirmed = request
+    let confirmed_backup = request
         .incident
         .confirmed_backup
         .as_deref()
@@ -241,7 +241,7 @@ pub(crate) fn planner_request(
         cause: incident.cause.clone(),
         scope: request.selection.scope,
         retention: request.target.retention,
-        confirmed_backup: if needs_backup { confirmed } else { None },
+        confirmed_backup: confirmed_backup.filter(|_| needs_backup),
         new_secret: if is_rotation {
             request.target.credentials_secret.clone()
         } else {

@@ -17,23 +17,24 @@ use crate::workflow::recovery::selection::incident::ResolvedIncident;
 
 /// Returns the target of a cluster, or `None` if the stage needs none.
 ///
-/// The sources are, in order: the request, `leeward.yaml`, the merged overlay, and the cluster's
-/// existing storages.
+/// The sources are, in order: the request, `leeward.yaml`, the merged patch, and the cluster's
+/// existing storages. `has_name_clash` means that the same folder deploys a cluster of this name
+/// to another namespace.
 pub(super) fn resolve_target(
     state: &BaseState,
-    resolved: &ResolvedIncident,
+    this_incident: &ResolvedIncident,
     cluster: &Cluster,
     has_name_clash: bool,
 ) -> anyhow::Result<Option<Target>> {
     // Only the first stage chooses a destination, and a key rotation keeps the current one.
-    if resolved.action == Action::Rotate || resolved.stage != Stage::Protect {
+    if this_incident.action == Action::Rotate || this_incident.stage != Stage::Protect {
         return Ok(None);
     }
 
     let find_configured = |name: &str| state.config.target(&cluster.id, name);
     // An inline target is one that flags such as `--endpoint` or `--size` define.
     if let Some(inline) = &state.request.target.inline {
-        let named = state
+        let configured = state
             .request
             .target
             .name
@@ -41,7 +42,7 @@ pub(super) fn resolve_target(
             .and_then(find_configured);
 
         if matches!(inline, Target::Filesystem(_))
-            && named.is_some_and(|named| named.r#type == TargetType::S3)
+            && configured.is_some_and(|entry| entry.r#type == TargetType::S3)
         {
             return Err(
                 usage("`--size` is for volumes, but `--to` names an S3 target")
@@ -50,7 +51,7 @@ pub(super) fn resolve_target(
             );
         }
 
-        return Ok(Some(keep_buffer_name(state, resolved, inline.clone())));
+        return Ok(Some(keep_buffer_name(state, this_incident, inline.clone())));
     }
 
     if state.request.target.credentials_secret.is_some() {
@@ -67,14 +68,14 @@ pub(super) fn resolve_target(
         .context("failed to determine the target")?;
     let definition = find_configured(name)
         .cloned()
-        .or_else(|| read_target_from_overlay(state, resolved, cluster, has_name_clash, name));
+        .or_else(|| read_target_from_overlay(state, this_incident, cluster, has_name_clash, name));
     let target = match definition {
         Some(definition) => definition.to_target(name, TargetSyntax::Fields)?,
         // The name should then be one of the cluster's existing storages.
         None => Target::Listed(name.to_owned()),
     };
 
-    match (&target, resolved.action) {
+    match (&target, this_incident.action) {
         (Target::Filesystem(_), Action::Move) => Err(usage(format!(
             "target `{name}` is for volumes, but a move needs S3"
         ))
@@ -83,9 +84,9 @@ pub(super) fn resolve_target(
         (Target::S3(_), Action::Buffer) | (Target::Filesystem(_), Action::Failover) => {
             Err(usage(format!(
                 "target `{name}` cannot be used for a {}",
-                resolved.action.as_str()
+                this_incident.action.as_str()
             ))
-            .hint(action_mismatch_hint(state, resolved, name))
+            .hint(action_mismatch_hint(state, this_incident, name))
             .into())
         }
         _ => Ok(Some(target)),
@@ -94,17 +95,17 @@ pub(super) fn resolve_target(
 
 /// Suggests a new incident if the unsuitable action comes from the open one, and otherwise dropping
 /// `--action`.
-fn action_mismatch_hint(state: &BaseState, resolved: &ResolvedIncident, target: &str) -> Hint {
+fn action_mismatch_hint(state: &BaseState, this_incident: &ResolvedIncident, target: &str) -> Hint {
     let is_action_inherited = state.request.incident.action.is_none();
-    let is_current =
-        |incident: &&Incident| is_action_inherited && incident.id == resolved.id.as_str();
+    let is_action_source =
+        |incident: &&Incident| is_action_inherited && incident.id == this_incident.id.as_str();
 
     // The new incident starts from where backups go now: the open incident's target if that
     // incident is merged, and otherwise its original storage.
-    let storages = if let Some(merged) = state.incidents_in_base().find(is_current) {
+    let storages = if let Some(merged) = state.incidents_in_base().find(is_action_source) {
         Some(&merged.destination.storages)
     } else {
-        let proposed = resolved.open_incidents.iter().find(is_current);
+        let proposed = this_incident.open_incidents.iter().find(is_action_source);
         proposed.map(|incident| &incident.affected.storages)
     };
 
@@ -118,16 +119,20 @@ fn action_mismatch_hint(state: &BaseState, resolved: &ResolvedIncident, target: 
 }
 
 /// Gives an unnamed volume target the name that it has in the open incident.
-fn keep_buffer_name(state: &BaseState, resolved: &ResolvedIncident, mut inline: Target) -> Target {
-    let open = resolved
+fn keep_buffer_name(
+    state: &BaseState,
+    this_incident: &ResolvedIncident,
+    mut inline: Target,
+) -> Target {
+    let open_incident = this_incident
         .open_incidents
         .iter()
-        .find(|incident| incident.id == resolved.id.as_str());
+        .find(|incident| incident.id == this_incident.id.as_str());
     if state.request.target.name.is_none()
         && let Target::Filesystem(buffer) = &mut inline
-        && let Some(open) = open
+        && let Some(open_incident) = open_incident
     {
-        buffer.name.clone_from(&open.destination.target);
+        buffer.name.clone_from(&open_incident.destination.target);
     }
     inline
 }
@@ -136,7 +141,7 @@ fn keep_buffer_name(state: &BaseState, resolved: &ResolvedIncident, mut inline: 
 /// flags is stored nowhere else.
 fn read_target_from_overlay(
     state: &BaseState,
-    resolved: &ResolvedIncident,
+    this_incident: &ResolvedIncident,
     cluster: &Cluster,
     has_name_clash: bool,
     target: &str,
@@ -145,16 +150,16 @@ fn read_target_from_overlay(
     if cluster.backup.storages.contains_key(target) {
         return None;
     }
-    let merged = state
-        .merged_overlay(&resolved.id, &cluster.id)
-        .filter(|merged| merged.incident.destination.target == target)?;
-    let patch = state
+    let overlay = state
+        .merged_overlay(&this_incident.id, &cluster.id)
+        .filter(|overlay| overlay.incident.destination.target == target)?;
+    let bytes = state
         .files
-        .read(merged.folder.join("backup-patch.yaml").ok()?.as_str())
+        .read(overlay.folder.join("backup-patch.yaml").ok()?.as_str())
         .ok()?;
-    let patch = yaml::parse_documents(std::str::from_utf8(&patch).ok()?)
+    let patch = yaml::parse_documents(std::str::from_utf8(&bytes).ok()?)
         .ok()?
         .pop()?;
 
-    target_from_patch(&patch, &merged.incident, &cluster.id, has_name_clash)
+    target_from_patch(&patch, &overlay.incident, &cluster.id, has_name_clash)
 }

@@ -22,8 +22,8 @@ use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::changes::with_changes;
 use crate::workflow::recovery::{Proven, group_by_root};
 
-/// Adds the removal of created kustomizations to a proven cleanup. Returns a finding for each one,
-/// removed or not.
+/// Adds the removal of created kustomizations to `proven`, the checked file changes of a cleanup.
+/// Returns a finding for each kustomization, removed or not.
 pub(crate) fn remove_created_kustomizations(
     state: &BaseState,
     tree: &Tree<'_>,
@@ -37,12 +37,12 @@ pub(crate) fn remove_created_kustomizations(
 
     let files = with_changes(state.files, &proven.changes);
     let paths = list_paths(&files, &RepoPath::default())?;
-    let cleaned = IndexedTree::read(&files, &paths, &tree.remote_addresses()?)?;
+    let cleaned_tree = IndexedTree::read(&files, &paths, &tree.remote_addresses()?)?;
 
     let mut findings = Vec::new();
     for file in created {
         let folder = file.parent();
-        match check_removable(state, plan, &cleaned, &file) {
+        match check_removable(state, plan, &cleaned_tree, &file) {
             Ok(()) => {
                 let message = format!(
                     "`{file}`, which leeward created, is removed: `{folder}` is a plain folder again"
@@ -102,11 +102,12 @@ fn read_when_added(
     folder: &RepoPath,
     file: &RepoPath,
 ) -> anyhow::Result<Option<CreatedKustomization>> {
+    let any_content = |_: &[u8]| true;
     let status = state.repository.change_status(
         &state.base.commit,
         file.as_str(),
         plan.incident.as_str(),
-        &|_| true,
+        &any_content,
     )?;
     let ChangeStatus::Merged { commit, merge } = status else {
         return Ok(None);
@@ -122,15 +123,15 @@ fn read_when_added(
 fn check_removable(
     state: &BaseState,
     plan: &Plan,
-    cleaned: &IndexedTree<'_>,
+    cleaned_tree: &IndexedTree<'_>,
     file: &RepoPath,
 ) -> anyhow::Result<()> {
-    let files = cleaned.files();
+    let files = cleaned_tree.files();
     let folder = file.parent();
     let restrictor = state.root(&folder)?.root.restrictor;
     let root = Root {
         restrictor,
-        ..cleaned.list_plain_root(&folder)?
+        ..cleaned_tree.list_plain_root(&folder)?
     };
 
     if let Some(reader) = state
@@ -210,11 +211,11 @@ fn check_json_manifests(
         return Ok(());
     }
 
-    let original = read_when_added(state, plan, &root.path, file)?
-        .map_or_else(BTreeSet::new, |first| first.includes);
+    let original_entries = read_when_added(state, plan, &root.path, file)?
+        .map_or_else(BTreeSet::new, |created| created.includes);
     match root
         .find_json_manifests()
-        .find(|json| !original.contains(json))
+        .find(|json| !original_entries.contains(json))
     {
         Some(json) => Err(refused(format!(
             "the controller is unknown, and Flux would skip `{json}` without it"

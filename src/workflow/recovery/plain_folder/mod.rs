@@ -54,18 +54,18 @@ pub(crate) fn build_branch_roots<'a>(
     let is_plain = |root: &Root| matches!(find_in_folder(files, &root.path), Ok(None));
     // Indexing the whole tree is needed only to list the manifests of plain roots.
     let paths;
-    let discovered = if roots.clone().any(is_plain) {
+    let index = if roots.clone().any(is_plain) {
         paths = list_paths(files, &RepoPath::default())?;
         Some(IndexedTree::read(files, &paths, remotes)?)
     } else {
         None
     };
 
-    let build_root = |root: &Root| match &discovered {
-        Some(discovered) if is_plain(root) => {
+    let build_root = |root: &Root| match &index {
+        Some(index) if is_plain(root) => {
             let plain = Root {
                 restrictor: root.restrictor,
-                ..discovered.list_plain_root(&root.path)?
+                ..index.list_plain_root(&root.path)?
             };
             Ok(convert_root(files, &plain, builder)?.built)
         }

@@ -158,7 +158,7 @@ fn skip_clusters_without_kustomization(
 }
 
 /// Returns the clusters that the request names directly or through an incident, or the repository's
-/// only cluster. `None` selects every cluster on the failed storage.
+/// only cluster. All of these count as "named". `None` selects every cluster on the failed storage.
 fn find_named_clusters<'a>(state: &'a BaseState) -> Result<Option<Vec<&'a Cluster>>, Failure> {
     let options = &state.request.selection;
     let mut named: Vec<&Cluster> = Vec::new();
@@ -200,14 +200,14 @@ fn find_named_clusters<'a>(state: &'a BaseState) -> Result<Option<Vec<&'a Cluste
 /// Finds a cluster in the base. If it is missing, the error explains why it may not have been
 /// discovered.
 fn find_by_name<'a>(state: &'a BaseState, name: &str) -> Result<&'a Cluster, Failure> {
-    let found = select_one_cluster(&state.clusters, Some(name));
+    let result = select_one_cluster(&state.clusters, Some(name));
     // With one match this is the cluster, and with several the error needs no further explanation.
     if state
         .clusters
         .iter()
         .any(|cluster| cluster.id.matches_selector(name))
     {
-        return found;
+        return result;
     }
 
     if let Some(refusal) = refuse_unmanaged(state, |cluster| cluster.matches_selector(name)) {
@@ -224,7 +224,7 @@ fn find_by_name<'a>(state: &'a BaseState, name: &str) -> Result<&'a Cluster, Fai
         return Err(Failure { message, ..failure });
     }
 
-    found.map_err(|failure| {
+    result.map_err(|failure| {
         mention_unmanaged(
             state,
             Failure {

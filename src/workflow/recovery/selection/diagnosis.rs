@@ -46,10 +46,10 @@ impl SavedDiagnosis {
         };
         let mut value: Value = serde_json::from_str(text).map_err(refusal)?;
         if value["kind"] != "Diagnosis" || value["version"] != 1 {
-            let found =
+            let actual =
                 format!("`{}` of version `{}`", value["kind"], value["version"]).replace('"', "");
             return Err(
-                refused(format!("it is {found}, not `Diagnosis` of version `1`"))
+                refused(format!("it is {actual}, not `Diagnosis` of version `1`"))
                     .hint(Self::source_command()),
             );
         }
@@ -154,10 +154,10 @@ pub(crate) fn check_diagnosis_subject(
     selected: &[SelectedCluster],
 ) -> Option<Finding> {
     let subject = &diagnosis.report.subject;
-    let first = selected.first()?;
+    let first_cluster = selected.first()?;
     let hint = SuggestedCommand::leeward(Subcommand::Diagnose)
-        .flag("--cluster", state.display_name(&first.id))
-        .flag("--storage", &first.storage)
+        .flag("--cluster", state.display_name(&first_cluster.id))
+        .flag("--storage", &first_cluster.storage)
         .flag("--format", "json");
     let warn = |diagnosed: &str, planned: &str| {
         let message = format!(
@@ -174,13 +174,13 @@ pub(crate) fn check_diagnosis_subject(
                 .iter()
                 .any(|text| matches_name(&selected_cluster.id, text))
     };
-    let matching: Vec<&SelectedCluster> = selected.iter().filter(is_diagnosed).collect();
+    let diagnosed_clusters: Vec<&SelectedCluster> = selected.iter().filter(is_diagnosed).collect();
 
-    if matching.is_empty() {
+    if diagnosed_clusters.is_empty() {
         let diagnosed = format!("cluster `{}`", subject.clusters.join("`, `"));
         return Some(warn(
             &diagnosed,
-            &format!("`{}`", state.display_name(&first.id)),
+            &format!("`{}`", state.display_name(&first_cluster.id)),
         ));
     }
 
@@ -193,7 +193,7 @@ pub(crate) fn check_diagnosis_subject(
     // A diagnosis that names no storage can only be compared by its host.
     if subject.storages.is_empty() {
         let host = diagnosis.report.leading_suspect.endpoint.as_ref()?;
-        let endpoints: Vec<String> = matching
+        let endpoints: Vec<String> = diagnosed_clusters
             .iter()
             .filter_map(|selected_cluster| {
                 find_endpoint(selected_cluster, &selected_cluster.storage)
@@ -220,12 +220,12 @@ pub(crate) fn check_diagnosis_subject(
             .any(|storage| is_failed_storage(selected_cluster, storage))
     };
 
-    if matching.iter().any(has_diagnosed_storage) {
+    if diagnosed_clusters.iter().any(has_diagnosed_storage) {
         return None;
     }
 
     let diagnosed = format!("storage `{}`", subject.storages.join("`, `"));
-    Some(warn(&diagnosed, &format!("`{}`", first.storage)))
+    Some(warn(&diagnosed, &format!("`{}`", first_cluster.storage)))
 }
 
 /// Returns whether `host` is the endpoint or a subdomain of it, as with virtual-hosted buckets.

@@ -43,18 +43,18 @@ pub(crate) struct ResolvedIncident {
     pub open_incidents: Vec<Incident>,
 }
 
-/// Finds the open incident that this run continues, or starts a new one.
+/// Finds the open incident that this run continues, or starts a new one. `selected` is never empty.
 pub(crate) fn resolve_incident(
     state: &BaseState,
     selected: &[SelectedCluster],
     now: Timestamp,
 ) -> anyhow::Result<ResolvedIncident> {
     let branches = &state.branches;
-    let known: Vec<Incident> = state.known_incidents().cloned().collect();
+    let open_incidents: Vec<Incident> = state.known_incidents().cloned().collect();
     let action = resolve_action(state, selected)?;
     let endpoint = find_failed_endpoint(state, selected)?;
 
-    let storages: BTreeSet<&String> = selected
+    let failed_storages: BTreeSet<&String> = selected
         .iter()
         .map(|selected_cluster| &selected_cluster.storage)
         .collect();
@@ -63,11 +63,16 @@ pub(crate) fn resolve_incident(
     let is_over = |incident: &Incident| {
         incident.stage == Stage::Failback && state.request.incident.stage == Stage::Protect
     };
-    let is_candidate =
-        |incident: &&Incident| may_be_same_failure(incident, &storages) && !is_over(incident);
-    let open = match &state.request.incident.id {
-        Some(id) => known.iter().find(|incident| incident.id == *id),
-        None => find_open_incident(known.iter().filter(is_candidate), action, &endpoint),
+    let is_candidate = |incident: &&Incident| {
+        may_be_same_failure(incident, &failed_storages) && !is_over(incident)
+    };
+    let continued = match &state.request.incident.id {
+        Some(id) => open_incidents.iter().find(|incident| incident.id == *id),
+        None => find_open_incident(
+            open_incidents.iter().filter(is_candidate),
+            action,
+            &endpoint,
+        ),
     };
     let requested_id = state
         .request
@@ -78,17 +83,19 @@ pub(crate) fn resolve_incident(
         .transpose()?;
 
     let mut taken_ids = branches.used_ids.clone();
-    taken_ids.extend(known.iter().map(|incident| incident.id.clone()));
-    let id = match (requested_id, open) {
+    taken_ids.extend(open_incidents.iter().map(|incident| incident.id.clone()));
+    let id = match (requested_id, continued) {
         (Some(id), _) => id,
-        (None, Some(open)) => IncidentId::parse(&open.id)?,
+        (None, Some(incident)) => IncidentId::parse(&incident.id)?,
         (None, None) => generate_incident_id(&selected[0].storage, now, &taken_ids)?,
     };
 
-    if let Some(open) = open.filter(|open| open.action != action) {
+    if let Some(incident) = continued
+        && incident.action != action
+    {
         let message = format!(
             "incident `{id}` is a {}, not a {}",
-            open.action.as_str(),
+            incident.action.as_str(),
             action.as_str()
         );
         return Err(refused(message).hint("leave out --incident").into());
@@ -96,7 +103,7 @@ pub(crate) fn resolve_incident(
 
     refuse_dropping_clusters(state, &id, selected)?;
 
-    let mut findings = describe_open_incidents(&known, open, &endpoint);
+    let mut findings = describe_open_incidents(&open_incidents, continued, &endpoint);
     findings.extend(branches.findings.iter().cloned());
     let diagnosis = state.request.diagnosis.as_ref();
     findings.extend(diagnosis.and_then(|diagnosis| diagnosis.check_action(action)));
@@ -104,11 +111,11 @@ pub(crate) fn resolve_incident(
         diagnosis.and_then(|diagnosis| check_diagnosis_subject(diagnosis, state, selected)),
     );
 
-    let opened_at = match open {
-        Some(open) => open.opened_at.clone(),
+    let opened_at = match continued {
+        Some(incident) => incident.opened_at.clone(),
         None => now.strftime("%Y-%m-%dT%H:%M:%SZ").to_string(),
     };
-    let cause = resolve_cause(state.request, open);
+    let cause = resolve_cause(state.request, continued);
     let clock = diagnosis.map(SavedDiagnosis::clock).unwrap_or_default();
 
     Ok(ResolvedIncident {
@@ -119,7 +126,7 @@ pub(crate) fn resolve_incident(
         cause,
         clock,
         findings,
-        open_incidents: known,
+        open_incidents,
     })
 }
 
@@ -145,10 +152,12 @@ pub(crate) fn no_merged_incident_error() -> Failure {
         .hint(SuggestedCommand::leeward(Subcommand::Status))
 }
 
-/// Returns the cause from the request's diagnosis and reason, or else the one that the open
+/// Returns the cause from the request's diagnosis and reason, or else the one that the continued
 /// incident recorded.
-fn resolve_cause(request: &RecoveryRequest, open: Option<&Incident>) -> IncidentCause {
-    let recorded = open.map(|open| open.cause.clone()).unwrap_or_default();
+fn resolve_cause(request: &RecoveryRequest, continued: Option<&Incident>) -> IncidentCause {
+    let recorded = continued
+        .map(|incident| incident.cause.clone())
+        .unwrap_or_default();
     let diagnosed = request
         .diagnosis
         .as_ref()
@@ -174,19 +183,19 @@ fn resolve_cause(request: &RecoveryRequest, open: Option<&Incident>) -> Incident
     }
 }
 
-/// A rotation matches only if it covers one of the `failed` storages. Any other incident passes,
+/// A rotation matches only if it covers one of the `failed_storages`. Any other incident passes,
 /// because the caller matches it by its endpoint.
-fn may_be_same_failure(incident: &Incident, failed: &BTreeSet<&String>) -> bool {
+fn may_be_same_failure(incident: &Incident, failed_storages: &BTreeSet<&String>) -> bool {
     incident.action != Action::Rotate
         || incident
             .affected
             .storages
             .iter()
-            .any(|storage| failed.contains(storage))
+            .any(|storage| failed_storages.contains(storage))
 }
 
-/// Refuses a selection that omits clusters of the existing proposal, because their overlays would
-/// be removed from it.
+/// Refuses a selection that omits clusters of the existing proposal, because their patches would
+/// be removed from its branch.
 fn refuse_dropping_clusters(
     state: &BaseState,
     id: &IncidentId,
@@ -248,30 +257,30 @@ fn refuse_dropping_clusters(
 /// Reports the incident that this run continues, and any others that are open for the same
 /// endpoint.
 fn describe_open_incidents(
-    known: &[Incident],
-    open: Option<&Incident>,
+    open_incidents: &[Incident],
+    continued: Option<&Incident>,
     endpoint: &str,
 ) -> Vec<Finding> {
-    let continued = open.map(|open| {
+    let continued_note = continued.map(|incident| {
         Finding::note(
             "incident-continued",
             format!(
                 "incident `{}`, opened {}, is continued",
-                open.id, open.opened_at
+                incident.id, incident.opened_at
             ),
         )
     });
 
     let is_other = |incident: &&Incident| {
-        let is_open =
-            !incident.stage.has_reached(Stage::Failback) && incident.affected.endpoint == endpoint;
-        is_open && open.is_none_or(|open| open.id != incident.id)
+        incident.affected.endpoint == endpoint
+            && !incident.stage.has_reached(Stage::Failback)
+            && continued.is_none_or(|continued| continued.id != incident.id)
     };
-    let mut others: Vec<&Incident> = known.iter().filter(is_other).collect();
+    let mut others: Vec<&Incident> = open_incidents.iter().filter(is_other).collect();
     others.sort_by_key(|incident| &incident.id);
     others.dedup_by(|a, b| a.id == b.id);
 
-    let mut findings = Vec::from_iter(continued);
+    let mut findings = Vec::from_iter(continued_note);
     for Incident { id, action, .. } in others {
         let message = format!(
             "incident `{id}` ({}) is open for the same endpoint too",

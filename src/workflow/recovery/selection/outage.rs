@@ -57,13 +57,13 @@ impl Outage {
                     several.join("`, `")
                 );
                 let has_storage = |cluster: &&Cluster| storage_endpoint(cluster, storage).is_some();
-                let first = state
+                let example = state
                     .clusters
                     .iter()
                     .find(has_storage)
                     .map(|cluster| cluster.id.to_string());
 
-                Err(refused(message).hint(Hint::flag("--cluster", first.unwrap_or_default())))
+                Err(refused(message).hint(Hint::flag("--cluster", example.unwrap_or_default())))
             }
         }
     }
@@ -88,7 +88,7 @@ impl Outage {
 
         let usages = rank_endpoints(clusters);
         let outages: Vec<Self> = usages.iter().map(EndpointUsage::to_outage).collect();
-        let Some(first) = outages.first() else {
+        let Some(busiest) = outages.first() else {
             let name = clusters
                 .first()
                 .map(|cluster| cluster.id.namespaced_name())
@@ -109,10 +109,10 @@ impl Outage {
             option: MissingOption::Storage,
             answers: usages.iter().map(EndpointUsage::to_answer).collect(),
             reason: format!("backups go to `{}`", names.join("`, `")),
-            example: Arguments::new().flag("--storage", &first.storage),
+            example: Arguments::new().flag("--storage", &busiest.storage),
         });
 
-        Ok((first.clone(), question))
+        Ok((busiest.clone(), question))
     }
 
     /// Returns this cluster's name for the failed storage, or `None` if the outage has no endpoint
@@ -121,24 +121,24 @@ impl Outage {
         let backup = &cluster.backup;
         let endpoint = self.endpoint.as_ref()?;
         let is_on_endpoint = |name: &&String| backup.storages[*name].endpoint() == *endpoint;
-        let used = backup
+        let used_storage = backup
             .storages
             .keys()
             .filter(is_on_endpoint)
             .find(|name| backup.uses(name));
-        let named = backup
+        let named_storage = backup
             .storages
             .keys()
             .filter(is_on_endpoint)
             .find(|name| **name == self.storage);
         // Any storage in use on the endpoint makes the cluster affected. Prefer the outage's name.
-        if let Some(used) = used {
-            return Some(named.unwrap_or(used).clone());
+        if let Some(used_storage) = used_storage {
+            return Some(named_storage.unwrap_or(used_storage).clone());
         }
 
         // A cleanup removes a storage that is no longer in use.
-        if named.is_some() && state.request.incident.stage == Stage::Cleanup {
-            return named.cloned();
+        if named_storage.is_some() && state.request.incident.stage == Stage::Cleanup {
+            return named_storage.cloned();
         }
 
         // A merged incident may already have moved the backups away from the endpoint.
@@ -146,7 +146,7 @@ impl Outage {
         let incident = state
             .incidents_of(&cluster.id)
             .into_iter()
-            .map(|merged| &merged.incident)
+            .map(|overlay| &overlay.incident)
             .find(|incident| {
                 requested_id == Some(&*incident.id) || incident.affected.endpoint == *endpoint
             })?;
@@ -193,19 +193,19 @@ fn outage_of_open_incident(
         action.or_else(|| target_action(state, clusters.first()?))
     };
 
-    let mut open = state.candidate_incidents();
+    let mut incidents = state.candidate_incidents();
     // A run with another action, such as a failover from volumes to S3, starts a new incident.
-    open.retain(|incident| {
+    incidents.retain(|incident| {
         expected_action.is_none_or(|expected_action| incident.action == expected_action)
     });
     let ids: BTreeSet<&ClusterId> = clusters.iter().map(|cluster| &cluster.id).collect();
-    open.retain(|incident| {
+    incidents.retain(|incident| {
         state
             .find_cluster(incident)
             .is_some_and(|cluster| ids.contains(&cluster.id))
     });
 
-    let Some(first) = open.first() else {
+    let Some(first) = incidents.first() else {
         // Only the first stage, protect, can do without an open incident.
         let message = "no merged incident has point-in-time recovery to turn on again: \
                        merge stage protect first";
@@ -220,12 +220,13 @@ fn outage_of_open_incident(
     };
 
     if state.request.incident.stage != Stage::Protect
-        && open.iter().any(|incident| incident.id != first.id)
+        && incidents.iter().any(|incident| incident.id != first.id)
     {
-        // A failback undoes a chain of incidents from its start. Other stages continue at its end.
+        // Incidents form a chain if each moves the backups on from the target of the one before. A
+        // failback undoes the chain from its start. Other stages continue at its end.
         let suggested = match state.request.incident.stage {
-            Stage::Failback => open.iter().min_by_key(|incident| &incident.opened_at),
-            _ => open.iter().find(|incident| {
+            Stage::Failback => incidents.iter().min_by_key(|incident| &incident.opened_at),
+            _ => incidents.iter().find(|incident| {
                 !state
                     .incidents_in_base()
                     .any(|later| later.supersedes(incident))
@@ -235,7 +236,7 @@ fn outage_of_open_incident(
             .hint(Hint::flag("--incident", &suggested.unwrap_or(first).id)));
     }
 
-    if open
+    if incidents
         .iter()
         .any(|incident| incident.affected.endpoint != first.affected.endpoint)
     {
@@ -305,10 +306,10 @@ pub(crate) fn resolve_storage_name(state: &BaseState, name: &str) -> String {
         return name.to_owned();
     }
 
-    let mut moved = state
+    let mut moved_to_target = state
         .incidents_in_base()
         .filter(|incident| incident.has_moved() && incident.destination.target == name);
-    let storage = moved.find_map(|incident| incident.destination.storages.first());
+    let storage = moved_to_target.find_map(|incident| incident.destination.storages.first());
     storage.map_or(name, String::as_str).to_owned()
 }
 

@@ -17,7 +17,7 @@ use crate::workflow::recovery::base::BaseState;
 ///
 /// # Errors
 /// Returns a question for the user unless exactly one target is suitable.
-pub(crate) fn infer_target_name(
+fn infer_target_name(
     state: &BaseState,
     selected: &[SelectedCluster],
 ) -> Result<Option<String>, Question> {
@@ -117,7 +117,7 @@ fn target_of_open_incident(
         .any(|incident| incident.id == newest.id);
     let is_defined = is_in_base
         || cluster.backup.storages.contains_key(name)
-        || find_configured_target(state, cluster, name).is_some();
+        || state.config.target(&cluster.id, name).is_some();
     is_defined.then(|| name.clone())
 }
 
@@ -158,7 +158,7 @@ fn suitable_targets(
         // This is `None` as soon as one cluster has no suitable target of that name.
         let entries: Option<Vec<&TargetEntry>> = clusters
             .iter()
-            .map(|cluster| find_configured_target(state, cluster, name).filter(is_suitable))
+            .map(|cluster| state.config.target(&cluster.id, name).filter(is_suitable))
             .collect();
         if let Some(entries) = entries {
             let description = entries
@@ -175,20 +175,6 @@ fn suitable_targets(
     targets
 }
 
-/// Looks up a target in `leeward.yaml`. The cluster's own targets take precedence over the global
-/// ones.
-fn find_configured_target<'a>(
-    state: &'a BaseState,
-    cluster: &Cluster,
-    name: &str,
-) -> Option<&'a TargetEntry> {
-    let cluster_target = state
-        .config
-        .cluster(&cluster.id)
-        .and_then(|entry| entry.targets.get(name));
-    cluster_target.or_else(|| state.config.targets.get(name))
-}
-
 fn describe_target(entry: &TargetEntry) -> String {
     match (entry.canonical_endpoint(), &entry.size) {
         (Some(endpoint), _) => endpoint,
@@ -197,14 +183,14 @@ fn describe_target(entry: &TargetEntry) -> String {
     }
 }
 
-/// Returns the target's name, or an error with every open question, including the one about the
-/// selection.
+/// Returns the target's name, or an error with every question for the user. `storage_question` is
+/// set if it is also unclear which storage failed.
 pub(crate) fn choose_target(
     state: &BaseState,
     selected: &[SelectedCluster],
-    question: Option<Question>,
+    storage_question: Option<Question>,
 ) -> anyhow::Result<Option<String>> {
-    let mut questions = Vec::from_iter(question);
+    let mut questions = Vec::from_iter(storage_question);
     match infer_target_name(state, selected) {
         Ok(name) if questions.is_empty() => return Ok(name),
         Ok(_) => {}
