@@ -1,9 +1,12 @@
-//! Tests a key in every S3 folder that it needs, and repairs the policy of a key that leeward
-//! generated.
+//! Tests an S3 key in every folder (bucket and prefix) that it needs, and repairs the policy of a
+//! key that leeward generated.
+
+use serde_json::Value;
 
 use super::extra_folders::{FolderPurpose, RequiredFolder};
 use super::{KeyAction, KeyContext};
 use crate::failure::external;
+use crate::model::live::RequestError;
 use crate::model::permission::Permission;
 use crate::s3::{
     PermissionReport, S3Credentials, S3Location, backup_policy, list_objects, test_permissions,
@@ -11,6 +14,20 @@ use crate::s3::{
 
 /// The error code for a bucket that does not exist.
 pub(super) const MISSING_BUCKET: &str = "NoSuchBucket";
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum PolicyKind {
+    /// Allows only the calls that backups need.
+    Narrow,
+    /// Also allows listing the whole bucket, which an older MinIO requires for `HeadBucket`.
+    OldMinio,
+}
+
+impl PolicyKind {
+    pub(super) fn policy_for(self, locations: &[S3Location]) -> Value {
+        backup_policy(locations, self == Self::OldMinio)
+    }
+}
 
 /// What a listing with the admin credentials shows about a folder.
 enum FolderContents {
@@ -59,6 +76,17 @@ impl FolderTest {
                 .iter()
                 .all(|call| call.denial_code().is_none() || call.operation == "HeadBucket")
     }
+
+    /// Returns the policy that would allow the refused calls, if there are any.
+    fn needed_policy(&self) -> Option<PolicyKind> {
+        if self.lacks_only_head() {
+            Some(PolicyKind::OldMinio)
+        } else if self.is_refused() {
+            Some(PolicyKind::Narrow)
+        } else {
+            None
+        }
+    }
 }
 
 impl KeyContext<'_> {
@@ -89,69 +117,65 @@ impl KeyContext<'_> {
         keys: &S3Credentials,
         tests: &mut Vec<FolderTest>,
     ) -> anyhow::Result<Vec<String>> {
-        let storages = || {
+        let storage_tests = || {
             tests
                 .iter()
                 .filter(|test| test.folder.purpose == FolderPurpose::Storage)
         };
-        let mut notes = Vec::new();
 
         // An older MinIO refuses `HeadBucket` on a storage although it allows everything else. No
         // backup can use such a key yet, so replacing its policy takes nothing away.
-        let is_unusable = storages().any(FolderTest::lacks_only_head)
-            && storages().all(|test| test.lacks_only_head() || !test.is_refused());
-        if is_unusable {
-            let is_old_server = true;
-            let wider = backup_policy(&list_locations(&self.list_folders()), is_old_server);
-            match self
+        let is_old_minio = storage_tests().any(FolderTest::lacks_only_head)
+            && storage_tests().all(|test| test.lacks_only_head() || !test.is_refused());
+        if is_old_minio {
+            let policy = PolicyKind::OldMinio.policy_for(&list_locations(&self.list_folders()));
+            if let Err(error) = self
                 .connect_admin()
-                .and_then(|admin| admin.set_policy(keys, &wider))
+                .and_then(|admin| admin.set_policy(keys, &policy))
             {
-                Ok(()) => *tests = self.test_key(keys)?,
-                Err(error) => notes.push(format!(
-                    "the policy of the key could not be changed: {}",
-                    error.message
-                )),
+                return Ok(vec![policy_error_note(&error)]);
             }
-
-            return Ok(notes);
+            *tests = self.test_key(keys)?;
+            return Ok(Vec::new());
         }
 
         // A key that fails on the storages may be meant for something else.
-        if !storages().all(FolderTest::has_passed) {
-            return Ok(notes);
+        if !storage_tests().all(FolderTest::has_passed) {
+            return Ok(Vec::new());
         }
 
-        // The first pass grants the normal policy for the folders that are refused. The second pass
-        // grants the wider policy for older servers where only `HeadBucket` still fails.
-        for is_old_server in [false, true] {
-            let needs_rights = |test: &&FolderTest| {
-                if is_old_server {
-                    test.lacks_only_head()
-                } else {
-                    test.is_refused() && !test.lacks_only_head()
-                }
-            };
-            let missing: Vec<S3Location> = tests
+        self.grant_refused_folders(keys, tests)
+    }
+
+    /// Adds the refused folders to the key's policy, and updates `tests`. Returns notes for the
+    /// user.
+    fn grant_refused_folders(
+        &self,
+        keys: &S3Credentials,
+        tests: &mut Vec<FolderTest>,
+    ) -> anyhow::Result<Vec<String>> {
+        let mut notes = Vec::new();
+
+        // The test after the first pass shows where `HeadBucket` still fails.
+        for kind in [PolicyKind::Narrow, PolicyKind::OldMinio] {
+            let locations: Vec<S3Location> = tests
                 .iter()
-                .filter(needs_rights)
+                .filter(|test| test.needed_policy() == Some(kind))
                 .map(|test| test.folder.location.clone())
                 .collect();
-            if missing.is_empty() {
+            if locations.is_empty() {
                 continue;
             }
 
-            if let Err(error) = self.connect_admin().and_then(|admin| {
-                admin.extend_policy(keys, &backup_policy(&missing, is_old_server))
-            }) {
-                notes.push(format!(
-                    "the policy of the key could not be changed: {}",
-                    error.message
-                ));
+            if let Err(error) = self
+                .connect_admin()
+                .and_then(|admin| admin.extend_policy(keys, &kind.policy_for(&locations)))
+            {
+                notes.push(policy_error_note(&error));
                 break;
             }
 
-            let paths: Vec<String> = missing.iter().map(S3Location::path).collect();
+            let paths: Vec<String> = locations.iter().map(S3Location::path).collect();
             notes.push(format!(
                 "added `{}` to the policy of the key",
                 paths.join("`, `")
@@ -163,9 +187,9 @@ impl KeyContext<'_> {
         Ok(notes)
     }
 
-    /// Turns a failed test into a warning if it is about a folder for copies of backups (see
-    /// `leeward backups --copy-to`) that is not needed. Returns the warnings.
-    pub(super) fn drop_unneeded_copy_folders(&self, tests: &mut Vec<FolderTest>) -> Vec<String> {
+    /// Removes the failed tests of folders that the key can do without, and returns a warning for
+    /// each. These are the folders of `leeward backups --copy-to` that hold no copies.
+    pub(super) fn downgrade_optional_failures(&self, tests: &mut Vec<FolderTest>) -> Vec<String> {
         let mut warnings = Vec::new();
         tests.retain(|test| {
             let is_refused_copy_folder =
@@ -242,6 +266,13 @@ impl KeyContext<'_> {
             .map(|(folder, result)| FolderTest { folder, result })
             .collect())
     }
+}
+
+fn policy_error_note(error: &RequestError) -> String {
+    format!(
+        "the policy of the key could not be changed: {}",
+        error.message
+    )
 }
 
 pub(super) fn list_locations(folders: &[RequiredFolder]) -> Vec<S3Location> {

@@ -45,7 +45,7 @@ impl KeyContext<'_> {
             .filter(|id| git.fleet.config().context(id).is_none())
             .map(|id| &id.root)
             .collect();
-        let has_several_roots = roots_without_context.len() > 1;
+        let has_several_unconfigured_roots = roots_without_context.len() > 1;
 
         let mut deliveries = Vec::new();
         for (cluster, secret) in self.scope.secrets() {
@@ -67,7 +67,7 @@ impl KeyContext<'_> {
                 secret,
                 key_file: &key_file.to_string_lossy(),
                 has_token: keys.token.is_some(),
-                context: self.choose_context(git, id, has_several_roots),
+                context: self.choose_context(git, id, has_several_unconfigured_roots),
                 kubeconfig: kubeconfig.as_deref(),
                 sealing: &git.sources.find_sealing(id),
                 model_source: model_source.as_deref(),
@@ -83,7 +83,8 @@ impl KeyContext<'_> {
                 delivery.withhold(conflict.clone());
             }
 
-            if has_several_roots
+            // A command that changes the live Secret without `--context` could hit the wrong site.
+            if has_several_unconfigured_roots
                 && secret_request.context == KubeContext::Current
                 && delivery.managed_by == SecretManagement::Cluster
             {
@@ -104,44 +105,43 @@ impl KeyContext<'_> {
     }
 
     /// Returns the kubeconfig context for a cluster's commands, or `Unknown` if a guess could send
-    /// the key to the wrong site. `has_several_roots` is whether several roots have no configured
+    /// the key to the wrong site. A root is unconfigured if `leeward.yaml` gives it no
     /// context.
     fn choose_context<'a>(
         &'a self,
         git: &'a GitState,
         id: &ClusterId,
-        has_several_roots: bool,
+        has_several_unconfigured_roots: bool,
     ) -> KubeContext<'a> {
         let config = git.fleet.config();
         if git.count_deployments(id) != Some(1) {
             return KubeContext::Unknown;
         }
 
-        match self
+        let deployments = self
             .live
             .found
             .get(id)
             .map(Vec::as_slice)
-            .unwrap_or_default()
-        {
-            [live] => {
-                return live
-                    .client
-                    .context()
-                    .map_or(KubeContext::Current, KubeContext::Named);
-            }
-            // The cluster was not found, and neither was a different one with its name. Go on to
-            // the configuration and the flags.
-            [] if !self.live.mismatched.contains(id) => {}
-            _ => return KubeContext::Unknown,
+            .unwrap_or_default();
+        if let [live] = deployments {
+            return live
+                .client
+                .context()
+                .map_or(KubeContext::Current, KubeContext::Named);
+        }
+        // The cluster was found on several sites, or a site has another cluster with its name.
+        if deployments.len() > 1 || self.live.mismatched.contains(id) {
+            return KubeContext::Unknown;
         }
 
+        // The cluster was not found, so only the configuration and the flags can tell.
         match (config.context(id), self.request.contexts.as_slice()) {
             (Some(configured), _) => KubeContext::Named(configured),
             // Git shows signs of several sites, but not which one has this cluster.
             _ if git.fleet.has_name_clash(id) || config.has_contexts() => KubeContext::Unknown,
             (None, []) => KubeContext::Current,
-            (None, [only]) if !has_several_roots => KubeContext::Named(only),
+            (None, [only]) if !has_several_unconfigured_roots => KubeContext::Named(only),
             (None, _) => KubeContext::Unknown,
         }
     }

@@ -49,8 +49,8 @@ pub(super) struct ExtraFolders {
 }
 
 impl ExtraFolders {
-    /// Collects the folders. A Secret that holds one of `access_keys` counts like those that get
-    /// the new key.
+    /// Collects the folders of every storage whose Secret gets the new key, or already holds one of
+    /// `access_keys`.
     pub(super) fn find(
         git: &GitState,
         scope: &KeyScope,
@@ -81,7 +81,7 @@ impl ExtraFolders {
         cluster: &DeployedCluster,
         access_keys: &[SecretString],
     ) {
-        let is_rotated = |storage: &Storage| {
+        let gets_new_key = |storage: &Storage| {
             storage
                 .credentials_secret()
                 .is_some_and(|name| cluster.rotated_secrets.contains(name))
@@ -91,7 +91,7 @@ impl ExtraFolders {
                 .credentials_secret()
                 .and_then(|name| cluster.secrets.get(name)?.as_ref().ok());
             let holds_key = secret.is_some_and(|secret| secrets::contains_key(secret, access_keys));
-            storage.endpoint() == scope.endpoint && (holds_key || is_rotated(storage))
+            storage.endpoint() == scope.endpoint && (holds_key || gets_new_key(storage))
         };
 
         for storage in cluster
@@ -133,7 +133,7 @@ impl ExtraFolders {
                     backup_location(&folder).map(|location| vec![location]),
                     FolderPurpose::Live,
                 );
-            } else if is_rotated(&storage) {
+            } else if gets_new_key(&storage) {
                 self.other_endpoints.insert(storage.endpoint());
             }
         }
@@ -195,7 +195,7 @@ impl ExtraFolders {
                 bucket,
                 prefix,
                 region,
-                ..scope.locations[0].clone()
+                ..scope.server().clone()
             };
             self.folders
                 .entry(location.path())

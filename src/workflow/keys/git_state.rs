@@ -37,23 +37,23 @@ impl GitState {
         let tree = repository.tree(&repository.base(options.base.as_deref())?.commit)?;
         let paths = tree.walk()?;
         let indexed = IndexedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
-        let deployed = indexed.deployed_roots()?;
+        let deployed_roots = indexed.deployed_roots()?;
         let inventory = indexed.inventory(&[])?;
 
-        let broken = declared.unreadable_roots.iter().map(|root| {
+        let unbuilt_roots = declared.unreadable_roots.iter().map(|root| {
             format!(
                 "`{}` cannot be read: {}",
                 root.path,
                 root.error.root_cause()
             )
         });
-        let skipped = inventory
+        let unparsed_kustomizations = inventory
             .discovery
             .findings
             .iter()
             .filter(|finding| finding.id == "kustomization-unreadable");
-        let unread: Vec<String> = broken
-            .chain(skipped.map(|finding| finding.message.clone()))
+        let unread_folder_messages: Vec<String> = unbuilt_roots
+            .chain(unparsed_kustomizations.map(|finding| finding.message.clone()))
             .collect();
 
         let config = read_committed_config(&tree)?.unwrap_or_default();
@@ -79,7 +79,7 @@ impl GitState {
         let sources = SecretSources::read(&SecretTree {
             files: &tree,
             paths: &paths,
-            roots: &deployed,
+            roots: &deployed_roots,
             clusters: &declared.clusters,
             contexts: &contexts,
             build: &build,
@@ -92,7 +92,7 @@ impl GitState {
             declared,
             fleet,
             sources,
-            unread_folder_messages: unread,
+            unread_folder_messages,
             paths,
             other_clusters,
             inventory,
@@ -111,12 +111,12 @@ impl GitState {
         }
 
         // The owner is the Argo CD Application or Flux Kustomization that deploys the folder.
-        let distinct: BTreeSet<_> = installations
+        let deployments: BTreeSet<_> = installations
             .iter()
             .map(|installation| (&installation.site, &installation.owner.display_name))
             .collect();
 
         // A folder without a known owner counts as deployed once.
-        Some(distinct.len().max(1))
+        Some(deployments.len().max(1))
     }
 }

@@ -47,13 +47,13 @@ pub(super) fn read(path: &Path) -> anyhow::Result<Option<S3Credentials>> {
 ///
 /// # Errors
 /// Fails if the file cannot be written.
-pub(super) fn append_old_keys(path: &Path, old: &[&SecretString]) -> std::io::Result<()> {
+pub(super) fn append_old_keys(path: &Path, old_keys: &[&SecretString]) -> std::io::Result<()> {
     let separator = if std::fs::read(path)?.ends_with(b"\n") {
         ""
     } else {
         "\n"
     };
-    let lines: Vec<String> = old
+    let lines: Vec<String> = old_keys
         .iter()
         .map(|key| format!("{OLD_KEY_VARIABLE}={}\n", key.expose_secret()))
         .collect();
@@ -105,9 +105,9 @@ pub(super) fn read_old_keys(path: &Path) -> anyhow::Result<Vec<SecretString>> {
         Hint::flag("--credentials", placeholder("FILE")),
     )
     .with_context(|| format!("failed to read credentials `{}`", path.display()))?;
-    let old: Vec<SecretString> = text.lines().filter_map(parse_old_key).collect();
+    let old_keys: Vec<SecretString> = text.lines().filter_map(parse_old_key).collect();
 
-    if old.is_empty() {
+    if old_keys.is_empty() {
         let message = format!("`{}` does not say which key is the old one", path.display());
         return Err(refused(message)
             .hint(format!(
@@ -117,7 +117,7 @@ pub(super) fn read_old_keys(path: &Path) -> anyhow::Result<Vec<SecretString>> {
             .into());
     }
 
-    Ok(old)
+    Ok(old_keys)
 }
 
 fn parse_old_key(line: &str) -> Option<SecretString> {
@@ -139,7 +139,7 @@ fn parse_old_key(line: &str) -> Option<SecretString> {
 /// Refuses a path that Git could commit.
 pub(super) fn generate(
     path: &Path,
-    old: &[SecretString],
+    old_keys: &[SecretString],
     expiry: Option<Date>,
 ) -> anyhow::Result<S3Credentials> {
     if let Some(work_tree) = Repository::work_tree_that_would_add(path) {
@@ -172,7 +172,8 @@ pub(super) fn generate(
         ),
     ];
     lines.extend(
-        old.iter()
+        old_keys
+            .iter()
             .map(|key| format!("{OLD_KEY_VARIABLE}={}\n", key.expose_secret())),
     );
     lines.extend(expiry.map(|day| format!("{EXPIRY_VARIABLE}={day}\n")));

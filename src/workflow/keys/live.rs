@@ -43,6 +43,7 @@ pub(super) struct DeployedCluster {
 
 #[derive(Default)]
 pub(super) struct DeployedClusters {
+    /// The deployments of each cluster that were read.
     pub(super) found: BTreeMap<ClusterId, Vec<DeployedCluster>>,
     /// The clusters that were not read on all their sites, with the reason.
     pub(super) unread: BTreeMap<ClusterId, Failure>,
@@ -106,7 +107,9 @@ impl DeployedClusters {
 struct ClusterReader<'a> {
     request: &'a KeyRequest,
     git: &'a GitState,
+    /// The host and port of the S3 server that the key is for.
     endpoint: &'a str,
+    /// The connections, by kubeconfig context.
     clients: BTreeMap<Option<String>, Rc<KubeClient>>,
     /// The UIDs of the cluster objects that were counted already. Two contexts can lead to one API
     /// server.
@@ -128,14 +131,16 @@ impl ClusterReader<'_> {
         } else {
             "it is in none of the clusters that were read"
         };
-        let mut reason = refused(message).hint(Hint::flag("--context", placeholder("NAME,OTHER")));
+        let mut not_found_reason =
+            refused(message).hint(Hint::flag("--context", placeholder("NAME,OTHER")));
 
-        let mut found = Vec::new();
+        let mut deployments = Vec::new();
         // Clusters with the right name and storage endpoint that may or may not be the one in Git.
         let mut unidentified = Vec::new();
 
         for access in servers {
             let client = self.connect(&access)?;
+            // Without a namespace in Git, the cluster cannot be looked up on any server.
             let Some(namespace) = &id.namespace else {
                 break;
             };
@@ -155,7 +160,7 @@ impl ClusterReader<'_> {
             };
 
             if let Err(mismatch) = identity {
-                reason = mismatch.to_failure(id, &cluster.client.describe());
+                not_found_reason = mismatch.to_failure(id, &cluster.client.describe());
                 self.live.mismatched.insert(id.clone());
 
                 let uses_endpoint = cluster
@@ -173,27 +178,29 @@ impl ClusterReader<'_> {
             let is_counted_already = !uid.is_empty() && self.seen_uids.contains(uid);
             if !is_counted_already {
                 self.seen_uids.insert(uid.clone());
-                found.push(cluster);
+                deployments.push(cluster);
             }
         }
 
-        let completeness = if found.is_empty() {
-            Err(reason)
+        let completeness = if deployments.is_empty() {
+            Err(not_found_reason)
         } else {
-            self.check_count(id, found.len())
+            self.check_count(id, deployments.len())
         };
         if let Err(reason) = completeness {
             self.live.unread.insert(id.clone(), reason);
         } else {
             // Unidentified clusters were not counted, but may be further deployments that Git does
             // not show.
-            found.append(&mut unidentified);
+            deployments.append(&mut unidentified);
         }
 
         if self.request.reads_secrets() {
-            found.iter_mut().for_each(DeployedCluster::read_secrets);
+            deployments
+                .iter_mut()
+                .for_each(DeployedCluster::read_secrets);
         }
-        self.live.found.insert(id.clone(), found);
+        self.live.found.insert(id.clone(), deployments);
         Ok(())
     }
 

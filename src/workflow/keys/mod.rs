@@ -1,6 +1,6 @@
 //! Replaces the S3 access key of a backup storage. This takes two runs:
 //!
-//! 1. [`KeyAction::Provide`] creates a key on MinIO or takes the user's, tests it in every folder
+//! 1. [`KeyAction::Provide`] creates a key on MinIO or reads the user's, tests it in every folder
 //!    that backups need, and reports the commands that store it in the clusters' Secrets.
 //! 2. [`KeyAction::Revoke`] disables the old key, once no cluster uses it.
 //!
@@ -71,7 +71,7 @@ pub(crate) fn run(request: &KeyRequest, now: Timestamp) -> anyhow::Result<KeyOut
         Some(git) => DeployedClusters::read(request, git, &scope)?,
         None => DeployedClusters::default(),
     };
-    let current = if request.reads_current_keys {
+    let current_keys = if request.reads_current_keys {
         CurrentKeys::collect(&live)
     } else {
         CurrentKeys::default()
@@ -79,7 +79,7 @@ pub(crate) fn run(request: &KeyRequest, now: Timestamp) -> anyhow::Result<KeyOut
 
     // Every folder that is accessed with an old key or the new one has to be covered.
     let mut access_keys = key_file::recorded_old_keys(&request.key_file);
-    access_keys.extend_from_slice(&current.keys);
+    access_keys.extend_from_slice(&current_keys.keys);
     access_keys.extend(new_key.as_ref().map(|keys| keys.access_key.clone()));
     let extra_folders = match &git {
         Some(git) => ExtraFolders::find(git, &scope, &live, &access_keys),
@@ -91,7 +91,7 @@ pub(crate) fn run(request: &KeyRequest, now: Timestamp) -> anyhow::Result<KeyOut
         scope: &scope,
         live,
         extra_folders,
-        current_keys: current,
+        current_keys,
         admin_keys,
         now,
     };
@@ -116,13 +116,7 @@ impl KeyContext<'_> {
             .hint(Hint::flag("--admin-credentials", placeholder("FILE"))));
         };
 
-        // All locations are on the same server.
-        MinioAdmin::connect(
-            &self.scope.locations[0],
-            keys,
-            self.request.timeout,
-            self.now,
-        )
+        MinioAdmin::connect(self.scope.server(), keys, self.request.timeout, self.now)
     }
 
     /// Converts an error of the storage server into a failure with advice.

@@ -44,7 +44,7 @@ impl KeyContext<'_> {
             return Err(failure.hint("check that cluster yourself, and disable the key with mc"));
         }
 
-        let mut checked = Vec::new();
+        let mut checked_secrets = Vec::new();
         for ScopedCluster {
             cluster,
             name: cluster_name,
@@ -66,7 +66,7 @@ impl KeyContext<'_> {
                 self.check_secrets(live, old_keys, new_key)?;
                 self.check_backups(live)?;
                 self.check_collector(live)?;
-                checked.extend(
+                checked_secrets.extend(
                     live.secrets
                         .keys()
                         .map(|name| format!("{}/{name}", live.state.meta.namespace)),
@@ -74,7 +74,7 @@ impl KeyContext<'_> {
             }
         }
 
-        Ok(checked)
+        Ok(checked_secrets)
     }
 
     /// Refuses if a Secret in Git has an old key, which Argo CD or Flux would put back. Encrypted

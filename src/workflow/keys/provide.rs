@@ -6,13 +6,14 @@
 use jiff::SignedDuration;
 use jiff::tz::TimeZone;
 
-use super::access_test::{MISSING_BUCKET, list_locations};
+use super::access_test::{MISSING_BUCKET, PolicyKind, list_locations};
 use super::git_state::GitState;
 use super::{KeyContext, KeyOutcome, key_file, key_file_format, secrets};
 use crate::failure::{Failure, external, refused};
 use crate::git::Repository;
 use crate::model::live::{ErrorReason, RequestError};
-use crate::s3::{MinioAdmin, S3Credentials, backup_policy};
+use crate::report::KeyOperation;
+use crate::s3::{MinioAdmin, S3Credentials};
 use crate::suggestion::{Hint, placeholder};
 
 /// The S3 error code for an unknown access key.
@@ -25,10 +26,9 @@ impl KeyContext<'_> {
         git: Option<&GitState>,
     ) -> anyhow::Result<KeyOutcome> {
         let path = &self.request.key_file;
-        let mut is_created = existing_key.is_none();
-        let keys = match existing_key {
-            Some(keys) => keys,
-            None => self.create_key()?,
+        let (keys, mut operation) = match existing_key {
+            Some(keys) => (keys, KeyOperation::Tested),
+            None => (self.create_key()?, KeyOperation::Created),
         };
 
         let mut notes = self.current_keys.notes.clone();
@@ -54,13 +54,16 @@ impl KeyContext<'_> {
         let mut tests = self.test_key(&keys)?;
         if let Some(admin_keys) = &self.admin_keys {
             // An interrupted run may have written the file without registering the key.
-            if !is_created && tests.iter().any(|test| test.has_code(UNKNOWN_KEY)) {
+            if operation == KeyOperation::Tested
+                && tests.iter().any(|test| test.has_code(UNKNOWN_KEY))
+            {
                 self.register_key(&keys)
                     .map_err(|error| self.storage_failure(error))?;
-                is_created = true;
+                operation = KeyOperation::Created;
                 tests = self.test_key(&keys)?;
             }
 
+            // Backups have yet to move to a target, so its bucket may not exist.
             if self.request.is_for_target()
                 && tests.iter().any(|test| test.has_code(MISSING_BUCKET))
             {
@@ -73,8 +76,8 @@ impl KeyContext<'_> {
             }
         }
 
-        let folder_warnings = self.drop_unneeded_copy_folders(&mut tests);
-        let mut report = self.build_report(is_created, &tests);
+        let folder_warnings = self.downgrade_optional_failures(&mut tests);
+        let mut report = self.build_report(operation, &tests);
         if report.works == Some(true)
             && let Some(git) = git
         {
@@ -112,20 +115,20 @@ impl KeyContext<'_> {
                 .any(|known| secrets::is_same_key(known, key))
         };
 
-        let missing: Vec<_> = self
+        let unrecorded: Vec<_> = self
             .current_keys
             .keys
             .iter()
             .filter(|key| !is_known(key))
             .collect();
 
-        let result = if !missing.is_empty() {
+        let result = if !unrecorded.is_empty() {
             // Appending is safe only if the file consists of plain `NAME=VALUE` lines.
             key_file_format::check(path, new_key).and_then(|()| {
-                key_file::append_old_keys(path, &missing).map_err(|error| error.to_string())
+                key_file::append_old_keys(path, &unrecorded).map_err(|error| error.to_string())
             })
         } else if recorded.is_empty() && !self.current_keys.keys.is_empty() {
-            // Every current key is known, and the only known key is the new one.
+            // The file names no old key and none is unrecorded, so the current key is the new one.
             Err("the Secrets have the new key already".to_owned())
         } else {
             Ok(())
@@ -196,12 +199,8 @@ impl KeyContext<'_> {
 
         // Start with the narrow policy. `repair_policy` widens it if the server turns out to be
         // old.
-        let is_old_server = false;
-        self.connect_admin()?.create_key(
-            keys,
-            &backup_policy(&list_locations(&self.list_folders()), is_old_server),
-            expires_at,
-        )
+        let policy = PolicyKind::Narrow.policy_for(&list_locations(&self.list_folders()));
+        self.connect_admin()?.create_key(keys, &policy, expires_at)
     }
 
     fn create_buckets(&self, admin_keys: &S3Credentials) -> Result<(), Failure> {

@@ -7,18 +7,14 @@ use crate::report::{KeyCall, KeyFolder, KeyOperation, KeyReport};
 use crate::suggestion::{Subcommand, SuggestedCommand, placeholder};
 
 impl KeyContext<'_> {
-    pub(super) fn build_report(&self, is_created: bool, tests: &[FolderTest]) -> KeyReport {
+    pub(super) fn build_report(&self, operation: KeyOperation, tests: &[FolderTest]) -> KeyReport {
         let folders: Vec<KeyFolder> = tests.iter().map(report_folder).collect();
         let works = KeyReport::verdict(&folders);
 
         KeyReport {
-            operation: if is_created {
-                KeyOperation::Created
-            } else {
-                KeyOperation::Tested
-            },
+            operation,
             storage: self.scope.name.clone(),
-            endpoint: self.scope.locations[0].endpoint.url().to_owned(),
+            endpoint: self.scope.server().endpoint.url().to_owned(),
             file: self.request.key_file.display().to_string(),
             clusters: self
                 .scope
@@ -39,8 +35,8 @@ impl KeyContext<'_> {
         }
     }
 
-    /// Returns the command that moves backups to the target, or that rotates the key of an existing
-    /// storage.
+    /// Returns the `propose` command that puts the key to use: it moves backups to the new storage
+    /// (the target), or records the rotation for an existing one.
     ///
     /// Each backup pod reads the Secret anew. So a rotation is needed only to restart a binlog
     /// collector, or to record the key's expiry date in Git.

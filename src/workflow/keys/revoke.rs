@@ -1,5 +1,7 @@
-//! Disables an old key once the new one works and nothing depends on the old one. A key counts as
-//! disabled only after the storage has refused it.
+//! Disables an old S3 key once the new one works and nothing depends on the old one. A key counts
+//! as disabled only after the storage has rejected it.
+//!
+//! On MinIO, a key is either a user or one of a user's access keys. Both are called accounts here.
 
 use anyhow::Context as _;
 use secrecy::SecretString;
@@ -15,7 +17,7 @@ const USER_DISABLED_WARNING: &str = "the old key was a MinIO user, and the whole
     use it are locked out too. To undo: mc admin user enable ALIAS USER";
 
 impl KeyContext<'_> {
-    /// Disables the old keys that the file names.
+    /// Disables the old keys that the key file (`--credentials`) names.
     ///
     /// # Errors
     /// Refuses while something may still use one of them.
@@ -38,10 +40,10 @@ impl KeyContext<'_> {
             .into());
         }
 
-        // The clusters are checked first, because testing the key could use up the deadline of
-        // their connections. Their error is raised second, because a broken new key matters more.
+        // Check the clusters first, because testing the key could use up the time limit of the
+        // Kubernetes clients. Report their error second, because a broken new key matters more.
         let checked_secrets = self.check_clusters(&old_keys, &new_key);
-        let mut report = self.require_working(&new_key)?;
+        let mut report = self.require_working_key(&new_key)?;
         report.secrets = checked_secrets?;
         if let Some(git) = git {
             self.check_git_secrets(git, &old_keys)?;
@@ -91,7 +93,7 @@ impl KeyContext<'_> {
     }
 
     /// Tests the new key, and refuses unless it works wherever the old one is needed.
-    fn require_working(&self, new_key: &S3Credentials) -> anyhow::Result<KeyReport> {
+    fn require_working_key(&self, new_key: &S3Credentials) -> anyhow::Result<KeyReport> {
         if let Some(reason) = self.extra_folders.untestable.first() {
             return Err(refused(format!(
                 "the new key cannot be tested in every folder of the old one: {reason}"
@@ -100,15 +102,16 @@ impl KeyContext<'_> {
         }
 
         let mut tests = self.test_key(new_key)?;
-        let warnings = self.drop_unneeded_copy_folders(&mut tests);
+        let warnings = self.downgrade_optional_failures(&mut tests);
 
-        if let Some(failed) = tests.iter().find(|test| !test.has_passed()) {
+        if let Some(failed_test) = tests.iter().find(|test| !test.has_passed()) {
             let message = format!(
                 "the new key of `{}` is not known to work in `{}`, so the old one stays",
                 self.request.key_file.display(),
-                failed.folder.location.path()
+                failed_test.folder.location.path()
             );
-            // Remove the switch before adding it, so that it appears exactly once.
+            // With `--read-secrets`, `leeward key` finds every folder of the old key, and can grant
+            // them to the new one. The user's flags may have that switch already.
             let flags = self
                 .request
                 .provide_flags
@@ -122,7 +125,7 @@ impl KeyContext<'_> {
 
         Ok(KeyReport {
             warnings,
-            ..self.build_report(false, &tests)
+            ..self.build_report(KeyOperation::Tested, &tests)
         })
     }
 
@@ -147,11 +150,11 @@ impl KeyContext<'_> {
                 // Disabling a MinIO user stops all its access keys, so each has to be an old key.
                 let is_old =
                     |key: &SecretString| old_keys.iter().any(|old| secrets::is_same_key(old, key));
-                let others = active_keys.iter().filter(|key| !is_old(key)).count();
+                let other_key_count = active_keys.iter().filter(|key| !is_old(key)).count();
 
-                if others > 0 {
+                if other_key_count > 0 {
                     let message = format!(
-                        "the old key is a MinIO user, and {others} of its access keys would stop with it"
+                        "the old key is a MinIO user, and {other_key_count} of its access keys would stop with it"
                     );
                     return Err(refused(message)
                         .hint("replace and disable them first: mc admin accesskey ls ALIAS USER"));
@@ -167,13 +170,8 @@ impl KeyContext<'_> {
     }
 
     fn is_disabled(&self, key: &SecretString) -> Result<bool, Failure> {
-        is_access_key_rejected(
-            &self.scope.locations[0],
-            key,
-            self.request.timeout,
-            self.now,
-        )
-        .map_err(|error| self.storage_failure(error))
+        is_access_key_rejected(self.scope.server(), key, self.request.timeout, self.now)
+            .map_err(|error| self.storage_failure(error))
     }
 }
 

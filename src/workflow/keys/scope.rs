@@ -52,6 +52,11 @@ impl ScopedCluster {
 }
 
 impl KeyScope {
+    /// Returns a location whose endpoint and TLS settings stand for all, as they share one server.
+    pub(super) fn server(&self) -> &S3Location {
+        &self.locations[0]
+    }
+
     /// Returns the names of the Secrets that get the key, each with its cluster.
     pub(super) fn secrets(&self) -> impl Iterator<Item = (&Cluster, &str)> {
         self.clusters.iter().flat_map(
@@ -124,7 +129,7 @@ impl KeyScope {
     }
 
     /// Takes account of a cluster that `--cluster` cannot select, such as one from Helm. Adds its
-    /// folders if it may share a Secret, and adds it to `unchecked` if it may use the key
+    /// folders if it may share a Secret, and adds to `unchecked_messages` if it may use the key
     /// unnoticed.
     pub(super) fn add_other_cluster(&mut self, other: &OtherCluster) {
         let name = &other.description;
@@ -134,13 +139,13 @@ impl KeyScope {
             return;
         };
 
-        let storages: Vec<_> = backup
+        let storages_on_endpoint: Vec<_> = backup
             .storages
             .values()
             .filter(|storage| storage.endpoint() == self.endpoint)
             .collect();
 
-        // A second installation of a Git folder in scope is checked along with the first one.
+        // If a Git folder in scope is deployed twice, `--revoke` checks both deployments.
         let is_checked = matches!(other.reach, SecretReach::Root(_))
             && self
                 .secrets()
@@ -152,7 +157,7 @@ impl KeyScope {
                     .storages
                     .values()
                     .any(Storage::has_unresolved_endpoint);
-            if !storages.is_empty() {
+            if !storages_on_endpoint.is_empty() {
                 self.unchecked_messages.push(format!(
                     "{name} uses the same endpoint, and leeward cannot check it"
                 ));
@@ -162,7 +167,7 @@ impl KeyScope {
             }
         }
 
-        for storage in storages {
+        for storage in storages_on_endpoint {
             let secret = storage.credentials_secret();
             let may_share_secret = self.secrets().any(|(cluster, secret_name)| {
                 secret == Some(secret_name) && other.reach.includes(cluster)

@@ -34,12 +34,13 @@ impl CurrentKeys {
         }
 
         for (id, clusters) in &live.found {
-            for secret in clusters.iter().flat_map(|cluster| {
+            let rotated_secrets = clusters.iter().flat_map(|cluster| {
                 cluster
                     .rotated_secrets
                     .iter()
                     .filter_map(|name| cluster.secrets.get(name))
-            }) {
+            });
+            for secret in rotated_secrets {
                 match secret {
                     Ok(secret) => {
                         // A Secret without keys has nothing to revoke.

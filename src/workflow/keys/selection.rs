@@ -91,10 +91,10 @@ fn apply_connection_settings(
         }
 
         if location.uses_tls()
-            && let TlsTrust::UnreadBundle { secret, key } = &location.trust
+            && let TlsTrust::UnreadBundle { secret, key: entry } = &location.trust
         {
             let message = format!(
-                "the storage's certificates are in key `{key}` of Secret `{secret}`, which was not read"
+                "the storage's certificates are in key `{entry}` of Secret `{secret}`, which was not read"
             );
             return Err(refused(message)
                 .hint(Hint::flag("--ca-file", placeholder("FILE")))
@@ -140,14 +140,14 @@ fn scope_of_storage(
     let mut with_storage = clusters
         .iter()
         .filter(|cluster| cluster.backup.storages.contains_key(&name));
-    let Some(first) = with_storage.next() else {
+    let Some(first_cluster) = with_storage.next() else {
         return Err(unknown_storage(&name, &clusters));
     };
 
     // A key belongs to one server, so the name has to mean the same endpoint in every cluster.
-    let endpoint = storage_endpoint(first, &name);
+    let endpoint = storage_endpoint(first_cluster, &name);
     if let Some(other) = with_storage.find(|cluster| storage_endpoint(cluster, &name) != endpoint) {
-        let first_name = declared.display_name(&first.id);
+        let first_name = declared.display_name(&first_cluster.id);
         let other_name = declared.display_name(&other.id);
         let message = format!(
             "storage `{name}` of `{first_name}` is on another endpoint than that of `{other_name}`"
@@ -181,8 +181,8 @@ fn scope_of_storage(
 }
 
 /// Returns the storages on `endpoint` that have the same Secret as the storage `name`. If the
-/// cluster has no such storage, the first one on that endpoint takes its role, preferably one in
-/// use.
+/// cluster has no storage of that name, the first one on that endpoint is the reference, preferably
+/// one in use.
 fn storages_sharing_key(spec: &BackupSpec, name: &str, endpoint: &str) -> Vec<Storage> {
     let on_endpoint = || {
         spec.storages
@@ -203,7 +203,7 @@ fn storages_sharing_key(spec: &BackupSpec, name: &str, endpoint: &str) -> Vec<St
         .collect()
 }
 
-/// Returns the scope for a target in `leeward.yaml`.
+/// Returns the scope for a target: a storage in `leeward.yaml` to which backups have yet to move.
 fn scope_of_target(
     request: &KeyRequest,
     declared: &DeclaredClusters,

@@ -102,10 +102,10 @@ fn connected_groups<'a>(
             }
 
             // A reader that is no longer in `remaining` is grouped already, and is skipped above.
-            let is_grouped_or_linked = |other: &usize| {
+            let is_grouped_or_linked = |other_index: &usize| {
                 remaining
-                    .get(other)
-                    .is_none_or(|other| reader.may_share(other, git))
+                    .get(other_index)
+                    .is_none_or(|other| reader.may_be_same_object(other, git))
             };
             let same_name = by_name.entry(reader.qualified_name()).or_default();
             pending.extend(same_name.extract_if(.., is_grouped_or_linked));
@@ -153,7 +153,7 @@ impl<'a> SecretReader<'a> {
 
     /// Returns whether two Secrets with the same namespace and name may be on the same API server.
     /// Returns `false` if both sources are known, because the caller links those by source alone.
-    fn may_share(&self, other: &Self, git: &GitState) -> bool {
+    fn may_be_same_object(&self, other: &Self, git: &GitState) -> bool {
         (self.source.is_none() || other.source.is_none())
             && git
                 .sources
