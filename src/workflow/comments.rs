@@ -40,6 +40,8 @@ pub(crate) struct PostedComments {
     pub(crate) counts: CommentCounts,
 }
 
+/// Posts or updates the comments.
+///
 /// `render` receives the forge's size limit for a comment, and returns the text of each comment.
 pub(crate) fn post_comments(
     repository: &Repository,
@@ -57,10 +59,10 @@ pub(crate) fn post_comments(
     };
 
     let comments = render(forge.project.kind.max_text_bytes());
-    let operation = forge.sync_comments(pull_request, request.kind, &comments)?;
+    let counts = forge.sync_comments(pull_request, request.kind, &comments)?;
     Ok(PostedComments {
         pull_request,
-        counts: operation,
+        counts,
     })
 }
 

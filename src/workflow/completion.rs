@@ -59,20 +59,21 @@ pub(crate) fn target_names(repository: &Repository) -> anyhow::Result<BTreeSet<S
 /// Returns the merged incidents, and those that have a branch `leeward/INCIDENT/STAGE`.
 pub(crate) fn incident_ids(repository: &Repository) -> anyhow::Result<BTreeSet<String>> {
     let branches = repository.leeward_branches()?;
-    let proposed = branches
+    let proposed_ids = branches
         .iter()
         .filter_map(|(branch, _tip)| incident_id_of(branch).map(str::to_owned));
 
     let tree = default_tree(repository)?;
-    let merged = discovery::find_incident_files(&tree, &tree.walk()?)?;
-    Ok(merged
+    let merged_files = discovery::find_incident_files(&tree, &tree.walk()?)?;
+    Ok(merged_files
         .iter()
         .filter_map(|file| Some(file.parse().ok()?.id))
-        .chain(proposed)
+        .chain(proposed_ids)
         .collect())
 }
 
-/// Skips the folders that the built-in builder cannot build.
+/// Returns the clusters of the default branch. Skips the folders that the built-in builder cannot
+/// build.
 fn load_clusters(repository: &Repository) -> anyhow::Result<Vec<Cluster>> {
     let tree = default_tree(repository)?;
     let roots = discovery::discover(&tree, &tree.walk()?, &tree.remote_addresses()?)?.roots;

@@ -80,9 +80,9 @@ impl DeclaredClusters {
         let mut clusters = Vec::new();
         let mut unreadable_roots = Vec::new();
         for root in &discovered.roots {
-            let read = load_root_clusters(&tree, root, &builder);
-            match read.with_context(|| format!("failed to read the clusters of {}", base.name)) {
-                Ok(found) => clusters.extend(found),
+            let result = load_root_clusters(&tree, root, &builder);
+            match result.with_context(|| format!("failed to read the clusters of {}", base.name)) {
+                Ok(root_clusters) => clusters.extend(root_clusters),
                 Err(error) => unreadable_roots.push(UnreadableRoot {
                     path: root.path.clone(),
                     error,

@@ -121,9 +121,9 @@ pub(crate) fn read_ca_file(file: Option<&Path>) -> anyhow::Result<Option<Vec<u8>
 }
 
 /// Decodes one entry in the `data` of a Kubernetes Secret.
-pub(crate) fn decode_secret_entry(secret: &Value, key: &str) -> Option<Vec<u8>> {
+pub(crate) fn decode_secret_entry(secret: &Value, entry: &str) -> Option<Vec<u8>> {
     base64::engine::general_purpose::STANDARD
-        .decode(secret["data"][key].as_str()?)
+        .decode(secret["data"][entry].as_str()?)
         .ok()
 }
 

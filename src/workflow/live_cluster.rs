@@ -14,6 +14,7 @@ use crate::git::Repository;
 use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::cluster::ClusterId;
 use crate::model::name::closest_cluster_name;
+use crate::model::observed::ClusterState;
 use crate::suggestion::{ArgumentValue, Hint};
 use crate::workflow::cluster_lookup::{self, NamespacedName};
 use crate::workflow::recovery::{load_fleet, read_committed_config};
@@ -79,24 +80,15 @@ impl ClusterSelector<'_> {
         candidates.retain(|id| id.name == name && id.may_be_in(&namespace));
         candidates.retain(|id| fleet.check_context(id, client.context()).is_ok());
         let mut identity_note = None;
-        // If several roots declare this name, compare the live object with each candidate. A root
-        // that the user named is verified instead of filtered out.
+        // If several roots declare this name, the live object has to be compared with them.
         if candidates.iter().any(|id| fleet.has_name_clash(id))
             && let Some(live) = sites::find_live(&client, &namespace, &name)
         {
-            let check_identity = |id: &ClusterId| sites::check_identity(&fleet, id, &client, &live);
-            if !has_root_prefix {
-                candidates.retain(|id| check_identity(id).is_ok());
-            } else if let Err(mismatch) = check_identity(candidates[0]) {
-                let failure = mismatch.to_failure(candidates[0], &client.describe());
-                if mismatch.is_certain() {
-                    return Err(failure.into());
-                }
-                identity_note = Some(format!(
-                    "{}; {}",
-                    failure.message,
-                    failure.hint_text().unwrap_or_default()
-                ));
+            if has_root_prefix {
+                // The user named the root, so there is one candidate, and a mismatch is reported.
+                identity_note = check_named_root(&fleet, candidates[0], &client, &live)?;
+            } else {
+                candidates.retain(|id| sites::check_identity(&fleet, id, &client, &live).is_ok());
             }
         }
 
@@ -129,7 +121,7 @@ impl ClusterSelector<'_> {
     }
 
     /// Returns the refusal of a mistyped or unbuildable root, which must not fall back to the
-    /// current context.
+    /// current context. `self.names` must not be empty.
     fn unknown_cluster(&self, fleet: &Fleet) -> Failure {
         let name = &self.names[0];
         let known: Vec<String> = fleet.clusters().map(ToString::to_string).collect();
@@ -172,6 +164,26 @@ impl ClusterSelector<'_> {
         // This uses the configured context, and refuses a `--context` that contradicts it.
         sites::access_for_single(fleet, first, &self.access)
     }
+}
+
+/// Refuses a live object that is known to be another cluster than `id`. Returns a note for the user
+/// if that is only possible.
+fn check_named_root(
+    fleet: &Fleet,
+    id: &ClusterId,
+    client: &KubeClient,
+    live: &ClusterState,
+) -> Result<Option<String>, Failure> {
+    let Err(mismatch) = sites::check_identity(fleet, id, client, live) else {
+        return Ok(None);
+    };
+
+    let failure = mismatch.to_failure(id, &client.describe());
+    if mismatch.is_certain() {
+        return Err(failure);
+    }
+    let advice = failure.hint_text().unwrap_or_default();
+    Ok(Some(format!("{}; {advice}", failure.message)))
 }
 
 fn has_several_contexts(fleet: &Fleet, clusters: &[&ClusterId]) -> bool {

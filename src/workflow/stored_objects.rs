@@ -56,12 +56,12 @@ impl ObjectLister<'_> {
         let secrets = self.read_secrets(storage);
 
         // The storage names a Secret with its CA. `--ca-file` takes precedence over that Secret.
-        if let TlsTrust::UnreadBundle { secret, key } = &location.trust {
+        if let TlsTrust::UnreadBundle { secret, key: entry } = &location.trust {
             let ca_secret = secrets.get(secret).and_then(|result| result.as_ref().ok());
             if let Some(pem) = self
                 .ca_pem
                 .cloned()
-                .or_else(|| files::decode_secret_entry(ca_secret?, key))
+                .or_else(|| files::decode_secret_entry(ca_secret?, entry))
             {
                 location.trust = TlsTrust::Bundle(pem);
             }
@@ -132,7 +132,7 @@ impl ObjectLister<'_> {
 /// file `PATH.md5`.
 pub(crate) fn count_backup_objects(objects: &[StoredObject], path: &str) -> BackupFileTotals {
     let part_folders = [format!("{path}/"), format!("{path}.sst_info/")];
-    let md5_key = format!("{path}.md5");
+    let md5_name = format!("{path}.md5");
 
     let mut total = BackupFileTotals {
         part_count: 0,
@@ -140,7 +140,7 @@ pub(crate) fn count_backup_objects(objects: &[StoredObject], path: &str) -> Back
         md5_bytes: None,
     };
     for object in objects {
-        if object.key == md5_key {
+        if object.key == md5_name {
             total.md5_bytes = Some(object.size);
         } else if part_folders
             .iter()

@@ -25,16 +25,16 @@ struct CopyPlanner<'a> {
     cluster_name: &'a str,
     target: Storage,
     /// `BUCKET/PREFIX/copies/NAMESPACE/CLUSTER`, which clusters with the same name share.
-    folder: String,
-    /// The subfolder of this cluster.
-    instance_folder: String,
+    shared_folder: String,
+    /// The subfolder that belongs to this cluster alone.
+    own_subfolder: String,
     /// The context and the API server, for a comment in each manifest.
     server: String,
     script: CopyScript,
 }
 
-/// Plans the copies of the `retained` backups, and of the binlogs, to the storage or target
-/// `target_name`.
+/// Plans the copies of the `retained` backups and of the binlogs. `target_name` names a storage of
+/// the cluster, or a target in `leeward.yaml`.
 ///
 /// # Errors
 /// Refuses a target that cannot take copies, and a run that would copy nothing.
@@ -55,11 +55,11 @@ pub(super) fn plan_copies(
     };
     let remote = rclone_remote("TO", &target).map_err(unusable)?;
 
-    let folder = format!(
+    let shared_folder = format!(
         "{}/copies/{namespace}/{cluster_name}",
         storage_folder(&target)
     );
-    let copies_location = format!("{}/{folder}/", target.endpoint());
+    let copies_location = format!("{}/{shared_folder}/", target.endpoint());
     let binlog_location = spec
         .pitr
         .storage
@@ -71,12 +71,12 @@ pub(super) fn plan_copies(
     if binlog_location.is_some_and(|location| format!("{location}/").starts_with(&copies_location))
     {
         return Err(unusable(format!(
-            "the binlog collector writes below `{folder}`, where copies go"
+            "the binlog collector writes below `{shared_folder}`, where copies go"
         ))
         .into());
     }
 
-    let instance_folder = instance_id(live, state);
+    let own_subfolder = own_subfolder_name(live, state);
     // The script may run in another directory.
     let kubeconfig = request
         .access
@@ -90,7 +90,7 @@ pub(super) fn plan_copies(
         target: target_name.to_owned(),
         namespace: namespace.to_owned(),
         context: live.client.context().unwrap_or_default().to_owned(),
-        restore_folder: format!("restores/{namespace}/{cluster_name}/{instance_folder}"),
+        restore_folder: format!("restores/{namespace}/{cluster_name}/{own_subfolder}"),
         kubeconfig: kubeconfig
             .map(|file| file.to_string_lossy().into_owned())
             .unwrap_or_default(),
@@ -104,8 +104,8 @@ pub(super) fn plan_copies(
         namespace,
         cluster_name,
         target,
-        folder,
-        instance_folder,
+        shared_folder,
+        own_subfolder,
         server: live.client.describe(),
         script,
     };
@@ -148,9 +148,9 @@ pub(super) fn plan_copies(
 /// servers.
 ///
 /// This is the UID of the cluster object, because context names differ between machines, and
-/// in-cluster addresses are the same everywhere. Without a valid UID, it is a checksum of those
-/// two.
-fn instance_id(live: &LiveCluster, state: &ClusterState) -> String {
+/// in-cluster addresses are the same everywhere. Without a valid UID, it is a checksum of the
+/// context and the address.
+fn own_subfolder_name(live: &LiveCluster, state: &ClusterState) -> String {
     parse_object_name("UID", &state.meta.uid)
         .unwrap_or_else(|_| format!("{:08x}", crc32fast::hash(live.client.describe().as_bytes())))
 }
@@ -278,25 +278,22 @@ impl CopyPlanner<'_> {
     fn add_remote(&mut self, storage: &Storage) -> Result<String, String> {
         // The name of the storage becomes a folder on the target, so it has to be a valid prefix.
         parse_prefix(&storage.name).map_err(|failure| failure.message)?;
-        let unnamed = rclone_remote("", storage)?;
+        let name = format!("FROM_{}", self.script.remotes.len());
+        let remote = rclone_remote(&name, storage)?;
 
         // Reuse a source remote that differs only in its name. Index 0 is the target, not a source.
         let remotes = &mut self.script.remotes;
         for existing in &remotes[1..] {
             let candidate = RcloneRemote {
                 name: existing.name.clone(),
-                ..unnamed.clone()
+                ..remote.clone()
             };
             if candidate == *existing {
                 return Ok(candidate.name);
             }
         }
 
-        let name = format!("FROM_{}", remotes.len());
-        remotes.push(RcloneRemote {
-            name: name.clone(),
-            ..unnamed
-        });
+        remotes.push(remote);
         Ok(name)
     }
 
@@ -307,9 +304,9 @@ impl CopyPlanner<'_> {
         storage: &str,
         render: impl Fn(&RestoreSource) -> anyhow::Result<String>,
     ) -> anyhow::Result<Destinations> {
-        let folder = format!("{}/{}/{storage}", self.folder, self.instance_folder);
-        // Earlier versions of leeward copied without the subfolder for the instance.
-        let legacy_folder = format!("{}/{storage}", self.folder);
+        let folder = format!("{}/{}/{storage}", self.shared_folder, self.own_subfolder);
+        // Earlier versions of leeward copied without the cluster's own subfolder.
+        let legacy_folder = format!("{}/{storage}", self.shared_folder);
 
         Ok(Destinations {
             manifest: render(&self.restore_source(&folder))?,
@@ -356,6 +353,7 @@ fn rclone_remote(name: &str, storage: &Storage) -> Result<RcloneRemote, String> 
 
     Ok(RcloneRemote {
         name: name.to_owned(),
+        // rclone puts the bucket into the host name for the provider `AWS`.
         provider: if location.style == AddressingStyle::Host {
             "AWS"
         } else {

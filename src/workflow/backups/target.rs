@@ -8,7 +8,7 @@ use crate::model::backup::{BackupSpec, Storage};
 use crate::model::config::Config;
 use crate::model::name::closest_name;
 use crate::model::target::Target;
-use crate::model::target_entry::TargetSyntax;
+use crate::model::target_entry::{TargetEntry, TargetSyntax};
 use crate::suggestion::{ArgumentValue, Hint, placeholder};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::live_cluster::LiveCluster;
@@ -88,44 +88,36 @@ fn find_configured_target(
     live: &LiveCluster,
     target_name: &str,
 ) -> Result<Option<Target>, Failure> {
+    let to_target = |entry: &TargetEntry| entry.to_target(target_name, TargetSyntax::Fields);
     if let Some(id) = &live.id {
-        let overrides = config
-            .cluster(id)
-            .and_then(|entry| entry.targets.get(target_name));
-        return overrides
-            .or(config.targets.get(target_name))
-            .map(|entry| entry.to_target(target_name, TargetSyntax::Fields))
-            .transpose();
+        return config.target(id, target_name).map(to_target).transpose();
     }
 
     let LiveCluster {
         namespace, name, ..
     } = live;
-    // A key has the form `[ROOT:][NAMESPACE/]NAME`, where the root is the cluster's folder in Git.
-    let matches_cluster = |key: &str| {
-        let without_root = key.rsplit(':').next().unwrap_or_default();
+    // The keys of `clusters` are selectors: `[ROOT:][NAMESPACE/]NAME`, where the root is the
+    // cluster's folder in Git.
+    let matches_cluster = |selector: &str| {
+        let without_root = selector.rsplit(':').next().unwrap_or_default();
         without_root == name || without_root == format!("{namespace}/{name}")
     };
     let mut overrides = config
         .clusters
         .iter()
-        .filter(|(key, _)| matches_cluster(key))
-        .filter_map(|(key, cluster)| Some((key, cluster.targets.get(target_name)?)));
+        .filter(|(selector, _)| matches_cluster(selector))
+        .filter_map(|(selector, cluster)| Some((selector, cluster.targets.get(target_name)?)));
 
-    let Some((first_key, entry)) = overrides.next() else {
-        return config
-            .targets
-            .get(target_name)
-            .map(|entry| entry.to_target(target_name, TargetSyntax::Fields))
-            .transpose();
+    let Some((first_selector, entry)) = overrides.next() else {
+        return config.targets.get(target_name).map(to_target).transpose();
     };
 
-    if let Some((other_key, _)) = overrides.find(|(_, other_entry)| *other_entry != entry) {
+    if let Some((other_selector, _)) = overrides.find(|(_, other_entry)| *other_entry != entry) {
         let message = format!(
-            "leeward.yaml has two different targets `{target_name}` for this cluster: `{first_key}` and `{other_key}`"
+            "leeward.yaml has two different targets `{target_name}` for this cluster: `{first_selector}` and `{other_selector}`"
         );
         return Err(refused(message).hint(Hint::flag("--copy-to", placeholder("NAME"))));
     }
 
-    entry.to_target(target_name, TargetSyntax::Fields).map(Some)
+    to_target(entry).map(Some)
 }

@@ -1,8 +1,8 @@
 //! Saves evidence to a folder, called a bundle, and reads it again, so that others can reproduce a
 //! diagnosis.
 //!
-//! A bundle holds an index, the masked logs and the masked Kubernetes objects. It is untrusted
-//! input, so no path or link in it may lead out of its folder.
+//! A bundle holds an index, the logs and the Kubernetes objects, with secrets masked. It is
+//! untrusted input, so no path or link in it may lead out of its folder.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -66,17 +66,17 @@ impl BundleWriter {
             .with_context(|| save_error_context(folder))?;
         std::fs::create_dir_all(folder.join("logs")).with_context(|| save_error_context(folder))?;
 
-        let mut created = if is_new {
+        let mut created_paths = if is_new {
             vec![folder.to_owned()]
         } else {
             Vec::new()
         };
-        created.push(folder.join("logs"));
+        created_paths.push(folder.join("logs"));
 
         Ok(Self {
             folder: folder.to_owned(),
             logs: Vec::new(),
-            created_paths: created,
+            created_paths,
         })
     }
 
@@ -195,13 +195,13 @@ fn read_index(folder: &Path) -> Result<BundleIndex, Failure> {
                 .escape_debug()
                 .to_string()
         };
-        let found = format!(
+        let actual = format!(
             "`{}` of version `{}`",
             display_field("kind"),
             display_field("version")
         );
         let message =
-            format!("`{INDEX_FILE}` is {found}, not `Evidence` of version `1` or `{VERSION}`");
+            format!("`{INDEX_FILE}` is {actual}, not `Evidence` of version `1` or `{VERSION}`");
 
         return Err(refused(message).hint(evidence_hint()));
     }
@@ -237,8 +237,8 @@ fn resolve_file(folder: &Path, file: &str) -> Result<PathBuf, Failure> {
 
     for part in path.as_str().split('/') {
         resolved.push(part);
-        let is_link =
-            std::fs::symlink_metadata(&resolved).is_ok_and(|found| found.file_type().is_symlink());
+        let is_link = std::fs::symlink_metadata(&resolved)
+            .is_ok_and(|metadata| metadata.file_type().is_symlink());
         if is_link {
             return Err(refused(format!("`{file}` is a link")).hint(evidence_hint()));
         }

@@ -80,7 +80,7 @@ pub(super) fn complete_subject(
 /// Returns the storage that failed: the only one in use on the endpoint of the diagnosis, or the
 /// only S3 storage in use.
 fn find_failing_storage(clusters: &[&Cluster], diagnosis: &Diagnosis) -> Option<String> {
-    let is_failed = |storage: &Storage| match diagnosis.leading_suspect.endpoint.as_deref() {
+    let is_suspected = |storage: &Storage| match diagnosis.leading_suspect.endpoint.as_deref() {
         Some(failed_endpoint) => storage.endpoint() == failed_endpoint,
         None => storage.kind() == "s3",
     };
@@ -89,7 +89,7 @@ fn find_failing_storage(clusters: &[&Cluster], diagnosis: &Diagnosis) -> Option<
         clusters
             .iter()
             .filter_map(|cluster| cluster.backup.storages.get(name))
-            .any(is_failed)
+            .any(is_suspected)
     });
 
     if names.len() == 1 { names.pop() } else { None }
@@ -263,8 +263,9 @@ impl OutageHistory<'_> {
     }
 
     /// Returns whether a Backup succeeded at `endpoint` after an incident was opened.
-    fn has_backup_since(&self, endpoint: &str, opened: &str) -> bool {
-        let Some((observed, opened)) = self.observed.zip(opened.parse::<Timestamp>().ok()) else {
+    fn has_backup_since(&self, endpoint: &str, opened_at: &str) -> bool {
+        let Some((observed, opened_at)) = self.observed.zip(opened_at.parse::<Timestamp>().ok())
+        else {
             return false;
         };
 
@@ -273,7 +274,7 @@ impl OutageHistory<'_> {
             .iter()
             .filter(|backup| backup.state == BackupState::Succeeded);
         succeeded.any(|backup| {
-            backup.meta.created_at > Some(opened)
+            backup.meta.created_at > Some(opened_at)
                 && observed.storage_location(&backup.storage) == endpoint
         })
     }

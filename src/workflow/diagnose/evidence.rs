@@ -1,5 +1,5 @@
-//! Collects the evidence for a diagnosis: saved bundles, log files, the live cluster and S3 probes,
-//! in that order.
+//! Collects the evidence for a diagnosis: bundles (folders that earlier runs saved), log files, the
+//! live cluster and S3 probes, in that order.
 
 use std::time::{Duration, Instant};
 
@@ -28,7 +28,8 @@ pub(super) struct CollectedEvidence {
     pub(super) identity_note: Option<String>,
 }
 
-/// Reads all sources of the request, and adds the names that they reveal to `subject`.
+/// Reads all sources of the request. Adds the names of the cluster and the failing storage to
+/// `subject`, if the sources reveal them.
 pub(super) fn collect(
     request: &DiagnoseRequest,
     git: &LazyRepository<'_>,
@@ -82,6 +83,7 @@ pub(super) fn collect(
 
             probe::probe_live_cluster(observed, git, &secrets, &logs, &options, subject, now)?
         }
+        // Logs and bundles are evidence enough, unless the user asks for a probe.
         (ProbeScope::Auto, _) if request.has_files() => Vec::new(),
         (ProbeScope::Auto | ProbeScope::Storages, _) => {
             probe::probe_declared_cluster(git, &logs, &request.probe, subject, now)?

@@ -176,14 +176,15 @@ fn open(path: &Path) -> anyhow::Result<File> {
     Ok(File::open(path)?)
 }
 
-/// Streams `input` into `consume`. Refuses compressed data.
+/// Streams `input` into `consume`. Refuses compressed data, with a hint that decompresses the file
+/// `path`. `-` is stdin.
 fn for_each_block(
     mut input: impl Read,
-    name: &str,
+    path: &str,
     mut consume: impl FnMut(&[u8]) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
     let mut block = vec![0; BLOCK_BYTES];
-    let mut is_first = true;
+    let mut is_first_block = true;
     loop {
         let length = match input.read(&mut block) {
             Ok(length) => length,
@@ -197,16 +198,16 @@ fn for_each_block(
         let compression = COMPRESSION_FORMATS
             .iter()
             .find(|(magic, _)| block[..length].starts_with(magic));
-        if is_first && let Some((_, program)) = compression {
+        if is_first_block && let Some((_, program)) = compression {
             let hint = diagnose_output_of(
                 SuggestedCommand::program(program)
                     .switch("-dc")
-                    .operand(name),
+                    .operand(path),
             );
             return Err(refused("it is compressed").hint(hint).into());
         }
 
-        is_first = false;
+        is_first_block = false;
         consume(&block[..length])?;
     }
 }

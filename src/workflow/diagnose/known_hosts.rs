@@ -24,10 +24,11 @@ pub(super) fn diagnose_with_git(
         .as_ref()
         .is_some_and(|observed| observed.backup_spec.is_some());
 
+    if request.logs.is_empty() || !blames_storage || has_live_storages {
+        return diagnosis;
+    }
     // Saved evidence has to give the same result on a machine without the repository.
-    let uses_bundle = !request.bundles.is_empty() || request.save_to.is_some();
-    let needs_git = blames_storage && !has_live_storages && !request.logs.is_empty();
-    if !needs_git || uses_bundle {
+    if !request.bundles.is_empty() || request.save_to.is_some() {
         return diagnosis;
     }
     let Ok(declared) = git.declared() else {

@@ -107,6 +107,8 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
     let mut report = DiagnosisReport::new(&diagnosis, &evidence, None);
     report.set_subject(&cluster_names, subject.storage.as_ref());
     report.next = next_command::choose(&diagnosis, &subject, &follow_ups).map(Into::into);
+    // The risk clock is the time left until backups or binlogs are lost. A run that saves a bundle
+    // does not fall back to Git for it.
     report.clock = live_risk_clock(&evidence, &diagnosis);
     if report.clock.is_empty() && request.save_to.is_none() {
         report.clock = declared_risk_clock(request, &git, cluster, &subject, now);
@@ -201,13 +203,13 @@ fn live_risk_clock(evidence: &Evidence, diagnosis: &Diagnosis) -> Vec<ClockRepor
     };
 
     let are_backups_failing = live.failure_period.is_some();
-    let failed = if are_backups_failing {
+    let failed_storages = if are_backups_failing {
         live.storages.as_slice()
     } else {
         &[]
     };
     observed
-        .risk_clock(failed)
+        .risk_clock(failed_storages)
         .iter()
         .map(|clock| ClockReport::new(clock, &live.cluster))
         .collect()
@@ -231,7 +233,7 @@ fn declared_risk_clock(
     let facts = ClockFacts {
         failed_storages: subject.storage.as_slice(),
         is_paused: cluster.is_paused,
-        // A live run needs this estimate only if the cluster gave none.
+        // A live run gets here only if it could not read enough from the cluster.
         read_failed: request.live.is_some(),
         ..ClockFacts::from_git(now, &cluster.backup, cluster.binlog_expiry)
     };

@@ -125,7 +125,8 @@ impl FollowUps {
         }
     }
 
-    /// Asks for keys in place of those of this run, because only the first file would be read.
+    /// Repeats this run with other keys for the failing storage. Its old `--credentials` flag is
+    /// removed, because only the first file for a storage is read.
     fn rerun_with_keys(&self) -> SuggestedCommand {
         self.rerun
             .clone()
@@ -147,10 +148,9 @@ pub(super) fn choose(
     subject: &DiagnosisSubject,
     follow_ups: &FollowUps,
 ) -> Option<SuggestedCommand> {
-    // `leading` is the most likely cause.
-    let leading = &diagnosis.leading_suspect;
+    let most_likely = &diagnosis.leading_suspect;
     if follow_ups.is_target_test {
-        return match leading.cause {
+        return match most_likely.cause {
             Cause::Healthy => None,
             _ => Some(follow_ups.rerun.clone()),
         };
@@ -170,26 +170,29 @@ pub(super) fn choose(
     let lacks_keys = |probe: &ProbeSummary| {
         probe.cause == Cause::CannotTell && probe.server_responded && !probe.has_errors
     };
-    if leading.may_be_a_proxy()
-        || (follow_ups.is_url_only && diagnosis.probes.iter().any(lacks_keys))
-    {
+    if follow_ups.is_url_only && diagnosis.probes.iter().any(lacks_keys) {
+        return Some(follow_ups.rerun_with_keys());
+    }
+
+    // A rejected signature can mean wrong keys or a proxy. A probe with the keys tells them apart.
+    if most_likely.may_be_a_proxy() {
         return Some(follow_ups.rerun_with_keys());
     }
 
     // The cause rests on a probe from this machine, and is uncertain. Confirm it before a recovery.
-    if leading.is_only_possible_from_here() {
-        match leading.cause.remedy().action() {
+    if most_likely.is_only_possible_from_here() {
+        match most_likely.cause.remedy().action() {
             // The rejected keys may belong to something else, which is no reason for a rotation.
             Some(Action::Rotate) => return Some(follow_ups.rerun_with_keys()),
             Some(_) => return Some(follow_ups.more_evidence()),
-            None if leading.cause == Cause::Healthy => {
+            None if most_likely.cause == Cause::Healthy => {
                 return Some(follow_ups.rerun_with_write_probe());
             }
             None => {}
         }
     }
 
-    command_for_cause(leading.cause, subject, follow_ups)
+    command_for_cause(most_likely.cause, subject, follow_ups)
 }
 
 fn command_for_cause(

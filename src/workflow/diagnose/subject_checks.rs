@@ -24,8 +24,11 @@ pub(super) fn check_names_against_git(
 ) -> Vec<String> {
     let has_names = !request.subject.clusters.is_empty() || request.subject.storage.is_some();
     let needs_git = has_names || request.has_explicit_repository();
+    if !needs_git {
+        return Vec::new();
+    }
     // Saved evidence may come from another repository.
-    if !needs_git || !request.bundles.is_empty() {
+    if !request.bundles.is_empty() {
         return Vec::new();
     }
 
@@ -103,9 +106,10 @@ pub(super) fn drop_mismatched_storage(
 ) -> Option<String> {
     let leading = &diagnosis.leading_suspect;
     let endpoint = leading.endpoint.as_ref()?;
+    let is_named_by_user = request.subject.storage.is_some();
     // A live cluster and saved evidence have their own storages, which may differ from Git's.
     let has_own_storages = request.live.is_some() || !request.bundles.is_empty();
-    if has_own_storages || request.subject.storage.is_none() {
+    if !is_named_by_user || has_own_storages {
         return None;
     }
 

@@ -163,8 +163,8 @@ fn was_squashed(
         proposed_stages.insert(path, stage);
     }
 
-    // A repair proposes a stage that the base already had when the branch started. Finding that
-    // stage in a later commit of the base would not prove that the branch was merged.
+    // A branch that repairs a merged stage proposes what the base already had when it started.
+    // Finding that stage in a later commit of the base would not show that the branch was merged.
     if has_stages(&repository.tree(&merge_base)?, &proposed_stages)? {
         return Ok(false);
     }
@@ -196,6 +196,7 @@ fn has_stages(tree: &Tree<'_>, stages: &BTreeMap<String, Option<Stage>>) -> anyh
     Ok(true)
 }
 
+/// Returns the `incident.yaml` files of the incident `id` that differ between two commits.
 fn changed_incident_files(
     repository: &Repository,
     before: &Commit,

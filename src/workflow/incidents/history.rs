@@ -29,7 +29,7 @@ impl OverlayHistory<'_> {
     /// Finds out when the incident reached `stage` or a later stage.
     pub(super) fn trace_stage(&self, stage: Stage) -> anyhow::Result<ChangeStatus> {
         self.trace_incident_file(&|bytes| {
-            parse_stage(bytes).is_some_and(|found| found.has_reached(stage))
+            parse_stage(bytes).is_some_and(|recorded| recorded.has_reached(stage))
         })
     }
 
@@ -102,8 +102,8 @@ impl OverlayHistory<'_> {
         Ok(None)
     }
 
-    /// Returns whether a commit comes from leeward. A squash merge can drop leeward's trailer, so a
-    /// commit that changes all overlay files together counts too.
+    /// Returns whether a commit comes from leeward. A squash merge can drop leeward's commit
+    /// trailer, so a commit that changes all overlay files together counts too.
     fn is_generated_commit(&self, commit: &Commit) -> anyhow::Result<bool> {
         if self
             .repository

@@ -56,8 +56,8 @@ pub(crate) fn list_incidents(
     let removed = search.find_removed(&record_keys(&records))?;
     records.extend(removed.into_iter().filter(is_outside_unreadable_folders));
 
-    let merged = group_merged_by_cluster(&records);
-    mark_superseded(&mut records, &merged);
+    let merged_incidents = group_merged_by_cluster(&records);
+    mark_superseded(&mut records, &merged_incidents);
     records.sort_by_key(|record| {
         let opened_at = record
             .incident
@@ -70,7 +70,7 @@ pub(crate) fn list_incidents(
         multi_cluster_ids: repeated_ids(&records),
         records,
         findings,
-        merged_incidents: merged,
+        merged_incidents,
     })
 }
 
@@ -86,10 +86,10 @@ fn repeated_ids(records: &[IncidentRecord]) -> BTreeSet<String> {
     let mut seen = BTreeSet::new();
     let mut repeated = BTreeSet::new();
     for record in records {
-        if seen.contains(&record.id) {
+        let is_new = seen.insert(&record.id);
+        if !is_new {
             repeated.insert(record.id.clone());
         }
-        seen.insert(record.id.clone());
     }
     repeated
 }
@@ -108,7 +108,7 @@ fn group_merged_by_cluster(records: &[IncidentRecord]) -> IncidentsByCluster {
     merged
 }
 
-/// Marks each incident whose backups were moved again, or given new keys, by a later incident.
+/// Marks each incident after which a later one moved the backups again or changed their S3 keys.
 fn mark_superseded(records: &mut [IncidentRecord], merged: &IncidentsByCluster) {
     for record in records.iter_mut().filter(|record| record.is_active()) {
         let Some(incident) = &record.incident else {

@@ -65,16 +65,16 @@ impl Proposal {
         }
 
         let tree = repository.tree(&base.commit)?;
-        let merged = read_valid_incidents(&tree)?;
+        let base_overlays = read_valid_incidents(&tree)?;
         let branches = read_branches(repository, &base, requested_id)?;
-        // `merged` leaves out unreadable files. Report them before the selection can fail with the
-        // misleading message "no incident".
-        let found_no_incident = merged.is_empty() && branches.open.is_empty();
+        // `base_overlays` leaves out unreadable files. Report them before the selection can fail
+        // with the misleading message "no incident".
+        let found_no_incident = base_overlays.is_empty() && branches.open.is_empty();
         if requested_id.is_some() || found_no_incident {
             ensure_readable(&tree, requested_id)?;
         }
 
-        let id = query.select_incident(repository, &base, &merged, &branches)?;
+        let id = query.select_incident(repository, &base, &base_overlays, &branches)?;
         // If the user named no incident, the files of the selected one have not been checked yet.
         ensure_readable(&tree, Some(&id))?;
 
@@ -85,12 +85,12 @@ impl Proposal {
             query,
             id: &id,
         };
-        let (overlay, stage) = search.select_overlay(&tree, &merged, context)?;
+        let (overlay, stage) = search.select_overlay(&tree, &base_overlays, context)?;
         let state = search.merge_state(&tree, &overlay, stage)?;
 
         // These incidents currently send backups somewhere other than the original storage.
         let mut redirecting_incidents: Vec<&Incident> =
-            merged.iter().map(|other| &other.incident).collect();
+            base_overlays.iter().map(|other| &other.incident).collect();
         redirecting_incidents.retain(|other| other.has_moved());
 
         Ok(Self {
@@ -166,10 +166,10 @@ impl ProposalSearch<'_> {
     fn select_overlay(
         &self,
         base_tree: &Tree<'_>,
-        all_merged: &[FoundIncident],
+        base_overlays: &[FoundIncident],
         context: Option<&str>,
     ) -> anyhow::Result<(FoundIncident, Stage)> {
-        let merged: Vec<&FoundIncident> = all_merged
+        let merged: Vec<&FoundIncident> = base_overlays
             .iter()
             .filter(|overlay| overlay.incident.id == self.id)
             .collect();
@@ -346,6 +346,7 @@ fn read_hydrator_source(tree: &Tree<'_>) -> anyhow::Result<Option<String>> {
     Ok(metadata["drySha"].as_str().map(str::to_owned))
 }
 
+/// Maps each storage that the cluster's backups were moved away from to the id of that incident.
 fn find_original_storages(
     redirecting_incidents: &[&Incident],
     incident: &Incident,

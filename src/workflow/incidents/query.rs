@@ -33,7 +33,7 @@ impl ProposalQuery {
     }
 
     /// Returns the id of the named incident, or else of the only one that is open and not
-    /// superseded.
+    /// superseded by a later one. `merged` has the incidents of the base branch.
     pub(super) fn select_incident(
         &self,
         repository: &Repository,
@@ -74,8 +74,8 @@ impl ProposalQuery {
             return Ok(id.to_owned());
         }
 
-        let failure = match closest_name(id, open_ids.iter().copied()).or(open_ids.first().copied())
-        {
+        let suggestion = closest_name(id, open_ids.iter().copied()).or(open_ids.first().copied());
+        let failure = match suggestion {
             Some(similar) => refused(format!(
                 "no incident `{id}` is in the base or on a branch of leeward, only {}",
                 list_names(&open_ids)

@@ -53,13 +53,10 @@ impl IncidentRecord {
     /// `<root>/recovery/<id>`.
     pub(super) fn unreadable(folder: &RepoPath, root: &RepoPath, message: String) -> Self {
         let relative_path = folder.relative_to(root).unwrap_or_default();
+        let id = relative_path.split('/').nth(1).unwrap_or(relative_path);
 
         Self {
-            id: relative_path
-                .split('/')
-                .nth(1)
-                .unwrap_or(relative_path)
-                .to_owned(),
+            id: id.to_owned(),
             incident: None,
             folder: folder.clone(),
             state: IncidentGitState::Unreadable,
@@ -115,6 +112,7 @@ impl IncidentRecord {
         let Some(Incident { cluster, .. }) = &self.incident else {
             return false;
         };
+        // In folder names, `-` stands for a namespace that Git does not specify.
         let namespace = if cluster.namespace.is_empty() {
             "-"
         } else {

@@ -124,7 +124,7 @@ impl<'a> IncidentSearch<'a> {
 
         record.proposed = proposed;
 
-        // An incident at its first stage may be back there because a later stage was reverted.
+        // An incident may be back at its first stage because a later stage was reverted.
         if incident.stage == Stage::Protect
             && has_resume_stage(incident)
             && let Some(StageRevert {
@@ -161,12 +161,12 @@ impl<'a> IncidentSearch<'a> {
         let Some(tip) = self.branches.open_tips.get(&branch) else {
             return Ok(None);
         };
-        let Some(start) = self.repository.merge_base(tip, &self.base.commit)? else {
+        let Some(merge_base) = self.repository.merge_base(tip, &self.base.commit)? else {
             return Ok(None);
         };
 
         let file = folder.join(INCIDENT_FILE)?;
-        let stage_at_start = read_stage(&self.repository.tree(&start)?, file.as_str())?;
+        let stage_at_start = read_stage(&self.repository.tree(&merge_base)?, file.as_str())?;
         let stage_at_tip = read_stage(&self.repository.tree(tip)?, file.as_str())?;
         let removes_current_stage =
             stage_at_start == Some(incident.stage) && stage_at_tip.is_none();
@@ -310,7 +310,8 @@ impl<'a> IncidentSearch<'a> {
         Ok(records.into_values().collect())
     }
 
-    /// Returns the incidents that are not `known` although their branch was merged.
+    /// Returns the incidents whose branch was merged, except the `known` ones. The base must have
+    /// lost them since.
     fn find_on_merged_branches(
         &self,
         known: &BTreeSet<RecordKey>,

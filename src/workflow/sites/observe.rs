@@ -81,23 +81,24 @@ pub fn observe(
     }
 
     // Connect with the flags even if no cluster needs them, so that a mistake in them is reported.
-    // `is_explicit` means that `--context` or `--kubeconfig` is set.
-    if flags.context.is_some() || (ids.is_empty() && flags.is_explicit()) {
+    // A `--kubeconfig` alone is tested by any connection, so it needs one only if there is none.
+    if flags.context.is_some() || (ids.is_empty() && flags.kubeconfig.is_some()) {
         by_context.entry(flags.context.clone()).or_default();
     }
 
     let mut observations = Observations::default();
     for (context, ids) in by_context {
-        let is_selected = flags.is_explicit() && flags.context == context;
+        // `is_explicit` means that `--context` or `--kubeconfig` is set.
+        let is_selected_by_flags = flags.is_explicit() && flags.context == context;
         // A `--kubeconfig` without `--context` has to define every context in `leeward.yaml`.
         let has_only_kubeconfig = flags.kubeconfig.is_some() && flags.context.is_none();
-        let must_be_valid = is_selected || has_only_kubeconfig;
+        let must_be_valid = is_selected_by_flags || has_only_kubeconfig;
         match KubeClient::connect(&KubeOptions {
             context,
             ..flags.clone()
         }) {
             Ok(client) => {
-                if !ids.is_empty() || is_selected {
+                if !ids.is_empty() || is_selected_by_flags {
                     observations.servers.push(client.describe());
                 }
 
@@ -105,7 +106,7 @@ pub fn observe(
                     SiteReader {
                         fleet,
                         client,
-                        is_selected,
+                        is_selected_by_flags,
                     }
                     .read(&ids),
                 );
@@ -136,8 +137,8 @@ pub(super) fn cluster_request(namespace: &str, name: &str) -> ReadRequest {
 struct SiteReader<'a> {
     fleet: &'a Fleet,
     client: KubeClient,
-    /// Whether the flags select this server.
-    is_selected: bool,
+    /// Whether `--context` or `--kubeconfig` selects this server, rather than `leeward.yaml`.
+    is_selected_by_flags: bool,
 }
 
 impl SiteReader<'_> {
@@ -230,7 +231,7 @@ impl SiteReader<'_> {
             ..external(&error.message)
         };
         Unobserved {
-            is_fatal: self.is_selected,
+            is_fatal: self.is_selected_by_flags,
             ..failure.into()
         }
     }

@@ -153,9 +153,9 @@ impl BuiltRoots {
             .copied()
             .unwrap_or(0);
         // The incident's own root is among them only if it still builds the cluster.
-        let own_roots = usize::from(self.cluster(incident).is_some());
+        let own_root_count = usize::from(self.cluster(incident).is_some());
 
-        if roots_with_name > own_roots {
+        if roots_with_name > own_root_count {
             id.to_string()
         } else {
             id.namespaced_name()
@@ -180,12 +180,12 @@ impl<'a> BaseRoots<'a> {
     fn discover(repository: &'a Repository, base: &Base) -> anyhow::Result<Self> {
         let tree = repository.tree(&base.commit)?;
         let paths = tree.walk()?;
-        let remotes = tree.remote_addresses()?;
-        let roots = discovery::discover(&tree, &paths, &remotes)?.roots;
+        let remote_urls = tree.remote_addresses()?;
+        let roots = discovery::discover(&tree, &paths, &remote_urls)?.roots;
         Ok(Self {
             tree,
             paths,
-            remote_urls: remotes,
+            remote_urls,
             roots,
         })
     }

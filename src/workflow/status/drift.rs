@@ -10,30 +10,30 @@ use crate::report::IncidentGitState;
 use crate::workflow::RepositoryOptions;
 use crate::workflow::incidents::{IncidentRecord, IncidentsByCluster};
 
-/// Returns the warnings for `records`. `merged` has all incidents of the base, including filtered
-/// ones.
+/// Returns the warnings for `records`. `merged_incidents` has all incidents of the base, including
+/// those that `--incident` or `--cluster` hides.
 pub(super) fn check_additions(
     records: &[IncidentRecord],
-    merged: &IncidentsByCluster,
+    merged_incidents: &IncidentsByCluster,
     roots: &BuiltRoots,
     repository: &RepositoryOptions,
 ) -> Vec<Finding> {
     let mut findings = Vec::new();
-    let records = records
+    let merged_records = records
         .iter()
         .filter(|record| record.is_active() || record.state == IncidentGitState::Superseded);
 
-    for incident in records.filter_map(|record| record.incident.as_ref()) {
+    for incident in merged_records.filter_map(|record| record.incident.as_ref()) {
         let Some(cluster) = roots.cluster(incident) else {
             continue;
         };
-        let mut history = merged
+        let mut cluster_incidents = merged_incidents
             .get(&incident.cluster.group_key())
             .cloned()
             .unwrap_or_default();
-        history.retain(|other| other.cluster.matches_id(&cluster.id));
+        cluster_incidents.retain(|other| other.cluster.matches_id(&cluster.id));
 
-        for mut finding in check_added_schedules(incident, &cluster.backup, &history) {
+        for mut finding in check_added_schedules(incident, &cluster.backup, &cluster_incidents) {
             finding.hint = finding.hint.map(|hint| repository.apply_to_hint(hint));
             findings.push(finding);
         }

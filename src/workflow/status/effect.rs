@@ -76,7 +76,7 @@ pub(super) fn warn_and_mark_harmful_reverts(
     records: &mut [IncidentRecord],
     roots: &BuiltRoots,
 ) -> Vec<Finding> {
-    let mut harmful = Vec::new();
+    let mut harmful_reverts = Vec::new();
 
     for record in records {
         // `take` clears the field. It is put back below only if the revert did harm.
@@ -94,18 +94,18 @@ pub(super) fn warn_and_mark_harmful_reverts(
             continue;
         };
 
-        let cluster = roots.cluster_display_name(&incident);
+        let cluster_name = roots.cluster_display_name(&incident);
         let incident = record.before_revert.insert(incident);
-        harmful.push(HarmfulRevert {
+        harmful_reverts.push(HarmfulRevert {
             incident,
             keeps_earlier_stage,
-            cluster,
+            cluster: cluster_name,
             harm,
         });
     }
 
     // The report already has a next command for each incident, so the warnings need no hints.
-    reverted::revert_warnings(&harmful)
+    reverted::revert_warnings(&harmful_reverts)
         .into_iter()
         .map(|finding| Finding {
             hint: None,

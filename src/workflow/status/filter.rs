@@ -24,7 +24,7 @@ pub(super) fn retain_requested(
     base: &Base,
     request: &StatusRequest,
 ) -> anyhow::Result<FilterOutcome> {
-    let total = incident_ids(records).len();
+    let total_count = incident_ids(records).len();
     // Look the cluster names up before `--incident` removes records that may mention them.
     let mut names_without_incident = request.clusters.clone();
     names_without_incident.retain(|name| !has_incident(records, name));
@@ -56,6 +56,7 @@ pub(super) fn retain_requested(
 
         if let Some(name) = names_without_incident.iter().find(|name| !exists(name)) {
             let error = unknown_cluster_error(name, &roots, records);
+            // A root that does not build could have the cluster, so the report is still shown then.
             if roots.errors.is_empty() {
                 return Err(error.into());
             }
@@ -71,7 +72,7 @@ pub(super) fn retain_requested(
     }
 
     Ok(FilterOutcome {
-        hidden_incident_count: total - incident_ids(records).len(),
+        hidden_incident_count: total_count - incident_ids(records).len(),
         failure,
     })
 }

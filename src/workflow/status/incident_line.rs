@@ -27,6 +27,7 @@ pub(super) struct StatusSources<'a> {
     pub(super) now: Timestamp,
     pub(super) repository: Repository,
     pub(super) base: Base,
+    /// The ids of the incidents that have several clusters.
     pub(super) multi_cluster_ids: BTreeSet<String>,
     /// All incidents of the base, including those that the request filters out.
     pub(super) merged_incidents: IncidentsByCluster,
@@ -176,7 +177,7 @@ impl StatusSources<'_> {
         let original_storage_works =
             incident.action == Action::Move || incident.stage == Stage::Failback;
 
-        let inputs = ClockFacts {
+        let facts = ClockFacts {
             failed_storages: if original_storage_works {
                 &[]
             } else {
@@ -193,7 +194,7 @@ impl StatusSources<'_> {
         };
 
         Some(ClockReport::new(
-            &clock::compute(&inputs),
+            &clock::compute(&facts),
             &self.roots.cluster_display_name(incident),
         ))
     }
@@ -210,26 +211,26 @@ impl StatusSources<'_> {
         }
 
         let mut replaced = Vec::new();
-        for moved in &incident.schedules {
-            let Some(current) = spec.schedule(&moved.new_name) else {
+        for moved_schedule in &incident.schedules {
+            let Some(current) = spec.schedule(&moved_schedule.new_name) else {
                 continue;
             };
 
             // After two failovers in a row, the replaced schedule had its name from the first one.
             let name = self
-                .earlier_rename(incident, &moved.original_name)
-                .unwrap_or(&moved.original_name);
+                .earlier_rename(incident, &moved_schedule.original_name)
+                .unwrap_or(&moved_schedule.original_name);
 
             let was_replaced = spec.schedule(name).is_none();
             if was_replaced {
-                let previous = Schedule {
+                let original = Schedule {
                     name: name.to_owned(),
-                    storage: moved.original_storage.clone(),
+                    storage: moved_schedule.original_storage.clone(),
                     ..current.clone()
                 };
                 replaced.push(ReplacedSchedule {
-                    original: previous,
-                    replacement: moved.new_name.clone(),
+                    original,
+                    replacement: moved_schedule.new_name.clone(),
                     replaced_at: merged_at,
                 });
             }
@@ -262,6 +263,7 @@ fn describe_cause(incident: &Incident) -> String {
     let name = incident.cause.name.as_str();
     let reason = incident.cause.reason.as_str();
 
+    // This also covers an incident without a diagnosis, whose `name` is empty.
     if reason.contains(name) {
         reason.to_owned()
     } else if reason.is_empty() {

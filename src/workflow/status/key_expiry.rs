@@ -59,7 +59,7 @@ pub(super) fn find_expiring_keys(
     let today = now.to_zoned(TimeZone::UTC).date();
     let mut findings = Vec::new();
     for ((expiry, storage), clusters) in clusters_by_expiry_and_storage {
-        let ends = match (expiry - today).get_days() {
+        let expiry_phrase = match (expiry - today).get_days() {
             ..0 => format!("ended on {expiry}"),
             0 => "ends today".to_owned(),
             1 => format!("ends on {expiry}, in 1 day"),
@@ -68,7 +68,7 @@ pub(super) fn find_expiring_keys(
         };
 
         let message = format!(
-            "the key of `{storage}` {ends}: {}",
+            "the key of `{storage}` {expiry_phrase}: {}",
             abbreviate_list(&clusters)
         );
         let replace_key = SuggestedCommand::leeward(Subcommand::Key)

@@ -2,7 +2,7 @@
 //! in a proposal.
 //!
 //! leeward adds a `kustomization.yaml` to a folder of plain manifests so that it can include an
-//! overlay. From then on, a new manifest in that folder is deployed only if it is listed there.
+//! incident's patch. From then on, a new manifest in that folder is deployed only if it is listed.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ pub(super) fn find_incomplete(
 ) -> anyhow::Result<Vec<Finding>> {
     let tree = repository.tree(&base.commit)?;
     let paths = tree.walk()?;
-    let merged = CreatedKustomization::find_all(&tree, &paths)?;
+    let in_base = CreatedKustomization::find_all(&tree, &paths)?;
 
     // Collect the kustomizations that an unmerged branch adds and that the base does not have yet.
     let mut proposed = BTreeMap::new();
@@ -40,20 +40,21 @@ pub(super) fn find_incomplete(
         }
     }
 
-    if merged.is_empty() && proposed.is_empty() {
+    if in_base.is_empty() && proposed.is_empty() {
         return Ok(Vec::new());
     }
 
-    let discovered = IndexedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
+    let base_index = IndexedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
     let mut findings = Vec::new();
-    for created in merged {
-        findings.extend(created.check_complete(&discovered)?);
+    for created in in_base {
+        findings.extend(created.check_complete(&base_index)?);
     }
 
-    // Compare these with the base, which may have gained or lost manifests since the proposal.
+    // Check the proposed kustomizations against the base too, which may have gained or lost
+    // manifests since the proposal.
     for ((branch, _), created) in proposed {
         for finding in created
-            .check_complete(&discovered)?
+            .check_complete(&base_index)?
             .into_iter()
             .chain(created.check_entries_exist(&tree)?)
         {

@@ -159,7 +159,7 @@ impl LiveClusters {
                 .iter()
                 .copied()
                 .take(MAX_LISTED_BACKUPS)
-                .map(backup_line)
+                .map(describe_backup)
                 .collect(),
             read_errors: errors,
         })
@@ -181,12 +181,12 @@ impl LiveClusters {
         let started_at = record
             .merged_at
             .or_else(|| incident.opened_at.parse::<Timestamp>().ok());
-        let renamed = incident
+        let renamed_schedules = incident
             .schedules
             .iter()
-            .filter(|moved| moved.new_name != moved.original_name);
-        let start_times = renamed
-            .filter_map(|moved| Some((moved.new_name.clone(), started_at?)))
+            .filter(|schedule| schedule.new_name != schedule.original_name);
+        let schedule_starts = renamed_schedules
+            .filter_map(|schedule| Some((schedule.new_name.clone(), started_at?)))
             .collect();
 
         Some((
@@ -194,7 +194,7 @@ impl LiveClusters {
             LiveBackupState {
                 cluster: &cluster.id.name,
                 backups,
-                schedule_starts: start_times,
+                schedule_starts,
                 is_paused: state.is_paused,
             },
         ))
@@ -207,7 +207,8 @@ fn read_errors(observation: &Observation) -> impl Iterator<Item = &Unobserved> {
     cluster_error.into_iter().chain(backups_error)
 }
 
-/// Returns the name of the first Backup that proves that the new storage works.
+/// Returns the name of the first Backup that succeeded on the incident's new storage, within
+/// `bounds`. It confirms that this storage works.
 fn find_confirming_backup(
     backups: &[&BackupObject],
     incident: &Incident,
@@ -230,7 +231,7 @@ fn find_confirming_backup(
         .map(|backup| backup.meta.name.clone())
 }
 
-fn backup_line(backup: &BackupObject) -> LiveBackup {
+fn describe_backup(backup: &BackupObject) -> LiveBackup {
     LiveBackup {
         name: backup.meta.name.clone(),
         storage: backup.storage.clone(),

@@ -72,13 +72,13 @@ impl CommandContext<'_> {
             }
             NextStep::Diagnose => {
                 let cluster = &incident.cluster;
-                let recorded = if cluster.namespace.is_empty() {
+                let recorded_name = if cluster.namespace.is_empty() {
                     cluster.to_selector()
                 } else {
                     cluster.id().namespaced_name()
                 };
                 SuggestedCommand::leeward(Diagnose)
-                    .flag("--cluster", self.cluster.unwrap_or(&recorded))
+                    .flag("--cluster", self.cluster.unwrap_or(&recorded_name))
             }
             NextStep::Done => return None,
         };
@@ -92,7 +92,7 @@ impl CommandContext<'_> {
     }
 }
 
-/// Returns how far the incident's change has got, or `None` if the incident file is unreadable.
+/// Returns how far the incident's change is deployed, or `None` if the incident file is unreadable.
 fn rollout(record: &IncidentRecord, confirmed_backup: Option<&str>) -> Option<Rollout> {
     // A branch for the stage that is already merged repairs that stage.
     let stage = record.incident.as_ref()?.stage;
@@ -114,7 +114,8 @@ fn rollout(record: &IncidentRecord, confirmed_backup: Option<&str>) -> Option<Ro
         IncidentGitState::Edited | IncidentGitState::WithoutEffect => Rollout::Drifted,
         IncidentGitState::EffectUnknown => Rollout::Unbuildable,
         IncidentGitState::Superseded => Rollout::Superseded,
-        // At this point, `before_revert` is set only if the removal broke the backups.
+        // `effect::warn_and_mark_harmful_reverts` has kept `before_revert` only if the removal
+        // broke the backups.
         IncidentGitState::Removed if record.before_revert.is_some() => Rollout::Reverted,
         IncidentGitState::Removed | IncidentGitState::ClusterGone => Rollout::Removed,
         IncidentGitState::Unreadable => return None,

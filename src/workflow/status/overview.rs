@@ -75,7 +75,7 @@ fn try_read_overview(request: &StatusRequest, now: Timestamp) -> anyhow::Result<
         clusters.retain(has_backups);
     }
 
-    let urgent = report
+    let urgent_findings = report
         .findings
         .iter()
         .filter(|finding| URGENT_FINDINGS.iter().any(|id| finding.id == *id));
@@ -84,7 +84,9 @@ fn try_read_overview(request: &StatusRequest, now: Timestamp) -> anyhow::Result<
         cluster_count: clusters.len(),
         storages: storages_in_use(&clusters.iter().collect::<Vec<_>>()),
         unmanaged,
-        expiring_keys: urgent.map(|finding| finding.message.clone()).collect(),
+        expiring_keys: urgent_findings
+            .map(|finding| finding.message.clone())
+            .collect(),
         read_errors: errors,
         next: suggest_diagnosis(&clusters, request),
     }))
@@ -150,7 +152,7 @@ fn read_clusters(request: &StatusRequest) -> anyhow::Result<BaseClusters> {
     let mut clusters = Vec::new();
     for root in inventory.discovery.roots {
         match load_root_clusters(&tree, &root, &builder) {
-            Ok(built) => clusters.extend(built),
+            Ok(root_clusters) => clusters.extend(root_clusters),
             Err(error) => {
                 let error =
                     error.context(format!("failed to read the clusters of `{}`", root.path));
@@ -168,7 +170,7 @@ fn read_clusters(request: &StatusRequest) -> anyhow::Result<BaseClusters> {
 
 fn to_read_error(error: &anyhow::Error) -> OverviewError {
     let hint = hint_of(error).map(|hint| match hint {
-        // Flags need a subcommand.
+        // A hint of bare flags makes no sense without a subcommand, so attach them to `status`.
         Hint::Flags(flags) => SuggestedCommand::leeward(Subcommand::Status)
             .append(flags)
             .into(),

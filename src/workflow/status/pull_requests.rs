@@ -39,7 +39,8 @@ impl PullRequests {
     ) -> Self {
         let mut pull_requests = Self::default();
 
-        // A repository without a forge is an error only if the user asked for pull requests.
+        // Errors, such as a repository without a forge, count only if the user asked for pull
+        // requests.
         if let Err(error) = pull_requests.load(repository, base, records, lookup)
             && lookup.is_enabled
         {

@@ -53,10 +53,10 @@ pub(super) fn read(
     observed: &Observed,
     mut bundle: Option<&mut BundleWriter>,
 ) -> anyhow::Result<(Vec<Log>, Vec<FailedRead>)> {
-    // The list starts with the logs of the oldest backup pods.
+    // The list starts with the logs of the oldest backup pods, which matter least.
     let mut origins = observed.logs_to_read();
-    let dropped = origins.len().saturating_sub(MAX_LOGS);
-    origins.drain(..dropped);
+    let skipped_count = origins.len().saturating_sub(MAX_LOGS);
+    origins.drain(..skipped_count);
 
     let requests: Vec<LogRequest> = origins.iter().map(log_request).collect();
     let mut streams = Vec::new();
@@ -99,9 +99,9 @@ pub(super) fn read(
     }
 
     let mut gaps = merge_by_error(failures);
-    if dropped > 0 {
+    if skipped_count > 0 {
         gaps.push(FailedRead {
-            label: format!("the logs of {dropped} older pods"),
+            label: format!("the logs of {skipped_count} older pods"),
             error: RequestError::new(
                 ErrorReason::NotRequested,
                 format!("no more than {MAX_LOGS} logs are read"),

@@ -53,7 +53,7 @@ pub(super) fn collect(
         identity_note,
         ..
     } = live;
-    let empty = ClusterSnapshot {
+    let empty_snapshot = ClusterSnapshot {
         read_at: now,
         server: client.describe(),
         namespace,
@@ -61,7 +61,7 @@ pub(super) fn collect(
         ..ClusterSnapshot::default()
     };
 
-    let mut snapshot = objects::read(&client, empty)?;
+    let mut snapshot = objects::read(&client, empty_snapshot)?;
     snapshot.mask();
 
     // The objects determine which logs and Secrets are relevant.

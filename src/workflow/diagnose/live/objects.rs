@@ -18,6 +18,8 @@ use crate::suggestion::{Hint, placeholder};
 use crate::workflow::cluster_lookup;
 use crate::workflow::diagnose::next_command::diagnose_log_file;
 
+/// The API group of pods, events and volume claims.
+const CORE_GROUP: &str = "";
 /// Matches the operator's pods, whether they come from its manifests or from its Helm chart.
 const OPERATOR_SELECTOR: &str = "app.kubernetes.io/component=operator,app.kubernetes.io/name in (percona-xtradb-cluster-operator,pxc-operator)";
 
@@ -66,12 +68,15 @@ pub(super) fn read(
     Ok(snapshot)
 }
 
+/// Returns the queries of the first round.
+///
 /// The labels of backup Jobs and pods depend on `crVersion`, which is not known yet, so both sets
 /// are queried.
 fn initial_queries(namespace: &str, name: &str) -> Vec<ListQuery> {
-    let list = |group, kind, selector: &str| ListRequest {
-        label_selector: Some(selector.to_owned()).filter(|selector| !selector.is_empty()),
-        ..ListRequest::in_namespace(group, "v1", kind, namespace)
+    let all = |group, kind| ListRequest::in_namespace(group, "v1", kind, namespace);
+    let labelled = |group, kind, selector: &str| ListRequest {
+        label_selector: Some(selector.to_owned()),
+        ..all(group, kind)
     };
     let backup_selectors = [
         format!("percona.com/cluster={name}"),
@@ -80,20 +85,20 @@ fn initial_queries(namespace: &str, name: &str) -> Vec<ListQuery> {
     let collector = format!("app.kubernetes.io/component=pitr,app.kubernetes.io/instance={name}");
     let warnings = ListRequest {
         field_selector: Some("type!=Normal".to_owned()),
-        ..list("", "Event", "")
+        ..all(CORE_GROUP, "Event")
     };
     let mut queries = vec![
         ListQuery {
             description: BACKUPS_LABEL,
-            listing: list(PXC_GROUP, BACKUP_KIND, ""),
+            listing: all(PXC_GROUP, BACKUP_KIND),
             destination: |snapshot| &mut snapshot.backups,
         },
         ListQuery {
             description: PodRole::Collector.pods_label(),
-            listing: list("", "Pod", &collector),
+            listing: labelled(CORE_GROUP, "Pod", &collector),
             destination: |snapshot| &mut snapshot.collectors,
         },
-        operator_query(list("", "Pod", OPERATOR_SELECTOR)),
+        operator_query(labelled(CORE_GROUP, "Pod", OPERATOR_SELECTOR)),
         ListQuery {
             description: "events",
             listing: warnings,
@@ -102,8 +107,8 @@ fn initial_queries(namespace: &str, name: &str) -> Vec<ListQuery> {
     ];
 
     for labels in &backup_selectors {
-        let jobs = list("batch", "Job", labels);
-        let pods = list("", "Pod", labels);
+        let jobs = labelled("batch", "Job", labels);
+        let pods = labelled(CORE_GROUP, "Pod", labels);
         queries.push(ListQuery {
             description: "Jobs of backups",
             listing: jobs,
@@ -166,8 +171,12 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
     let observed = Observed::from_snapshot(snapshot);
     let mut queries = Vec::new();
     if waits_for_volumes(&observed) {
-        let listing =
-            ListRequest::in_namespace("", "v1", "PersistentVolumeClaim", &snapshot.namespace);
+        let listing = ListRequest::in_namespace(
+            CORE_GROUP,
+            "v1",
+            "PersistentVolumeClaim",
+            &snapshot.namespace,
+        );
         queries.push(ListQuery {
             description: "claims of volumes",
             listing,
@@ -176,7 +185,7 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
     }
 
     for namespace in storage_namespaces(&observed) {
-        let listing = ListRequest::in_namespace("", "v1", "Pod", &namespace);
+        let listing = ListRequest::in_namespace(CORE_GROUP, "v1", "Pod", &namespace);
         queries.push(ListQuery {
             description: "pods of the storage",
             listing,
@@ -245,7 +254,7 @@ fn widen_operator_search(snapshot: &mut ClusterSnapshot) -> Option<ListQuery> {
     Some(operator_query(ListRequest {
         label_selector: Some(OPERATOR_SELECTOR.to_owned()),
         namespace: None,
-        ..ListRequest::in_namespace("", "v1", "Pod", "")
+        ..ListRequest::in_namespace(CORE_GROUP, "v1", "Pod", &snapshot.namespace)
     }))
 }
 

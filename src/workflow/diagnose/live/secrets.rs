@@ -27,7 +27,7 @@ pub(super) fn read(client: &KubeClient, observed: &Observed) -> (StorageSecrets,
         id: id(name),
         detail: ReadDetail::Whole,
     });
-    let version = observed
+    let cr_version = observed
         .cluster
         .as_ref()
         .map_or("", |cluster| cluster.cr_version.as_str());
@@ -37,7 +37,7 @@ pub(super) fn read(client: &KubeClient, observed: &Observed) -> (StorageSecrets,
     for (id, reading) in client.read(&requests.collect::<Vec<_>>()) {
         match reading {
             ReadResult::Found(secret) => {
-                secrets.insert(id.name, Some(remove_ignored_token(secret, version)));
+                secrets.insert(id.name, Some(remove_ignored_token(secret, cr_version)));
             }
             ReadResult::Absent(_) => {
                 secrets.insert(id.name, None);
@@ -52,8 +52,8 @@ pub(super) fn read(client: &KubeClient, observed: &Observed) -> (StorageSecrets,
     (secrets, gaps)
 }
 
-/// Removes the session token if backups do not use it. Otherwise a probe could succeed with keys
-/// that fail for backups.
+/// Removes the session token if backups of this `crVersion` ignore it. Otherwise a probe could
+/// succeed with keys that fail for backups.
 fn remove_ignored_token(mut secret: Value, cr_version: &str) -> Value {
     let Ok(version) = Version::parse(cr_version) else {
         return secret;

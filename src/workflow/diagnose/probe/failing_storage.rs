@@ -43,6 +43,7 @@ pub(super) fn from_probes(spec: &BackupSpec, probes: &[(&str, ProbeLog)]) -> Opt
     probes
         .iter()
         .filter(|(_, log)| shows_failure(log))
+        // `max_by_key` would return the last of several equal storages.
         .min_by_key(|(name, _)| {
             let schedule_count = spec.schedules_on(name).count();
             Reverse((schedule_count, spec.uses(name)))

@@ -48,8 +48,8 @@ pub(super) fn probe_url(
     };
     let mut log = send(&request)?;
 
-    // In the result of a probe, `region` is the one that the server expects. In the log that is
-    // returned, it is the region to configure, and is set only for a new recovery target.
+    // `probe` sets `region` to the one that the server expects. The caller gets a region only for a
+    // new recovery target, which is probed again there so that the report can recommend it.
     let expected_region = log.region.take();
     if options.as_target {
         if let Some(region) = expected_region
@@ -97,21 +97,14 @@ pub(super) fn probe_live_cluster(
     now: Timestamp,
 ) -> anyhow::Result<Vec<LogInput>> {
     if observed.cluster.is_none() {
-        return match git
-            .declared()
-            .ok()
-            .and_then(|declared| declared.select_one(&subject.clusters).ok())
-        {
-            Some(cluster) => probe_storages(
-                &cluster.backup,
-                &StorageSecrets::new(),
-                logs,
-                options,
-                subject,
-                now,
-            ),
-            None => Ok(Vec::new()),
+        let declared = git.declared().ok();
+        let Some(cluster) =
+            declared.and_then(|declared| declared.select_one(&subject.clusters).ok())
+        else {
+            return Ok(Vec::new());
         };
+        let no_secrets = StorageSecrets::new();
+        return probe_storages(&cluster.backup, &no_secrets, logs, options, subject, now);
     }
 
     let Some(spec) = observed

@@ -74,7 +74,7 @@ pub(super) fn probe_storages(
             PlannedProbe::Request(index) => results[index]
                 .clone()
                 .unwrap_or_else(|failure| skipped_log(&failure.message)),
-            PlannedProbe::Skipped(reason) => reason,
+            PlannedProbe::Skipped(skip_log) => skip_log,
         };
 
         probes.push((storage.name.as_str(), log.followed_by(result)));
@@ -171,11 +171,11 @@ fn plan_probe(
 
     // The storage names a CA in a Secret. Use `--ca-file` for it, or else the Secret if it was
     // read.
-    if let TlsTrust::UnreadBundle { secret, key } = &location.trust {
+    if let TlsTrust::UnreadBundle { secret, key: entry } = &location.trust {
         let ca_secret = sources.secrets.get(secret).and_then(Option::as_ref);
         if let Some(pem) = ca_pem
             .map(<[u8]>::to_vec)
-            .or_else(|| decode_secret_entry(ca_secret?, key))
+            .or_else(|| decode_secret_entry(ca_secret?, entry))
         {
             location.trust = TlsTrust::Bundle(pem);
         }
@@ -224,7 +224,8 @@ fn skipped_log(reason: &str) -> ProbeLog {
     log
 }
 
-/// An S3 storage is relevant if it is in use, or if no S3 storage is.
+/// Returns whether a failure of the storage could explain failing backups: it is an S3 storage in
+/// use, or any S3 storage if none is in use.
 fn is_relevant(spec: &BackupSpec, storage: &Storage) -> bool {
     let is_used = |storage: &Storage| storage.kind() == "s3" && spec.uses(&storage.name);
     let is_any_used = spec.storages.values().any(is_used);
