@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::lifecycle::{self, IncidentState, NextStep, Rollout};
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
 use crate::report::abbreviate_list;
@@ -47,10 +48,19 @@ pub(crate) fn revert_warnings(reverts: &[HarmfulRevert<'_>]) -> Vec<Finding> {
 }
 
 fn suggest_command(revert: &HarmfulRevert<'_>) -> SuggestedCommand {
+    let incident = revert.incident;
+    let status = SuggestedCommand::leeward(Subcommand::Status).flag("--incident", &incident.id);
     if revert.keeps_earlier_stage {
-        SuggestedCommand::leeward(Subcommand::Status).flag("--incident", &revert.incident.id)
-    } else {
-        // Backups go to the original storage again, which may still be broken.
-        SuggestedCommand::leeward(Subcommand::Diagnose).flag("--cluster", &revert.cluster)
+        // The incident is still open, and `status` prints the next step of the remaining stage.
+        return status;
+    }
+
+    // Without the incident, point-in-time recovery has its original setting again.
+    let state = IncidentState::new(incident, incident.pitr.was_enabled);
+    match lifecycle::next_step(state, Rollout::Reverted) {
+        NextStep::Diagnose => {
+            SuggestedCommand::leeward(Subcommand::Diagnose).flag("--cluster", &revert.cluster)
+        }
+        _ => status,
     }
 }

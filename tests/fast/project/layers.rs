@@ -123,11 +123,14 @@ fn suggested_commands_and_flags_are_not_written_as_strings() {
     assert_absent(r#"hint\((format!\()?"(--|git |kubectl |leeward )"#, |_| {
         true
     });
+    assert_absent(r#""flux (reconcile|resume|suspend) "#, |_| true);
+
     // The examples in `--help` are fixed text.
-    assert_absent(
-        r#""leeward (backups|build|diagnose|key|plan|preview|propose|status|verify|withdraw)\b"#,
-        outside_of(&["cli"]),
-    );
+    let subcommand = "(backups|build|diagnose|key|plan|preview|propose|status|verify|withdraw)";
+    assert_absent(&format!(r#""leeward {subcommand}\b"#), outside_of(&["cli"]));
+
+    // A sentence may mention a command, but not build one from values.
+    assert_absent(&format!(r"`leeward {subcommand} [^`]*\{{"), |_| true);
 }
 
 #[test]

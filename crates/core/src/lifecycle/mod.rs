@@ -11,10 +11,12 @@
 //! The matches list every action and stage, so a new one does not compile until its transitions are
 //! defined.
 
+mod cleanup;
 mod state;
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub use cleanup::{CleanupFacts, StepBeforeCleanup, step_before_cleanup};
 pub use state::{IncidentState, StageNumber};
 
 use crate::model::incident::Action::{Buffer, Failover, Move, Rotate};
@@ -170,8 +172,6 @@ fn undo_merged(state: IncidentState) -> Undo {
 
 /// Returns whether an incident has a resume stage, whatever its current stage is.
 pub fn has_resume_stage(incident: &Incident) -> bool {
-    // This setting has no influence on whether stage resume follows.
-    let is_pitr_enabled = false;
-    let first_state = IncidentState::at_stage(incident, Protect, is_pitr_enabled);
+    let first_state = IncidentState::as_first_planned(incident);
     step_after_backup(first_state) == NextStep::Propose(Resume)
 }

@@ -23,6 +23,13 @@ impl IncidentState {
         Self::at_stage(incident, incident.stage, is_pitr_enabled)
     }
 
+    /// Returns the state that stage protect was planned to produce, whatever has changed since.
+    pub fn as_first_planned(incident: &Incident) -> Self {
+        // Of the actions, only a buffer depends on this setting, and a buffer always turns PITR off.
+        let is_pitr_enabled = false;
+        Self::at_stage(incident, Protect, is_pitr_enabled)
+    }
+
     /// Returns the state that the incident has at `stage`.
     pub fn at_stage(incident: &Incident, stage: Stage, is_pitr_enabled: bool) -> Self {
         let is_pitr_paused = match (stage, incident.action) {

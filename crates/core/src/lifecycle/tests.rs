@@ -68,6 +68,45 @@ fn transition_table() {
     insta::assert_snapshot!(table);
 }
 
+/// Returns the settings that a cluster has in `state` if nobody has edited them.
+fn unedited_settings(state: IncidentState) -> CleanupFacts {
+    let uses_target = match (state.stage, state.action) {
+        (Failback, _) | (Protect, Move) => false,
+        (Protect | Resume | Cleanup, _) => true,
+    };
+
+    CleanupFacts {
+        // A rotation stays on its storage, so the target is the original storage.
+        uses_original_storage: !uses_target || state.action == Rotate,
+        uses_target,
+        are_redirected_binlogs_off: state.is_pitr_paused,
+    }
+}
+
+#[test]
+fn cleanup_table() {
+    let mut table = format!("{:<60}BEFORE CLEANUP\n", "STATE");
+    for state in reachable_states() {
+        let step = match step_before_cleanup(state, unedited_settings(state)) {
+            Some(step) => format!("{step:?}"),
+            None => "-".to_owned(),
+        };
+        writeln!(table, "{:<60}{step}", describe_state(state)).unwrap();
+    }
+
+    insta::assert_snapshot!(table);
+}
+
+#[test]
+fn a_suggested_cleanup_is_not_refused() {
+    for state in reachable_states() {
+        if next_step(state, VERIFIED) == NextStep::Propose(Cleanup) {
+            let step = step_before_cleanup(state, unedited_settings(state));
+            assert_eq!(step, None, "{state:?}");
+        }
+    }
+}
+
 #[test]
 fn no_stage_is_proposed_without_a_successful_backup() {
     for state in reachable_states() {

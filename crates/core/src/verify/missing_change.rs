@@ -8,6 +8,7 @@
 //! - `resume`: PITR is on again, and uploads binlogs to the new storage.
 //! - `failback`: the schedules have their original names and storages again.
 
+use crate::lifecycle::IncidentState;
 use crate::model::backup::BackupSpec;
 use crate::model::incident::{Action, Incident, MovedSchedule, REVISION_ANNOTATION, Stage};
 
@@ -70,16 +71,10 @@ fn moved_schedule_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<Str
     None
 }
 
-/// Returns whether an outage requires PITR to be off after stage `protect`.
+/// Returns whether it is a fault if PITR is on after stage `protect`.
 fn must_pause_pitr(incident: &Incident) -> bool {
-    match incident.action {
-        // A buffer writes backups to volumes, which is unsafe with PITR on.
-        Action::Buffer => incident.pitr.was_enabled,
-        // PITR may stay on if its storage is not among the failed ones.
-        Action::Failover => incident.moves_binlogs(),
-        // No storage has failed, so either setting is accepted.
-        Action::Rotate | Action::Move => false,
-    }
+    // A rotation pauses PITR only as a precaution. Its storage works, so the user may turn it on.
+    incident.action != Action::Rotate && IncidentState::as_first_planned(incident).is_pitr_paused
 }
 
 fn pitr_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {

@@ -7,11 +7,12 @@
 
 use std::collections::BTreeSet;
 
+use crate::lifecycle::{self, BackupEvidence, IncidentState, Rollout, Undo};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Incident, Stage};
 use crate::plan::ClusterPlan;
-use crate::suggestion::quoted;
+use crate::suggestion::{Subcommand, SuggestedCommand};
 
 /// One of several running clusters that a single manifest creates.
 #[derive(Debug, Clone, PartialEq)]
@@ -63,25 +64,39 @@ pub fn check_instances(
 
     let root = &plan.cluster.id.root;
     let message = format!(
-        "`{root}` is deployed by {}: these clusters would share the location `{location}`, where backups overwrite \
-         each other and binlogs mix",
+        "`{root}` is deployed by {}: these clusters would share the location `{location}`, where \
+         backups overwrite each other and binlogs mix",
         describe_instances(instances)
     );
-    let hint = if merged.is_some() {
-        format!(
-            "once the old storage works, run `leeward propose --incident {} --stage failback`; if it is gone for good, \
-             give each site a folder that includes `{root}` and patches the new storages to a prefix of its own, and \
-             turn point-in-time recovery on there after a full backup",
-            quoted(&incident.id)
-        )
-    } else {
-        format!(
-            "give each site a folder of its own with a kustomization that includes `{root}`, point that site's `path` \
-             at it, merge, and run this again; a buffer on volumes works without that"
-        )
-    };
 
-    Some(Finding::new("sites-share-location", level, message).hint(hint))
+    let finding = match merged.and_then(failback_command) {
+        Some(failback) => {
+            let message = format!(
+                "{message}. Fail back once the old storage works. If it is gone for good, give \
+                 each site a folder that includes `{root}` and patches the new storages to a \
+                 prefix of its own, and turn point-in-time recovery on there after a full backup"
+            );
+            Finding::new("sites-share-location", level, message).hint(failback)
+        }
+        None => Finding::new("sites-share-location", level, message).hint(format!(
+            "give each site a folder of its own with a kustomization that includes `{root}`, \
+             point that site's `path` at it, merge, and run this again; a buffer on volumes works \
+             without that"
+        )),
+    };
+    Some(finding)
+}
+
+/// Returns the command that undoes a merged incident, if a failback is the way to do that.
+fn failback_command(merged: &Incident) -> Option<SuggestedCommand> {
+    let state = IncidentState::new(merged, merged.pitr.was_enabled);
+    let undo = lifecycle::undo(state, Rollout::Merged(BackupEvidence::Unknown));
+
+    matches!(undo, Undo::Failback(_)).then(|| {
+        SuggestedCommand::leeward(Subcommand::Propose)
+            .flag("--incident", &merged.id)
+            .flag("--stage", Stage::Failback.as_str())
+    })
 }
 
 /// Joins the descriptions of the instances with "and".

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::protect::new_incident;
-use crate::lifecycle::{IncidentState, has_resume_stage};
+use crate::lifecycle::{CleanupFacts, IncidentState, StepBeforeCleanup, step_before_cleanup};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Incident, IncidentTarget, Stage};
@@ -150,11 +150,18 @@ fn refuse_unfinished(merged: &Incident, subject: &PlanSubject) -> Result<(), Fin
             .iter()
             .any(|name| current.schedules_on(name).next().is_some())
     };
-    let is_pitr_off = merged.pitr.was_enabled && !current.pitr.enabled;
+    let facts = CleanupFacts {
+        uses_original_storage: is_in_use(&merged.affected.storages),
+        uses_target: is_in_use(&merged.destination.storages),
+        are_redirected_binlogs_off: merged.moves_binlogs() && !current.pitr.enabled,
+    };
 
-    // Unlike `is_pitr_off`, this is false if the user's own manifests have turned it off since.
+    // PITR does not count as paused if the user's own manifests have turned it off since.
     let is_paused_by_overlay = without_overlay.pitr.enabled && !current.pitr.enabled;
     let state = IncidentState::new(merged, !is_paused_by_overlay);
+    let Some(step) = step_before_cleanup(state, facts) else {
+        return Ok(());
+    };
 
     // The hint has to name the incident if it is not the one that the user asked to clean up.
     let is_requested = subject
@@ -170,25 +177,23 @@ fn refuse_unfinished(merged: &Incident, subject: &PlanSubject) -> Result<(), Fin
         )
     };
 
-    let (message, hint) = match merged.action {
-        _ if merged.stage == Stage::Failback && state.is_pitr_paused => (
-            "point-in-time recovery is still off: stage failback turns it on after a backup at home",
-            stage_hint(Stage::Failback),
-        ),
-        _ if merged.stage == Stage::Failback => return Ok(()),
-        Action::Buffer if merged.has_moved() && is_in_use(&merged.destination.storages) => (
-            "backups still go to volumes: move them to S3 first",
-            leave_buffer_command(merged).into(),
-        ),
-        Action::Move if !merged.has_moved() && is_in_use(&merged.affected.storages) => (
-            "the backups have not moved yet: stage resume comes first",
-            stage_hint(Stage::Resume),
-        ),
-        Action::Failover | Action::Rotate if has_resume_stage(merged) && is_pitr_off => (
+    let (message, hint) = match step {
+        StepBeforeCleanup::ResumePitr => (
             "point-in-time recovery is still off: stage resume comes first",
             stage_hint(Stage::Resume),
         ),
-        _ => return Ok(()),
+        StepBeforeCleanup::FinishMove => (
+            "the backups have not moved yet: stage resume comes first",
+            stage_hint(Stage::Resume),
+        ),
+        StepBeforeCleanup::FinishFailback => (
+            "point-in-time recovery is still off: stage failback turns it on after a backup at home",
+            stage_hint(Stage::Failback),
+        ),
+        StepBeforeCleanup::LeaveBuffer => (
+            "backups still go to volumes: move them to S3 first",
+            leave_buffer_command(merged).into(),
+        ),
     };
 
     Err(Finding::refuse("cleanup-early", message).hint(hint))

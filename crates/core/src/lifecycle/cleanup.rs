@@ -1,0 +1,50 @@
+//! Decides whether an incident is ready for stage cleanup, which makes its settings permanent.
+
+use super::IncidentState;
+use crate::model::incident::Action::{Buffer, Failover, Move, Rotate};
+use crate::model::incident::Stage::{Cleanup, Failback, Protect, Resume};
+
+/// The cluster's current backup settings, as far as a cleanup depends on them. They include the
+/// changes of later incidents.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct CleanupFacts {
+    /// Whether a schedule writes to a storage that the incident set out to leave.
+    pub uses_original_storage: bool,
+    /// Whether a schedule writes to the incident's target.
+    pub uses_target: bool,
+    /// Whether the incident redirects the binlogs, but point-in-time recovery (PITR) is off.
+    pub are_redirected_binlogs_off: bool,
+}
+
+/// A temporary setting that a cleanup would make permanent, named for the step that ends it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum StepBeforeCleanup {
+    /// Propose stage resume, which turns PITR on again.
+    ResumePitr,
+    /// Propose stage resume, which moves the schedules of a planned move.
+    FinishMove,
+    /// Propose stage failback a second time, which turns PITR on again.
+    FinishFailback,
+    /// Move the backups from volumes to S3, with a new incident.
+    LeaveBuffer,
+}
+
+/// Returns the step that has to come before a cleanup, or `None` if the incident is ready for it.
+///
+/// This allows more than [`super::next_step`] suggests: after a failover, the user may keep the
+/// backups on the new storage instead of failing back.
+pub fn step_before_cleanup(state: IncidentState, facts: CleanupFacts) -> Option<StepBeforeCleanup> {
+    match (state.stage, state.action) {
+        (Protect | Resume, Failover | Rotate) => facts
+            .are_redirected_binlogs_off
+            .then_some(StepBeforeCleanup::ResumePitr),
+        (Protect | Resume, Buffer) => facts.uses_target.then_some(StepBeforeCleanup::LeaveBuffer),
+        (Protect, Move) => facts
+            .uses_original_storage
+            .then_some(StepBeforeCleanup::FinishMove),
+        (Failback, Failover | Buffer | Rotate | Move) => state
+            .is_pitr_paused
+            .then_some(StepBeforeCleanup::FinishFailback),
+        (Resume, Move) | (Cleanup, Failover | Buffer | Rotate | Move) => None,
+    }
+}
