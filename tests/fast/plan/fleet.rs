@@ -1,11 +1,17 @@
-//! A plan for many clusters: the number of builds and the number of findings grow only linearly.
+//! Plans for many clusters. The number of builds grows only with the number of roots (deployed
+//! folders), and the number of findings only linearly.
 
 use serde_json::Value;
 
-use crate::support::repo::{TestRepo, kustomize_build};
+use crate::support::repo::{Run, TestRepo, kustomize_build};
 use crate::support::two_sites::{CLUSTER, MANIFEST, NO_CONTEXTS, TwoSites};
 
 const CLUSTER_COUNT: usize = 24;
+
+/// Counts the builds of a run with `-v`, which logs one line for each.
+fn count_builds(run: &Run) -> usize {
+    run.stderr.matches("] build ").count()
+}
 
 #[test]
 fn builds_each_root_three_times_and_limits_shared_location_findings() {
@@ -52,8 +58,7 @@ fn builds_each_root_three_times_and_limits_shared_location_findings() {
     ]);
 
     assert_eq!(run.code, 0, "{}", run.stderr);
-    // `-v` logs one such line for each build.
-    assert_eq!(run.stderr.matches("] build ").count(), 3 * CLUSTER_COUNT);
+    assert_eq!(count_builds(&run), 3 * CLUSTER_COUNT);
 
     let plan = run.json();
     let shared_location_messages = |cluster: &Value| -> Vec<String> {
@@ -84,47 +89,83 @@ fn builds_each_root_three_times_and_limits_shared_location_findings() {
     assert_eq!(shared.iter().map(Vec::len).sum::<usize>(), expected_total);
 }
 
-/// Fails over `cluster_count` clusters in one file. Returns the number of builds of the proposal
-/// and of a rerun.
-fn count_builds_for_one_file(cluster_count: usize) -> [usize; 2] {
+/// The file that a cleanup writes the new backup settings to.
+#[derive(Clone, Copy, Debug)]
+enum CleanupTarget {
+    Manifest,
+    /// A patch in the root, because the other site reads the same manifest.
+    Patch,
+}
+
+/// Takes `cluster_count` clusters in one file of site `eu` through a buffer, a failover and a
+/// cleanup. Returns each step's flags and number of builds.
+fn count_builds_of_each_step(
+    cluster_count: usize,
+    target: CleanupTarget,
+) -> Vec<(&'static str, usize)> {
     let sites = TwoSites::new(NO_CONTEXTS);
     let repo = &sites.repo;
-    let manifest = |index| {
-        CLUSTER
-            .replace("name: db", &format!("name: db{index}"))
-            .replace("pxc/", &format!("pxc{index}/"))
-    };
-    repo.write(
-        MANIFEST,
-        &(0..cluster_count)
-            .map(manifest)
-            .collect::<Vec<_>>()
-            .join("---\n"),
-    );
-
+    let manifests: Vec<String> = (0..cluster_count)
+        .map(|index| {
+            CLUSTER
+                .replace("name: db", &format!("name: db{index}"))
+                .replace("pxc/", &format!("pxc{index}/"))
+                // Without point-in-time recovery, a cleanup can follow stage protect.
+                .replace("enabled: true", "enabled: false")
+        })
+        .collect();
+    repo.write(MANIFEST, &manifests.join("---\n"));
+    if matches!(target, CleanupTarget::Manifest) {
+        sites.unshare_base("eu");
+    }
     repo.commit("Add clusters");
 
-    let protect = repo
-        .leeward(&["propose", "-v", "--storage", "old", "--to", "new"])
-        .success();
-    repo.merge("leeward/old-1122/protect");
-    assert_eq!(
-        kustomize_build(&repo.path().join("eu"))
-            .matches("name: daily-old-1122")
-            .count(),
-        cluster_count
-    );
+    let clusters: Vec<String> = (0..cluster_count)
+        .map(|index| format!("--cluster=eu:db{index}"))
+        .collect();
+    let propose = |flags: &str| {
+        let mut args = vec!["propose", "-v"];
+        args.extend(flags.split(' '));
+        args.extend(clusters.iter().map(String::as_str));
+        // Skip the check of suggested commands, which would repeat the run for each cluster.
+        Run::from_output(repo.leeward_command(&args).output().unwrap()).success()
+    };
 
-    let rerun = repo
-        .leeward(&["plan", "-v", "--incident", "old-1122", "--format", "json"])
-        .success();
-    assert_eq!(rerun.json()["files"], serde_json::json!([]));
+    let mut counts = Vec::new();
+    for (flags, branch) in [
+        (
+            "--incident first --storage old --size 10Gi",
+            "first/protect",
+        ),
+        // Repeating a merged stage changes nothing.
+        ("--incident first", "first/protect"),
+        (
+            "--incident second --storage buffer --to new",
+            "second/protect",
+        ),
+        ("--incident second --stage cleanup", "second/cleanup"),
+    ] {
+        counts.push((flags, count_builds(&propose(flags))));
+        repo.fast_forward(&format!("leeward/{branch}"));
+    }
 
-    [protect, rerun].map(|run| run.stderr.matches("] build ").count())
+    let built = kustomize_build(&repo.path().join("eu"));
+    assert_eq!(built.matches("storageName: new\n").count(), cluster_count);
+    assert_eq!(repo.git(&["ls-files", "eu/recovery"]), "");
+    let has_patch = repo.path().join("eu/backup-new-db0.yaml").exists();
+    assert_eq!(has_patch, matches!(target, CleanupTarget::Patch));
+
+    counts
 }
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn more_clusters_in_a_root_need_no_more_builds() {
-    assert_eq!(count_builds_for_one_file(2), count_builds_for_one_file(5));
+    for target in [CleanupTarget::Manifest, CleanupTarget::Patch] {
+        assert_eq!(
+            count_builds_of_each_step(2, target),
+            count_builds_of_each_step(5, target),
+            "{target:?}"
+        );
+    }
 }

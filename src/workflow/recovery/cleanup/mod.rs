@@ -73,11 +73,11 @@ pub(crate) fn prove_cleanup(
         }
     }
 
-    let before = state.drop_unchanged(&mut changes)?;
+    let original_files = state.drop_unchanged(&mut changes)?;
     Ok(Proven {
         changes,
         clusters: clusters.into_values().collect(),
-        original_files: before,
+        original_files,
     })
 }
 
@@ -88,8 +88,8 @@ fn write_root(
     plans: &[ClusterPlan],
     changes: &mut FileChanges,
 ) -> anyhow::Result<Vec<WrittenCluster>> {
-    // The editor is used only to build and check. No overlay is activated, so `folder`, `merged`,
-    // `reader_count` and `methods` are placeholders.
+    // The editor is used only to build and check. No overlay is activated, so `folder`,
+    // `merged_overlay`, `reader_count` and `methods` are placeholders.
     let overlays = plans
         .iter()
         .map(|plan| PlannedOverlay {

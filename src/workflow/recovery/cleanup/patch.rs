@@ -24,47 +24,71 @@ use crate::workflow::recovery::overlay::removal::deactivate_overlay;
 /// The start of the name of a permanent patch.
 const PATCH_PREFIX: &str = "backup-";
 
+/// A cluster that needs a patch.
+pub(super) struct PendingPatch<'a> {
+    /// The cluster's plan, without the changes that are already in its manifest.
+    pub plan: ClusterPlan,
+    /// Receives the record of the patch.
+    pub edits: &'a mut Edits,
+}
+
 impl PermanentWriter<'_> {
-    pub(super) fn write_patch(
+    /// Writes a patch for each cluster. The root is built once, however many clusters it has.
+    pub(super) fn write_patches(
         &self,
-        plan: &ClusterPlan,
+        pending: Vec<PendingPatch>,
         strategy: Strategy,
         changes: &mut FileChanges,
-        edits: &mut Edits,
     ) -> anyhow::Result<()> {
-        let id = &plan.cluster.id;
+        if pending.is_empty() {
+            return Ok(());
+        }
 
-        // A patch that moves a schedule replaces the whole list of schedules. That list must not
-        // absorb or override the changes of another open incident, which could then never be
-        // undone. So such overlays are deactivated now, and reactivated after the new patch.
-        let sets_schedules = plan
-            .changes
-            .iter()
-            .any(|change| matches!(change, BackupChange::MoveSchedule { .. }));
-        let open_overlays = if sets_schedules {
-            self.deactivate_open_overlays(id, changes)?
-        } else {
-            Vec::new()
-        };
+        let mut open_overlays = Vec::new();
+        for PendingPatch { plan, .. } in &pending {
+            open_overlays.push(self.deactivate_open_overlays(plan, changes)?);
+        }
 
-        // The patch input is the cluster as kustomize has it when it applies this patch.
-        let patch_input = self
+        // A patch input is a cluster as kustomize has it when it applies the new patch.
+        let patch_inputs = self
             .editor
-            .build_patch_input(ActivationMethod::Append, id, changes)?
-            .map_err(refused)?;
+            .build_patch_inputs(ActivationMethod::Append, changes)?;
+
+        for (pending, open_overlays) in pending.into_iter().zip(open_overlays) {
+            let patch_input = self
+                .editor
+                .find_patch_input(&patch_inputs, &pending.plan.cluster.id, changes)?
+                .map_err(refused)?;
+
+            self.write_patch(pending, &patch_input, strategy, changes)?;
+            self.reactivate_overlays(&open_overlays, &patch_input, changes)?;
+        }
+
+        Ok(())
+    }
+
+    fn write_patch(
+        &self,
+        pending: PendingPatch,
+        patch_input: &Cluster,
+        strategy: Strategy,
+        changes: &mut FileChanges,
+    ) -> anyhow::Result<()> {
+        let PendingPatch { plan, edits } = pending;
+        let id = &plan.cluster.id;
         let spec = &patch_input.backup.value;
-        let patch = MergePatch::new(spec, &self.editor.restore_variables(plan, spec)?)?;
+        let patch = MergePatch::new(spec, &self.editor.restore_variables(&plan, spec)?)?;
 
         let may_extend = !matches!(strategy, Strategy::NewPatch | Strategy::JsonPatch);
         let extended = if may_extend {
-            self.extend_existing_patch(&patch, id, &patch_input, changes)?
+            self.extend_existing_patch(&patch, id, patch_input, changes)?
         } else {
             None
         };
         let file = if let Some(file) = extended {
             file
         } else {
-            let file = self.choose_patch_file(plan, changes)?;
+            let file = self.choose_patch_file(&plan, changes)?;
             let text = match strategy {
                 Strategy::JsonPatch => {
                     patch.render_operations(&patch_input.backup_source, spec, &id.namespaced_name())
@@ -72,37 +96,36 @@ impl PermanentWriter<'_> {
                 _ => patch.render(&patch_input.backup_source, &id.namespaced_name()),
             };
             changes.insert(file.clone(), Some(text));
-            self.append_patch(file.name(), &patch_input, changes)?;
+            self.append_patch(file.name(), patch_input, changes)?;
             file
         };
 
-        // Components run before `patches`, so each overlay comes back as an entry of `patches`. It
-        // then no longer needs its component's kustomization, which is deleted.
-        for overlay in open_overlays {
-            let [_component_path, patch_path] = overlay.activation_entries();
-            self.append_patch(&patch_path, &patch_input, changes)?;
-            changes.insert(overlay.folder.join("kustomization.yaml")?, None);
-        }
-
         edits.has_patch = true;
-        edits.schedule_file = sets_schedules.then_some(file);
+        edits.schedule_file = moves_schedules(&plan).then_some(file);
         edits
             .replaced_variables
             .extend(find_replaced(spec, &patch.apply(spec)));
         Ok(())
     }
 
-    /// Deactivates the remaining overlays that move schedules of a cluster, and returns them, the
-    /// oldest first.
+    /// Deactivates the overlays of other incidents that a patch for `plan` would override. Returns
+    /// them, the oldest first.
+    ///
+    /// A patch that moves a schedule replaces the whole list of schedules. If that list included the
+    /// schedules that another open incident has moved, that incident could never be undone.
     fn deactivate_open_overlays(
         &self,
-        id: &ClusterId,
+        plan: &ClusterPlan,
         changes: &mut FileChanges,
     ) -> anyhow::Result<Vec<&FoundIncident>> {
+        if !moves_schedules(plan) {
+            return Ok(Vec::new());
+        }
+
         let mut overlays = Vec::new();
         for overlay in self
             .state
-            .incidents_of(id)
+            .incidents_of(&plan.cluster.id)
             .into_iter()
             .filter(|overlay| overlay.incident.has_moved())
         {
@@ -119,6 +142,24 @@ impl PermanentWriter<'_> {
 
         overlays.sort_by_key(|overlay| &overlay.incident.opened_at);
         Ok(overlays)
+    }
+
+    /// Activates overlays again, so that they apply after the new patch.
+    fn reactivate_overlays(
+        &self,
+        overlays: &[&FoundIncident],
+        patch_input: &Cluster,
+        changes: &mut FileChanges,
+    ) -> anyhow::Result<()> {
+        // Components run before `patches`, so each overlay comes back as an entry of `patches`. It
+        // then no longer needs its component's kustomization, which is deleted.
+        for overlay in overlays {
+            let [_component_path, patch_path] = overlay.activation_entries();
+            self.append_patch(&patch_path, patch_input, changes)?;
+            changes.insert(overlay.folder.join("kustomization.yaml")?, None);
+        }
+
+        Ok(())
     }
 
     /// Adds `patch` to the file that an earlier cleanup left for the cluster, and returns that
@@ -232,4 +273,10 @@ impl PermanentWriter<'_> {
         changes.insert(kustomization.clone(), Some(edited));
         Ok(())
     }
+}
+
+fn moves_schedules(plan: &ClusterPlan) -> bool {
+    plan.changes
+        .iter()
+        .any(|change| matches!(change, BackupChange::MoveSchedule { .. }))
 }

@@ -8,6 +8,7 @@ use std::fmt;
 
 use anyhow::Context as _;
 
+use super::patch::PendingPatch;
 use crate::builder::Extent;
 use crate::failure::{FailureKind, kind_of, refused};
 use crate::model::finding::Finding;
@@ -152,17 +153,18 @@ impl PermanentWriter<'_> {
             self.edit_manifests(strategy, changes, &mut all_edits)?;
         }
 
+        let mut pending = Vec::new();
         for (overlay, edits) in overlays.iter().zip(&mut all_edits) {
-            let mut remaining = overlay.plan.clone();
+            let mut plan = overlay.plan.clone();
             if edits.has_edited_manifest {
-                remaining
-                    .changes
+                plan.changes
                     .retain(|change| !strategy.writes_to_manifest(change));
             }
-            if changes_backup_spec(overlay.plan) && !remaining.changes.is_empty() {
-                self.write_patch(&remaining, strategy, changes, edits)?;
+            if changes_backup_spec(&plan) && !plan.changes.is_empty() {
+                pending.push(PendingPatch { plan, edits });
             }
         }
+        self.write_patches(pending, strategy, changes)?;
 
         Ok(all_edits)
     }
@@ -173,13 +175,13 @@ impl PermanentWriter<'_> {
         let BaseState {
             readers,
             roots,
-            deployed_roots: deployed,
+            deployed_roots,
             ..
         } = self.state;
         let is_root = |folder: &RepoPath| {
             !readers.is_included(folder)
                 || roots.contains_key(folder)
-                || deployed.iter().any(|root| root.path == *folder)
+                || deployed_roots.iter().any(|root| root.path == *folder)
         };
 
         readers

@@ -51,7 +51,7 @@ pub(crate) struct ActivatedCluster {
     pub yaml_before: String,
     /// The cluster's YAML in the build of the result.
     pub yaml_after: String,
-    /// The values to redact from `before` and `after`.
+    /// The values to redact from `yaml_before` and `yaml_after`.
     pub secret_values: Vec<String>,
 }
 
@@ -73,14 +73,14 @@ impl RootEditor<'_> {
                 .unwrap_or_default()
         };
 
-        let (before, mut secrets) = find_yaml_and_secrets(&self.root.in_base.built);
-        let (after, secrets_after) = find_yaml_and_secrets(built);
+        let (yaml_before, mut secrets) = find_yaml_and_secrets(&self.root.in_base.built);
+        let (yaml_after, secrets_after) = find_yaml_and_secrets(built);
         secrets.extend(secrets_after);
         ActivatedCluster {
             method,
             fallback_reason: None,
-            yaml_before: before,
-            yaml_after: after,
+            yaml_before,
+            yaml_after,
             secret_values: secrets,
         }
     }

@@ -44,15 +44,12 @@ impl IneffectiveOverlays {
         requested: &ResolvedIncident,
         selected: &BTreeSet<ClusterId>,
     ) -> Self {
-        let overlays: BTreeMap<_, _> = selected
-            .iter()
-            .filter_map(|id| {
-                Some((
-                    id.clone(),
-                    inspect_overlay(state, requested, state.cluster(id)?)?,
-                ))
-            })
-            .collect();
+        let mut overlays = BTreeMap::new();
+        for cluster in selected.iter().filter_map(|id| state.cluster(id)) {
+            if let Some(overlay) = inspect_overlay(state, requested, cluster) {
+                overlays.insert(cluster.id.clone(), overlay);
+            }
+        }
 
         for cluster in &mut state.clusters {
             if let Some(intended) = overlays
@@ -151,14 +148,14 @@ fn inspect_overlay(
     let overlay = state.merged_overlay(&requested.id, &cluster.id)?;
     let incident = &overlay.incident;
     let reason = find_missing_change(incident, &cluster.backup)?;
-    let history: Vec<Incident> = state
+    let cluster_incidents: Vec<Incident> = state
         .incidents_of(&cluster.id)
         .iter()
         .map(|other| other.incident.clone())
         .collect();
 
     // A later incident that moved the backups again overrides this overlay on purpose.
-    if history
+    if cluster_incidents
         .iter()
         .any(|later| later.opened_at > incident.opened_at && later.affects_target_of(incident))
     {
@@ -171,7 +168,8 @@ fn inspect_overlay(
     );
     let actual = cluster.backup.clone();
     if requested.stage == Stage::Cleanup {
-        let is_back_on_old_storage = find_returned_schedule(incident, &actual, &history).is_some();
+        let is_back_on_old_storage =
+            find_returned_schedule(incident, &actual, &cluster_incidents).is_some();
         let level = if is_back_on_old_storage {
             Level::Refuse
         } else {

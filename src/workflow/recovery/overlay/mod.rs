@@ -50,11 +50,10 @@ pub(crate) fn prove_overlays(
             let id = &cluster.cluster.id;
             let incident = &plan.incident;
             let folder = without_incident.folder(id, incident)?;
-            let merged = state.merged_overlay(incident, id);
             overlays.push(PlannedOverlay {
                 plan: cluster,
                 folder,
-                merged_overlay: merged,
+                merged_overlay: state.merged_overlay(incident, id),
             });
         }
 
@@ -115,13 +114,13 @@ pub(crate) fn prove_overlays(
             .map(|(position, _)| *position)
     });
     let clusters: BTreeMap<usize, ActivatedCluster> = positions.zip(activated).collect();
-    let before = state.drop_unchanged(&mut changes)?;
+    let original_files = state.drop_unchanged(&mut changes)?;
     check_changed_paths(state, plan, &changes)?;
 
     Ok(Proven {
         changes,
         clusters: clusters.into_values().collect(),
-        original_files: before,
+        original_files,
     })
 }
 

@@ -56,29 +56,23 @@ pub(crate) fn explain_mismatch(
         mismatch.condition
     );
 
+    let Some(field) = find_overriding_field(editor, overlays, changes, mismatch)? else {
+        let root = &editor.root.in_base.root.path;
+        let build = SuggestedCommand::leeward(Subcommand::Build).operand(root.as_str());
+        let message = format!("{message}: a later build step of `{root}` overrides the patch");
+        return Ok(refused(message).hint(build));
+    };
+
     let file = &editor.root.kustomization;
-    let bytes = read_with_changes(editor.files, file, changes)?;
-    Ok(
-        match find_overriding_field(editor, overlays, changes, mismatch)? {
-            Some(field) => {
-                let line = find_line(&bytes, &field)
-                    .map(|line| format!(":{line}"))
-                    .unwrap_or_default();
-                refused(format!(
-                "{message}: `{field}` ({file}{line}) overrides the patch, because kustomize applies it later"
-            ))
-            .hint(format!("remove `{}` from `{field}` in {file}", mismatch.path))
-            }
-            None => refused(format!(
-                "{message}: a later build step of `{}` overrides the patch",
-                editor.root.in_base.root.path
-            ))
-            .hint(
-                SuggestedCommand::leeward(Subcommand::Build)
-                    .operand(editor.root.in_base.root.path.as_str()),
-            ),
-        },
-    )
+    let position = match find_line(&read_with_changes(editor.files, file, changes)?, &field) {
+        Some(line) => format!("{file}:{line}"),
+        None => file.to_string(),
+    };
+    let message = format!(
+        "{message}: `{field}` ({position}) overrides the patch, because kustomize applies it later"
+    );
+    let hint = format!("remove `{}` from `{field}` in {file}", mismatch.path);
+    Ok(refused(message).hint(hint))
 }
 
 /// Returns the field without which the change takes effect.

@@ -68,7 +68,7 @@ impl RootEditor<'_> {
 
     /// Builds the cluster as it is when `method` applies the patch. The inner error means that it
     /// cannot be identified.
-    pub(crate) fn build_patch_input(
+    pub(super) fn build_patch_input(
         &self,
         method: ActivationMethod,
         id: &ClusterId,
@@ -78,7 +78,7 @@ impl RootEditor<'_> {
     }
 
     /// Builds all clusters of the root as they are when `method` applies a patch.
-    pub(super) fn build_patch_inputs(
+    pub(crate) fn build_patch_inputs(
         &self,
         method: ActivationMethod,
         changes: &FileChanges,
@@ -100,7 +100,7 @@ impl RootEditor<'_> {
 
     /// Returns the candidate that becomes cluster `id`. The inner error means that it cannot be
     /// identified.
-    pub(super) fn find_patch_input(
+    pub(crate) fn find_patch_input(
         &self,
         candidates: &[Cluster],
         id: &ClusterId,
