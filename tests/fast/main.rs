@@ -21,6 +21,7 @@ mod plan;
 mod preview;
 mod project;
 mod propose;
+mod released;
 mod status;
 #[path = "../support/mod.rs"]
 mod support;

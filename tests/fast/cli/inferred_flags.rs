@@ -50,7 +50,7 @@ fn a_flag_with_one_possible_value_can_be_omitted() {
     // A saved diagnosis names the failed storage.
     std::fs::write(
         repo.temp_dir().join("diagnosis.json"),
-        include_str!("../../fixtures/released/diagnosis.json"),
+        include_str!("../../fixtures/released/c53f25b/diagnosis.json"),
     )
     .unwrap();
     assert_eq!(

@@ -10,7 +10,6 @@ mod foreign_content;
 mod overlay_drift;
 mod planned_move;
 pub(crate) mod push;
-mod released;
 mod resume;
 mod resume_live;
 mod sites;

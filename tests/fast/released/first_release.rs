@@ -1,26 +1,21 @@
-//! Compatibility with files that release 0.1.0 wrote: a repository with a merged failover, a
+//! Compatibility with files that release c53f25b wrote: a repository with a merged failover, a
 //! diagnosis and a verdict.
 
-use std::path::Path;
-
+use super::fixture;
 use crate::support::repo::TestRepo;
 
+const RELEASE: &str = "c53f25b";
 const RESUME_BRANCH: &str = "leeward/minio-a-1122/resume";
 
 /// Restores the repository and puts `diagnosis.json` and `verdict.json` in its parent directory.
 fn repo_from_release() -> TestRepo {
     let repo = TestRepo::empty();
-    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/released");
     for file in ["diagnosis.json", "verdict.json"] {
-        std::fs::copy(fixtures.join(file), repo.temp_dir().join(file)).unwrap();
+        std::fs::copy(fixture(RELEASE, file), repo.temp_dir().join(file)).unwrap();
     }
 
-    repo.git(&[
-        "pull",
-        "-q",
-        fixtures.join("repository.bundle").to_str().unwrap(),
-        "main",
-    ]);
+    let bundle = fixture(RELEASE, "repository.bundle");
+    repo.git(&["pull", "-q", bundle.to_str().unwrap(), "main"]);
 
     repo
 }
