@@ -148,20 +148,17 @@ fn escape_quick_actions(text: &str) -> String {
         let word = line.trim_start().strip_prefix('/').unwrap_or_default();
         word.starts_with(|c: char| c.is_ascii_alphabetic())
     };
-    let mut fence = None;
+    let mut open_fence: Option<&str> = None;
     let mut lines = Vec::new();
 
     for line in text.split('\n') {
-        let delimiter = ["```", "~~~"]
-            .into_iter()
-            .find(|delimiter| line.trim_start().starts_with(delimiter));
-        match (fence, delimiter) {
-            (None, Some(_)) => fence = delimiter,
-            (Some(open), Some(delimiter)) if open == delimiter => fence = None,
-            _ => {}
-        }
+        open_fence = match open_fence {
+            None => opening_fence(line),
+            Some(fence) if closes_fence(line, fence) => None,
+            Some(fence) => Some(fence),
+        };
 
-        let needs_escape = fence.is_none() && is_quick_action(line);
+        let needs_escape = open_fence.is_none() && is_quick_action(line);
         lines.push(if needs_escape {
             line.replacen('/', "\\/", 1)
         } else {
@@ -170,6 +167,24 @@ fn escape_quick_actions(text: &str) -> String {
     }
 
     lines.join("\n")
+}
+
+/// Returns the backticks or tildes with which `line` starts a fenced code block.
+fn opening_fence(line: &str) -> Option<&str> {
+    let line = line.trim_start();
+    let marker = line.chars().next().filter(|c| matches!(c, '`' | '~'))?;
+    let info = line.trim_start_matches(marker);
+    let fence = &line[..line.len() - info.len()];
+
+    // A further backtick makes the line inline code.
+    let is_inline_code = marker == '`' && info.contains('`');
+    (fence.len() >= 3 && !is_inline_code).then_some(fence)
+}
+
+/// Returns whether `line` ends a code block: it consists of a fence that is at least as long.
+fn closes_fence(line: &str, fence: &str) -> bool {
+    let line = line.trim();
+    line.starts_with(fence) && opening_fence(line) == Some(line)
 }
 
 fn parse_merge_request(item: &Value) -> Result<PullRequest, ApiError> {

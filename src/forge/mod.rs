@@ -1,8 +1,8 @@
 //! The forge adapter: manages pull requests and comments on GitHub, GitLab, Gitea and Forgejo.
 //!
-//! Operations are idempotent and keep the text that users wrote. A token is sent only to the host
-//! that it is meant for, and never appears in an error, a log or a URL. The differences between
-//! forges are in `kind` and in one module per forge.
+//! Operations are idempotent and keep the text that users wrote. `token` decides which hosts get a
+//! token. It never appears in an error, a log or a URL. The differences between forges are in
+//! `kind` and in one module per forge.
 
 mod api;
 mod body;
