@@ -8,9 +8,16 @@ impl SuggestedCommand {
         flux_resume(&["kustomization"], name, namespace)
     }
 
-    /// Returns `flux resume source git`, or `None` if a name would be read as a flag.
-    pub fn flux_resume_git_source(name: &str, namespace: &str) -> Option<Self> {
-        flux_resume(&["source", "git"], name, namespace)
+    /// Returns `flux resume source`, or `None` for an unknown kind or a name that would be read as
+    /// a flag.
+    pub fn flux_resume_source(kind: &str, name: &str, namespace: &str) -> Option<Self> {
+        let subcommand = match kind {
+            "GitRepository" => "git",
+            "OCIRepository" => "oci",
+            "Bucket" => "bucket",
+            _ => return None,
+        };
+        flux_resume(&["source", subcommand], name, namespace)
     }
 }
 
@@ -24,4 +31,20 @@ fn flux_resume(subcommands: &[&str], name: &str, namespace: &str) -> Option<Sugg
         command = command.operand(subcommand);
     }
     Some(command.operand(name).flag("--namespace", namespace))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn resumes_a_source_with_the_subcommand_of_its_kind() {
+        let resume = |kind| SuggestedCommand::flux_resume_source(kind, "fleet", "flux-system");
+
+        assert_eq!(
+            resume("OCIRepository").unwrap().to_string(),
+            "flux resume source oci fleet --namespace flux-system"
+        );
+        assert_eq!(resume("ExternalArtifact"), None);
+    }
 }

@@ -226,7 +226,7 @@ impl FluxKustomization<'_> {
             );
             let check = Check::failed(CheckName::Applied, message);
             return Some(
-                check.optional_hint(SuggestedCommand::flux_resume_git_source(name, namespace)),
+                check.optional_hint(SuggestedCommand::flux_resume_source(kind, name, namespace)),
             );
         }
 

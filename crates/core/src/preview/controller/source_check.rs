@@ -111,10 +111,9 @@ fn second_merge_finding(branches: &HydratorBranches) -> Finding {
 }
 
 fn suspended_finding(source: &ObjectId) -> Finding {
-    let hint = source
-        .namespace
-        .as_deref()
-        .and_then(|namespace| SuggestedCommand::flux_resume_git_source(&source.name, namespace));
+    let hint = source.namespace.as_deref().and_then(|namespace| {
+        SuggestedCommand::flux_resume_source(&source.kind, &source.name, namespace)
+    });
     let message = format!("`{source}` is suspended: merging changes nothing until it is resumed");
     Finding::warn("suspended", message).optional_hint(hint)
 }
