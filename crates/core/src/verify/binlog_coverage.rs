@@ -24,8 +24,7 @@ pub fn binlog_key_prefix(storage: &Storage) -> String {
 /// Extends a `collector` check that has passed so far: fails it if the oldest binlog on `storage`
 /// is newer than every backup. `binlog_keys` are S3 object keys.
 ///
-/// If there are no binlogs yet, or the binlogs or backups could not be listed, the check still
-/// passes, with a note.
+/// If there are no binlogs yet, or they could not be listed, the check still passes, with a note.
 pub fn check_binlog_coverage(
     passed: Check,
     storage: &Storage,
@@ -34,13 +33,21 @@ pub fn check_binlog_coverage(
     criteria: &ProofCriteria<'_>,
     now: Timestamp,
 ) -> Check {
-    let (keys, backups) = match (binlog_keys, backups) {
-        (Ok(keys), Ok(backups)) => (keys, backups),
-        (Err(error), _) | (_, Err(error)) => {
+    let keys = match binlog_keys {
+        Ok(keys) => keys,
+        Err(error) => {
             return Check {
                 hint: error.hint.clone(),
                 ..with_unchecked_note(passed, &error.message)
             };
+        }
+    };
+    let backups = match backups {
+        Ok(backups) => backups,
+        Err(error) => {
+            let message = format!("the Backups could not be listed: {}", error.message);
+            return Check::cannot_tell(CheckName::Collector, message)
+                .optional_hint(error.hint.clone());
         }
     };
 
@@ -133,10 +140,7 @@ mod tests {
 
         let check = run_check(Err(&error));
 
-        assert_eq!(check.outcome, Outcome::Passed);
-        assert_eq!(
-            check.message,
-            "it runs; not checked: whether its binlogs reach back to a backup: no answer"
-        );
+        assert_eq!(check.outcome, Outcome::CannotTell);
+        assert_eq!(check.message, "the Backups could not be listed: no answer");
     }
 }
