@@ -330,6 +330,13 @@ fn next_commands_quote_paths_and_name_the_remote() {
 }
 
 #[test]
+fn the_name_of_the_demo_folder_does_not_change_other_paths() {
+    // `a/` is also a part of `clusters/prod-a/pxc`.
+    let run = TestRepo::empty().leeward(&["demo", "--dir", "a"]).success();
+    assert!(run.stdout.contains("clusters/prod-a/pxc"), "{run:?}");
+}
+
+#[test]
 fn the_next_command_repeats_a_sanitized_reason() {
     let repo = TestRepo::gitops();
     let reason = [

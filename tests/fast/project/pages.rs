@@ -167,6 +167,9 @@ fn each_shell_has_completions_and_the_man_page_lists_the_commands() {
         "preview",
         "verify",
         "status",
+        "withdraw",
+        "backups",
+        "key",
         "schema",
         "completions",
     ] {

@@ -165,6 +165,53 @@ fn an_unreadable_file_fails_the_run_but_other_incidents_are_listed() {
         path.display()
     );
     assert!(run.stderr.ends_with(&hint), "{run:?}");
+
+    let next = "git log -p -- clusters/prod-b/pxc/recovery/odd/incident.yaml";
+    let rows = status_rows(&repo, &[], REFUSED);
+    let states: Vec<&str> = rows.iter().map(|row| row.state.as_str()).collect();
+    assert_eq!(states, ["unreadable", "in-base"]);
+    assert_eq!(rows[0].next, next);
+    assert_eq!(
+        status_rows(&repo, &["--cluster", "pxc-a/cluster1"], 0).len(),
+        1
+    );
+}
+
+#[test]
+fn an_unreadable_branch_is_a_warning_and_other_incidents_are_listed() {
+    let repo = repo_with_merged_proposal();
+    repo.git(&["switch", "-q", "-c", "leeward/odd/protect"]);
+    repo.write(
+        "clusters/prod-b/pxc/recovery/odd/incident.yaml",
+        "apiVersion: leeward/v1\nkind: Incident\nid: 7\n",
+    );
+    repo.commit("odd");
+    repo.git(&["switch", "-q", "main"]);
+
+    let run = repo.leeward(&["status"]);
+    run.assert_clean_exit();
+    assert!(
+        run.stdout
+            .contains("  warning   branch-unreadable: branch `leeward/odd/protect` cannot be read"),
+        "{run:?}"
+    );
+    assert!(
+        run.stdout.contains("\nminio-a-1122  pxc-a/cluster1 "),
+        "{run:?}"
+    );
+}
+
+#[test]
+fn a_failed_build_is_reported_and_its_incident_is_listed() {
+    let repo = repo_with_merged_proposal();
+    repo.write(
+        "clusters/prod-a/pxc/kustomization.yaml",
+        "kind: Kustomization\nresources: [gone.yaml]\n",
+    );
+    repo.commit("broken");
+
+    let run = repo.leeward(&["status"]);
+    assert_eq!(run.code, REFUSED, "{run:?}");
     assert!(
         run.stderr.starts_with(
             "error: `clusters/prod-a/pxc` does not build, so leeward cannot tell what is in effect there: "
