@@ -33,7 +33,7 @@ pub struct KubeOptions {
     /// Defaults to the current context.
     pub context: Option<String>,
     /// The time limit for all requests together, starting when the client is created.
-    pub deadline: Duration,
+    pub time_limit: Duration,
     /// The time limit for one request, including its retries.
     pub request_timeout: Duration,
 }
@@ -43,19 +43,23 @@ impl Default for KubeOptions {
         Self {
             kubeconfig: None,
             context: None,
-            deadline: Duration::from_mins(1),
+            time_limit: Duration::from_mins(1),
             request_timeout: Duration::from_secs(15),
         }
     }
 }
 
 impl KubeOptions {
-    pub fn new(context: Option<&String>, kubeconfig: Option<&PathBuf>, deadline: Duration) -> Self {
-        let request_timeout = deadline.min(Self::default().request_timeout);
+    pub fn new(
+        context: Option<&String>,
+        kubeconfig: Option<&PathBuf>,
+        time_limit: Duration,
+    ) -> Self {
+        let request_timeout = time_limit.min(Self::default().request_timeout);
         Self {
             context: context.cloned(),
             kubeconfig: kubeconfig.cloned(),
-            deadline,
+            time_limit,
             request_timeout,
         }
     }
@@ -286,7 +290,7 @@ fn normalize_token(config: &mut Config) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Builds the client. This runs the credential plugin, if there is one, until the deadline.
+/// Builds the client. This runs the credential plugin, if there is one, within the time limit.
 fn build_client(
     config: Config,
     plugin: Option<&str>,
@@ -305,7 +309,7 @@ fn build_client(
         drop(sender.send(client));
     });
 
-    match receiver.recv_timeout(options.deadline) {
+    match receiver.recv_timeout(options.time_limit) {
         Ok(client) => {
             client.map_err(|error| config_error::from_client_error(&error, plugin).into())
         }
@@ -317,11 +321,11 @@ fn build_client(
                 .unwrap_or_default();
             let message = format!(
                 "credential plugin {plugin_name}gave no credentials within {} s",
-                options.deadline.as_secs_f64()
+                options.time_limit.as_secs_f64()
             );
 
             Err(external(message)
-                .hint(double_timeout_hint(options.deadline))
+                .hint(double_timeout_hint(options.time_limit))
                 .into())
         }
     }

@@ -101,12 +101,12 @@ impl KubeClient {
     }
 
     /// Restarts the time limit, for callers that do other work between connecting and reading.
-    pub fn restart_deadline(&mut self) {
+    pub fn restart_time_limit(&mut self) {
         self.transport.restart_time_limit();
     }
 
     /// Sets the time limit for all further requests together, and starts it.
-    pub fn set_deadline(&mut self, time_limit: Duration) {
+    pub fn set_time_limit(&mut self, time_limit: Duration) {
         self.transport.set_time_limit(time_limit);
     }
 

@@ -112,7 +112,7 @@ impl Transport {
         started: Instant,
         options: &KubeOptions,
     ) -> Self {
-        let time_limit = options.deadline;
+        let time_limit = options.time_limit;
         let request_timeout = options.request_timeout;
         Self {
             client,

@@ -106,7 +106,7 @@ impl ClusterSelector<'_> {
     fn load_fleet(&self) -> anyhow::Result<Fleet> {
         let repository = Repository::open(self.repo)?;
         let tree = repository.tree(&repository.base(self.base)?.commit)?;
-        let timeout = self.access.deadline.max(Duration::from_secs(1));
+        let timeout = self.access.time_limit.max(Duration::from_secs(1));
         let builder = BuildOptions {
             timeout,
             ..BuildOptions::default()

@@ -17,7 +17,7 @@ use crate::model::git_address::GitAddress;
 use crate::model::incident::Stage;
 use crate::model::name::{IncidentId, closest_name};
 use crate::redact;
-use crate::report::{RemoteLine, Removal, WithdrawalReport};
+use crate::report::{RemoteRemoval, Removal, WithdrawalReport};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 
 pub(crate) struct WithdrawRequest {
@@ -304,15 +304,15 @@ impl Withdrawal<'_> {
     }
 }
 
-fn describe_remote(remote: &Remote<'_>, deletion: &BranchDeletion) -> RemoteLine {
-    let branch = match (&deletion.remote_tip, &deletion.failure) {
+fn describe_remote(remote: &Remote<'_>, deletion: &BranchDeletion) -> RemoteRemoval {
+    let removal = match (&deletion.remote_tip, &deletion.failure) {
         (Some(_), _) => Removal::Removed,
         (None, Some(_)) => Removal::Failed,
         (None, None) => Removal::Absent,
     };
 
-    RemoteLine {
+    RemoteRemoval {
         name: remote.name().to_owned(),
-        branch,
+        removal,
     }
 }

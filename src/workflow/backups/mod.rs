@@ -19,7 +19,7 @@ use crate::model::backup::BackupSpec;
 use crate::model::live::RequestError;
 use crate::model::name::closest_name;
 use crate::model::version::Version;
-use crate::report::{BackupsReport, RetainedBackupLine, StorageLine};
+use crate::report::{BackupsReport, RetainedBackupReport, StorageSummary};
 use crate::suggestion::{ArgumentValue, Hint, Subcommand, SuggestedCommand};
 use crate::verify::BackupDestination;
 use crate::workflow::live_cluster::{ClusterSelector, LiveCluster};
@@ -109,12 +109,12 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
         read_at: now,
         storages: storages
             .into_iter()
-            .map(|name| StorageLine::new(name, spec.uses(name), &retained))
+            .map(|name| StorageSummary::new(name, spec.uses(name), &retained))
             .collect(),
         backups: retained
             .iter()
             .map(|entry| {
-                RetainedBackupLine::new(entry, sizes.bytes.get(&entry.backup.meta.name).copied())
+                RetainedBackupReport::new(entry, sizes.bytes.get(&entry.backup.meta.name).copied())
             })
             .collect(),
         next: suggest_copy(request, &live, &retained, &spec).map(Into::into),

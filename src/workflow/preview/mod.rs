@@ -22,7 +22,7 @@ use crate::git::{Base, BaseBranch, Repository};
 use crate::model::config::Config;
 use crate::preview::MergeTarget;
 use crate::preview::changed_roots::select_clusters;
-use crate::report::{PreviewReport, PreviewSummary, RevisionLine};
+use crate::report::{NamedCommit, PreviewReport, PreviewSummary};
 use crate::workflow::recovery::{config_or_warning, load_fleet};
 use changes::{BuiltChanges, DiscoveredChanges};
 use live_reader::LiveReader;
@@ -133,8 +133,8 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     }
 
     let report = PreviewReport {
-        base: revision_line(&revisions.base),
-        head: revision_line(&revisions.head),
+        base: named_commit(&revisions.base),
+        head: named_commit(&revisions.head),
         live_source: previews.sources.join(", "),
         request_count: previews.request_count,
         builder: builder.describe(),
@@ -151,8 +151,8 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     })
 }
 
-fn revision_line(revision: &Base) -> RevisionLine {
-    RevisionLine {
+fn named_commit(revision: &Base) -> NamedCommit {
+    NamedCommit {
         name: revision.name.clone(),
         commit: revision.commit.id.clone(),
     }

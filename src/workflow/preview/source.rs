@@ -41,7 +41,7 @@ impl LiveSource {
     /// Restarts the timeout, so that the time spent on builds does not count against it.
     pub(super) fn restart_timeout(&mut self) {
         if let Self::Cluster(client) = self {
-            client.restart_deadline();
+            client.restart_time_limit();
         }
     }
 

@@ -11,7 +11,7 @@ use super::PushOptions;
 use super::message::commit_message;
 use crate::failure::{Failure, refused};
 use crate::git::{BranchUpdate, Commit, CommitRequest, Remote, Repository, Signing};
-use crate::report::ProposalLine;
+use crate::report::ProposalReport;
 use crate::suggestion::{Hint, placeholder};
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::forges::{connect, detect_project};
@@ -51,7 +51,7 @@ impl CommitOutcome {
 }
 
 pub(super) struct CommittedRecovery {
-    pub proposal: ProposalLine,
+    pub proposal: ProposalReport,
     /// `None` if the base already has the change.
     pub commit: Option<Commit>,
 }
@@ -172,8 +172,8 @@ fn check_pull_request_base(
     Err(refused(message).hint(Hint::flag("--incident", placeholder("ID"))))
 }
 
-fn describe_proposal(outcome: CommitOutcome, commit: &Commit, branch: &str) -> ProposalLine {
-    ProposalLine {
+fn describe_proposal(outcome: CommitOutcome, commit: &Commit, branch: &str) -> ProposalReport {
+    ProposalReport {
         outcome: outcome.label().to_owned(),
         commit: commit.id.clone(),
         branch: branch.to_owned(),

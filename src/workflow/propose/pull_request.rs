@@ -11,7 +11,7 @@ use crate::forge::{
 };
 use crate::git::{Remote, Repository};
 use crate::kubernetes::KubeOptions;
-use crate::report::{PlanReport, PreviewReport, ProposalLine, pull_body, pull_title};
+use crate::report::{PlanReport, PreviewReport, ProposalReport, pull_body, pull_title};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::errors::error_messages;
 use crate::workflow::forges::{connect, detect_project, pull_request_result};
@@ -38,7 +38,7 @@ impl PullRequestUpdate<'_> {
     /// it.
     pub(super) fn apply(
         &self,
-        proposal: &mut ProposalLine,
+        proposal: &mut ProposalReport,
         notes: &mut Vec<String>,
     ) -> anyhow::Result<Option<PullRequestState>> {
         let branch = proposal_branch(self.recovery);

@@ -12,14 +12,14 @@ use crate::failure::{Failure, refused};
 use crate::git::{
     PUSH_ATTEMPTS, PushCandidate, PushDestination, PushOutcome, Remote, Repository, Signing,
 };
-use crate::report::ProposalLine;
+use crate::report::ProposalReport;
 use crate::workflow::recovery::{Recovery, RecoveryRequest, config_text, plan_refusal, recover};
 
 pub(super) struct PushResult {
     /// The recovery of the last attempt.
     pub recovery: Recovery,
     /// `None` if the plan is refused.
-    pub proposal: Option<ProposalLine>,
+    pub proposal: Option<ProposalReport>,
     /// Whether this run moved the remote branch.
     pub has_moved_branch: bool,
     /// The reason why the remote does not have the commit.

@@ -14,7 +14,7 @@ use crate::redact::{self, Redactor, secret_values};
 use crate::render::overlay::ActivationMethod;
 use crate::render::proof::CONDITIONS;
 use crate::report::{
-    self, BuildProof, ClusterReport, FileLine, PlanReport, RefusalLine, RevisionLine,
+    self, BuildProof, ChangedFileReport, ClusterReport, NamedCommit, PlanReport, RefusalReport,
 };
 
 /// The result of the `plan` and `propose` workflows.
@@ -37,7 +37,7 @@ impl RecoveryOutcome {
 
     /// Returns an outcome whose report also records the failure, if there is one.
     pub fn new(mut report: PlanReport, failure: Option<Failure>) -> Self {
-        report.refusal = failure.as_ref().map(|failure| RefusalLine {
+        report.refusal = failure.as_ref().map(|failure| RefusalReport {
             error: redact::redact_url_credentials(&failure.message),
             hint: failure
                 .hint
@@ -89,7 +89,7 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
         storage: recovery.storage.clone(),
         target: recovery.target.clone(),
         reason: redact::redact_url_credentials(&reason.unwrap_or_default()),
-        base: RevisionLine {
+        base: NamedCommit {
             name: recovery.base.name.clone(),
             commit: recovery.base.commit.id.clone(),
         },
@@ -220,14 +220,14 @@ fn describe_activation(activated: &ActivatedCluster) -> String {
     }
 }
 
-fn describe_files(proven: &Proven) -> Vec<FileLine> {
+fn describe_files(proven: &Proven) -> Vec<ChangedFileReport> {
     let describe_file = |(path, bytes): (&RepoPath, &Option<Vec<u8>>)| {
         let description = match (proven.original_files.get(path), bytes) {
             (_, None) => "removed".to_owned(),
             (None, Some(_)) => "new".to_owned(),
             (Some(before), Some(after)) => report::changed_lines(before, after),
         };
-        FileLine {
+        ChangedFileReport {
             path: path.to_string(),
             change_summary: description,
         }

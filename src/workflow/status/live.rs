@@ -20,7 +20,7 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
 use crate::model::observed::{BackupObject, ClusterState};
-use crate::report::{LiveBackup, LiveLine};
+use crate::report::{LiveBackup, LiveStatus};
 use crate::suggestion::{Arguments, placeholder};
 use crate::verify::{self, ProofCriteria};
 use crate::workflow::incidents::IncidentRecord;
@@ -111,12 +111,12 @@ impl LiveClusters {
     }
 
     /// Describes the live state of an incident's cluster. Returns `None` if no read was attempted.
-    pub(super) fn report_line(
+    pub(super) fn to_report(
         &self,
         incident: &Incident,
         roots: &BuiltRoots,
         bounds: &BackupBounds,
-    ) -> Option<LiveLine> {
+    ) -> Option<LiveStatus> {
         let observation = self.clusters.get(&roots.cluster_id(incident))?;
         let declared = roots.cluster(incident);
         let live = observation.state.as_ref().ok();
@@ -141,7 +141,7 @@ impl LiveClusters {
             .collect();
         errors.dedup();
 
-        Some(LiveLine {
+        Some(LiveStatus {
             old_backups: old_backups.map(|backup| backup.meta.name.clone()).collect(),
             list_old_backups_command: None,
             state: live.map(|live| {

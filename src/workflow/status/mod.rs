@@ -11,7 +11,7 @@ mod built_roots;
 mod drift;
 mod effect;
 mod filter;
-mod incident_line;
+mod incident_status;
 mod key_expiry;
 mod kustomizations;
 mod live;
@@ -30,10 +30,10 @@ use crate::kubernetes::KubeOptions;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::binlog::BinlogExpiry;
 use crate::model::finding::Finding;
-use crate::report::{FindingLine, IncidentGitState, StatusReport};
+use crate::report::{FindingReport, IncidentGitState, StatusReport};
 use crate::suggestion::SuggestedCommand;
 use built_roots::BuiltRoots;
-use incident_line::StatusSources;
+use incident_status::StatusSources;
 use live::LiveClusters;
 pub(crate) use overview::{OverviewOutcome, read_overview};
 pub(crate) use pull_requests::PullRequestLookup;
@@ -134,7 +134,7 @@ pub(crate) fn read_status(
 
     let incidents = records
         .iter()
-        .map(|record| sources.incident_line(record))
+        .map(|record| sources.incident_status(record))
         .collect::<anyhow::Result<_>>()?;
     let report = StatusReport {
         base: sources.base.name,
@@ -143,7 +143,7 @@ pub(crate) fn read_status(
         read_at: now.to_string(),
         incidents,
         hidden_incident_count: filtered.hidden_incident_count,
-        findings: findings.iter().map(FindingLine::new).collect(),
+        findings: findings.iter().map(FindingReport::new).collect(),
     };
 
     Ok(StatusOutcome {

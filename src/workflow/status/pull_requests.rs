@@ -7,7 +7,7 @@ use crate::failure::Failure;
 use crate::forge::{self, Forge, Marker, PullRequest, PullRequestState};
 use crate::git::{Base, Repository};
 use crate::model::name::IncidentId;
-use crate::report::{IncidentGitState, PullRequestLine};
+use crate::report::{IncidentGitState, PullRequestStatus};
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::forges::{self, state_name};
 use crate::workflow::incidents::{IncidentRecord, branch_name};
@@ -111,11 +111,11 @@ impl PullRequests {
         Ok(())
     }
 
-    pub(super) fn report_line(&self, branch: &str) -> Option<PullRequestLine> {
+    pub(super) fn to_report(&self, branch: &str) -> Option<PullRequestStatus> {
         let PullRequest {
             number, url, state, ..
         } = self.by_branch.get(branch)?;
-        Some(PullRequestLine {
+        Some(PullRequestStatus {
             number: *number,
             url: url.clone(),
             state: state_name(state).to_owned(),

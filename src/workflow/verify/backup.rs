@@ -16,7 +16,7 @@ use crate::kubernetes::CreateOutcome;
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, PXC_GROUP};
 use crate::model::observed::{BackupObject, BackupState, ClusterState, JobState};
-use crate::report::BackupLine;
+use crate::report::CheckedBackup;
 use crate::suggestion::{Hint, placeholder};
 use crate::verify::{
     self, BackupChoice, BackupCreation, BackupPods, ExpectedChange, FollowedBackup,
@@ -269,8 +269,8 @@ pub(super) fn progress_message(followed: &FollowedBackup) -> Option<String> {
     }
 }
 
-pub(super) fn report_line(backup: &BackupObject) -> BackupLine {
-    BackupLine {
+pub(super) fn backup_report(backup: &BackupObject) -> CheckedBackup {
+    CheckedBackup {
         name: backup.meta.name.clone(),
         storage: backup.storage.clone(),
         state: backup.state.to_string(),

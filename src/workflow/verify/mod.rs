@@ -32,7 +32,7 @@ use crate::git::Repository;
 use crate::kubernetes::KubeClient;
 use crate::model::name::closest_name;
 use crate::render::restore;
-use crate::report::{ClusterLine, Report as _, VerdictReport};
+use crate::report::{Report as _, VerdictReport, VerifiedCluster};
 use crate::suggestion::{ArgumentValue, Hint};
 use crate::verify::{ExpectedChange, Outcome, select_restores};
 use bucket::BucketAccess;
@@ -75,7 +75,7 @@ pub(crate) fn verify_proposal(
 
     let mut history = PollHistory::default();
     let result = loop {
-        client.set_deadline(timer.poll_timeout());
+        client.set_time_limit(timer.poll_timeout());
         let poll = Poll {
             request,
             git: &git,
@@ -178,7 +178,7 @@ fn build_report(
         incident: incident.id.clone(),
         action: incident.action,
         stage: proposal.stage,
-        cluster: ClusterLine {
+        cluster: VerifiedCluster {
             root: desired.root.path.as_str().to_owned(),
             namespace: desired.namespace.clone(),
             name: desired.name().to_owned(),

@@ -20,7 +20,7 @@ use crate::kubernetes::{KubeClient, WatchedObject};
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::BACKUP_KIND;
 use crate::model::observed::{BackupObject, ClusterState, Meta};
-use crate::report::BackupLine;
+use crate::report::CheckedBackup;
 use crate::verify::{
     self, ApplyStatus, Check, CheckName, CollectorDeployment, CollectorPod, ExpectedCollector,
     FollowedBackup, ObservedCheckInput, Outcome, SpecComparison, Verdict,
@@ -48,7 +48,7 @@ pub(super) struct PollHistory {
 #[derive(Default)]
 pub(super) struct PollResult {
     pub(super) verdict: Verdict,
-    pub(super) backup: Option<BackupLine>,
+    pub(super) backup: Option<CheckedBackup>,
     /// A progress message for a backup that is still running.
     pub(super) backup_progress: Option<String>,
     /// The objects whose change should start the next poll.
@@ -340,7 +340,7 @@ impl Poll<'_> {
 
         if let FollowedBackup::Found(backup, _) = followed {
             history.followed_backup = Some(backup.meta.name.clone());
-            result.backup = Some(backup::report_line(backup));
+            result.backup = Some(backup::backup_report(backup));
 
             if result.verdict.can_continue() && backup.state.is_finished() {
                 self.check_stored_data(reader, backup, &mut result.verdict);

@@ -2,8 +2,8 @@
 
 mod create;
 mod expiry;
-mod partial_revoke;
 mod external_secrets;
+mod partial_revoke;
 mod revoke;
 mod secret_commands;
 mod sites;

@@ -375,9 +375,9 @@ fn a_version_is_absent_only_if_the_group_list_confirms_it() {
 fn the_deadline_keeps_finished_reads_and_stops_new_ones_until_it_is_restarted() {
     let api = healthy_api_with([("/api/v1/namespaces/pxc/configmaps/slow", Response::Stall)]);
     let slow = object_id("", "ConfigMap", "slow");
-    let deadline = Duration::from_secs(1);
+    let time_limit = Duration::from_secs(1);
     let mut client = KubeClient::connect(&KubeOptions {
-        deadline,
+        time_limit,
         ..api.client_options()
     })
     .unwrap();
@@ -412,7 +412,7 @@ fn the_deadline_keeps_finished_reads_and_stops_new_ones_until_it_is_restarted() 
         "no request is sent after the deadline"
     );
 
-    client.restart_deadline();
+    client.restart_time_limit();
     let again = client.read(&[read_request(&pxc_id(), ReadDetail::Whole)]);
     assert_eq!(
         again,

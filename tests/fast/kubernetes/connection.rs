@@ -225,7 +225,7 @@ fn a_hanging_credential_plugin_is_abandoned_at_the_deadline() {
     .unwrap();
     let options = KubeOptions {
         kubeconfig: Some(folder.path().join("kubeconfig")),
-        deadline: Duration::from_millis(500),
+        time_limit: Duration::from_millis(500),
         ..KubeOptions::default()
     };
     let started = Instant::now();

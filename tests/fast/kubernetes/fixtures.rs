@@ -137,7 +137,7 @@ impl FakeKubeApi {
     pub(super) fn client_options(&self) -> KubeOptions {
         KubeOptions {
             kubeconfig: Some(self.kubeconfig_path()),
-            deadline: Duration::from_mins(1),
+            time_limit: Duration::from_mins(1),
             request_timeout: Duration::from_secs(if self.has_slow_route() { 3 } else { 15 }),
             ..KubeOptions::default()
         }

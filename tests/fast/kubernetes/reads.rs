@@ -193,10 +193,10 @@ fn discovery_corrects_a_wrong_built_in_scope() {
 #[test]
 fn maximal_timeouts_do_not_overflow() {
     let api = healthy_api();
-    let deadline = Duration::MAX;
+    let time_limit = Duration::MAX;
     let request_timeout = Duration::MAX;
     let client = KubeClient::connect(&KubeOptions {
-        deadline,
+        time_limit,
         request_timeout,
         ..api.client_options()
     })

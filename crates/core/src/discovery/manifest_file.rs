@@ -13,8 +13,8 @@ const ARGO_SKIP: &str = "+argocd:skip-file-rendering";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Content {
-    /// Documents with a top-level `kind`. They may be malformed, but Argo CD also treats them as
-    /// Kubernetes objects.
+    /// Documents with a top-level `kind`, which count as Kubernetes objects even if they are
+    /// malformed.
     Objects,
     /// Only comments and empty documents.
     Empty,

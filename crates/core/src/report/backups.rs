@@ -30,9 +30,9 @@ pub struct BackupsReport {
     #[serde(rename = "at")]
     pub read_at: Timestamp,
     /// The storages that backups are on.
-    pub storages: Vec<StorageLine>,
+    pub storages: Vec<StorageSummary>,
     /// The backups, the oldest first.
-    pub backups: Vec<RetainedBackupLine>,
+    pub backups: Vec<RetainedBackupReport>,
     /// The errors of reads that failed.
     #[serde(rename = "trouble")]
     pub read_errors: Vec<String>,
@@ -46,7 +46,7 @@ pub struct BackupsReport {
 
 /// A storage that backups are on.
 #[derive(Debug, Clone, Serialize)]
-pub struct StorageLine {
+pub struct StorageSummary {
     pub name: String,
     /// Whether a schedule or the binlog collector writes there.
     #[serde(rename = "is_used")]
@@ -66,7 +66,7 @@ pub struct StorageLine {
 
 /// A backup and its retention.
 #[derive(Debug, Clone, Serialize)]
-pub struct RetainedBackupLine {
+pub struct RetainedBackupReport {
     pub name: String,
     pub storage: String,
     pub schedule: Option<String>,
@@ -93,7 +93,7 @@ pub struct RetainedBackupLine {
     pub stays_until: String,
 }
 
-impl RetainedBackupLine {
+impl RetainedBackupReport {
     pub fn new(retained: &RetainedBackup, bytes: Option<u64>) -> Self {
         let backup = &retained.backup;
         Self {
@@ -114,7 +114,7 @@ impl RetainedBackupLine {
     }
 }
 
-impl StorageLine {
+impl StorageSummary {
     /// Summarizes the backups on the storage `name`.
     pub fn new(name: &str, is_written_to: bool, retained: &[RetainedBackup]) -> Self {
         let on_storage: Vec<&RetainedBackup> = retained
@@ -250,13 +250,13 @@ impl Report for BackupsReport {
             writer.sentence(&storage.describe_remaining_backups());
         }
 
-        let age = |backup: &RetainedBackupLine| {
+        let age = |backup: &RetainedBackupReport| {
             backup
                 .created
                 .map(|time| format_duration(self.read_at.duration_since(time).as_secs()))
         };
         let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
-        let row = |backup: &RetainedBackupLine| {
+        let row = |backup: &RetainedBackupReport| {
             vec![
                 backup.name.clone(),
                 backup.storage.clone(),

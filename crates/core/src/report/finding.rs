@@ -13,7 +13,8 @@ use crate::suggestion::Hint;
 
 /// A finding.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct FindingLine {
+#[schemars(rename = "FindingLine")]
+pub struct FindingReport {
     /// Stable id.
     pub id: String,
     /// `refuse`, `warn` or `note`.
@@ -39,7 +40,7 @@ const UNREAD: &str = "unread";
 /// The subject of a finding that belongs to no single cluster or object.
 pub(super) const WHOLE_RUN: &str = "";
 
-impl FindingLine {
+impl FindingReport {
     pub(super) fn read_error(message: &str, hint: Option<&Hint>) -> Self {
         Self {
             id: String::new(),
@@ -89,14 +90,14 @@ impl FindingLine {
 
 /// A finding with the names of all clusters or objects that have it.
 struct SharedFinding<'a> {
-    finding: FindingLine,
+    finding: FindingReport,
     subjects: Vec<&'a str>,
 }
 
 impl SharedFinding<'_> {
     /// Appends the subjects to the message: their names, or `(all)` if each of the report's
     /// `subject_count` subjects has the finding. A report's only subject is not named.
-    fn to_line(&self, subject_count: usize) -> FindingLine {
+    fn to_report(&self, subject_count: usize) -> FindingReport {
         let mut line = self.finding.clone();
         if self.subjects.len() == subject_count {
             if subject_count > 1 {
@@ -112,7 +113,7 @@ impl SharedFinding<'_> {
 
 impl TextWriter {
     /// Writes each finding with its level and its hint.
-    pub(super) fn findings(&mut self, findings: impl IntoIterator<Item = FindingLine>) {
+    pub(super) fn findings(&mut self, findings: impl IntoIterator<Item = FindingReport>) {
         for finding in findings {
             let separator = if finding.id.is_empty() { "" } else { ": " };
 
@@ -132,7 +133,7 @@ impl TextWriter {
     pub(super) fn important_findings<'a>(
         &mut self,
         subject_count: usize,
-        findings: impl IntoIterator<Item = (&'a str, FindingLine)>,
+        findings: impl IntoIterator<Item = (&'a str, FindingReport)>,
     ) {
         let mut merged = BTreeMap::new();
         for (subject, finding) in findings
@@ -161,7 +162,7 @@ impl TextWriter {
                 same_id.len()
             });
 
-            self.findings(listed.iter().map(|shared| shared.to_line(subject_count)));
+            self.findings(listed.iter().map(|shared| shared.to_report(subject_count)));
             if !omitted.is_empty() {
                 self.rows(
                     WARNING,

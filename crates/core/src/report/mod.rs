@@ -24,29 +24,29 @@ mod verdict;
 mod withdrawal;
 mod writer;
 
-pub use backups::{BackupsReport, RetainedBackupLine, StorageLine};
+pub use backups::{BackupsReport, RetainedBackupReport, StorageSummary};
 pub use clock::{ClockReport, format_duration};
 pub use diagnosis::DiagnosisReport;
 pub use escape::escaped;
-pub use finding::FindingLine;
+pub use finding::FindingReport;
 pub use json::failure_json;
 pub use key::{KeyCall, KeyFolder, KeyOperation, KeyReport};
 pub use overview::{Overview, OverviewError, render_overview};
 pub use phrases::abbreviate_list;
 pub use plan::{
-    BuildProof, ClusterReport, FileLine, PlanReport, ProposalLine, PullRequestResult, RefusalLine,
-    changed_lines, unified_diff,
+    BuildProof, ChangedFileReport, ClusterReport, PlanReport, ProposalReport, PullRequestResult,
+    RefusalReport, changed_lines, unified_diff,
 };
 pub use preview::{PreviewReport, PreviewSummary};
 pub use pull::{ClusterFollowUp, FollowUp, pull_body, pull_title};
-pub use revision::RevisionLine;
+pub use revision::NamedCommit;
 pub use status::{
-    IncidentGitState, IncidentLine, LiveBackup, LiveLine, ProposedLine, PullRequestLine,
+    IncidentGitState, IncidentStatus, LiveBackup, LiveStatus, ProposalStatus, PullRequestStatus,
     StatusReport,
 };
 pub use styled::{Style, StyledText};
-pub use verdict::{BackupLine, ClusterLine, VerdictReport, parse_verdict};
-pub use withdrawal::{RemoteLine, Removal, WithdrawalReport};
+pub use verdict::{CheckedBackup, VerdictReport, VerifiedCluster, parse_verdict};
+pub use withdrawal::{RemoteRemoval, Removal, WithdrawalReport};
 
 use serde::Serialize;
 

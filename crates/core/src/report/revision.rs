@@ -4,7 +4,7 @@ use serde::Serialize;
 
 /// The base of a plan, or one side of a preview.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct RevisionLine {
+pub struct NamedCommit {
     pub name: String,
     pub commit: String,
 }

@@ -21,7 +21,7 @@ pub struct WithdrawalReport {
     /// The result for the local branch.
     pub local: Removal,
     /// The result for the remote branch; null if there is no remote.
-    pub remote: Option<RemoteLine>,
+    pub remote: Option<RemoteRemoval>,
     /// The pull request that was closed, or the last one; null if there is none, or the forge was
     /// not asked.
     pub pull_request: Option<PullRequestResult>,
@@ -36,11 +36,12 @@ pub struct WithdrawalReport {
 
 /// What happened to the branch at a remote.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct RemoteLine {
+pub struct RemoteRemoval {
     /// The name of the remote, such as `origin`.
     pub name: String,
     /// The result of deleting the branch there.
-    pub branch: Removal,
+    #[serde(rename = "branch")]
+    pub removal: Removal,
 }
 
 /// The result of deleting a branch.
@@ -70,7 +71,7 @@ impl Report for WithdrawalReport {
         let mut writer = TextWriter::default();
         let locations_with = |wanted: Removal| {
             let local_branch = (self.local == wanted).then(|| "here".to_owned());
-            let remote = self.remote.iter().filter(|remote| remote.branch == wanted);
+            let remote = self.remote.iter().filter(|remote| remote.removal == wanted);
             local_branch
                 .into_iter()
                 .chain(remote.map(|remote| format!("on {}", remote.name)))
@@ -120,10 +121,10 @@ mod tests {
 
     #[test]
     fn says_where_the_branch_was_and_where_it_was_not() {
-        let remote = |branch| {
-            Some(RemoteLine {
+        let remote = |removal| {
+            Some(RemoteRemoval {
                 name: "origin".to_owned(),
-                branch,
+                removal,
             })
         };
         let report = |commit: Option<&str>, local, remote| WithdrawalReport {

@@ -16,7 +16,7 @@ use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, FoundIncident, Incident, Stage};
 use crate::model::observed::BackupObject;
 use crate::plan::BackupProof;
-use crate::report::{BackupLine, VerdictReport, format_duration};
+use crate::report::{CheckedBackup, VerdictReport, format_duration};
 use crate::verify::{self, BlockingCheck, CheckName, Outcome};
 use crate::workflow::recovery::request::SavedVerdict;
 use crate::workflow::recovery::sanitize::sanitize_line;
@@ -237,8 +237,8 @@ impl BackupRequirement<'_> {
 
     /// Rejects a Backup outside the expected S3 location. One on a volume does not show that
     /// binlogs can be stored.
-    fn find_location_mismatch(&self, backup: &BackupLine) -> Option<String> {
-        let BackupLine {
+    fn find_location_mismatch(&self, backup: &CheckedBackup) -> Option<String> {
+        let CheckedBackup {
             storage,
             destination,
             ..

@@ -11,7 +11,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::clock::ClockReport;
-use super::finding::FindingLine;
+use super::finding::FindingReport;
 use super::{Report, StyledText, next_step};
 use crate::diagnose::{
     Cause, Citation, Confidence, Contradiction, Diagnosis, Evidence, FailureContext, FailurePeriod,
@@ -174,7 +174,7 @@ pub struct SiteReport {
     #[serde(rename = "keep_commands")]
     pub keep_data_commands: Vec<String>,
     /// Other obstacles to a backup, and remarks.
-    pub findings: Vec<FindingLine>,
+    pub findings: Vec<FindingReport>,
     /// The causes that the objects rule out.
     #[serde(rename = "not")]
     pub ruled_out: Vec<String>,
@@ -410,7 +410,7 @@ impl SiteReport {
             last_good_backup: context.last_good_backup.clone(),
             being_deleted: context.pending_deletions.clone(),
             keep_data_commands: keep_data::commands(&context.namespace, &context.pending_deletions),
-            findings: context.findings.iter().map(FindingLine::new).collect(),
+            findings: context.findings.iter().map(FindingReport::new).collect(),
             ruled_out: context.ruled_out.clone(),
             failed_reads: context
                 .failed_reads

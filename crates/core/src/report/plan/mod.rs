@@ -12,7 +12,7 @@ pub use diff::{changed_lines, unified_diff};
 use serde::Serialize;
 
 use super::clock::ClockReport;
-use super::revision::RevisionLine;
+use super::revision::NamedCommit;
 use super::{Report, StyledText, next_step};
 use crate::lifecycle::StageNumber;
 use crate::model::finding::Finding;
@@ -31,7 +31,7 @@ pub struct PlanReport {
     /// The name of the storage or target that backups move to.
     pub target: String,
     pub reason: String,
-    pub base: RevisionLine,
+    pub base: NamedCommit,
     /// The Kustomize implementation that built the result.
     pub builder: String,
     pub clusters: Vec<ClusterReport>,
@@ -40,9 +40,9 @@ pub struct PlanReport {
     /// The findings that do not belong to one cluster.
     pub findings: Vec<Finding>,
     /// The files that change; empty if the plan is refused or the base has them already.
-    pub files: Vec<FileLine>,
+    pub files: Vec<ChangedFileReport>,
     pub proof: BuildProof,
-    pub proposal: Option<ProposalLine>,
+    pub proposal: Option<ProposalReport>,
     #[serde(flatten, serialize_with = "next_step::serialize")]
     pub next: Option<Hint>,
     /// The lines of the script for `--direct`, which makes the change without Git.
@@ -50,19 +50,19 @@ pub struct PlanReport {
     #[serde(rename = "direct")]
     pub direct_script: Vec<String>,
     /// Why leeward refused the plan, or why the push or the pull request failed.
-    pub refusal: Option<RefusalLine>,
+    pub refusal: Option<RefusalReport>,
 }
 
 /// The error that ended the run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct RefusalLine {
+pub struct RefusalReport {
     pub error: String,
     pub hint: Option<Hint>,
 }
 
 /// The commit of a proposal, and where it was published.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct ProposalLine {
+pub struct ProposalReport {
     /// `committed`, `already proposed` or `in the base`.
     pub outcome: String,
     pub commit: String,
@@ -160,7 +160,7 @@ pub struct ClusterReport {
 
 /// A file that changes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct FileLine {
+pub struct ChangedFileReport {
     pub path: String,
     /// The kind of change: `new`, `removed`, `+ 2 lines`.
     #[serde(rename = "what")]

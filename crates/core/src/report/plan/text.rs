@@ -10,13 +10,13 @@ use std::slice;
 
 use serde_json::Value;
 
-use super::{BuildProof, ClusterReport, PlanReport, ProposalLine, change};
+use super::{BuildProof, ClusterReport, PlanReport, ProposalReport, change};
 use crate::lifecycle::StageNumber;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Stage};
 use crate::model::shell::comment;
 use crate::plan::BackupChange;
-use crate::report::finding::{FindingLine, WHOLE_RUN};
+use crate::report::finding::{FindingReport, WHOLE_RUN};
 use crate::report::phrases::pluralize;
 use crate::report::revision::abbreviate_commit;
 use crate::report::writer::TextWriter;
@@ -89,7 +89,7 @@ fn write_summary(writer: &mut TextWriter, report: &PlanReport) {
         report.clusters.len(),
         findings
             .iter()
-            .map(|(cluster, finding)| (*cluster, FindingLine::new(finding))),
+            .map(|(cluster, finding)| (*cluster, FindingReport::new(finding))),
     );
     clock::write_summary(writer, &report.clock);
 
@@ -182,7 +182,7 @@ fn write_cluster_details(writer: &mut TextWriter, cluster: &ClusterReport) {
     );
 
     writer.unwrapped_rows("active by", &cluster.activation);
-    writer.findings(cluster.findings.iter().map(FindingLine::new));
+    writer.findings(cluster.findings.iter().map(FindingReport::new));
     for line in cluster.diff.lines() {
         let style = match line.chars().next() {
             Some('+') => Style::Added,
@@ -220,7 +220,7 @@ fn write_details(writer: &mut TextWriter, report: &PlanReport) {
         Some(&report.reason).filter(|reason| !reason.is_empty()),
     );
     writer.rows("clock", report.clock.iter().flat_map(clock::detail_lines));
-    writer.findings(report.findings.iter().map(FindingLine::new));
+    writer.findings(report.findings.iter().map(FindingReport::new));
     writer.unwrapped_rows("proven", [describe_proof(report)]);
     let width = report
         .files
@@ -393,7 +393,7 @@ fn describe_proof(report: &PlanReport) -> &'static str {
     }
 }
 
-fn write_proposal(writer: &mut TextWriter, proposal: &ProposalLine) {
+fn write_proposal(writer: &mut TextWriter, proposal: &ProposalReport) {
     writer.line(&format!(
         "{} {} on {}",
         proposal.outcome,

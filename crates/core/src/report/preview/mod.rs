@@ -17,7 +17,7 @@ pub use summary::PreviewSummary;
 use serde::Serialize;
 
 use super::phrases::pluralize;
-use super::revision::RevisionLine;
+use super::revision::NamedCommit;
 use super::{Report, StyledText, json, next_step};
 use crate::model::finding::Finding;
 use crate::preview::{ObjectAction, ObjectPreview, RootPreview};
@@ -27,8 +27,8 @@ use crate::suggestion::Hint;
 /// The predicted effect of merging `head` into `base`.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct PreviewReport {
-    pub base: RevisionLine,
-    pub head: RevisionLine,
+    pub base: NamedCommit,
+    pub head: NamedCommit,
     /// Where the live objects come from: `context prod-a (https://…)`, `files: live.yaml`.
     #[serde(rename = "live")]
     pub live_source: String,

@@ -180,8 +180,8 @@ prop_compose! {
         next_command in option::of(hostile_text()),
     ) -> PreviewReport {
         PreviewReport {
-            base: RevisionLine { name: branch.clone(), commit: "0".repeat(40) },
-            head: RevisionLine { name: branch.clone(), commit: "1".repeat(40) },
+            base: NamedCommit { name: branch.clone(), commit: "0".repeat(40) },
+            head: NamedCommit { name: branch.clone(), commit: "1".repeat(40) },
             findings: vec![Finding::warn("whole-run", text.clone()).hint(branch)],
             live_source: text,
             request_count: None,

@@ -78,7 +78,7 @@ fn root(path: &str, objects: Vec<ObjectPreview>) -> RootPreview {
 }
 
 fn report(roots: Vec<RootPreview>) -> PreviewReport {
-    let revision = |name: &str, commit: &str| RevisionLine {
+    let revision = |name: &str, commit: &str| NamedCommit {
         name: name.to_owned(),
         commit: commit.repeat(5),
     };

@@ -9,7 +9,7 @@ use super::{PreviewReport, difference, is_quiet, is_quiet_root, notable_objects}
 use crate::model::finding::Finding;
 use crate::model::live::RequestError;
 use crate::preview::{Basis, FieldChange, ObjectAction, ObjectPreview, RootPreview};
-use crate::report::finding::{FindingLine, WHOLE_RUN};
+use crate::report::finding::{FindingReport, WHOLE_RUN};
 use crate::report::phrases::{abbreviate_list, pluralize};
 use crate::report::writer::{INDENT, TextWriter};
 use crate::report::{Report as _, Style, StyledText, revision};
@@ -40,13 +40,13 @@ fn write_summary(writer: &mut TextWriter, report: &PreviewReport) {
             .iter()
             .filter_map(|object| Some((object.id.to_string(), summarize_effect(object)?))),
     );
-    let mut problems: Vec<(String, FindingLine)> = Vec::new();
+    let mut problems: Vec<(String, FindingReport)> = Vec::new();
     let mut add_problems = |subject: &str, findings: &[Finding], error: Option<&RequestError>| {
         for finding in findings {
-            problems.push((subject.to_owned(), FindingLine::new(finding)));
+            problems.push((subject.to_owned(), FindingReport::new(finding)));
         }
         if let Some(error) = error {
-            let line = FindingLine::read_error(&error.message, error.hint.as_ref());
+            let line = FindingReport::read_error(&error.message, error.hint.as_ref());
             problems.push((subject.to_owned(), line));
         }
     };
@@ -113,7 +113,7 @@ fn write_details(writer: &mut TextWriter, report: &PreviewReport) {
     }
 
     writer.line("");
-    writer.findings(report.findings.iter().map(FindingLine::new));
+    writer.findings(report.findings.iter().map(FindingReport::new));
     let requests = report
         .request_count
         .map(|count| format!(", {}", pluralize(count, "request", "requests")));
@@ -169,7 +169,7 @@ fn write_root(writer: &mut TextWriter, root: &RootPreview, with_heading: bool) {
         ));
     }
 
-    writer.findings(root.findings.iter().map(FindingLine::new));
+    writer.findings(root.findings.iter().map(FindingReport::new));
     write_root_read_error(writer, root);
     for object in notable_objects(root) {
         write_object(writer, object);
@@ -190,7 +190,10 @@ fn write_root_read_error(writer: &mut TextWriter, root: &RootPreview) {
     };
     let quotes_error = |finding: &Finding| finding.message.contains(&error.message);
     if !root.findings.iter().any(quotes_error) {
-        writer.findings([FindingLine::read_error(&error.message, error.hint.as_ref())]);
+        writer.findings([FindingReport::read_error(
+            &error.message,
+            error.hint.as_ref(),
+        )]);
     }
 }
 
@@ -234,7 +237,7 @@ fn write_object(writer: &mut TextWriter, object: &ObjectPreview) {
         writer.hint(INDENT, error.hint.as_ref());
     }
 
-    writer.findings(object.findings.iter().map(FindingLine::new));
+    writer.findings(object.findings.iter().map(FindingReport::new));
 }
 
 fn write_change(

@@ -8,7 +8,7 @@ use crate::lifecycle::tests::{describe_state, reachable_states};
 use crate::lifecycle::{IncidentState, StageNumber};
 use crate::model::finding::Finding;
 use crate::model::incident::Action;
-use crate::report::{BuildProof, ClusterReport, FileLine, RevisionLine};
+use crate::report::{BuildProof, ChangedFileReport, ClusterReport, NamedCommit};
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
 
 /// The smallest limit on the body of a pull request among the Git hosting services (forges).
@@ -38,7 +38,7 @@ fn report(clusters: usize, diff: &str, reason: &str) -> PlanReport {
         storage: "minio-a".to_owned(),
         target: "minio-b".to_owned(),
         reason: reason.to_owned(),
-        base: RevisionLine {
+        base: NamedCommit {
             name: "main".to_owned(),
             commit: "0123456789".to_owned(),
         },
@@ -46,7 +46,7 @@ fn report(clusters: usize, diff: &str, reason: &str) -> PlanReport {
         clusters: (0..clusters).map(|number| cluster(number, diff)).collect(),
         findings: vec![Finding::note("pitr-gap", "a gap")],
         files: (0..clusters)
-            .map(|n| FileLine {
+            .map(|n| ChangedFileReport {
                 path: format!("c/{n}"),
                 change_summary: "new".to_owned(),
             })

@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::clock::ClockReport;
-use super::finding::FindingLine;
+use super::finding::FindingReport;
 use super::{Report, StyledText, next_step};
 use crate::model::incident::{Action, Stage};
 use crate::suggestion::Hint;
@@ -28,12 +28,12 @@ pub struct StatusReport {
     #[serde(rename = "at")]
     pub read_at: String,
     /// One entry for each incident and cluster, the oldest first.
-    pub incidents: Vec<IncidentLine>,
+    pub incidents: Vec<IncidentStatus>,
     /// How many more incidents the flags left out.
     #[serde(rename = "left_out")]
     pub hidden_incident_count: usize,
     /// Findings about the search for incidents.
-    pub findings: Vec<FindingLine>,
+    pub findings: Vec<FindingReport>,
 }
 
 /// The state of an incident in Git.
@@ -68,7 +68,8 @@ pub enum IncidentGitState {
 
 /// An incident of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct IncidentLine {
+#[schemars(rename = "IncidentLine")]
+pub struct IncidentStatus {
     /// The id of the incident.
     pub incident: String,
     /// The cluster: `namespace/name`, with its root in front if that is not unique; null if its
@@ -102,13 +103,13 @@ pub struct IncidentLine {
     #[serde(rename = "to")]
     pub target: String,
     /// The newer proposal, if there is one.
-    pub proposed: Option<ProposedLine>,
+    pub proposed: Option<ProposalStatus>,
     /// The pull request of the stage in the base, if the forge was asked and has one.
-    pub pull_request: Option<PullRequestLine>,
+    pub pull_request: Option<PullRequestStatus>,
     /// The later incident that moved the backups on.
     pub superseded_by: Option<String>,
     /// The live state of the cluster, if it was read.
-    pub live: Option<LiveLine>,
+    pub live: Option<LiveStatus>,
     /// The data at risk and the time that is left.
     pub clock: Option<ClockReport>,
     /// The next command.
@@ -123,7 +124,8 @@ pub struct IncidentLine {
 
 /// A branch that is not in the base.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct ProposedLine {
+#[schemars(rename = "ProposedLine")]
+pub struct ProposalStatus {
     /// The stage.
     pub stage: Stage,
     /// The branch.
@@ -136,14 +138,15 @@ pub struct ProposedLine {
     #[serde(rename = "at")]
     pub committed_at: String,
     /// Its pull request, if the forge was asked and has one.
-    pub pull_request: Option<PullRequestLine>,
+    pub pull_request: Option<PullRequestStatus>,
     /// The URL for opening a pull request.
     pub compare_url: Option<String>,
 }
 
 /// A pull request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct PullRequestLine {
+#[schemars(rename = "PullRequestLine")]
+pub struct PullRequestStatus {
     /// Its number.
     pub number: u64,
     /// Its URL.
@@ -154,7 +157,8 @@ pub struct PullRequestLine {
 
 /// The live state of a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct LiveLine {
+#[schemars(rename = "LiveLine")]
+pub struct LiveStatus {
     /// `status.state`; null if the cluster does not exist or could not be read.
     pub state: Option<String>,
     /// Whether the operator has reconciled the current generation.
@@ -201,7 +205,7 @@ impl_as_str! { IncidentGitState:
     Unreadable "unreadable"
 }
 
-impl IncidentLine {
+impl IncidentStatus {
     /// Returns the stage and its state: `protect, edited by hand`.
     fn describe_stage(&self) -> String {
         let is_only_proposed = matches!(
@@ -254,7 +258,7 @@ impl IncidentLine {
     }
 
     /// Returns the pull request of the proposed stage, or else that of the merged one.
-    fn latest_pull_request(&self) -> Option<&PullRequestLine> {
+    fn latest_pull_request(&self) -> Option<&PullRequestStatus> {
         let proposed = self
             .proposed
             .as_ref()

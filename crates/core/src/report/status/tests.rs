@@ -53,7 +53,7 @@ fn says_when_no_incident_is_open() {
 #[test]
 fn describes_the_stage_and_the_route_of_failovers_and_rotations() {
     let mut line = report().incidents.remove(0);
-    let cells = |line: &IncidentLine| (line.describe_stage(), line.describe_route());
+    let cells = |line: &IncidentStatus| (line.describe_stage(), line.describe_route());
     assert_eq!(
         cells(&line),
         (

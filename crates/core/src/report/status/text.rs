@@ -2,10 +2,10 @@
 //!
 //! The report has one entry for each incident and cluster.
 
-use super::{IncidentGitState, IncidentLine, LiveLine, StatusReport};
+use super::{IncidentGitState, IncidentStatus, LiveStatus, StatusReport};
 use crate::report::StyledText;
 use crate::report::clock::{self, format_duration};
-use crate::report::finding::{FindingLine, WHOLE_RUN};
+use crate::report::finding::{FindingReport, WHOLE_RUN};
 use crate::report::phrases::{abbreviate_list, group_by_key};
 use crate::report::revision::abbreviate_commit;
 use crate::report::writer::TextWriter;
@@ -55,13 +55,13 @@ pub(super) fn render(report: &StatusReport, with_details: bool) -> StyledText {
 }
 
 fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
-    let name = |entry: &IncidentLine| {
+    let name = |entry: &IncidentStatus| {
         entry
             .cluster
             .clone()
             .unwrap_or_else(|| entry.incident.clone())
     };
-    let has_problem = |entry: &&IncidentLine| {
+    let has_problem = |entry: &&IncidentStatus| {
         !matches!(
             entry.git_state,
             IncidentGitState::Proposed | IncidentGitState::InBase
@@ -93,7 +93,7 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
         errors.map(|message| {
             (
                 entry.cluster.as_deref().unwrap_or(WHOLE_RUN),
-                FindingLine::read_error(message, None),
+                FindingReport::read_error(message, None),
             )
         })
     });
@@ -129,9 +129,9 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
 }
 
 /// Writes the table. Clusters of one incident that differ in nothing else are one row.
-fn write_table(writer: &mut TextWriter, entries: &[IncidentLine]) {
+fn write_table(writer: &mut TextWriter, entries: &[IncidentStatus]) {
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
-    let shared_cells = |entry: &IncidentLine| {
+    let shared_cells = |entry: &IncidentStatus| {
         let age = entry.age_seconds.map(|seconds| {
             if seconds < 60 {
                 "0 min".to_owned()
@@ -169,7 +169,7 @@ fn write_table(writer: &mut TextWriter, entries: &[IncidentLine]) {
     writer.table(&HEADERS, rows);
 }
 
-fn write_details(writer: &mut TextWriter, entry: &IncidentLine) {
+fn write_details(writer: &mut TextWriter, entry: &IncidentStatus) {
     let cluster_suffix = entry
         .cluster
         .as_ref()
@@ -202,7 +202,7 @@ fn write_details(writer: &mut TextWriter, entry: &IncidentLine) {
 
 /// Lists the backups on the storages that an incident left, with the command that shows their
 /// details.
-fn describe_old_backups(live: &LiveLine) -> Option<String> {
+fn describe_old_backups(live: &LiveStatus) -> Option<String> {
     let command = live.list_old_backups_command.as_ref()?;
     Some(format!(
         "backups left behind: {}: {command}",
@@ -210,7 +210,7 @@ fn describe_old_backups(live: &LiveLine) -> Option<String> {
     ))
 }
 
-fn describe_live_state(live: &LiveLine) -> Vec<String> {
+fn describe_live_state(live: &LiveStatus) -> Vec<String> {
     let reconciliation_note = if live.is_observed {
         ""
     } else {

@@ -25,13 +25,13 @@ pub struct VerdictReport {
     /// The stage that was verified.
     pub stage: Stage,
     /// The cluster.
-    pub cluster: ClusterLine,
+    pub cluster: VerifiedCluster,
     /// The worst outcome among the checks.
     pub verdict: Outcome,
     /// The checks in their order; those that depend on a failed or waiting one are left out.
     pub checks: Vec<Check>,
     /// The backup that was checked, if there was one.
-    pub backup: Option<BackupLine>,
+    pub backup: Option<CheckedBackup>,
     /// The name of the base branch.
     pub base: String,
     /// The commit of the base.
@@ -60,7 +60,8 @@ pub struct VerdictReport {
 
 /// The cluster of a verdict.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct ClusterLine {
+#[schemars(rename = "ClusterLine")]
+pub struct VerifiedCluster {
     /// The root that deploys it.
     pub root: String,
     /// Its namespace.
@@ -71,7 +72,8 @@ pub struct ClusterLine {
 
 /// The backup that was checked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct BackupLine {
+#[schemars(rename = "BackupLine")]
+pub struct CheckedBackup {
     /// The Backup object.
     pub name: String,
     /// The storage that it writes to.

@@ -16,7 +16,7 @@ pub(super) fn report() -> VerdictReport {
         incident: "minio-a-1122".to_owned(),
         action: Action::Failover,
         stage: Stage::Protect,
-        cluster: ClusterLine {
+        cluster: VerifiedCluster {
             root: "clusters/prod-a/pxc".to_owned(),
             namespace: "pxc".to_owned(),
             name: "cluster1".to_owned(),
@@ -49,7 +49,7 @@ pub(super) fn report() -> VerdictReport {
                 None,
             ),
         ],
-        backup: Some(BackupLine {
+        backup: Some(CheckedBackup {
             name: "leeward-minio-a-1122-1".to_owned(),
             storage: "minio-b".to_owned(),
             state: "Failed".to_owned(),

@@ -17,7 +17,7 @@ use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::binlog::BinlogExpiry;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::redact;
-use crate::report::{ClockReport, IncidentLine, LiveLine, ProposedLine};
+use crate::report::{ClockReport, IncidentStatus, LiveStatus, ProposalStatus};
 use crate::workflow::incidents::{IncidentRecord, IncidentsByCluster, ProposedBranch};
 use crate::workflow::recovery::find_backup_bounds;
 
@@ -37,7 +37,10 @@ pub(super) struct StatusSources<'a> {
 }
 
 impl StatusSources<'_> {
-    pub(super) fn incident_line(&self, record: &IncidentRecord) -> anyhow::Result<IncidentLine> {
+    pub(super) fn incident_status(
+        &self,
+        record: &IncidentRecord,
+    ) -> anyhow::Result<IncidentStatus> {
         let incident = record.incident.as_ref();
         let cluster = incident.map(|incident| self.roots.cluster_display_name(incident));
         let opened_at = incident.and_then(|incident| incident.opened_at.parse::<Timestamp>().ok());
@@ -54,14 +57,14 @@ impl StatusSources<'_> {
             },
         };
 
-        let live = self.live_line(record, &commands)?;
+        let live = self.live_status(record, &commands)?;
         let confirmed_backup = live
             .as_ref()
             .and_then(|live| live.confirmed_backup.as_deref());
         let state = incident.map(|incident| self.lifecycle_state(incident));
         let next = commands.suggest_next(record, state, confirmed_backup);
 
-        Ok(IncidentLine {
+        Ok(IncidentStatus {
             incident: record.id.clone(),
             cluster,
             action: incident.map(|incident| incident.action),
@@ -92,9 +95,9 @@ impl StatusSources<'_> {
             proposed: record
                 .proposed
                 .as_ref()
-                .map(|branch| self.proposed_line(branch))
+                .map(|branch| self.proposal_status(branch))
                 .transpose()?,
-            pull_request: self.pull_requests.report_line(&record.branch()),
+            pull_request: self.pull_requests.to_report(&record.branch()),
             superseded_by: record.superseded_by.clone(),
             clock: self.risk_clock(record),
             next: next.map(Into::into),
@@ -111,11 +114,11 @@ impl StatusSources<'_> {
         IncidentState::new(incident, is_pitr_enabled)
     }
 
-    fn live_line(
+    fn live_status(
         &self,
         record: &IncidentRecord,
         commands: &CommandContext<'_>,
-    ) -> anyhow::Result<Option<LiveLine>> {
+    ) -> anyhow::Result<Option<LiveStatus>> {
         let Some(incident) = &record.incident else {
             return Ok(None);
         };
@@ -129,22 +132,22 @@ impl StatusSources<'_> {
             &record.folder,
             incident,
         )?;
-        let Some(mut line) = self.live.report_line(incident, &self.roots, &bounds) else {
+        let Some(mut status) = self.live.to_report(incident, &self.roots, &bounds) else {
             return Ok(None);
         };
 
-        if !line.old_backups.is_empty() {
+        if !status.old_backups.is_empty() {
             let cluster = self.roots.cluster_display_name(incident);
-            line.list_old_backups_command = Some(commands.list_backups(&cluster).to_string());
+            status.list_old_backups_command = Some(commands.list_backups(&cluster).to_string());
         }
 
-        Ok(Some(line))
+        Ok(Some(status))
     }
 
-    fn proposed_line(&self, branch: &ProposedBranch) -> anyhow::Result<ProposedLine> {
-        let pull_request = self.pull_requests.report_line(&branch.name);
+    fn proposal_status(&self, branch: &ProposedBranch) -> anyhow::Result<ProposalStatus> {
+        let pull_request = self.pull_requests.to_report(&branch.name);
 
-        Ok(ProposedLine {
+        Ok(ProposalStatus {
             stage: branch.stage,
             branch: branch.name.clone(),
             is_abandoned: branch.is_abandoned(),
