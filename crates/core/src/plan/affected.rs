@@ -44,25 +44,21 @@ pub(super) fn find_affected(
         .ok_or_else(|| missing_storage_finding(backup, storage))?;
     let endpoint = failed_storage.endpoint();
 
-    let is_affected = |name: &&String| {
-        let candidate = &backup.storages[*name];
-        let has_same_endpoint = candidate.endpoint() == endpoint;
-        if request.action == Action::Rotate {
-            // A key rotation only affects the storages that use the same Secret.
-            has_same_endpoint
-                && candidate.credentials_secret() == failed_storage.credentials_secret()
-        } else {
-            has_same_endpoint
-        }
+    // A key rotation only affects the storages that use the same Secret.
+    let shares_failure = |storage: &&Storage| {
+        storage.endpoint() == endpoint
+            && (request.action != Action::Rotate
+                || storage.credentials_secret() == failed_storage.credentials_secret())
     };
-    let storages: Vec<String> = match request.scope {
+    let default_selection: Vec<String> = backup
+        .storages
+        .values()
+        .filter(shares_failure)
+        .map(|storage| storage.name.clone())
+        .collect();
+    let storages = match request.scope {
         StorageScope::OnlyStorage => vec![storage.clone()],
-        StorageScope::Endpoint => backup
-            .storages
-            .keys()
-            .filter(is_affected)
-            .cloned()
-            .collect(),
+        StorageScope::Endpoint => default_selection.clone(),
     };
 
     if !storages.iter().any(|name| backup.uses(name)) {
@@ -74,7 +70,12 @@ pub(super) fn find_affected(
     }
 
     let affected = AffectedSet { storages, endpoint };
-    refuse_pitr_left_behind(request.action, backup, &affected)?;
+    let is_left_out =
+        |name: &&str| default_selection.iter().any(|other| other == name) && !affected.contains(name);
+    if let Some(binlog_storage) = backup.active_pitr_storage().filter(is_left_out) {
+        return Err(pitr_left_behind_finding(request.action, binlog_storage));
+    }
+
     Ok(affected)
 }
 
@@ -123,24 +124,8 @@ fn unused_storage_finding(
     Finding::refuse("storage-unused", message).hint(Hint::flag("--storage", suggestion))
 }
 
-/// Refuses if point-in-time recovery (PITR) uses a storage that is on the affected endpoint, but
-/// is not among the affected storages.
-fn refuse_pitr_left_behind(
-    action: Action,
-    backup: &BackupSpec,
-    affected: &AffectedSet,
-) -> Result<(), Finding> {
-    let Some(name) = backup.active_pitr_storage() else {
-        return Ok(());
-    };
-    let is_on_endpoint = backup
-        .storages
-        .get(name)
-        .is_some_and(|storage| storage.endpoint() == affected.endpoint);
-    if affected.contains(name) || !is_on_endpoint {
-        return Ok(());
-    }
-
+/// Refuses `--only-storage` because it leaves out `name`, the storage of the binlogs.
+fn pitr_left_behind_finding(action: Action, name: &str) -> Finding {
     let message = if action.is_outage() {
         format!(
             "point-in-time recovery would stay on `{name}`, on the failed endpoint, and stop every backup"
@@ -148,7 +133,7 @@ fn refuse_pitr_left_behind(
     } else {
         format!("point-in-time recovery would stay on `{name}`, on the same endpoint")
     };
-    Err(Finding::refuse("pitr-left-behind", message).hint("leave out --only-storage"))
+    Finding::refuse("pitr-left-behind", message).hint("leave out --only-storage")
 }
 
 /// Returns the current storage of a schedule that an earlier incident moved away from `storages`.

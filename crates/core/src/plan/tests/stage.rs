@@ -68,6 +68,23 @@ fn refuses_to_leave_binlogs_on_the_failed_endpoint() {
 }
 
 #[test]
+fn a_rotation_leaves_binlogs_with_another_secret_alone() {
+    let entry = "{type: s3, s3: {bucket: binlogs, endpointUrl: 'https://a:9000', credentialsSecret: binlog-keys}}";
+    let base = format!(
+        "{{storages: {{minio-a-binlogs: {entry}}}, pitr: {{storageName: minio-a-binlogs}}}}"
+    );
+
+    let plan = PlanCase::rotate(Some("new-keys")).patch_manifest(&base).plan();
+
+    assert!(!plan.is_refused(), "{:?}", plan.findings);
+    let desired = &plan.desired_spec;
+    let secret_of = |storage: &str| desired.storages[storage].credentials_secret();
+    assert_eq!(secret_of("minio-a"), Some("new-keys"));
+    assert_eq!(secret_of("minio-a-binlogs"), Some("binlog-keys"));
+    assert!(desired.pitr.enabled);
+}
+
+#[test]
 fn refuses_without_a_target() {
     PlanCase::failover()
         .with_subject(|subject| subject.target = None)
