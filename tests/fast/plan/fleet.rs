@@ -97,8 +97,8 @@ enum CleanupTarget {
     Patch,
 }
 
-/// Takes `cluster_count` clusters in one file of site `eu` through a buffer, a failover and a
-/// cleanup. Returns each step's flags and number of builds.
+/// Takes `cluster_count` clusters in one file of site `eu` through a failover and a cleanup.
+/// Returns each step's flags and number of builds.
 fn count_builds_of_each_step(
     cluster_count: usize,
     target: CleanupTarget,
@@ -132,21 +132,14 @@ fn count_builds_of_each_step(
     };
 
     let mut counts = Vec::new();
-    for (flags, branch) in [
-        (
-            "--incident first --storage old --size 10Gi",
-            "first/protect",
-        ),
+    for (flags, stage) in [
+        ("--storage old --to new", "protect"),
         // Repeating a merged stage changes nothing.
-        ("--incident first", "first/protect"),
-        (
-            "--incident second --storage buffer --to new",
-            "second/protect",
-        ),
-        ("--incident second --stage cleanup", "second/cleanup"),
+        ("--incident old-1122", "protect"),
+        ("--stage cleanup", "cleanup"),
     ] {
         counts.push((flags, count_builds(&propose(flags))));
-        repo.fast_forward(&format!("leeward/{branch}"));
+        repo.fast_forward(&format!("leeward/old-1122/{stage}"));
     }
 
     let built = kustomize_build(&repo.path().join("eu"));

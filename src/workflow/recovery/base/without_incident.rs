@@ -29,20 +29,6 @@ pub(crate) struct BaseWithoutIncident<'a> {
     prerequisites: Vec<&'a FoundIncident>,
 }
 
-/// The incidents that a cluster had before the one that is being cleaned up.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct ClusterHistory<'a> {
-    root: RepoPath,
-    earlier_incidents: BTreeSet<EarlierIncident<'a>>,
-}
-
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct EarlierIncident<'a> {
-    id: &'a str,
-    /// Whether the later incident is about the storage that this one moved the backups to.
-    has_failed_target: bool,
-}
-
 impl BaseWithoutIncident<'_> {
     pub(crate) fn clusters_of(&self, root: &RepoPath) -> &[Cluster] {
         self.rebuilt
@@ -187,16 +173,32 @@ impl BaseState<'_> {
         changes: &mut FileChanges,
     ) -> anyhow::Result<Vec<&FoundIncident>> {
         let mut prerequisites = Vec::new();
-        for (history, earlier_overlays) in self.group_earlier_overlays(id, selected) {
-            let root = &self.root(&history.root)?.root;
-            let kustomization = self.kustomization(&history.root)?;
+        for cluster in selected {
+            let Some(current) = self
+                .merged_overlay(id, cluster)
+                .map(|merged| &merged.incident)
+            else {
+                continue;
+            };
+
+            let mut earlier = self.incidents_of(cluster);
+            earlier.retain(|overlay| {
+                overlay.incident.id != current.id && overlay.incident.opened_at <= current.opened_at
+            });
+            if earlier.is_empty() || current.stage == Stage::Failback {
+                continue;
+            }
+
+            let root = &self.root(&cluster.root)?.root;
+            let kustomization = self.kustomization(&cluster.root)?;
             let remove_earlier = |changes: &mut FileChanges| {
-                earlier_overlays.iter().try_for_each(|overlay| {
+                earlier.iter().try_for_each(|overlay| {
                     remove_overlay(overlay, &kustomization, self.files, changes)
                 })
             };
 
-            // Try a build that keeps the overlays of `id` and lacks the earlier ones.
+            // Try a build that keeps the overlay of `id` and lacks the earlier ones. Clusters with
+            // the same incidents can differ in this, so each needs a build of its own.
             let mut trial = self.created_kustomizations.clone();
             remove_earlier(&mut trial)?;
             let files = with_changes(self.files, &trial);
@@ -208,50 +210,11 @@ impl BaseState<'_> {
                 built.is_err_and(|error| kind_of(&error) == FailureKind::Refused);
             if depends_on_earlier {
                 remove_earlier(changes)?;
-                prerequisites.extend(earlier_overlays);
+                prerequisites.extend(earlier);
             }
         }
 
         Ok(prerequisites)
-    }
-
-    /// Returns the overlays of the incidents that were opened before `id`, grouped so that one trial
-    /// build answers for all clusters of a group.
-    fn group_earlier_overlays(
-        &self,
-        id: &IncidentId,
-        selected: &BTreeSet<ClusterId>,
-    ) -> BTreeMap<ClusterHistory<'_>, Vec<&FoundIncident>> {
-        let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for cluster in selected {
-            let Some(FoundIncident {
-                incident: current, ..
-            }) = self.merged_overlay(id, cluster)
-            else {
-                continue;
-            };
-
-            let mut earlier = self.incidents_of(cluster);
-            earlier.retain(|overlay| {
-                overlay.incident.id != current.id && overlay.incident.opened_at <= current.opened_at
-            });
-            // After a failback, nothing of `id` moves into the manifests.
-            if earlier.is_empty() || current.stage == Stage::Failback {
-                continue;
-            }
-
-            let earlier_incidents = earlier.iter().map(|overlay| EarlierIncident {
-                id: &overlay.incident.id,
-                has_failed_target: current.affects_target_of(&overlay.incident),
-            });
-            let history = ClusterHistory {
-                root: cluster.root.clone(),
-                earlier_incidents: earlier_incidents.collect(),
-            };
-            groups.entry(history).or_default().extend(earlier);
-        }
-
-        groups
     }
 
     /// Removes the overlays of later incidents that moved the same backups again, because a
