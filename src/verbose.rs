@@ -1,9 +1,10 @@
 //! Tracks slow calls (requests, builds, waits and runs of `git`) for `--verbose` and for the
 //! progress line.
 //!
-//! The code that makes a call keeps a `tracing` span open while it runs. The span's fields are
-//! printed, so they must not contain headers or bodies. Spans and events of dependencies are
-//! ignored, because they can contain credentials.
+//! The code that makes a call binds a `tracing` span to `_timer`. The call lasts until the span is
+//! dropped, so the span need not be entered. Its fields are printed, so they must not contain
+//! headers or bodies. Spans and events of dependencies are ignored, because they can contain
+//! credentials.
 
 use std::collections::HashMap;
 use std::fmt::Debug;
@@ -142,7 +143,7 @@ mod tests {
 
         tracing::subscriber::with_default(subscriber, || {
             let _dependency = tracing::error_span!(target: "kube_client", "HTTP", token = "secret");
-            let _call = tracing::info_span!("storage", method = "GET", attempt = 2);
+            let _timer = tracing::info_span!("storage", method = "GET", attempt = 2);
             tracing::error!(target: "hyper", "secret");
         });
 

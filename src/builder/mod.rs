@@ -155,7 +155,7 @@ impl Builder {
 
         // With `--builder verify`, the program always runs, so only an unknown version is worth a
         // note.
-        if self.choice != BuilderChoice::Verify || self.unknown_program().is_some() {
+        if self.choice != BuilderChoice::Verify || self.untested_program().is_some() {
             let used_builders = self.used_builders.borrow();
             let used_programs = used_builders.iter().filter(|name| *name != builtin::NAME);
             notes.extend(used_programs.map(|name| format!("built by {name}")));
@@ -179,7 +179,7 @@ impl Builder {
     }
 
     /// Describes the program, if it was used and leeward does not know how its version behaves.
-    pub fn unknown_program(&self) -> Option<String> {
+    pub fn untested_program(&self) -> Option<String> {
         let was_used = self
             .used_builders
             .borrow()
@@ -205,7 +205,7 @@ impl Builder {
         restrictor: Restrictor,
         extent: Extent,
     ) -> anyhow::Result<BuildOutput> {
-        let _span = tracing::info_span!("build", %root);
+        let _timer = tracing::info_span!("build", %root);
         let task = BuildTask {
             files,
             root,

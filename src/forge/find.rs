@@ -194,7 +194,7 @@ pub(super) fn missing_names(wanted: &[String], existing: &[String]) -> Vec<Strin
 
 /// Sleeps with exponential backoff. Jitter keeps concurrent runs from giving up at the same moment.
 fn back_off(attempt: u32) {
-    let _wait = tracing::info_span!("wait for the pull request of another run");
+    let _timer = tracing::info_span!("wait for the pull request of another run");
     let jitter_ms = u64::from(getrandom::u32().unwrap_or_default()) % INITIAL_DELAY_MS;
     std::thread::sleep(Duration::from_millis(
         INITIAL_DELAY_MS * 2_u64.pow(attempt) + jitter_ms,

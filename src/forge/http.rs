@@ -215,7 +215,7 @@ impl HttpClient {
                         break outcome;
                     };
 
-                    let _wait = tracing::info_span!("wait before the forge is asked again");
+                    let _timer = tracing::info_span!("wait before the forge is asked again");
                     sleep(delay).await;
                     retries += 1;
                 }
@@ -224,7 +224,7 @@ impl HttpClient {
 
     async fn send_once(&self, request: &Request<'_>) -> Result<ForgeResponse, ApiError> {
         let description = self.describe_request(&request.method, &request.url);
-        let _call = tracing::info_span!("forge", call = %description);
+        let _timer = tracing::info_span!("forge", call = %description);
         let deadline = Instant::now()
             .checked_add(self.request_timeout)
             .map_or(self.deadline, |deadline| deadline.min(self.deadline));

@@ -41,7 +41,7 @@ struct NamedTip {
 }
 
 struct WorkTree {
-    git_folder: PathBuf,
+    git_dir: PathBuf,
     path: PathBuf,
 }
 
@@ -227,17 +227,17 @@ impl Repository {
                 .is_some_and(|text| text.trim_start_matches("ref:").trim() == name))
         };
         for WorkTree {
-            git_folder,
+            git_dir,
             path: work_tree,
         } in self.work_trees()?
         {
-            let (state, hint) = if refers_to_branch(git_folder.join("HEAD"))? {
+            let (state, hint) = if refers_to_branch(git_dir.join("HEAD"))? {
                 (
                     "checked out",
                     SuggestedCommand::git("switch").switch("--detach"),
                 )
-            } else if refers_to_branch(git_folder.join("rebase-merge/head-name"))?
-                || refers_to_branch(git_folder.join("rebase-apply/head-name"))?
+            } else if refers_to_branch(git_dir.join("rebase-merge/head-name"))?
+                || refers_to_branch(git_dir.join("rebase-apply/head-name"))?
             {
                 (
                     "being rebased",
@@ -351,7 +351,7 @@ impl Repository {
         let mut work_trees = Vec::new();
         if let Some(path) = self.raw.workdir() {
             work_trees.push(WorkTree {
-                git_folder: common.to_owned(),
+                git_dir: common.to_owned(),
                 // Collecting the components removes the trailing slash.
                 path: path.components().collect(),
             });
@@ -365,15 +365,12 @@ impl Repository {
         };
 
         for entry in entries {
-            let git_folder = entry.with_context(context)?.path();
+            let git_dir = entry.with_context(context)?.path();
             // The file `gitdir` contains the path `<work tree>/.git`.
-            let link = read_if_exists(&git_folder.join("gitdir"))?.unwrap_or_default();
-            let work_tree = git_folder
-                .join(link.trim_end())
-                .parent()
-                .map(Path::to_owned);
+            let link = read_if_exists(&git_dir.join("gitdir"))?.unwrap_or_default();
+            let work_tree = git_dir.join(link.trim_end()).parent().map(Path::to_owned);
             work_trees.push(WorkTree {
-                git_folder,
+                git_dir,
                 path: work_tree.unwrap_or_default(),
             });
         }

@@ -52,11 +52,11 @@ impl Repository {
     pub fn work_tree_that_would_add(file: &Path) -> Option<PathBuf> {
         let file = std::path::absolute(file).ok()?;
         let folder = file.parent()?.canonicalize().ok()?;
-        let git_folder = git2::Repository::discover_path(&folder, NO_CEILING_DIRS).ok()?;
+        let git_dir = git2::Repository::discover_path(&folder, NO_CEILING_DIRS).ok()?;
 
         // Git may support a repository that libgit2 cannot open, so assume that the file could be
         // committed.
-        let Ok(repository) = git2::Repository::open(&git_folder) else {
+        let Ok(repository) = git2::Repository::open(&git_dir) else {
             return Some(folder);
         };
         let top = repository.workdir()?;
@@ -71,11 +71,11 @@ impl Repository {
     }
 
     fn discover(dir: &Path) -> anyhow::Result<Self> {
-        let git_folder = git2::Repository::discover_path(dir, NO_CEILING_DIRS)
+        let git_dir = git2::Repository::discover_path(dir, NO_CEILING_DIRS)
             .map_err(|error| discovery_error(dir, error))?;
-        let main_git_folder = common_folder(&git_folder)?;
+        let main_git_folder = common_folder(&git_dir)?;
         refuse_unsupported(&main_git_folder.join("config"))?;
-        let opened = open_git_folder(&git_folder)?;
+        let opened = open_git_folder(&git_dir)?;
         if !opened.is_worktree() {
             return Ok(Self {
                 raw: opened,
@@ -157,11 +157,11 @@ fn open_git_folder(dir: &Path) -> Result<git2::Repository, Failure> {
 }
 
 /// Returns the folder that git's `safe.directory` names for a git folder.
-fn safe_directory(git_folder: &Path) -> &Path {
-    let is_in_work_tree = git_folder.file_name().is_some_and(|name| name == ".git");
-    match git_folder.parent() {
+fn safe_directory(git_dir: &Path) -> &Path {
+    let is_in_work_tree = git_dir.file_name().is_some_and(|name| name == ".git");
+    match git_dir.parent() {
         Some(work_tree) if is_in_work_tree => work_tree,
-        _ => git_folder,
+        _ => git_dir,
     }
 }
 
@@ -177,13 +177,13 @@ fn discovery_error(dir: &Path, error: git2::Error) -> Failure {
     }
 }
 
-/// Returns the Git folder of the main repository, which differs from `git_folder` only for a linked
+/// Returns the Git folder of the main repository, which differs from `git_dir` only for a linked
 /// work tree.
-fn common_folder(git_folder: &Path) -> anyhow::Result<PathBuf> {
-    let link = git_folder.join("commondir");
+fn common_folder(git_dir: &Path) -> anyhow::Result<PathBuf> {
+    let link = git_dir.join("commondir");
     match std::fs::read_to_string(&link) {
-        Ok(text) => Ok(git_folder.join(text.trim_end_matches(['\n', '\r']))),
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(git_folder.to_owned()),
+        Ok(text) => Ok(git_dir.join(text.trim_end_matches(['\n', '\r']))),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(git_dir.to_owned()),
         Err(error) => Err(error).with_context(|| format!("failed to read `{}`", link.display())),
     }
 }

@@ -1,9 +1,9 @@
 //! Runs the user's `git` program for network access and signing.
 //!
 //! Network calls never prompt. Git is also kept from running code that a repository could supply:
-//! hooks, filters, submodules, a file system monitor, or a `git` in the work tree. Other
-//! configuration applies, including `.git/config`, because anyone who can write that file can
-//! already run programs through any Git command.
+//! hooks, submodules, a file system monitor, or a `git` in the work tree. Filters never run, because
+//! no command checks out or stages files. Other configuration applies, including `.git/config`,
+//! because anyone who can write that file can already run programs through any Git command.
 
 use std::env;
 use std::ffi::OsString;
@@ -58,9 +58,9 @@ pub(super) struct GitProgram {
     path: PathBuf,
     /// The `PATH` of the subprocess.
     search_path: OsString,
-    git_folder: PathBuf,
+    git_dir: PathBuf,
     /// The working directory of the subprocess.
-    folder: PathBuf,
+    working_dir: PathBuf,
     /// Additional environment variables.
     variables: Vec<(String, String)>,
     /// The time limit for each command that uses the network.
@@ -83,8 +83,9 @@ impl GitProgram {
         let program = Self {
             path,
             search_path: env::join_paths(&folders).unwrap_or_default(),
-            git_folder: repository.work_tree_handle().path().to_owned(),
-            folder: repository.folder().to_owned(),
+            // In git2, `path` is the `.git` directory.
+            git_dir: repository.work_tree_handle().path().to_owned(),
+            working_dir: repository.folder().to_owned(),
             variables: unattended_variables(&repository.config()?)?,
             timeout,
         };
@@ -155,7 +156,7 @@ impl GitProgram {
         args: &[&str],
         timeout: Duration,
     ) -> anyhow::Result<ProcessOutput> {
-        let _call = tracing::info_span!("git", args = %args.join(" "));
+        let _timer = tracing::info_span!("git", args = %args.join(" "));
         let mut command = self.command(args);
         command.envs(self.variables.iter().map(|(name, value)| (name, value)));
         run(command, timeout, MAX_OUTPUT_BYTES)
@@ -167,10 +168,10 @@ impl GitProgram {
     pub(super) fn command(&self, args: &[&str]) -> Command {
         let mut command = Command::new(&self.path);
         command
-            .current_dir(&self.folder)
+            .current_dir(&self.working_dir)
             .arg("--no-pager")
             .arg("--no-replace-objects");
-        command.arg(path_option("--git-dir=", &self.git_folder));
+        command.arg(path_option("--git-dir=", &self.git_dir));
         command
             .args(CONFIG_OVERRIDES.iter().flat_map(|setting| ["-c", setting]))
             .args(args);
@@ -201,8 +202,8 @@ fn path_option(option: &str, path: &Path) -> OsString {
     argument
 }
 
-/// Returns the variables for running Git unattended. They disable prompts, but an askpass program
-/// or SSH command that the user configured is kept.
+/// Returns the variables for running Git unattended. They disable prompts, but keep the user's
+/// `GIT_ASKPASS`, `core.askpass` and SSH command.
 fn unattended_variables(config: &GitConfig) -> anyhow::Result<Vec<(String, String)>> {
     let mut variables = vec![
         ("GIT_TERMINAL_PROMPT", "0"),

@@ -87,7 +87,7 @@ impl Repository {
             command.env_remove(name);
         }
 
-        let _call = tracing::info_span!("sign the commit");
+        let _timer = tracing::info_span!("sign the commit");
         let output = command.output().context("failed to run `git`")?;
         if output.status.success() {
             return Ok(

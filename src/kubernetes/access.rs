@@ -297,7 +297,7 @@ fn build_client(
     options: &KubeOptions,
     runtime: &Runtime,
 ) -> anyhow::Result<Client> {
-    let _span = plugin.map(|plugin| tracing::info_span!("credential plugin", %plugin));
+    let _timer = plugin.map(|plugin| tracing::info_span!("credential plugin", %plugin));
     let (sender, receiver) = mpsc::channel();
     let handle = runtime.handle().clone();
 

@@ -196,7 +196,7 @@ impl Transport {
                 Some(delay) if request.allows_retry && ends_in_time(delay) => delay,
                 _ => return outcome.map_err(|failure| failure.error),
             };
-            let _wait = tracing::info_span!("wait before the API server is asked again");
+            let _timer = tracing::info_span!("wait before the API server is asked again");
             sleep(delay).await;
 
             retries += 1;
@@ -377,11 +377,11 @@ pub(super) async fn run_concurrently<T>(
         .await
 }
 
-/// Queues requests briefly so that they reuse connections.
+/// Runs a third of a batch's requests at a time, so that the others reuse those connections. A new
+/// connection costs about as many round trips as three requests, so more would not be faster.
 ///
-/// Opening a connection takes about as many round trips as three requests on an open one. A request
-/// leaves the queue after [`MAX_QUEUE_TIME`] at the latest, so one that hangs cannot block the
-/// others.
+/// A request leaves the queue after [`MAX_QUEUE_TIME`] at the latest, so one that hangs cannot
+/// block the others.
 pub(super) struct ConnectionLimiter(Semaphore);
 
 impl ConnectionLimiter {

@@ -45,7 +45,7 @@ pub(super) async fn wait_for_change(
     objects: &[WatchedObject],
     max_wait: Duration,
 ) {
-    let _wait = tracing::info_span!("wait for a change", at_most = ?max_wait);
+    let _timer = tracing::info_span!("wait for a change", at_most = ?max_wait);
     let watches = objects.iter().filter_map(|watched| {
         let address = locate::address_of(client, &watched.id).ok()??;
         let name = encode_segment(&watched.id.name);

@@ -38,7 +38,7 @@ pub(super) async fn fetch(
     url: &Url,
     deadline: Instant,
 ) -> Option<CertificateInfo> {
-    let _span = tracing::info_span!("storage HEAD", url = %without_query(url));
+    let _timer = tracing::info_span!("storage HEAD", url = %without_query(url));
     let request = client.request(Method::HEAD, url.clone()).send();
     let response = tokio::time::timeout(time_left(deadline), request)
         .await

@@ -26,7 +26,7 @@ pub(super) async fn probe_connection(
     recorder: &mut ProbeRecorder,
 ) -> bool {
     let url = endpoint.url();
-    let _span = tracing::info_span!("connect to", %url);
+    let _timer = tracing::info_span!("connect to", %url);
     let reason = match resolve(endpoint, deadline).await {
         Ok(addresses) => {
             let ips: Vec<String> = addresses

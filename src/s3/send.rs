@@ -81,7 +81,7 @@ pub(super) async fn send_and_read(
         redactor,
     } = request;
 
-    let _span = tracing::info_span!("storage", %method, url = %without_query(&url));
+    let _timer = tracing::info_span!("storage", %method, url = %without_query(&url));
     let started = Instant::now();
     let round_trip = async {
         let mut response = client

@@ -33,6 +33,14 @@ pub(super) enum RoundTrip {
 }
 
 impl RoundTrip {
+    /// Returns the version of go-yaml that decodes the node.
+    fn dialect(self) -> Dialect {
+        match self {
+            Self::SkippedV2 => Dialect::V2,
+            Self::Skipped | Self::Block | Self::Flow => Dialect::V3,
+        }
+    }
+
     /// Returns how the children of a collection are written.
     pub(super) fn inside(self, is_flow: bool) -> Self {
         if is_flow && self == Self::Block {
@@ -96,39 +104,21 @@ pub(super) fn key_text(key: &Scalar, round_trip: RoundTrip) -> Result<Arc<str>> 
     let resolved = if is_string {
         ResolvedScalar::Str
     } else {
-        resolve(&key.value, dialect(round_trip))
+        resolve(&key.value, round_trip.dialect())
     };
 
-    let is_v2 = dialect(round_trip) == Dialect::V2;
-    match resolved {
-        ResolvedScalar::Bool(value) if is_v2 => {
-            return Ok(Arc::from(value.to_string()));
+    match (resolved, round_trip.dialect()) {
+        (ResolvedScalar::Str, _) | (ResolvedScalar::Time(_), Dialect::V2) => {
+            check_characters(&key.value)?;
+            Ok(Arc::clone(&key.value))
         }
-        ResolvedScalar::Int(value) if is_v2 => {
-            return Ok(Arc::from(value.to_string()));
-        }
-        ResolvedScalar::Str => {}
-        ResolvedScalar::Time(_) if is_v2 => {}
-        _ if is_v2 => {
-            return Err(unsupported(format!("the mapping key `{}`", key.value)));
-        }
-        _ => {
-            return Err(invalid(format!(
-                "the mapping key `{}` is not a string",
-                key.value
-            )));
-        }
-    }
-
-    check_characters(&key.value)?;
-    Ok(Arc::clone(&key.value))
-}
-
-fn dialect(round_trip: RoundTrip) -> Dialect {
-    if round_trip == RoundTrip::SkippedV2 {
-        Dialect::V2
-    } else {
-        Dialect::V3
+        (ResolvedScalar::Bool(value), Dialect::V2) => Ok(Arc::from(value.to_string())),
+        (ResolvedScalar::Int(value), Dialect::V2) => Ok(Arc::from(value.to_string())),
+        (_, Dialect::V2) => Err(unsupported(format!("the mapping key `{}`", key.value))),
+        (_, Dialect::V3) => Err(invalid(format!(
+            "the mapping key `{}` is not a string",
+            key.value
+        ))),
     }
 }
 
@@ -148,11 +138,12 @@ pub(super) fn from_scalar(scalar: &Scalar, round_trip: RoundTrip) -> Result<Valu
         _ => true,
     };
 
-    // The text must fit the scalar's tag even if the result is a string, so infer its type first.
+    // The text must fit the scalar's tag even if the result is a string. A string tag accepts any
+    // text, so that case needs no inference.
     let inferred = if is_forced_string && scalar.tag == Tag::Str {
         ResolvedScalar::Str
     } else {
-        resolve(text, dialect(round_trip))
+        resolve(text, round_trip.dialect())
     };
     check_tag(scalar, inferred.tag())?;
 
@@ -171,7 +162,7 @@ pub(super) fn from_scalar(scalar: &Scalar, round_trip: RoundTrip) -> Result<Valu
                 .ok_or_else(|| invalid(format!("the number `{text}` has no JSON")))?
                 .into()
         }
-        ResolvedScalar::Time(time) if round_trip != RoundTrip::SkippedV2 => Value::String(time),
+        ResolvedScalar::Time(time) if round_trip.dialect() == Dialect::V3 => Value::String(time),
         ResolvedScalar::Time(_) | ResolvedScalar::Str => {
             check_characters(text)?;
             Value::String(if round_trip == RoundTrip::Block {

@@ -26,7 +26,7 @@ pub(super) struct LabelEntry {
     pub(super) pairs: BTreeMap<String, String>,
     include_selectors: bool,
     include_templates: bool,
-    /// `None` if absent. Versions that do not know this field reject it even if it is `false`.
+    /// `None` if absent or null. Versions that do not know this field reject it even if it is `false`.
     include_volume_claim_templates: Option<bool>,
     /// Additional fields that get the labels.
     pub(super) fields: Vec<FieldSpec>,

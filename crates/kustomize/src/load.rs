@@ -10,7 +10,7 @@ use std::sync::Arc;
 use super::error::{BuildError, Result, invalid, over_limit, unsupported};
 use super::files::{Entry, Files, Followed, follow, parent};
 use super::options::Options;
-use super::remote::is_url;
+use super::remote::is_http_url;
 use super::restrict::Restrictor;
 
 /// A file that was read.
@@ -89,7 +89,7 @@ impl<'a> Loader<'a> {
 
     /// Reads a file named in a kustomization of folder `root`.
     pub(super) fn load(&self, root: &str, path: &str) -> Result<LoadedFile> {
-        if is_url(path) {
+        if is_http_url(path) {
             return Err(unsupported(format!("the remote file `{path}`")).in_file(root));
         }
         match self.find(root, path)? {

@@ -1,33 +1,39 @@
 //! Detects whether an entry of a kustomization is a remote base or a local path.
 
-/// Returns whether an entry is a URL or a Git shorthand, which kustomize fetches if no such local
-/// path exists.
+/// Returns whether an entry looks like a URL or a Git address. For the forms that could also be a
+/// local path, kustomize prefers the path if it exists.
 pub fn is_remote(entry: &str) -> bool {
     // Inline YAML or JSON may contain a URL, but is not one.
     if entry.contains(|c: char| c.is_whitespace() || c == '{') {
         return false;
     }
 
+    let has_scheme = entry.contains("://");
+    let has_revision_query = entry.contains("?ref=") || entry.contains("?version=");
+    let has_git_suffix = entry.contains(".git/") || entry.strip_suffix(".git").is_some();
+    let has_known_prefix = ["git::", "gh:", "gitlab.com/", "bitbucket.org/"]
+        .iter()
+        .any(|prefix| entry.starts_with(prefix));
+    let is_scp_address = entry
+        .split_once(':')
+        .is_some_and(|(host, _)| host.contains('@'));
+    // As in `REPOSITORY//SUBDIRECTORY`.
+    let has_subdirectory_separator = entry.trim_start_matches('/').contains("//");
+
     is_always_remote(entry)
-        || entry.contains("://")
-        || entry.contains("?ref=")
-        || entry.contains("?version=")
-        || entry.contains(".git/")
-        || entry.strip_suffix(".git").is_some()
-        || ["git::", "gh:", "gitlab.com/", "bitbucket.org/"]
-            .iter()
-            .any(|start| entry.starts_with(start))
-        || entry
-            .split_once(':')
-            .is_some_and(|(host, _)| host.contains('@'))
-        || entry.trim_start_matches('/').contains("//")
+        || has_scheme
+        || has_revision_query
+        || has_git_suffix
+        || has_known_prefix
+        || is_scp_address
+        || has_subdirectory_separator
 }
 
 /// Whether kustomize fetches an entry even if a local folder of that name exists.
 pub(super) fn is_always_remote(path: &str) -> bool {
     let lower = path.to_ascii_lowercase();
     let lower = lower.strip_prefix("git::").unwrap_or(&lower);
-    let has_scheme = ["ssh://", "https://", "http://", "file://"]
+    let has_git_scheme = ["ssh://", "https://", "http://", "file://"]
         .iter()
         .any(|scheme| lower.starts_with(scheme));
     // The scp form of Git addresses, such as `git@host:org/repo`.
@@ -38,15 +44,15 @@ pub(super) fn is_always_remote(path: &str) -> bool {
             .chars()
             .all(|character| character.is_ascii_alphanumeric() || character == '-');
 
-    is_url(path)
-        || has_scheme
+    is_http_url(path)
+        || has_git_scheme
         || has_user
         || lower.starts_with("github.com/")
         || lower.starts_with("github.com:")
 }
 
-/// Whether a path is an HTTP address.
-pub(super) fn is_url(path: &str) -> bool {
+/// Whether a path has an HTTP scheme, with or without slashes after it.
+pub(super) fn is_http_url(path: &str) -> bool {
     let lower = path.trim_start().to_ascii_lowercase();
     lower.starts_with("http:") || lower.starts_with("https:")
 }

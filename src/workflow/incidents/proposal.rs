@@ -91,7 +91,7 @@ impl Proposal {
         // These incidents currently send backups somewhere other than the original storage.
         let mut redirecting_incidents: Vec<&Incident> =
             base_overlays.iter().map(|other| &other.incident).collect();
-        redirecting_incidents.retain(|other| other.has_moved());
+        redirecting_incidents.retain(|other| other.writes_to_target());
 
         Ok(Self {
             merge: ProposalMerge {

@@ -29,6 +29,12 @@ pub(crate) struct IncidentRecord {
 }
 
 impl IncidentRecord {
+    /// Returns whether a revert of this incident broke the backups. Until `status` has cleared
+    /// `before_revert` for the harmless ones, every revert counts.
+    pub(crate) fn is_harmful_revert(&self) -> bool {
+        self.before_revert.is_some()
+    }
+
     pub(super) fn new(
         incident: Incident,
         folder: RepoPath,

@@ -188,7 +188,8 @@ impl KeyContext<'_> {
     }
 
     /// Removes the failed tests of folders that the key can do without, and returns a warning for
-    /// each. These are the folders of `leeward backups --copy-to` that hold no copies.
+    /// each. These are the folders of `leeward backups --copy-to` that hold no copies. Except for
+    /// `--revoke`, a folder whose contents are unknown counts as empty.
     pub(super) fn downgrade_optional_failures(&self, tests: &mut Vec<FolderTest>) -> Vec<String> {
         let mut warnings = Vec::new();
         tests.retain(|test| {

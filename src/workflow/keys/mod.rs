@@ -37,7 +37,7 @@ use extra_folders::ExtraFolders;
 use live::DeployedClusters;
 pub(crate) use request::{KeyAction, KeyRequest, KeyStorage};
 use scope::KeyScope;
-use secrets::CurrentKeys;
+use secrets::OldKeys;
 
 pub(crate) struct KeyOutcome {
     pub(crate) report: KeyReport,
@@ -54,7 +54,7 @@ struct KeyContext<'a> {
     /// The S3 folders of earlier Backups and of copies, which the key needs too.
     extra_folders: ExtraFolders,
     /// Empty unless the request asks for the current keys.
-    current_keys: CurrentKeys,
+    current_keys: OldKeys,
     admin_keys: Option<S3Credentials>,
     now: Timestamp,
 }
@@ -72,9 +72,9 @@ pub(crate) fn run(request: &KeyRequest, now: Timestamp) -> anyhow::Result<KeyOut
         None => DeployedClusters::default(),
     };
     let current_keys = if request.reads_current_keys {
-        CurrentKeys::collect(&live)
+        OldKeys::collect(&live)
     } else {
-        CurrentKeys::default()
+        OldKeys::default()
     };
 
     // Every folder that is accessed with an old key or the new one has to be covered.

@@ -13,7 +13,7 @@ use super::KeyContext;
 use super::git_state::GitState;
 use super::live::DeployedCluster;
 use super::scope::ScopedCluster;
-use super::secrets::{contains_key, has_altered_key};
+use super::secrets::{contains_key, is_inexact_copy};
 use crate::discovery::SecretLookup;
 use crate::failure::{Failure, external, refused};
 use crate::kubernetes::ListRequest;
@@ -124,7 +124,7 @@ impl KeyContext<'_> {
 
             let problem = if contains_key(secret, old_keys) {
                 "still has the old key"
-            } else if cluster.rotated_secrets.contains(name) && has_altered_key(secret, new_key) {
+            } else if cluster.rotated_secrets.contains(name) && is_inexact_copy(secret, new_key) {
                 "has the new access key, but not exactly the key that was tested,"
             } else {
                 continue;

@@ -15,19 +15,19 @@ use crate::s3::S3Credentials;
 /// `S3Credentials::from_secret` takes a label for its errors, which this module discards.
 const NO_ORIGIN: &str = "";
 
-/// The access keys that a rotation is about to replace. Messages call them the old keys.
+/// The access keys that a rotation is about to replace.
 #[derive(Default)]
-pub(super) struct CurrentKeys {
+pub(super) struct OldKeys {
     pub(super) keys: Vec<SecretString>,
     /// A message for each cluster whose key is unknown.
     pub(super) notes: Vec<String>,
 }
 
-impl CurrentKeys {
+impl OldKeys {
     pub(super) fn collect(live: &DeployedClusters) -> Self {
-        let mut current = Self::default();
+        let mut old = Self::default();
         for (id, reason) in &live.unread {
-            current.notes.push(format!(
+            old.notes.push(format!(
                 "the old key of {id} is not known: {}",
                 reason.message
             ));
@@ -45,10 +45,10 @@ impl CurrentKeys {
                     Ok(secret) => {
                         // A Secret without keys has nothing to revoke.
                         if let Ok(keys) = S3Credentials::from_secret(secret, NO_ORIGIN) {
-                            current.add(keys.access_key.expose_secret().trim());
+                            old.add(keys.access_key.expose_secret().trim());
                         }
                     }
-                    Err(error) => current.notes.push(format!(
+                    Err(error) => old.notes.push(format!(
                         "the old key of {id} is not known: {}",
                         error.message
                     )),
@@ -56,12 +56,12 @@ impl CurrentKeys {
             }
         }
 
-        if current.keys.is_empty() && current.notes.is_empty() {
-            current.notes.push(
+        if old.keys.is_empty() && old.notes.is_empty() {
+            old.notes.push(
                 "the old key is not known: its Secret does not exist, or has no key".to_owned(),
             );
         }
-        current
+        old
     }
 
     fn add(&mut self, access_key: &str) {
@@ -79,9 +79,9 @@ impl CurrentKeys {
     }
 }
 
-/// Returns whether a Secret has the access key of `tested` without being an exact copy of `tested`,
-/// for example because of a wrong secret key or a trailing newline.
-pub(super) fn has_altered_key(secret: &Value, tested: &S3Credentials) -> bool {
+/// Returns whether a Secret holds the `expected` access key, but its credentials differ, for
+/// example by a wrong secret key or a trailing newline.
+pub(super) fn is_inexact_copy(secret: &Value, expected: &S3Credentials) -> bool {
     fn expose(keys: &S3Credentials) -> [Option<&str>; 3] {
         [
             Some(&keys.access_key),
@@ -92,8 +92,8 @@ pub(super) fn has_altered_key(secret: &Value, tested: &S3Credentials) -> bool {
     }
 
     let is_exact_copy = S3Credentials::from_secret(secret, NO_ORIGIN)
-        .is_ok_and(|stored| expose(&stored) == expose(tested));
-    contains_key(secret, std::slice::from_ref(&tested.access_key)) && !is_exact_copy
+        .is_ok_and(|stored| expose(&stored) == expose(expected));
+    contains_key(secret, std::slice::from_ref(&expected.access_key)) && !is_exact_copy
 }
 
 /// Returns whether any entry of a Secret holds one of the access keys.

@@ -14,8 +14,8 @@ use crate::suggestion::{Hint, placeholder};
 use crate::workflow::files::check_empty_folder;
 use crate::workflow::forges::is_on_forge;
 use crate::workflow::recovery::{
-    ConfigFile, DirectOptions, Proven, RecoveryOutcome, RecoveryRequest, build_report,
-    command_after_merge, plan_refusal, recover, uncommitted_config,
+    ConfigFile, DirectOptions, ProvenChanges, RecoveryOutcome, RecoveryRequest, build_report,
+    command_after_merge, failure_if_refused, recover, uncommitted_config,
 };
 
 pub struct PlanRequest {
@@ -55,7 +55,7 @@ pub fn run(
     // `proven` holds the file changes, which were built and found to match the plan. A refused plan
     // has none.
     let Some(proven) = &recovery.proven else {
-        let refusal = plan_refusal(&recovery, &request);
+        let refusal = failure_if_refused(&recovery, &request);
         return Ok(RecoveryOutcome::new(report, refusal));
     };
 
@@ -107,7 +107,7 @@ fn read_uncommitted_config(repository: &Repository) -> anyhow::Result<Option<Con
     }))
 }
 
-fn write_files(folder: &Path, proven: &Proven) -> anyhow::Result<()> {
+fn write_files(folder: &Path, proven: &ProvenChanges) -> anyhow::Result<()> {
     check_empty_folder(folder, Hint::flag("--out", placeholder("DIR")))?;
 
     for (path, content) in &proven.changes {

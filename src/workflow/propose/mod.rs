@@ -19,7 +19,8 @@ use crate::redact;
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::recovery::{
-    RecoveryOutcome, RecoveryRequest, build_report, command_after_merge, plan_refusal, recover,
+    RecoveryOutcome, RecoveryRequest, build_report, command_after_merge, failure_if_refused,
+    recover,
 };
 use commit::{CommitMode, commit_recovery, proposal_branch};
 use pull_request::PullRequestUpdate;
@@ -80,7 +81,7 @@ fn commit_locally(
 
     Ok(RecoveryOutcome::new(
         report,
-        plan_refusal(&recovery, request),
+        failure_if_refused(&recovery, request),
     ))
 }
 

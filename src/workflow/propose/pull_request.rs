@@ -16,7 +16,7 @@ use crate::workflow::RepositoryOptions;
 use crate::workflow::errors::error_messages;
 use crate::workflow::forges::{connect, detect_project, pull_request_result};
 use crate::workflow::preview::{self, LiveOptions, PreviewRequest};
-use crate::workflow::recovery::{Proven, Recovery, RecoveryRequest, pull_request_follow_up};
+use crate::workflow::recovery::{ProvenChanges, Recovery, RecoveryRequest, pull_request_follow_up};
 
 pub(super) struct PullRequestUpdate<'a> {
     pub repository: &'a Repository,
@@ -47,7 +47,7 @@ impl PullRequestUpdate<'_> {
             .recovery
             .proven
             .as_ref()
-            .is_some_and(Proven::is_already_merged);
+            .is_some_and(ProvenChanges::is_already_merged);
 
         // Prepare the manual fallback first, so that the user gets it if any later step fails.
         let project = detect_project(self.remote, self.options.forge);

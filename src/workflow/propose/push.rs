@@ -13,7 +13,9 @@ use crate::git::{
     PUSH_ATTEMPTS, PushCandidate, PushDestination, PushOutcome, Remote, Repository, Signing,
 };
 use crate::report::ProposalReport;
-use crate::workflow::recovery::{Recovery, RecoveryRequest, config_text, plan_refusal, recover};
+use crate::workflow::recovery::{
+    Recovery, RecoveryRequest, config_text, failure_if_refused, recover,
+};
 
 pub(super) struct PushResult {
     /// The recovery of the last attempt.
@@ -51,7 +53,7 @@ pub(super) fn push_recovery(
     now: Timestamp,
 ) -> anyhow::Result<PushResult> {
     let initial = recover(repository, request, now)?;
-    if let Some(refusal) = plan_refusal(&initial, request) {
+    if let Some(refusal) = failure_if_refused(&initial, request) {
         return Ok(PushResult {
             recovery: initial,
             proposal: None,
@@ -117,7 +119,7 @@ pub(super) fn push_recovery(
         .is_some_and(|published| published.push == PushOutcome::Pushed);
     let failure = published
         .and_then(|published| published.failure)
-        .or_else(|| plan_refusal(&recovery, request));
+        .or_else(|| failure_if_refused(&recovery, request));
 
     Ok(PushResult {
         recovery,

@@ -53,7 +53,7 @@ use checks::neighbours::Neighbours;
 use checks::nested_roots::refuse_roots_in_plain_folders;
 use cleanup::prove_cleanup;
 use inputs::{collect_subjects, planner_request};
-use overlay::editor::ActivatedCluster;
+use overlay::editor::RebuiltCluster;
 use overlay::ineffective::IneffectiveOverlays;
 use overlay::prove_overlays;
 use plain_folder::cleanup::remove_created_kustomizations;
@@ -73,7 +73,7 @@ pub use direct::DirectOptions;
 pub use evidence::bounds::{BackupBounds, find_backup_bounds};
 pub use inputs::resolve_operator_rules;
 pub use plain_folder::build_manifests;
-pub use report::{RecoveryOutcome, build_report, plan_refusal};
+pub use report::{RecoveryOutcome, build_report, failure_if_refused};
 pub use request::{
     IncidentOptions, RecoveryRequest, SavedVerdict, SelectionOptions, TargetOptions,
 };
@@ -111,20 +111,20 @@ pub struct Recovery {
     /// The other roots that read a changed file.
     neighbours: Neighbours,
     /// `None` if the plan is refused.
-    pub proven: Option<Proven>,
+    pub proven: Option<ProvenChanges>,
 }
 
 /// File changes whose build matches the plan.
-pub struct Proven {
+pub struct ProvenChanges {
     /// Every file that differs from the base.
     pub changes: FileChanges,
     /// The result for each cluster, in the order of the plan.
-    clusters: Vec<ActivatedCluster>,
+    clusters: Vec<RebuiltCluster>,
     /// The original content of the changed files.
     original_files: BTreeMap<RepoPath, Vec<u8>>,
 }
 
-impl Proven {
+impl ProvenChanges {
     /// Returns whether the base already has every file as planned, which leaves nothing to commit.
     pub fn is_already_merged(&self) -> bool {
         self.changes.is_empty()
@@ -256,7 +256,7 @@ fn prove_stage(
     tree: &Tree<'_>,
     without_incident: &BaseWithoutIncident,
     plan: &mut Plan,
-) -> anyhow::Result<(Proven, Vec<Finding>)> {
+) -> anyhow::Result<(ProvenChanges, Vec<Finding>)> {
     if plan.stage == Stage::Cleanup {
         let mut proven = prove_cleanup(state, without_incident, plan)?;
         let findings = remove_created_kustomizations(state, tree, plan, &mut proven)?;

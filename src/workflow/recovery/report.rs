@@ -1,9 +1,9 @@
 //! Builds the report of a recovery, with every value that could be a secret redacted.
 
-use super::overlay::editor::ActivatedCluster;
+use super::overlay::editor::RebuiltCluster;
 use super::request::RecoveryRequest;
 use super::sanitize::sanitize_line;
-use super::{Proven, Recovery};
+use super::{ProvenChanges, Recovery};
 use crate::failure::{Failure, refused};
 use crate::lifecycle::IncidentState;
 use crate::model::backup::Schedule;
@@ -100,7 +100,7 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
             .findings
             .iter()
             .cloned()
-            .chain(warn_unknown_builder(recovery))
+            .chain(untested_builder_warning(recovery))
             .collect(),
         files,
         proof,
@@ -126,8 +126,8 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
 }
 
 /// Warns if the build used a version of kustomize that leeward was not tested with.
-fn warn_unknown_builder(recovery: &Recovery) -> Option<Finding> {
-    let program = recovery.builder.unknown_program()?;
+fn untested_builder_warning(recovery: &Recovery) -> Option<Finding> {
+    let program = recovery.builder.untested_program()?;
     Some(
         Finding::warn("builder-version", format!("built by {program}"))
             .hint("install `kustomize` 5.8.1"),
@@ -138,15 +138,15 @@ fn warn_unknown_builder(recovery: &Recovery) -> Option<Finding> {
 fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -> ClusterReport {
     let name = recovery.cluster_names[index].clone();
     // The cluster as it builds with the new files. A refused plan has no such build.
-    let activated = recovery
+    let rebuilt = recovery
         .proven
         .as_ref()
         .map(|proven| &proven.clusters[index]);
-    let redactor = create_redactor(plan, activated);
-    let diff = activated.map(|activated| {
+    let redactor = create_redactor(plan, rebuilt);
+    let diff = rebuilt.map(|rebuilt| {
         report::unified_diff(
-            &redactor.redact_yaml(&activated.yaml_before),
-            &redactor.redact_yaml(&activated.yaml_after),
+            &redactor.redact_yaml(&rebuilt.yaml_before),
+            &redactor.redact_yaml(&rebuilt.yaml_after),
             &name,
         )
     });
@@ -171,8 +171,12 @@ fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -
             .collect(),
         unchanged_schedules: unchanged_schedule_names(plan),
         is_refused: plan.is_refused(),
-        findings: redact_findings(&plan.findings, &redactor),
-        activation: activated.map(describe_activation),
+        findings: plan
+            .findings
+            .iter()
+            .map(|finding| redact_finding(finding, &redactor))
+            .collect(),
+        activation: rebuilt.map(describe_activation),
         diff: redactor.redact(&diff.unwrap_or_default()),
         cluster: name,
     }
@@ -189,38 +193,37 @@ fn unchanged_schedule_names(plan: &ClusterPlan) -> Vec<String> {
 }
 
 /// Returns a redactor for the secrets in a cluster before and after the change.
-fn create_redactor(plan: &ClusterPlan, activated: Option<&ActivatedCluster>) -> Redactor {
-    let built_secrets = activated
+fn create_redactor(plan: &ClusterPlan, rebuilt: Option<&RebuiltCluster>) -> Redactor {
+    let built_secrets = rebuilt
         .into_iter()
-        .flat_map(|activated| activated.secret_values.iter().cloned());
+        .flat_map(|rebuilt| rebuilt.secret_values.iter().cloned());
     let backup_specs = [&plan.cluster.backup.value, &plan.desired_spec.value];
     Redactor::new(built_secrets.chain(backup_specs.into_iter().flat_map(secret_values)))
 }
 
-fn redact_findings(findings: &[Finding], redactor: &Redactor) -> Vec<Finding> {
-    findings
-        .iter()
-        .map(|finding| Finding {
-            message: redactor.redact(&finding.message),
-            ..finding.clone()
-        })
-        .collect()
+fn redact_finding(finding: &Finding, redactor: &Redactor) -> Finding {
+    let redact = |text: &str| redactor.redact(text);
+    Finding {
+        message: redact(&finding.message),
+        hint: finding.hint.clone().map(|hint| hint.redacted(redact)),
+        ..finding.clone()
+    }
 }
 
 /// Names the edit that makes kustomize apply the change to a cluster.
-fn describe_activation(activated: &ActivatedCluster) -> String {
-    let description = match activated.method {
+fn describe_activation(rebuilt: &RebuiltCluster) -> String {
+    let description = match rebuilt.method {
         None => "the cluster's own manifest",
         Some(ActivationMethod::Component) => "a line in the root's `components`",
         Some(ActivationMethod::Append) => "the patch at the end of the root's `patches`",
     };
-    match &activated.fallback_reason {
+    match &rebuilt.fallback_reason {
         Some(reason) => format!("{description}, since {reason}"),
         None => description.to_owned(),
     }
 }
 
-fn describe_files(proven: &Proven) -> Vec<ChangedFileReport> {
+fn describe_files(proven: &ProvenChanges) -> Vec<ChangedFileReport> {
     let describe_file = |(path, bytes): (&RepoPath, &Option<Vec<u8>>)| {
         let description = match (proven.original_files.get(path), bytes) {
             (_, None) => "removed".to_owned(),
@@ -238,13 +241,14 @@ fn describe_files(proven: &Proven) -> Vec<ChangedFileReport> {
 
 /// Returns the failure for a refused plan. If only some clusters are refused, the hint proposes the
 /// others.
-pub fn plan_refusal(recovery: &Recovery, request: &RecoveryRequest) -> Option<Failure> {
+pub fn failure_if_refused(recovery: &Recovery, request: &RecoveryRequest) -> Option<Failure> {
     let plans = &recovery.plan.clusters;
     let first_refused = plans.iter().find(|plan| plan.is_refused())?;
     let finding = first_refused
         .findings
         .iter()
-        .find(|finding| finding.level == Level::Refuse);
+        .find(|finding| finding.level == Level::Refuse)
+        .map(|finding| redact_finding(finding, &create_redactor(first_refused, None)));
 
     let mut refused_names = Vec::new();
     let mut accepted = Vec::new();
@@ -257,6 +261,7 @@ pub fn plan_refusal(recovery: &Recovery, request: &RecoveryRequest) -> Option<Fa
     }
 
     let reason = finding
+        .as_ref()
         .map(|finding| format!("{}: {}", finding.id, finding.message))
         .unwrap_or_default();
     let message = format!(
@@ -264,7 +269,7 @@ pub fn plan_refusal(recovery: &Recovery, request: &RecoveryRequest) -> Option<Fa
         report::abbreviate_list(&refused_names)
     );
     let hint = if accepted.is_empty() {
-        finding.and_then(|finding| finding.hint.clone())
+        finding.and_then(|finding| finding.hint)
     } else {
         Some(request.propose_command_for(accepted).into())
     };

@@ -52,7 +52,7 @@ fn check_shared_location(
     cluster: &Cluster,
     roots: &BuiltRoots,
 ) -> Option<Finding> {
-    if !incident.has_moved() {
+    if !incident.writes_to_target() {
         return None;
     }
 

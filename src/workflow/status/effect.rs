@@ -118,7 +118,7 @@ pub(super) fn warn_and_mark_harmful_reverts(
 /// [`warn_and_mark_harmful_reverts`] has to run first.
 pub(super) fn was_removed_safely(record: &IncidentRecord, roots: &BuiltRoots) -> bool {
     record.state == IncidentGitState::Removed
-        && record.before_revert.is_none()
+        && !record.is_harmful_revert()
         && record
             .incident
             .as_ref()

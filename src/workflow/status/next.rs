@@ -71,6 +71,7 @@ impl CommandContext<'_> {
                 SuggestedCommand::leeward(Status).flag("--incident", record.superseded_by.as_ref()?)
             }
             NextStep::Diagnose => {
+                // Prefer the short form `NAMESPACE/NAME`. Without a namespace, add the root instead.
                 let cluster = &incident.cluster;
                 let recorded_name = if cluster.namespace.is_empty() {
                     cluster.to_selector()
@@ -114,9 +115,7 @@ fn rollout(record: &IncidentRecord, confirmed_backup: Option<&str>) -> Option<Ro
         IncidentGitState::Edited | IncidentGitState::WithoutEffect => Rollout::Drifted,
         IncidentGitState::EffectUnknown => Rollout::Unbuildable,
         IncidentGitState::Superseded => Rollout::Superseded,
-        // `effect::warn_and_mark_harmful_reverts` has kept `before_revert` only if the removal
-        // broke the backups.
-        IncidentGitState::Removed if record.before_revert.is_some() => Rollout::Reverted,
+        IncidentGitState::Removed if record.is_harmful_revert() => Rollout::Reverted,
         IncidentGitState::Removed | IncidentGitState::ClusterGone => Rollout::Removed,
         IncidentGitState::Unreadable => return None,
     })

@@ -385,3 +385,23 @@ fn an_error_about_an_overridden_patch_prints_no_secret() {
         "{run:?}"
     );
 }
+
+#[test]
+fn the_error_of_a_refused_plan_shows_no_secret() {
+    let repo = repo_with_secrets();
+    // The refusal quotes the name of the missing storage, which is also the value of a secret.
+    repo.replace(
+        MANIFEST,
+        "storageName: minio-a-binlogs",
+        "storageName: sesame-one",
+    );
+    repo.commit("Paste a key into the wrong field");
+
+    let run = repo.leeward(&failover_as("plan", &["--format", "json"]));
+
+    assert!(run.stderr.contains("is refused"), "{run:?}");
+    assert!(
+        !run.stdout.contains("sesame") && !run.stderr.contains("sesame"),
+        "{run:?}"
+    );
+}

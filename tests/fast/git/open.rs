@@ -44,8 +44,8 @@ fn opens_a_subfolder_a_bare_repository_and_linked_work_trees() {
 
     // A clone whose Git directory is outside its work tree.
     let work_tree = repo.temp_dir().join("apart");
-    let git_folder = repo.temp_dir().join("apart.git");
-    let option = format!("--separate-git-dir={}", git_folder.display());
+    let git_dir = repo.temp_dir().join("apart.git");
+    let option = format!("--separate-git-dir={}", git_dir.display());
     repo.git(&["clone", "-q", &option, ".", work_tree.to_str().unwrap()]);
     assert_eq!(
         Repository::open(&work_tree.join("docs"))

@@ -72,7 +72,7 @@ pub(crate) fn ensure(condition: bool, message: impl Into<String>) -> Result<(), 
 
 impl MergedStage {
     /// Returns whether the recovery must point binlog collection at another storage.
-    fn moves_binlogs(&self) -> bool {
+    fn redirects_binlogs(&self) -> bool {
         let moves_to_s3 = matches!(
             self.kind,
             RecoveryKind::Failover | RecoveryKind::ExistingStorage
@@ -217,9 +217,9 @@ fn new_storages_are_used(case: &MergedStage) -> Result<(), String> {
     }
 
     for (_, new) in case.affected_schedules() {
-        let has_moved = !FAILED_STORAGES.contains(&text(&new["storageName"]));
+        let writes_to_target = !FAILED_STORAGES.contains(&text(&new["storageName"]));
         ensure(
-            has_moved == case.kind.moves_schedules(),
+            writes_to_target == case.kind.moves_schedules(),
             format!("{} is on {}", new["name"], new["storageName"]),
         )?;
     }
@@ -347,9 +347,9 @@ fn binlogs_pause_until_resume(case: &MergedStage) -> Result<(), String> {
     ensure(is_on == must_be_on, format!("collector is on: {is_on}"))?;
 
     let storage = text(&case.after.backup()["pitr"]["storageName"]);
-    let has_moved = !FAILED_STORAGES.contains(&storage);
+    let writes_to_target = !FAILED_STORAGES.contains(&storage);
     ensure(
-        has_moved == case.moves_binlogs(),
+        writes_to_target == case.redirects_binlogs(),
         format!("binlogs point at {storage}"),
     )?;
 

@@ -32,14 +32,14 @@ pub(crate) fn opens_one_pull_request_despite_a_gitea_restart(testbed: &Testbed) 
         .stdout;
 
     let wrapper_script = format!(
-        r#"'{git_folder}/git' "$@"
+        r#"'{git_dir}/git' "$@"
 code=$?
 case " $* " in *' push '*)
     touch '{marker}'
     while [ -e '{marker}' ]; do sleep 0.05; done;;
 esac
 exit $code"#,
-        git_folder = String::from_utf8(exec_path).unwrap().trim(),
+        git_dir = String::from_utf8(exec_path).unwrap().trim(),
         marker = push_marker.display()
     );
     crate::support::script::write_script(&shims.join("git"), &wrapper_script);

@@ -187,9 +187,9 @@ proptest! {
             backups: flags[1],
             pods: flags[2],
         };
+        // All runs use the first storage, and the newest one fails.
         for run in &mut runs {
             run.storage = "first";
-            run.succeeded = run.hour % 2 == 1;
         }
         runs.push(BackupRun {
             hour: 23,
@@ -200,18 +200,19 @@ proptest! {
         let diagnosis = diagnose_first_storage(&hide_objects(snapshot(&runs), forbidden), &runs);
 
         let cause = diagnosis.leading_suspect.cause;
-        prop_assert!(
-            cause == Cause::EndpointUnreachable || cause == Cause::CannotTell && forbidden.pods,
-            "{:?}",
-            cause
-        );
+        // Without the pods there are no logs, so the cause may be unknown.
+        let is_excused = cause == Cause::CannotTell && forbidden.pods;
+        prop_assert!(cause == Cause::EndpointUnreachable || is_excused, "{:?}", cause);
         let context = diagnosis.context.unwrap();
         prop_assert_eq!(
             context.failed_reads.len(),
             flags.iter().filter(|flag| **flag).count()
         );
-        prop_assert!(forbidden.backups || context.failure_period.is_some());
-        prop_assert!(!forbidden.backups || context.last_good_backup.is_none());
+        if forbidden.backups {
+            prop_assert!(context.last_good_backup.is_none());
+        } else {
+            prop_assert!(context.failure_period.is_some());
+        }
         prop_assert!(
             context
                 .findings

@@ -34,7 +34,7 @@ impl IncidentState {
     pub fn at_stage(incident: &Incident, stage: Stage, is_pitr_enabled: bool) -> Self {
         let is_pitr_paused = match (stage, incident.action) {
             // Binlogs wait until a backup has tested their new storage or Secret.
-            (Protect, Failover | Rotate) => incident.moves_binlogs(),
+            (Protect, Failover | Rotate) => incident.redirects_binlogs(),
             // The record does not say whether these stages paused PITR, so use the cluster's
             // setting.
             (Protect, Buffer) | (Failback, Failover | Buffer | Rotate | Move) => {

@@ -5,8 +5,7 @@
 //! the cluster's root (its deployed kustomization). Each overlay has one `incident.yaml`. The file
 //! is written from a template, and only leeward reads it.
 //!
-//! A *target* is the new destination of backups. A *move* ([`Action::Move`]) is the planned action,
-//! but schedules and binlogs are said to move in a failover or a buffer too.
+//! A *target* is the new destination of backups.
 
 mod parse;
 
@@ -30,13 +29,13 @@ pub const EXPIRY_ANNOTATION: &str = "leeward/key-expires";
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema, ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum Action {
-    /// Backups move to another S3 place.
+    /// Backups go to another S3 location.
     Failover,
-    /// Backups move to volumes.
+    /// Backups go to volumes.
     Buffer,
-    /// Keys change, the place stays.
+    /// The keys change, and the location stays.
     Rotate,
-    /// Backups leave a storage that works for another S3 place.
+    /// A planned migration from a healthy storage to another S3 location.
     Move,
 }
 
@@ -281,11 +280,11 @@ impl FoundIncident {
 }
 
 impl Incident {
-    /// Returns whether this is a later incident of the same cluster that moved away from, or
-    /// rotated the keys of, a storage that `earlier` left in use.
+    /// Returns whether this incident replaces `earlier`. It does if it is a later incident of the
+    /// same cluster, and it redirects or rotates a storage that `earlier` still uses.
     pub fn supersedes(&self, earlier: &Self) -> bool {
         // A planned move still uses its original storages until it has switched its schedules.
-        let is_pending_move = earlier.action == Action::Move && !earlier.has_moved();
+        let is_pending_move = earlier.action == Action::Move && !earlier.writes_to_target();
         let earlier_storages = earlier.destination_storages();
         let was_in_use = |storage| {
             earlier_storages.contains(storage)
@@ -295,7 +294,7 @@ impl Incident {
         self.cluster.is_same_cluster(&earlier.cluster)
             && self.id != earlier.id
             && self.opened_at > earlier.opened_at
-            && (self.action == Action::Rotate || self.has_moved())
+            && (self.action == Action::Rotate || self.writes_to_target())
             && self.affected.storages.iter().any(was_in_use)
     }
 
@@ -308,7 +307,7 @@ impl Incident {
     }
 
     /// Returns whether binlogs go to a new location.
-    pub fn moves_binlogs(&self) -> bool {
+    pub fn redirects_binlogs(&self) -> bool {
         self.pitr.was_enabled && !self.destination.binlog_storage.is_empty()
     }
 
@@ -328,7 +327,7 @@ impl Incident {
     }
 
     /// Returns whether the schedules currently write to the target.
-    pub fn has_moved(&self) -> bool {
+    pub fn writes_to_target(&self) -> bool {
         match self.action {
             Action::Failover | Action::Buffer => {
                 matches!(self.stage, Stage::Protect | Stage::Resume)

@@ -70,8 +70,9 @@ pub(super) fn find_affected(
     }
 
     let affected = AffectedSet { storages, endpoint };
-    let is_left_out =
-        |name: &&str| default_selection.iter().any(|other| other == name) && !affected.contains(name);
+    let is_left_out = |name: &&str| {
+        default_selection.iter().any(|other| other == name) && !affected.contains(name)
+    };
     if let Some(binlog_storage) = backup.active_pitr_storage().filter(is_left_out) {
         return Err(pitr_left_behind_finding(request.action, binlog_storage));
     }

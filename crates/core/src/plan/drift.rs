@@ -81,7 +81,7 @@ pub(super) fn needs_protect_again(
         .chain([&destination.binlog_storage])
         .filter(|name| !name.is_empty());
     let has_lost_storage = target_storages.any(|name| !backup.storages.contains_key(name));
-    let has_lost_binlogs = incident.moves_binlogs()
+    let has_lost_binlogs = incident.redirects_binlogs()
         && backup.pitr.storage.as_ref() != Some(&destination.binlog_storage);
 
     has_lost_storage
@@ -109,7 +109,7 @@ fn is_on_old_storage(
             && other.action != Action::Rotate
             && other.destination_storages().contains(&schedule.storage)
     };
-    incident.has_moved()
+    incident.writes_to_target()
         && incident.affected.storages.contains(&schedule.storage)
         && !cluster_incidents.iter().any(has_moved_back)
 }
@@ -124,7 +124,7 @@ fn suggest_move(
     let mut latest = incident;
     while let Some(later) = cluster_incidents
         .iter()
-        .find(|later| later.has_moved() && later.supersedes(latest))
+        .find(|later| later.writes_to_target() && later.supersedes(latest))
     {
         latest = later;
     }

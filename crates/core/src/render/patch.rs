@@ -117,7 +117,7 @@ fn summary(incident: &Incident, cluster_name: &str) -> String {
             "{cluster_name} takes its keys for {from} from Secret {}",
             incident.destination.target
         ),
-        Action::Move if incident.has_moved() => {
+        Action::Move if incident.writes_to_target() => {
             format!(
                 "backups of {cluster_name} go to {}, not to {from}",
                 incident.destination.target

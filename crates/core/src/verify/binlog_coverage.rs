@@ -42,14 +42,6 @@ pub fn check_binlog_coverage(
             };
         }
     };
-    let backups = match backups {
-        Ok(backups) => backups,
-        Err(error) => {
-            let message = format!("the Backups could not be listed: {}", error.message);
-            return Check::cannot_tell(CheckName::Collector, message)
-                .optional_hint(error.hint.clone());
-        }
-    };
 
     let prefix = binlog_key_prefix(storage);
     let Some(first_event_second) = keys
@@ -58,6 +50,15 @@ pub fn check_binlog_coverage(
         .min()
     else {
         return with_unchecked_note(passed, "none is there yet");
+    };
+
+    let backups = match backups {
+        Ok(backups) => backups,
+        Err(error) => {
+            let message = format!("the Backups could not be listed: {}", error.message);
+            return Check::cannot_tell(CheckName::Collector, message)
+                .optional_hint(error.hint.clone());
+        }
     };
 
     let covers_a_backup = backups.iter().any(|backup| {

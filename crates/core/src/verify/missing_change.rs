@@ -24,7 +24,7 @@ pub fn find_missing_change(incident: &Incident, spec: &BackupSpec) -> Option<Str
 fn schedule_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     if incident.stage == Stage::Failback {
         restored_schedule_mismatch(incident, spec)
-    } else if incident.has_moved() {
+    } else if incident.writes_to_target() {
         moved_schedule_mismatch(incident, spec)
     } else {
         // A key rotation, and the first stage of a planned move, leave the schedules alone.
@@ -84,11 +84,11 @@ fn pitr_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
         Stage::Protect if must_pause_pitr(incident) && is_on => {
             Some("point-in-time recovery is on in the build".to_owned())
         }
-        Stage::Resume if incident.moves_binlogs() && !is_on => {
+        Stage::Resume if incident.redirects_binlogs() && !is_on => {
             Some("point-in-time recovery is off in the build".to_owned())
         }
         Stage::Resume
-            if incident.moves_binlogs() && storage != incident.destination.binlog_storage =>
+            if incident.redirects_binlogs() && storage != incident.destination.binlog_storage =>
         {
             Some(format!(
                 "point-in-time recovery has storage `{storage}` in the build, not `{}`",

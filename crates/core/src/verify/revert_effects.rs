@@ -31,7 +31,7 @@ pub fn describe_revert_effects(
 /// Names the schedules that write to the original storage again.
 fn schedule_effect(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     // The schedules still wrote to the original storage before the revert.
-    if !incident.has_moved() {
+    if !incident.writes_to_target() {
         return None;
     }
 
@@ -60,7 +60,8 @@ fn schedule_effect(incident: &Incident, spec: &BackupSpec) -> Option<String> {
 /// Reports point-in-time recovery (PITR) that is off, or that is back on the original storage.
 fn pitr_effect(incident: &Incident, spec: &BackupSpec, has_earlier_stage: bool) -> Option<String> {
     let is_rotation = incident.action == Action::Rotate;
-    let could_affect_pitr = incident.pitr.was_enabled && (incident.has_moved() || is_rotation);
+    let could_affect_pitr =
+        incident.pitr.was_enabled && (incident.writes_to_target() || is_rotation);
     if !could_affect_pitr {
         return None;
     }

@@ -55,15 +55,26 @@ pub(super) fn read(client: &KubeClient, observed: &Observed) -> (StorageSecrets,
 /// Removes the session token if backups of this `crVersion` ignore it. Otherwise a probe could
 /// succeed with keys that fail for backups.
 fn remove_ignored_token(mut secret: Value, cr_version: &str) -> Value {
-    let Ok(version) = Version::parse(cr_version) else {
-        return secret;
-    };
-    let uses_token = VersionRules::new(None, Some(version))
-        .is_ok_and(|rules| !rules.has_quirk(Quirk::IgnoresSessionToken));
-    if !uses_token && let Some(data) = secret["data"].as_object_mut() {
+    if ignores_session_token(cr_version)
+        && let Some(data) = secret["data"].as_object_mut()
+    {
         data.remove("AWS_SESSION_TOKEN");
     }
     secret
+}
+
+fn ignores_session_token(cr_version: &str) -> bool {
+    // Without a valid `crVersion`, assume a current operator.
+    let Ok(cr_version) = Version::parse(cr_version) else {
+        return false;
+    };
+
+    let operator_version = None;
+    match VersionRules::new(operator_version, Some(cr_version)) {
+        Ok(rules) => rules.has_quirk(Quirk::IgnoresSessionToken),
+        // leeward has no rules for this version, so it cannot rely on the token being used.
+        Err(_) => true,
+    }
 }
 
 fn secret_names(storage: &Storage) -> impl Iterator<Item = &str> {

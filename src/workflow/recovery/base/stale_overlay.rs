@@ -98,7 +98,7 @@ impl BaseState<'_> {
             }
 
             let old_storages = &incident.affected.storages;
-            incident.has_moved() && old_storages.iter().any(|name| cluster.backup.uses(name))
+            incident.writes_to_target() && old_storages.iter().any(|name| cluster.backup.uses(name))
         })
     }
 

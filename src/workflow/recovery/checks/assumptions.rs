@@ -7,7 +7,7 @@ use crate::model::path::RepoPath;
 use crate::model::target::Target;
 use crate::plan::PlanSubject;
 use crate::suggestion::Hint;
-use crate::workflow::recovery::Proven;
+use crate::workflow::recovery::ProvenChanges;
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::request::RecoveryRequest;
 use crate::workflow::recovery::selection::clusters::SelectedCluster;
@@ -55,12 +55,12 @@ pub(crate) fn note_unread_roots(
 pub(crate) fn warn_assumed_storage(
     state: &BaseState,
     selected: &[SelectedCluster],
-    proven: Option<&Proven>,
+    proven: Option<&ProvenChanges>,
 ) -> Option<Finding> {
     let request = state.request;
     let user_named_failure = request.selection.storage.is_some() || request.incident.id.is_some();
-    let is_already_merged =
-        proven.is_some_and(Proven::is_already_merged) && request.incident.stage == Stage::Protect;
+    let is_already_merged = proven.is_some_and(ProvenChanges::is_already_merged)
+        && request.incident.stage == Stage::Protect;
     if user_named_failure || !is_already_merged {
         return None;
     }

@@ -19,7 +19,7 @@ use super::base::without_incident::BaseWithoutIncident;
 use super::changes::FileChanges;
 use super::overlay::editor::{PlannedOverlay, PlannedRoot, RootEditor};
 use super::overlay::removal::remove_overlay;
-use super::{Proven, group_by_root};
+use super::{ProvenChanges, group_by_root};
 use crate::failure::{FailureKind, kind_of, refused};
 use crate::model::name::IncidentId;
 use crate::model::path::RepoPath;
@@ -33,7 +33,7 @@ pub(crate) fn prove_cleanup(
     state: &BaseState,
     without_incident: &BaseWithoutIncident,
     plan: &mut Plan,
-) -> anyhow::Result<Proven> {
+) -> anyhow::Result<ProvenChanges> {
     let mut changes = FileChanges::new();
     let mut clusters = BTreeMap::new();
 
@@ -69,12 +69,12 @@ pub(crate) fn prove_cleanup(
             cluster.findings.extend(written.findings);
             cluster.findings.sort_by_key(|finding| finding.level);
             plan.clusters[position] = cluster;
-            clusters.insert(position, written.activated);
+            clusters.insert(position, written.rebuilt);
         }
     }
 
     let original_files = state.drop_unchanged(&mut changes)?;
-    Ok(Proven {
+    Ok(ProvenChanges {
         changes,
         clusters: clusters.into_values().collect(),
         original_files,

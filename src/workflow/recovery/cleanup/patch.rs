@@ -127,7 +127,7 @@ impl PermanentWriter<'_> {
             .state
             .incidents_of(&plan.cluster.id)
             .into_iter()
-            .filter(|overlay| overlay.incident.has_moved())
+            .filter(|overlay| overlay.incident.writes_to_target())
         {
             let was_active = deactivate_overlay(
                 overlay,

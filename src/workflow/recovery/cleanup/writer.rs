@@ -18,7 +18,7 @@ use crate::render::overlay::ActivationMethod;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::changes::FileChanges;
-use crate::workflow::recovery::overlay::editor::{ActivatedCluster, RootEditor};
+use crate::workflow::recovery::overlay::editor::{RebuiltCluster, RootEditor};
 
 /// Where the changes are written. A strategy that does not apply to a cluster falls back to a
 /// patch.
@@ -60,7 +60,7 @@ impl fmt::Display for ProofFailed {
 
 /// A cluster whose permanent files passed the proof.
 pub(crate) struct WrittenCluster {
-    pub activated: ActivatedCluster,
+    pub rebuilt: RebuiltCluster,
     pub findings: Vec<Finding>,
 }
 
@@ -130,7 +130,7 @@ impl PermanentWriter<'_> {
             .iter()
             .zip(edits)
             .map(|(overlay, edits)| WrittenCluster {
-                activated: self.editor.record_activation(
+                rebuilt: self.editor.record_activation(
                     overlay.plan,
                     edits.has_patch.then_some(ActivationMethod::Append),
                     &built,

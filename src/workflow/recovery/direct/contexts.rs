@@ -10,7 +10,8 @@ use crate::kubernetes::KubeOptions;
 use crate::model::cluster::ClusterId;
 use crate::suggestion::{Arguments, placeholder};
 
-/// Refuses a cluster whose context could be that of a cluster with the same name.
+/// Refuses if another database cluster has the same name as `id`, and their kubeconfig contexts do
+/// not tell them apart.
 ///
 /// `patched_clusters` has the kubeconfig and context of each cluster that the script changes.
 /// `root` is the folder that deploys the cluster `id`.
@@ -31,7 +32,8 @@ pub(super) fn check_context(
     let can_verify_server = root.owner.is_some();
     let conflict = fleet.name_clashes(id).find(|other| match context {
         Some(_) => context_of(other) == context,
-        // The script uses the current context, which can be right for only one of the two.
+        // The script uses the current context. That is safe only if it patches just one of the two
+        // clusters, and can verify the API server.
         None => patched_clusters.contains_key(other) || !can_verify_server,
     });
     let Some(other) = conflict else { return Ok(()) };

@@ -24,18 +24,19 @@ const IGNORED_FIELDS: [&str; 3] = ["stage", "confirmed_backup", "cause"];
 /// The path in a patch that turns point-in-time recovery on or off.
 const PITR_ENABLED: &str = "/spec/backup/pitr/enabled";
 
-/// The limits for backups that prove a change.
+/// Tells which backups were taken with the current version of an overlay. A test backup has to
+/// carry `change_digest` as a label. Any other backup has to be newer than `merged_at`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BackupBounds {
-    /// The commit time at which the current storages reached the base. A time in the future is not
-    /// clamped to now, because it would then differ from run to run.
+    /// The commit time at which the current storages reached the base, but not before the incident
+    /// was opened. A time in the future is not clamped to now, because it would then differ from
+    /// run to run.
     pub merged_at: Option<Timestamp>,
     /// A digest of the overlay's settings that decide where backups go.
     pub change_digest: String,
 }
 
-/// Returns the bounds for the merged overlay in `folder`. They never start before the incident was
-/// opened.
+/// Returns the bounds for the merged overlay in `folder`.
 pub fn find_backup_bounds(
     repository: &Repository,
     base: &Commit,
@@ -64,6 +65,7 @@ pub fn find_backup_bounds(
             continue;
         };
 
+        // A squash, a rebase or a fast-forward has no merge commit.
         if let Some(merging_commit) = merge.or(commit) {
             merged_at = merged_at.max(Some(repository.commit_time(&merging_commit)?));
         }

@@ -278,9 +278,9 @@ impl BackupRequirement<'_> {
     /// any gap between the backup and those binlogs (docs/operator.md 12.4). The backup may be at
     /// most half as old as the binlog expiry, which leaves the other half for review and merge.
     fn find_age_problem(&self, taken_at: Option<Timestamp>) -> Option<String> {
-        let moves_binlogs =
-            self.incident().action == Action::Move && self.incident().moves_binlogs();
-        if !moves_binlogs {
+        let redirects_binlogs =
+            self.incident().action == Action::Move && self.incident().redirects_binlogs();
+        if !redirects_binlogs {
             return None;
         }
 

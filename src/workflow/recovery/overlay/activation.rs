@@ -7,7 +7,7 @@
 
 use anyhow::Context as _;
 
-use super::editor::{ActivatedCluster, PlannedOverlay, RootEditor};
+use super::editor::{PlannedOverlay, RebuiltCluster, RootEditor};
 use super::overriding_field::explain_mismatch;
 use super::removal::remove_overlay;
 use crate::builder::Extent;
@@ -44,13 +44,13 @@ enum Rejection {
 enum AttemptOutcome {
     /// The candidate keeps the position of an entry that the base does not have.
     NotApplicable,
-    Accepted(ActivatedCluster),
+    Accepted(RebuiltCluster),
     Rejected(Rejection),
 }
 
 impl RootEditor<'_> {
     /// Activates the overlays in order, and returns their clusters and the changed files.
-    pub(crate) fn activate(&self) -> anyhow::Result<(Vec<ActivatedCluster>, FileChanges)> {
+    pub(crate) fn activate(&self) -> anyhow::Result<(Vec<RebuiltCluster>, FileChanges)> {
         let overlays = &self.root.overlays;
 
         // Try a shortcut with fewer builds first. If it fails, the loop below finds the overlay
@@ -62,16 +62,16 @@ impl RootEditor<'_> {
         }
 
         let mut changes = FileChanges::new();
-        let mut activated = Vec::new();
+        let mut rebuilt = Vec::new();
         for count in 1..=overlays.len() {
-            activated.push(self.activate_last(&overlays[..count], &mut changes)?);
+            rebuilt.push(self.activate_last(&overlays[..count], &mut changes)?);
         }
-        Ok((activated, changes))
+        Ok((rebuilt, changes))
     }
 
     /// Activates all overlays with the preferred method, in two builds. Returns `None` if it does
     /// not work for all of them.
-    fn activate_together(&self) -> anyhow::Result<Option<(Vec<ActivatedCluster>, FileChanges)>> {
+    fn activate_together(&self) -> anyhow::Result<Option<(Vec<RebuiltCluster>, FileChanges)>> {
         let overlays = &self.root.overlays;
         let method = *self.methods.first().context("no activation method")?;
 
@@ -110,10 +110,10 @@ impl RootEditor<'_> {
             return Ok(None);
         }
 
-        let activated = overlays
+        let rebuilt = overlays
             .iter()
             .map(|overlay| self.record_activation(overlay.plan, Some(method), &built));
-        Ok(Some((activated.collect(), changes)))
+        Ok(Some((rebuilt.collect(), changes)))
     }
 
     /// Activates the last of `overlays` with the first candidate that also keeps the earlier ones
@@ -122,7 +122,7 @@ impl RootEditor<'_> {
         &self,
         overlays: &[PlannedOverlay],
         changes: &mut FileChanges,
-    ) -> anyhow::Result<ActivatedCluster> {
+    ) -> anyhow::Result<RebuiltCluster> {
         let mut candidates = Vec::new();
         for &method in self.methods {
             candidates.push(ActivationCandidate {
@@ -139,10 +139,10 @@ impl RootEditor<'_> {
         let mut fallback_reason: Option<String> = None;
         for (index, &candidate) in candidates.iter().enumerate() {
             let rejection = match self.try_candidate(overlays, candidate, changes)? {
-                AttemptOutcome::Accepted(activated) => {
-                    return Ok(ActivatedCluster {
+                AttemptOutcome::Accepted(rebuilt) => {
+                    return Ok(RebuiltCluster {
                         fallback_reason,
-                        ..activated
+                        ..rebuilt
                     });
                 }
 

@@ -42,7 +42,7 @@ pub(crate) struct PlannedOverlay<'a> {
 }
 
 /// A cluster whose change is in effect in a build that matches the plan.
-pub(crate) struct ActivatedCluster {
+pub(crate) struct RebuiltCluster {
     /// `None` if the change is in the cluster's own manifest.
     pub method: Option<ActivationMethod>,
     /// The reason why the preferred method was rejected.
@@ -62,7 +62,7 @@ impl RootEditor<'_> {
         plan: &ClusterPlan,
         method: Option<ActivationMethod>,
         built: &BuildOutput,
-    ) -> ActivatedCluster {
+    ) -> RebuiltCluster {
         let find_yaml_and_secrets = |output: &BuildOutput| {
             let cluster_id = &plan.cluster.backup_source.object;
             output
@@ -76,7 +76,7 @@ impl RootEditor<'_> {
         let (yaml_before, mut secrets) = find_yaml_and_secrets(&self.root.in_base.built);
         let (yaml_after, secrets_after) = find_yaml_and_secrets(built);
         secrets.extend(secrets_after);
-        ActivatedCluster {
+        RebuiltCluster {
             method,
             fallback_reason: None,
             yaml_before,

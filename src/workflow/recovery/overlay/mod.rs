@@ -18,18 +18,18 @@ use super::base::BaseState;
 use super::base::without_incident::BaseWithoutIncident;
 use super::changes::{FileChanges, with_changes};
 use super::parallel::map_in_parallel;
-use super::{Proven, group_by_root};
+use super::{ProvenChanges, group_by_root};
 use crate::model::incident::Stage;
 use crate::model::path::RepoPath;
 use crate::plan::Plan;
-use editor::{ActivatedCluster, PlannedOverlay, PlannedRoot, RootEditor};
+use editor::{PlannedOverlay, PlannedRoot, RebuiltCluster, RootEditor};
 
 /// Renders, activates and proves every root that has a cluster of the plan.
 pub(crate) fn prove_overlays(
     state: &BaseState,
     without_incident: &BaseWithoutIncident,
     plan: &Plan,
-) -> anyhow::Result<Proven> {
+) -> anyhow::Result<ProvenChanges> {
     let roots = group_by_root(plan);
     // Start with the kustomizations that were generated for planned roots without one.
     let mut changes = state.created_kustomizations.clone();
@@ -76,7 +76,7 @@ pub(crate) fn prove_overlays(
 
     // Included roots run one at a time. All others then run in parallel, as one batch.
     let batches = included.chunks(1).chain([independent]);
-    let mut activated = Vec::new();
+    let mut rebuilt = Vec::new();
     for batch in batches {
         let results = map_in_parallel(
             state.repository,
@@ -102,22 +102,22 @@ pub(crate) fn prove_overlays(
 
         for result in results? {
             let (root_clusters, root_changes) = result?;
-            activated.extend(root_clusters);
+            rebuilt.extend(root_clusters);
             changes.extend(root_changes);
         }
     }
 
-    // `activated` follows the order of `ordered`. Bring it back into the order of the plan.
+    // `rebuilt` follows the order of `ordered`. Bring it back into the order of the plan.
     let positions = ordered.iter().flat_map(|root| {
         roots[&root.in_base.root.path]
             .iter()
             .map(|(position, _)| *position)
     });
-    let clusters: BTreeMap<usize, ActivatedCluster> = positions.zip(activated).collect();
+    let clusters: BTreeMap<usize, RebuiltCluster> = positions.zip(rebuilt).collect();
     let original_files = state.drop_unchanged(&mut changes)?;
     check_changed_paths(state, plan, &changes)?;
 
-    Ok(Proven {
+    Ok(ProvenChanges {
         changes,
         clusters: clusters.into_values().collect(),
         original_files,

@@ -20,7 +20,7 @@ use crate::plan::Plan;
 use crate::redact;
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::changes::with_changes;
-use crate::workflow::recovery::{Proven, group_by_root};
+use crate::workflow::recovery::{ProvenChanges, group_by_root};
 
 /// Adds the removal of created kustomizations to `proven`, the checked file changes of a cleanup.
 /// Returns a finding for each kustomization, removed or not.
@@ -28,7 +28,7 @@ pub(crate) fn remove_created_kustomizations(
     state: &BaseState,
     tree: &Tree<'_>,
     plan: &Plan,
-    proven: &mut Proven,
+    proven: &mut ProvenChanges,
 ) -> anyhow::Result<Vec<Finding>> {
     let created = find_created(state, plan)?;
     if created.is_empty() {

@@ -308,7 +308,7 @@ pub(crate) fn resolve_storage_name(state: &BaseState, name: &str) -> String {
 
     let mut moved_to_target = state
         .incidents_in_base()
-        .filter(|incident| incident.has_moved() && incident.destination.target == name);
+        .filter(|incident| incident.writes_to_target() && incident.destination.target == name);
     let storage = moved_to_target.find_map(|incident| incident.destination.storages.first());
     storage.map_or(name, String::as_str).to_owned()
 }

@@ -241,7 +241,7 @@ pub(crate) fn schedules_keep_their_settings(case: &MergedStage) -> Result<(), St
 /// A successful backup confirms only its own endpoint, Secret and TLS settings. Binlogs must use
 /// the same ones (docs/operator.md 12.10).
 pub(crate) fn binlogs_connect_like_backups(case: &MergedStage) -> Result<(), String> {
-    if !case.moves_binlogs() && case.stage == ScenarioStage::Protect {
+    if !case.redirects_binlogs() && case.stage == ScenarioStage::Protect {
         return Ok(());
     }
 

@@ -1,7 +1,8 @@
 //! Guards for manual changes that were made after stage `protect` of the incident was merged.
 //!
-//! That first stage moves the schedules from the failed storages to a new one, the target. `merged`
-//! is the incident's record on the deployed branch.
+//! That first stage moves the schedules from the failed storages to a new one, the target. Only a
+//! planned move leaves that to stage `resume`. `merged` is the incident's record on the deployed
+//! branch.
 
 use super::GuardContext;
 use crate::model::backup::Storage;
@@ -55,8 +56,8 @@ fn check_moved_schedules(context: &GuardContext, merged: &Incident) -> Vec<Findi
             return true;
         };
 
-        // In a planned move, the schedules are still on the old storage until this stage is merged.
-        let should_be_on_target = merged.has_moved();
+        // Until a planned move has switched its schedules, they only have to exist.
+        let should_be_on_target = merged.writes_to_target();
         should_be_on_target && !merged.destination.storages.contains(&schedule.storage)
     });
     let finding = |name: &str| {

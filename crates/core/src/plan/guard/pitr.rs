@@ -165,7 +165,7 @@ fn gap_finding(context: &GuardContext) -> Finding {
 fn check_unmoved_binlogs(context: &GuardContext) -> Option<Finding> {
     let backup = &context.desired.backup;
     let incident = &context.desired.incident;
-    if !incident.has_moved() || incident.schedules.is_empty() {
+    if !incident.writes_to_target() || incident.schedules.is_empty() {
         return None;
     }
     let storage = backup.storages.get(backup.active_pitr_storage()?)?;
@@ -296,7 +296,7 @@ fn check_backup_proof(context: &GuardContext) -> Finding {
 /// still have.
 fn note_assumed_binlogs(context: &GuardContext) -> Option<Finding> {
     let incident = &context.desired.incident;
-    let is_planned_binlog_move = incident.action == Action::Move && incident.moves_binlogs();
+    let is_planned_binlog_move = incident.action == Action::Move && incident.redirects_binlogs();
     let message = "assuming that a node still has all binlogs since that backup: one that was rebuilt since has only newer ones";
     is_planned_binlog_move.then(|| Finding::note("binlogs-assumed", message))
 }

@@ -39,7 +39,7 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
 /// `protect` of a planned move, or in a key rotation.
 fn moved_schedules<'a>(context: &'a GuardContext) -> impl Iterator<Item = &'a Schedule> {
     let incident = &context.desired.incident;
-    let is_moving = incident.has_moved() && !incident.schedules.is_empty();
+    let is_moving = incident.writes_to_target() && !incident.schedules.is_empty();
     context
         .subject
         .without_overlay

@@ -153,7 +153,7 @@ fn refuse_unfinished(merged: &Incident, subject: &PlanSubject) -> Result<(), Fin
     let facts = CleanupFacts {
         uses_original_storage: is_in_use(&merged.affected.storages),
         uses_target: is_in_use(&merged.destination.storages),
-        are_redirected_binlogs_off: merged.moves_binlogs() && !current.pitr.enabled,
+        are_redirected_binlogs_off: merged.redirects_binlogs() && !current.pitr.enabled,
     };
 
     // PITR does not count as paused if the user's own manifests have turned it off since.

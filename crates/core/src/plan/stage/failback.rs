@@ -101,7 +101,7 @@ fn must_pause_pitr(merged: &Incident, subject: &PlanSubject) -> bool {
         .any(|incident| incident.action == Action::Buffer);
 
     // A binlog collector with bad keys stops every backup (docs/operator.md 9).
-    let has_untested_keys = restores_old_secret(merged) && merged.moves_binlogs();
+    let has_untested_keys = restores_old_secret(merged) && merged.redirects_binlogs();
     has_untested_keys || (is_paused && had_volumes)
 }
 
@@ -128,7 +128,7 @@ pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> V
             ]
         }
         // The first stage of a planned move only added a storage.
-        Some(merged) if merged.action == Action::Move && !merged.has_moved() => Vec::new(),
+        Some(merged) if merged.action == Action::Move && !merged.writes_to_target() => Vec::new(),
         Some(merged) if merged.action == Action::Move => {
             let target_storages = merged.destination.storages.join("`, `");
             let message = format!(

@@ -179,7 +179,7 @@ pub(super) fn refuse_if_later_incident_moved_backups(
 /// pointed at a third storage.
 fn refuse_changed_schedules(merged: &Incident, current: &BackupSpec) -> Result<(), Finding> {
     // Once the switch is merged, a new schedule only gets a warning, from `check_added_schedules`.
-    let is_switch_pending = !merged.has_moved();
+    let is_switch_pending = !merged.writes_to_target();
     let find_recorded = |name: &str| merged.schedules.iter().find(|moved| moved.new_name == name);
     for schedule in &current.schedules {
         let is_on_old_storage = merged.affected.storages.contains(&schedule.storage);
@@ -209,7 +209,7 @@ fn refuse_changed_schedules(merged: &Incident, current: &BackupSpec) -> Result<(
 /// Refuses a planned move if the binlogs go to neither their old storage nor their new one.
 fn refuse_changed_binlog_storage(merged: &Incident, current: &BackupSpec) -> Result<(), Finding> {
     let pitr_storage = current.pitr.storage.as_deref().unwrap_or_default();
-    if merged.moves_binlogs()
+    if merged.redirects_binlogs()
         && pitr_storage != merged.pitr.original_storage
         && pitr_storage != merged.destination.binlog_storage
     {
@@ -249,7 +249,7 @@ fn switch_to_target(block: &mut Value, merged: &Incident, other_incidents: &[Inc
         }
     }
 
-    if merged.moves_binlogs() {
+    if merged.redirects_binlogs() {
         block["pitr"]["storageName"] = json!(merged.destination.binlog_storage);
     }
 }

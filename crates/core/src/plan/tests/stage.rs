@@ -74,7 +74,9 @@ fn a_rotation_leaves_binlogs_with_another_secret_alone() {
         "{{storages: {{minio-a-binlogs: {entry}}}, pitr: {{storageName: minio-a-binlogs}}}}"
     );
 
-    let plan = PlanCase::rotate(Some("new-keys")).patch_manifest(&base).plan();
+    let plan = PlanCase::rotate(Some("new-keys"))
+        .patch_manifest(&base)
+        .plan();
 
     assert!(!plan.is_refused(), "{:?}", plan.findings);
     let desired = &plan.desired_spec;

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::diff::{KeyRename, edit_document};
 use super::outline::{Collection, CollectionStyle};
-use super::{encode_like, lines, parses_to};
+use super::{encode_preserving_bom, lines, parses_to};
 use crate::kustomize::encoding;
 use crate::model::yaml;
 
@@ -76,7 +76,7 @@ impl YamlFile {
     pub fn to_bytes(&self) -> Option<Vec<u8>> {
         let text = self.texts.concat();
         (yaml::parse_documents(&text).ok()? == self.values)
-            .then(|| encode_like(&self.original, &text))
+            .then(|| encode_preserving_bom(&self.original, &text))
     }
 }
 

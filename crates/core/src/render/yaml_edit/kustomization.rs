@@ -17,7 +17,7 @@ use serde_json::Value;
 use super::editor::SourceText;
 use super::outline::{Collection, CollectionStyle};
 use super::write::format_flow_entry;
-use super::{encode_like, lines, parses_to};
+use super::{encode_preserving_bom, lines, parses_to};
 use crate::failure::{Failure, refused};
 use crate::kustomize::encoding;
 use crate::model::yaml;
@@ -69,7 +69,7 @@ pub fn insert_item(file: &[u8], item: &KustomizationItem) -> Result<Vec<u8>, Fai
 
     let edited = append_to_list(&SourceText::new(&text), &key, item, &expected);
     edited
-        .map(|edited| encode_like(file, &edited))
+        .map(|edited| encode_preserving_bom(file, &edited))
         .ok_or_else(|| cannot_insert_error(&text, item))
 }
 
@@ -98,7 +98,7 @@ pub fn remove_item(file: &[u8], path: &str) -> Result<Option<Vec<u8>>, Failure> 
             refused(format!("cannot edit the entry `{path}` of `{key}` without changing the rest of the file"))
                 .hint(format!("keep the entry, and write `{key}:` as a block list without anchors or aliases"))
         })?;
-        return Ok(Some(encode_like(file, &edited)));
+        return Ok(Some(encode_preserving_bom(file, &edited)));
     }
 
     Ok(None)

@@ -22,6 +22,8 @@ fn an_outage_shows_missed_runs_data_at_risk_and_the_next_run() {
 
     let clock = compute(&live_facts("2026-11-24T10:13:00Z", &spec, &backups));
 
+    // The run of the 21st failed, and those of the 22nd and 23rd were skipped. That of the 24th is
+    // still running, so it does not count as missed.
     let missed = clock.schedules[0].missed_runs.as_ref().unwrap();
     let span = (
         Some(time("2026-11-22T03:00:00Z")),
@@ -140,7 +142,7 @@ fn missed_runs_of_a_replaced_schedule_count_until_the_replacement_succeeds() {
         replacement: "daily-x".to_owned(),
         replaced_at: time("2026-11-25T09:00:00Z"),
     };
-    let missed_runs = |backups: &[BackupObject]| {
+    let summarize = |backups: &[BackupObject]| {
         let mut facts = live_facts("2026-11-26T10:00:00Z", &spec, backups);
         facts.live.as_mut().unwrap().schedule_starts =
             [("daily-x".to_owned(), replaced.replaced_at)].into();
@@ -148,25 +150,26 @@ fn missed_runs_of_a_replaced_schedule_count_until_the_replacement_succeeds() {
             replaced_schedules: vec![replaced.clone()],
             ..facts
         });
-        let missed = |(schedule, missed): (&ScheduleClock, &MissedRuns)| {
+        let name_and_count = |(schedule, missed): (&ScheduleClock, &MissedRuns)| {
             (schedule.name.clone(), missed.count())
         };
 
         (
-            clock.missed_runs().map(missed).collect::<Vec<_>>(),
+            clock.missed_runs().map(name_and_count).collect::<Vec<_>>(),
             first_missed_run(&clock),
         )
     };
 
     let old = successful_backup("daily", "2026-11-23T03:00:12Z");
     let new = successful_backup("daily-x", "2026-11-26T03:00:12Z");
+    // `daily` missed the 24th and the 25th before it was replaced, and `daily-x` the 26th.
     let since = Some(time("2026-11-24T03:00:00Z"));
     assert_eq!(
-        missed_runs(std::slice::from_ref(&old)),
+        summarize(std::slice::from_ref(&old)),
         (
             vec![("daily-x".to_owned(), 1), ("daily".to_owned(), 2)],
             since
         )
     );
-    assert_eq!(missed_runs(&[old, new]), (Vec::new(), None));
+    assert_eq!(summarize(&[old, new]), (Vec::new(), None));
 }
