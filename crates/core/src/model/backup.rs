@@ -149,6 +149,11 @@ impl PitrSpec {
 }
 
 impl Storage {
+    /// Returns whether this storage writes to volumes, and a Backup's `destination` is one.
+    pub fn is_own_volume(&self, destination: &str) -> bool {
+        self.kind() == "filesystem" && destination.starts_with("pvc/")
+    }
+
     /// Returns the storage type: `s3`, `azure`, `filesystem`.
     pub fn kind(&self) -> &str {
         self.value

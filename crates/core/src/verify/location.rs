@@ -33,7 +33,7 @@ impl BackupDestination {
 pub fn check_location(backup: &BackupObject, storage: &Storage) -> Check {
     match storage.kind() {
         "s3" => {}
-        "filesystem" if backup.destination.starts_with("pvc/") => {
+        _ if storage.is_own_volume(&backup.destination) => {
             return Check::passed(
                 CheckName::Location,
                 format!("it is on its own volume, `{}`", backup.destination),

@@ -63,6 +63,9 @@ impl ProofCriteria<'_> {
             ));
         };
 
+        if storage.is_own_volume(&backup.destination) {
+            return None;
+        }
         if storage.kind() != "s3" || !backup.destination.starts_with("s3://") {
             return Some(format!(
                 "is at `{}`: only a backup on S3 proves that binlogs can be stored",
