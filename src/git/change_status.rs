@@ -16,7 +16,7 @@ use jiff::Timestamp;
 
 use super::diff::{self, diff_trees, path_text};
 use super::error::git_error;
-use super::history::belongs_to_incident;
+use super::history::{belongs_to_any_incident, belongs_to_incident};
 use super::open::Repository;
 use super::revision::Commit;
 use super::tree::{LINK, SUBMODULE, Tree};
@@ -171,6 +171,14 @@ impl Repository {
             &self.read_commit(commit.oid()?)?,
             incident,
         ))
+    }
+
+    /// Returns whether leeward made a commit, for any incident, or the branch that it merges.
+    pub fn is_proposal_or_its_merge(&self, commit: &Commit) -> anyhow::Result<bool> {
+        let commit = self.read_commit(commit.oid()?)?;
+        let merged_tip = commit.parents().nth(1);
+        Ok(belongs_to_any_incident(&commit)
+            || merged_tip.as_ref().is_some_and(belongs_to_any_incident))
     }
 
     /// Returns whether a file differs between a commit and its first parent.

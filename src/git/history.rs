@@ -68,6 +68,12 @@ pub(super) fn belongs_to_incident(commit: &git2::Commit<'_>, incident: &str) -> 
     has_incident_trailer(&String::from_utf8_lossy(commit.message_bytes()), incident)
 }
 
+/// Returns whether a commit carries the trailer of some incident.
+pub(super) fn belongs_to_any_incident(commit: &git2::Commit<'_>) -> bool {
+    git2::message_trailers_strs(&String::from_utf8_lossy(commit.message_bytes()))
+        .is_ok_and(|trailers| trailers.iter().any(|(key, _)| key == INCIDENT_TRAILER))
+}
+
 /// Returns whether a commit is exactly as leeward created it.
 ///
 /// Amending or rebasing keeps the trailer and the author date, but changes the committer date.

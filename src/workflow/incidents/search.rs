@@ -307,7 +307,25 @@ impl<'a> IncidentSearch<'a> {
             );
         }
 
+        for record in records.values_mut() {
+            if self.was_removed_by_leeward(record)? {
+                record.before_revert = None;
+            }
+        }
+
         Ok(records.into_values().collect())
+    }
+
+    /// Returns whether a cleanup or a failback ended the incident, as opposed to a revert.
+    fn was_removed_by_leeward(&self, record: &IncidentRecord) -> anyhow::Result<bool> {
+        let Some(incident) = &record.incident else {
+            return Ok(false);
+        };
+
+        match self.history(&record.folder, incident).find_removal()? {
+            Some(commit) => self.repository.is_proposal_or_its_merge(&commit),
+            None => Ok(false),
+        }
     }
 
     /// Returns the incidents whose branch was merged, except the `known` ones. The base must have

@@ -1,7 +1,9 @@
-//! `status` while a cleanup, the last stage of an incident, is proposed. Its branch deletes the
+//! `status` during and after a cleanup, the last stage of an incident. A cleanup deletes the
 //! incident file, whereas other stages change that file.
 //!
 //! `TwoSites` has a cluster `db` in each of the folders `eu` and `us`.
+
+use serde_json::json;
 
 use crate::support::two_sites::{NO_CONTEXTS, TwoSites};
 
@@ -26,4 +28,29 @@ fn an_open_cleanup_is_shown_only_for_its_cluster() {
         "leeward preview --head leeward/old-1122/cleanup"
     );
     assert!(us["proposed"].is_null(), "{us}");
+}
+
+#[test]
+fn a_merged_cleanup_is_no_revert_when_backups_return_to_the_old_storage() {
+    let sites = TwoSites::new(NO_CONTEXTS);
+    let repo = &sites.repo;
+    sites.unshare_base("eu");
+    repo.commit("Give eu its own manifest");
+    sites.propose_and_merge("--storage old --to new");
+    sites.propose_and_merge("--stage resume --confirmed-backup full-1");
+    repo.leeward(&["propose", "--cluster", "eu:db", "--stage", "cleanup"])
+        .success();
+    repo.git(&[
+        "merge",
+        "-q",
+        "--no-ff",
+        "--no-edit",
+        "leeward/old-1122/cleanup",
+    ]);
+
+    sites.edit("eu/db.yaml", "storageName: new\n", "storageName: old\n");
+
+    let status = sites.read_status();
+    assert_eq!(status["incidents"], json!([]), "{status}");
+    assert_eq!(status["findings"], json!([]), "{status}");
 }
