@@ -16,6 +16,7 @@ use crate::lifecycle::{self, BackupEvidence, IncidentState, Rollout, Undo};
 use crate::model::git_address::GitAddress;
 use crate::model::incident::Stage;
 use crate::model::name::{IncidentId, closest_name};
+use crate::plan::new_incident_command;
 use crate::redact;
 use crate::report::{RemoteRemoval, Removal, WithdrawalReport};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
@@ -197,19 +198,38 @@ impl Withdrawal<'_> {
             self.request.incident,
             self.base.name
         );
-        let undo = self.stages.latest_merged.as_ref().map(|incident| {
-            let state = IncidentState::new(incident, incident.pitr.was_enabled);
-            lifecycle::undo(state, Rollout::Merged(BackupEvidence::Unknown))
-        });
-
-        if let Some(Undo::Failback(_)) = undo {
-            refused(format!("{message}: only another proposal takes it back")).hint(
-                self.command_for_incident(Subcommand::Propose)
-                    .flag("--stage", Stage::Failback.as_str()),
-            )
-        } else {
+        let nothing_to_withdraw = || {
             refused(format!("{message}: there is nothing to withdraw"))
                 .hint(self.command_for_incident(Subcommand::Status))
+        };
+        let Some(incident) = &self.stages.latest_merged else {
+            return nothing_to_withdraw();
+        };
+
+        let state = IncidentState::new(incident, incident.pitr.was_enabled);
+        match lifecycle::undo(state, Rollout::Merged(BackupEvidence::Unknown)) {
+            Undo::Failback(_) => {
+                let id = self
+                    .stages
+                    .incident_to_undo
+                    .as_ref()
+                    .unwrap_or(&incident.id);
+                let failback = SuggestedCommand::leeward(Subcommand::Propose)
+                    .flag("--incident", id)
+                    .flag("--stage", Stage::Failback.as_str());
+                refused(format!("{message}: only another proposal takes it back")).hint(failback)
+            }
+            Undo::NewIncident => {
+                let Some(storage) = incident.affected.storages.first() else {
+                    return nothing_to_withdraw();
+                };
+                let target = &incident.destination.target;
+                refused(format!("{message}: only a new incident takes it back"))
+                    .hint(new_incident_command(incident.action, storage, target))
+            }
+            Undo::Withdraw | Undo::Revert | Undo::LaterIncidentFirst | Undo::Nothing => {
+                nothing_to_withdraw()
+            }
         }
     }
 

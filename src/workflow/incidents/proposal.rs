@@ -14,6 +14,7 @@ use super::{IncidentBranches, ProposalQuery, branch_name, read_branches};
 use crate::failure::{Failure, refused, usage};
 use crate::git::{Base, ChangeStatus, Commit, Repository, Tree};
 use crate::kustomize::files::{Entry, Files as _};
+use crate::lifecycle::first_in_chain;
 use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::name::IncidentId;
 use crate::plan::repair_command;
@@ -107,7 +108,7 @@ impl Proposal {
             )?,
             target_storages: overlay.incident.destination_storages(),
             original_storages: find_original_storages(&redirecting_incidents, &overlay.incident),
-            first_incident_id: first_in_chain(&redirecting_incidents, &overlay.incident)
+            first_incident_id: first_in_chain(&overlay.incident, &redirecting_incidents)
                 .id
                 .clone(),
             base,
@@ -362,22 +363,4 @@ fn find_original_storages(
     }
 
     storages
-}
-
-/// Follows a chain of outages, in which each starts at the target of the one before, back to the
-/// first.
-fn first_in_chain<'a>(
-    redirecting_incidents: &[&'a Incident],
-    incident: &'a Incident,
-) -> &'a Incident {
-    let previous = redirecting_incidents.iter().find(|other| {
-        other.action.is_outage()
-            && other.cluster.is_same_cluster(&incident.cluster)
-            && other.opened_at < incident.opened_at
-            && incident.affects_target_of(other)
-    });
-
-    previous.map_or(incident, |previous| {
-        first_in_chain(redirecting_incidents, previous)
-    })
 }

@@ -7,6 +7,7 @@ use super::files::is_in_overlay_of;
 use super::{IncidentBranches, branch_name};
 use crate::discovery;
 use crate::git::{Base, Repository};
+use crate::lifecycle;
 use crate::model::incident::{Incident, Stage};
 
 pub(crate) struct IncidentStages {
@@ -14,6 +15,8 @@ pub(crate) struct IncidentStages {
     pub(crate) proposed: Vec<Stage>,
     /// The incident file of the base that has the latest stage.
     pub(crate) latest_merged: Option<Incident>,
+    /// The id of the incident whose failback undoes `latest_merged`.
+    pub(crate) incident_to_undo: Option<String>,
     /// The name of the storage that failed, if the incident is an outage.
     pub(crate) failed_storage: Option<String>,
 }
@@ -29,14 +32,27 @@ impl IncidentStages {
     ) -> anyhow::Result<Self> {
         let tree = repository.tree(&base.commit)?;
         let mut merged = Vec::new();
+        let mut other_incidents = Vec::new();
         for file in discovery::find_incident_files(&tree, &tree.walk()?)? {
             if is_in_overlay_of(file.path.as_str(), id) {
                 merged.push(
                     file.parse()
                         .with_context(|| format!("failed to read `{}`", file.path))?,
                 );
+            } else if let Ok(other) = file.parse() {
+                other_incidents.push(other);
             }
         }
+
+        let latest_merged = merged
+            .iter()
+            .max_by_key(|incident| incident.stage.position());
+        let other_incidents: Vec<&Incident> = other_incidents.iter().collect();
+        let incident_to_undo = latest_merged.map(|incident| {
+            lifecycle::incident_to_undo(incident, &other_incidents)
+                .id
+                .clone()
+        });
 
         let on_branches = branches.open.iter().map(|(_, incident)| incident);
         let outage = merged
@@ -50,9 +66,8 @@ impl IncidentStages {
             proposed: Stage::ALL.into_iter().filter(has_open_branch).collect(),
             failed_storage: outage
                 .and_then(|incident| incident.original_storages().into_iter().next()),
-            latest_merged: merged
-                .into_iter()
-                .max_by_key(|incident| incident.stage.position()),
+            latest_merged: latest_merged.cloned(),
+            incident_to_undo,
         })
     }
 

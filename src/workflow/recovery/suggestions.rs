@@ -1,6 +1,7 @@
 //! The commands that a recovery suggests: variations of the current run, and the step after the
 //! merge.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::Recovery;
@@ -135,7 +136,24 @@ pub fn pull_request_follow_up(
         forge: forge.map(ForgeKind::flag_value),
         cluster_flags: select_planned_clusters(recovery, request),
         access_flags: failback_access_flags(recovery, request),
+        incident_to_undo: choose_incident_to_undo(recovery),
         clusters,
+    }
+}
+
+/// Returns the incident whose failback undoes the plan. If its clusters have different histories,
+/// that is the plan's own incident, because no other one has all of them.
+fn choose_incident_to_undo(recovery: &Recovery) -> String {
+    let mut ids: BTreeSet<&String> = recovery
+        .plan
+        .clusters
+        .iter()
+        .filter_map(|plan| plan.incident_to_undo.as_ref())
+        .collect();
+
+    match ids.pop_first() {
+        Some(id) if ids.is_empty() => id.clone(),
+        Some(_) | None => recovery.plan.incident.to_string(),
     }
 }
 

@@ -12,7 +12,7 @@ use super::next::CommandContext;
 use super::pull_requests::PullRequests;
 use crate::diagnose::clock::{self, ClockFacts, ReplacedSchedule};
 use crate::git::{Base, Repository};
-use crate::lifecycle::{IncidentState, has_resume_stage};
+use crate::lifecycle::{IncidentState, first_in_chain, has_resume_stage};
 use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::binlog::BinlogExpiry;
 use crate::model::incident::{Action, Incident, Stage};
@@ -45,16 +45,26 @@ impl StatusSources<'_> {
         let cluster = incident.map(|incident| self.roots.cluster_display_name(incident));
         let opened_at = incident.and_then(|incident| incident.opened_at.parse::<Timestamp>().ok());
 
+        let merged_incidents: Vec<&Incident> = incident
+            .and_then(|incident| self.merged_incidents.get(&incident.cluster.group_key()))
+            .into_iter()
+            .flatten()
+            .collect();
+        // A failback can name an earlier incident, which may have more clusters than this one.
+        let first_incident = incident.map(|incident| first_in_chain(incident, &merged_incidents));
+        let needs_cluster_flag = self.multi_cluster_ids.contains(&record.id)
+            || first_incident.is_some_and(|first| self.multi_cluster_ids.contains(&first.id));
+        let selector = incident
+            .filter(|_| needs_cluster_flag)
+            .map(|incident| self.cluster_selector(incident));
+
         let commands = CommandContext {
             repository: &self.request.repository,
             access_flags: incident
                 .map(|incident| self.live.access_flags(incident, &self.roots))
                 .unwrap_or_default(),
-            cluster: if self.multi_cluster_ids.contains(&record.id) {
-                cluster.as_deref()
-            } else {
-                None
-            },
+            cluster: selector.as_deref(),
+            merged_incidents,
         };
 
         let live = self.live_status(record, &commands)?;
@@ -105,6 +115,25 @@ impl StatusSources<'_> {
         })
     }
 
+    /// Returns a value for `--cluster` that selects only the incident's cluster.
+    fn cluster_selector(&self, incident: &Incident) -> String {
+        // The display name is unique only among the clusters of this report, and `--cluster` may
+        // have left out another one with the same name.
+        let cluster = &incident.cluster;
+        let has_same_name = |other: &Incident| {
+            other.cluster.root != cluster.root
+                && other.cluster.name == cluster.name
+                && other.cluster.namespace == cluster.namespace
+        };
+        let is_filtered = !self.request.clusters.is_empty();
+
+        if is_filtered && self.merged_incidents.values().flatten().any(has_same_name) {
+            self.roots.cluster_id(incident).to_string()
+        } else {
+            self.roots.cluster_display_name(incident)
+        }
+    }
+
     fn lifecycle_state(&self, incident: &Incident) -> IncidentState {
         // If the cluster could not be built, assume that point-in-time recovery is on.
         let is_pitr_enabled = self
@@ -137,7 +166,7 @@ impl StatusSources<'_> {
         };
 
         if !status.old_backups.is_empty() {
-            let cluster = self.roots.cluster_display_name(incident);
+            let cluster = self.cluster_selector(incident);
             status.list_old_backups_command = Some(commands.list_backups(&cluster).to_string());
         }
 

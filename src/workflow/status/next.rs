@@ -1,7 +1,7 @@
 //! Turns the next step of an incident into a command, filled in with what Git and the cluster show.
 
 use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
-use crate::model::incident::Stage;
+use crate::model::incident::{Incident, Stage};
 use crate::plan::repair_command;
 use crate::report::IncidentGitState;
 use crate::suggestion::Subcommand::{Backups, Build, Diagnose, Preview, Propose, Status, Verify};
@@ -16,6 +16,8 @@ pub(super) struct CommandContext<'a> {
     pub(super) access_flags: Arguments,
     /// The name of the cluster, if the incident has several.
     pub(super) cluster: Option<&'a str>,
+    /// The cluster's incidents on the base branch.
+    pub(super) merged_incidents: Vec<&'a Incident>,
 }
 
 impl CommandContext<'_> {
@@ -54,7 +56,13 @@ impl CommandContext<'_> {
             }
             NextStep::Propose(stage) => propose(stage),
             // `propose` checks the original storage and refuses until a backup has succeeded there.
-            NextStep::AwaitOriginalStorage => propose(Stage::Failback),
+            NextStep::AwaitOriginalStorage => {
+                let first = lifecycle::first_in_chain(incident, &self.merged_incidents);
+                SuggestedCommand::leeward(Propose)
+                    .flag("--incident", &first.id)
+                    .optional_flag("--cluster", self.cluster)
+                    .flag("--stage", Stage::Failback.as_str())
+            }
             NextStep::Repair => return Some(self.repository.apply_to(repair_command(incident))),
             NextStep::FixBuild => {
                 let root = if incident.cluster.root.is_empty() {

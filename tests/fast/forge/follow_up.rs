@@ -41,3 +41,24 @@ fn the_commands_for_a_later_stage_name_its_stage_cluster_and_forge() {
         );
     }
 }
+
+#[test]
+fn a_failover_from_a_buffer_is_undone_by_the_failback_of_the_buffer() {
+    let repo = HostedRepo::new(ForgeKind::Gitea);
+    let run = |line: &str| repo.leeward(&line.split(' ').collect::<Vec<_>>());
+    let merge = |branch: &str| {
+        repo.origin.git(&["update-ref", "refs/heads/main", branch]);
+    };
+    run("propose --incident first --storage minio-a --to nas --pr").success();
+    merge("leeward/first/protect");
+    run("propose --incident second --storage nas --to minio-b --pr --now 2026-11-22T11:00:00Z")
+        .success();
+    merge("leeward/second/protect");
+
+    let failback = "leeward propose --incident first --stage failback";
+    let body = repo.forge.state().pulls.last().unwrap().body.clone();
+    assert!(body.contains(failback), "{body}");
+
+    let withdrawal = run("withdraw second");
+    assert!(withdrawal.stderr.contains(failback), "{withdrawal:?}");
+}

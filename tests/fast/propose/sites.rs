@@ -395,3 +395,49 @@ fn plan_warns_about_a_context_for_a_mistyped_cluster() {
         );
     }
 }
+
+/// Returns the next command of `status` for the newest incident of the site `eu`.
+fn next_command_in_eu(sites: &DeployedSites) -> String {
+    let status = sites.json(0, "status --cluster eu:shop/db --context eu");
+    let newest = status["incidents"].as_array().unwrap().last().unwrap();
+    newest["next"].as_str().unwrap().to_owned()
+}
+
+#[test]
+fn status_suggests_the_way_home_from_a_buffer_and_from_the_failover_after_it() {
+    let sites = DeployedSites::new(CONTEXTS);
+    let way_home = "leeward propose --incident outage --cluster eu:shop/db --stage failback";
+
+    sites.merge("protect", "--storage old --size 10Gi");
+    let mut on_volume = sites.backup("eu", "buffer");
+    on_volume["status"] = json!({"state": "Succeeded", "destination": "pvc/xb-1"});
+    sites.eu.put(on_volume);
+    let next = next_command_in_eu(&sites);
+    assert!(next.starts_with(way_home), "{next}");
+
+    // Only `eu` leaves the buffer.
+    for (stage, flags) in [
+        ("protect", "--storage buffer --to new"),
+        ("resume", "--confirmed-backup new"),
+    ] {
+        let selection = "--incident second --cluster eu:shop/db --now 2026-11-22T10:00:10Z";
+        sites.run(0, &format!("propose {selection} --stage {stage} {flags}"));
+        sites.repo.fast_forward(&format!("leeward/second/{stage}"));
+    }
+    sites.deploy();
+    sites.eu.put(sites.backup("eu", "new"));
+
+    let next = next_command_in_eu(&sites);
+    assert!(next.starts_with(way_home), "{next}");
+}
+
+#[test]
+fn withdrawing_a_merged_failback_suggests_a_new_incident() {
+    let sites = DeployedSites::after_failover(NO_CONTEXTS);
+    sites.merge("failback", "--cluster eu:shop/db --confirmed-backup old");
+
+    let run = sites.run(REFUSED, "withdraw outage --stage failback");
+
+    let hint = "hint: leeward plan --action failover --storage old\n";
+    assert!(run.stderr.ends_with(hint), "{run:?}");
+}

@@ -11,11 +11,13 @@
 //! The matches list every action and stage, so a new one does not compile until its transitions are
 //! defined.
 
+mod chain;
 mod cleanup;
 mod state;
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub use chain::{first_in_chain, incident_to_undo};
 pub use cleanup::{CleanupFacts, StepBeforeCleanup, step_before_cleanup};
 pub use state::{IncidentState, StageNumber};
 
@@ -63,7 +65,7 @@ pub enum NextStep {
     Verify,
     /// Propose this stage. Its precondition is met.
     Propose(Stage),
-    /// Propose the failback once the original storage works again.
+    /// Propose the failback of the [`first_in_chain`] once its original storage works again.
     AwaitOriginalStorage,
     /// Propose the current stage again, which restores its overlay.
     Repair,
@@ -79,8 +81,8 @@ pub enum NextStep {
 pub enum Undo {
     /// Close the pull request and delete its branch.
     Withdraw,
-    /// Propose stage failback. A revert would skip the precondition and remove settings that
-    /// Backups still need.
+    /// Propose the failback of the [`incident_to_undo`]. A revert would skip the precondition and
+    /// remove settings that Backups still need.
     Failback(FailbackCondition),
     /// Open a new incident, because no stage leads back from a failback.
     NewIncident,

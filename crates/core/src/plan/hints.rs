@@ -33,6 +33,17 @@ pub fn repair_command(incident: &Incident) -> SuggestedCommand {
         .optional_flag("--confirmed-backup", incident.confirmed_backup.as_ref())
 }
 
+/// Returns the command that plans an incident again after its failback. For a key rotation,
+/// `target` is the new Secret, or empty if the Secret keeps its name.
+pub fn new_incident_command(action: Action, storage: &str, target: &str) -> SuggestedCommand {
+    let has_new_secret = action == Action::Rotate && !target.is_empty();
+
+    SuggestedCommand::leeward(Subcommand::Plan)
+        .flag("--action", action.as_str())
+        .flag("--storage", storage)
+        .optional_flag("--credentials-secret", has_new_secret.then_some(target))
+}
+
 /// Returns the command that opens a new incident to move backups from a buffer of volumes to S3.
 pub(super) fn leave_buffer_command(buffer: &Incident) -> SuggestedCommand {
     SuggestedCommand::leeward(Subcommand::Propose)

@@ -33,7 +33,7 @@ pub use drift::{check_added_schedules, find_returned_schedule};
 pub(crate) use failover::POD_FIELDS;
 pub use failover::target_from_patch;
 pub use guard::shared_root::{ClusterInstance, check_instances, describe_instances};
-pub use hints::{protect_command, repair_command};
+pub use hints::{new_incident_command, protect_command, repair_command};
 pub use incident_id::{find_open_incident, generate_incident_id};
 pub use request::{
     BackupProof, ForeignSecret, PlanSubject, PriorStorageFailure, RenamedSecret, StageRequest,
@@ -44,7 +44,7 @@ pub use stage::cleanup::keep_storages;
 use desired::DesiredState;
 use guard::{GuardContext, PlanFinding};
 
-use crate::lifecycle::IncidentState;
+use crate::lifecycle::{self, IncidentState};
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, Level};
@@ -65,6 +65,10 @@ pub struct ClusterPlan {
     /// The state of the incident after the merge, or `None` if the stage could not be planned.
     #[serde(skip)]
     pub state: Option<IncidentState>,
+    /// The id of the incident whose failback undoes this stage, or `None` if the stage could not be
+    /// planned.
+    #[serde(skip)]
+    pub incident_to_undo: Option<String>,
     /// All changes of the overlay, in the order of its patch.
     pub changes: Vec<BackupChange>,
     /// The changes that the merge causes. They differ from `changes` if the base has an earlier
@@ -96,6 +100,7 @@ impl ClusterPlan {
             rules: subject.rules,
             incident: None,
             state: None,
+            incident_to_undo: None,
             changes: Vec::new(),
             changes_on_merge: Vec::new(),
             findings: vec![refusal],
@@ -171,11 +176,18 @@ fn plan_cluster(request: &StageRequest, subject: PlanSubject) -> ClusterPlan {
     let is_pitr_paused =
         subject.without_overlay.backup.pitr.enabled && !desired.backup.pitr.enabled;
     let state = IncidentState::at_stage(&desired.incident, request.stage, !is_pitr_paused);
+
+    let other_incidents: Vec<&Incident> = subject.other_incidents.iter().collect();
+    let incident_to_undo = lifecycle::incident_to_undo(&desired.incident, &other_incidents)
+        .id
+        .clone();
+
     ClusterPlan {
         cluster: subject.without_overlay,
         rules: subject.rules,
         incident: Some(desired.incident),
         state: Some(state),
+        incident_to_undo: Some(incident_to_undo),
         changes: desired.changes,
         changes_on_merge,
         desired_spec: desired.backup,

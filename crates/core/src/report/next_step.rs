@@ -15,7 +15,8 @@ struct CommandDescription {
     args: Vec<String>,
     /// The command whose output it reads from stdin.
     input: Option<Vec<String>>,
-    /// Everything that the command can modify; empty if it only reads.
+    /// Everything that these arguments can modify; empty if they only read. A variable such as
+    /// `LEEWARD_PR` can add to that.
     writes: Vec<Writes>,
     /// The arguments in which the user has to fill in a word in capitals, such as `NAME`.
     placeholders: Vec<String>,

@@ -5,7 +5,8 @@
 use crate::lifecycle::{
     self, BackupEvidence, FailbackCondition, IncidentState, NextStep, Rollout, Undo,
 };
-use crate::model::incident::{Action, Stage};
+use crate::model::incident::Stage;
+use crate::plan::new_incident_command;
 use crate::report::escape::escaped;
 use crate::report::{PlanReport, markdown};
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
@@ -28,6 +29,8 @@ pub struct FollowUp {
     pub cluster_flags: Arguments,
     /// The flags with which a failback reads the clusters' Backups.
     pub access_flags: Arguments,
+    /// The id of the incident whose failback undoes this stage.
+    pub incident_to_undo: String,
     pub clusters: Vec<ClusterFollowUp>,
 }
 
@@ -73,29 +76,20 @@ impl FollowUp {
     }
 
     fn undo_command(&self, undo: Undo, report: &PlanReport) -> Option<SuggestedCommand> {
-        let incident = &report.incident;
         let command = match undo {
             Undo::Withdraw => SuggestedCommand::leeward(Subcommand::Withdraw)
-                .operand(incident)
+                .operand(&report.incident)
                 .flag("--stage", report.stage.as_str())
                 .optional_flag("--forge", self.forge.as_ref()),
             Undo::Failback(_) => SuggestedCommand::leeward(Subcommand::Propose)
-                .flag("--incident", incident)
+                .flag("--incident", &self.incident_to_undo)
                 .flag("--stage", Stage::Failback.as_str())
                 .append(&self.cluster_flags)
                 .append(&self.access_flags)
                 .switch("--pr")
                 .optional_flag("--forge", self.forge.as_ref()),
             Undo::NewIncident => {
-                // The target of a rotation is its new Secret, or empty if the name stays.
-                let has_new_secret = report.action == Action::Rotate && !report.target.is_empty();
-                SuggestedCommand::leeward(Subcommand::Plan)
-                    .flag("--action", report.action.as_str())
-                    .flag("--storage", &report.storage)
-                    .optional_flag(
-                        "--credentials-secret",
-                        has_new_secret.then_some(&report.target),
-                    )
+                new_incident_command(report.action, &report.storage, &report.target)
                     .append(&self.cluster_flags)
             }
             Undo::Revert | Undo::LaterIncidentFirst | Undo::Nothing => return None,

@@ -72,6 +72,7 @@ fn follow_up_at(state: IncidentState) -> FollowUp {
         forge: Some("gitea".to_owned()),
         cluster_flags: Arguments::new().flag("--cluster", "eu:shop/db"),
         access_flags: Arguments::new().flag("--context", "eu"),
+        incident_to_undo: "minio-a-1122".to_owned(),
         clusters: vec![ClusterFollowUp {
             state,
             verify_command,
