@@ -18,7 +18,7 @@ use crate::kubernetes::KubeOptions;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
-use crate::model::incident::Incident;
+use crate::model::incident::{Action, Incident};
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::{LiveBackup, LiveStatus};
 use crate::suggestion::{Arguments, placeholder};
@@ -225,9 +225,12 @@ fn find_confirming_backup(
         spec: &cluster.backup,
     };
 
+    let is_on_buffer = incident.action == Action::Buffer && incident.writes_to_target();
     backups
         .iter()
-        .find(|backup| criteria.is_met_by(backup))
+        .find(|backup| {
+            criteria.is_met_by(backup) || (is_on_buffer && criteria.is_met_on_volume(backup))
+        })
         .map(|backup| backup.meta.name.clone())
 }
 

@@ -44,6 +44,17 @@ impl ProofCriteria<'_> {
         self.rejection_reason(backup).is_none()
     }
 
+    /// Returns whether a backup shows that a buffer of volumes works. It proves nothing for a later
+    /// stage, which may turn point-in-time recovery on.
+    pub fn is_met_on_volume(&self, backup: &BackupObject) -> bool {
+        let storage = self.spec.storages.get(&backup.storage);
+
+        self.covers(backup)
+            && backup.state == BackupState::Succeeded
+            && backup.meta.deletion_requested_at.is_none()
+            && storage.is_some_and(|storage| storage.is_own_volume(&backup.destination))
+    }
+
     /// Explains why a backup does not prove the change, as a phrase that follows its name.
     pub fn rejection_reason(&self, backup: &BackupObject) -> Option<String> {
         if let Some(reason) = self.unrelated_reason(backup) {
@@ -63,9 +74,6 @@ impl ProofCriteria<'_> {
             ));
         };
 
-        if storage.is_own_volume(&backup.destination) {
-            return None;
-        }
         if storage.kind() != "s3" || !backup.destination.starts_with("s3://") {
             return Some(format!(
                 "is at `{}`: only a backup on S3 proves that binlogs can be stored",

@@ -235,7 +235,8 @@ impl BackupRequirement<'_> {
         ))
     }
 
-    /// Rejects a Backup outside the location that Git has for its storage.
+    /// Rejects a Backup outside the expected S3 location. One on a volume does not show that
+    /// binlogs can be stored.
     fn find_location_mismatch(&self, backup: &CheckedBackup) -> Option<String> {
         let CheckedBackup {
             storage,
@@ -252,12 +253,12 @@ impl BackupRequirement<'_> {
             ));
         }
 
-        let storage = self.cluster.backup.storages.get(storage);
-        if storage.is_some_and(|storage| storage.is_own_volume(destination)) {
-            return None;
-        }
-
-        let s3_storage = storage.filter(|storage| Storage::kind(storage) == "s3");
+        let s3_storage = self
+            .cluster
+            .backup
+            .storages
+            .get(storage)
+            .filter(|storage| Storage::kind(storage) == "s3");
         if let Some(s3_storage) = s3_storage
             && destination.starts_with("s3://")
         {
