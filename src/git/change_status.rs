@@ -16,7 +16,7 @@ use jiff::Timestamp;
 
 use super::diff::{self, diff_trees, path_text};
 use super::error::git_error;
-use super::history::{belongs_to_any_incident, belongs_to_incident};
+use super::history::{belongs_to_incident, has_final_stage_trailer};
 use super::open::Repository;
 use super::revision::Commit;
 use super::tree::{LINK, SUBMODULE, Tree};
@@ -173,12 +173,27 @@ impl Repository {
         ))
     }
 
-    /// Returns whether leeward made a commit, for any incident, or the branch that it merges.
-    pub fn is_proposal_or_its_merge(&self, commit: &Commit) -> anyhow::Result<bool> {
-        let commit = self.read_commit(commit.oid()?)?;
-        let merged_tip = commit.parents().nth(1);
-        Ok(belongs_to_any_incident(&commit)
-            || merged_tip.as_ref().is_some_and(belongs_to_any_incident))
+    /// Returns whether a cleanup or a failback of leeward deleted `file`. `removal` is the commit
+    /// of the base that deleted it, which may be a merge.
+    pub fn is_deleted_by_final_stage(&self, removal: &Commit, file: &str) -> anyhow::Result<bool> {
+        let removal = self.read_commit(removal.oid()?)?;
+        let Ok(mut commit) = removal.parent(1) else {
+            return Ok(has_final_stage_trailer(&removal));
+        };
+
+        // The merged branch can have other commits, so find the one that deleted the file.
+        for _ in 0..MAX_DELETION_SEARCH_DEPTH {
+            let Ok(parent) = commit.parent(0) else { break };
+            if Tree::new(&self.raw, parent.tree_id())
+                .find_item(file)?
+                .is_some()
+            {
+                return Ok(has_final_stage_trailer(&commit));
+            }
+            commit = parent;
+        }
+
+        Ok(false)
     }
 
     /// Returns whether a file differs between a commit and its first parent.

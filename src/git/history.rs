@@ -17,12 +17,16 @@ use super::open::Repository;
 use super::revision::Commit;
 use super::three_way::FileMerge;
 use super::tree::Tree;
+use crate::model::incident::Stage;
 
 /// The trailer that marks a commit as leeward's; its value is the incident.
 pub(super) const INCIDENT_TRAILER: &str = "Leeward-Incident";
 
 /// The trailer that records the base commit for which a change was planned.
 const BASE_TRAILER: &str = "Leeward-Base";
+
+/// The trailer that names the stage that a commit proposes.
+const STAGE_TRAILER: &str = "Leeward-Stage";
 
 pub(super) struct UserCommit {
     pub(super) commit: Commit,
@@ -68,10 +72,15 @@ pub(super) fn belongs_to_incident(commit: &git2::Commit<'_>, incident: &str) -> 
     has_incident_trailer(&String::from_utf8_lossy(commit.message_bytes()), incident)
 }
 
-/// Returns whether a commit carries the trailer of some incident.
-pub(super) fn belongs_to_any_incident(commit: &git2::Commit<'_>) -> bool {
-    git2::message_trailers_strs(&String::from_utf8_lossy(commit.message_bytes()))
-        .is_ok_and(|trailers| trailers.iter().any(|(key, _)| key == INCIDENT_TRAILER))
+/// Returns whether a commit proposes one of the stages that can end incidents.
+pub(super) fn has_final_stage_trailer(commit: &git2::Commit<'_>) -> bool {
+    let final_stages = [Stage::Failback, Stage::Cleanup].map(Stage::as_str);
+    let trailers = git2::message_trailers_strs(&String::from_utf8_lossy(commit.message_bytes()));
+    trailers.is_ok_and(|trailers| {
+        trailers
+            .iter()
+            .any(|(key, value)| key == STAGE_TRAILER && final_stages.contains(&value.trim()))
+    })
 }
 
 /// Returns whether a commit is exactly as leeward created it.

@@ -323,7 +323,9 @@ impl<'a> IncidentSearch<'a> {
         };
 
         match self.history(&record.folder, incident).find_removal()? {
-            Some(commit) => self.repository.is_proposal_or_its_merge(&commit),
+            Some(commit) => self
+                .repository
+                .is_deleted_by_final_stage(&commit, &record.incident_file()),
             None => Ok(false),
         }
     }

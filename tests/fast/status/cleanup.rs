@@ -54,3 +54,24 @@ fn a_merged_cleanup_is_no_revert_when_backups_return_to_the_old_storage() {
     assert_eq!(status["incidents"], json!([]), "{status}");
     assert_eq!(status["findings"], json!([]), "{status}");
 }
+
+#[test]
+fn a_revert_is_reported_even_if_it_is_merged_together_with_a_cleanup() {
+    let sites = TwoSites::new(NO_CONTEXTS);
+    let repo = &sites.repo;
+    sites.run_and_merge("leeward propose --incident other --cluster us:db --storage old --to new");
+    let reverted_commit = repo.rev_parse("HEAD");
+    sites.propose_and_merge("--incident own --storage old --to new");
+    sites.propose_and_merge("--incident own --stage resume --confirmed-backup full-1");
+
+    // The branch ends with leeward's cleanup of `eu`, on top of the revert for `us`.
+    repo.git(&["switch", "-q", "-c", "both"]);
+    repo.git(&["revert", "--no-edit", &reverted_commit]);
+    sites.propose_and_merge("--incident own --stage cleanup");
+    repo.git(&["switch", "-q", "main"]);
+    repo.git(&["merge", "-q", "--no-ff", "--no-edit", "both"]);
+
+    let status = sites.read_status();
+    assert_eq!(status["findings"][0]["id"], "stage-reverted", "{status}");
+    assert_eq!(status["incidents"][0]["incident"], "other", "{status}");
+}
