@@ -14,12 +14,12 @@ use crate::forge::{self, Marker, PullRequestAction, PullRequestOutcome, PullRequ
 use crate::git::{Base, BranchDeletion, Remote, Repository};
 use crate::lifecycle::{self, BackupEvidence, IncidentState, Rollout, Undo};
 use crate::model::git_address::GitAddress;
-use crate::model::incident::Stage;
+use crate::model::incident::{Incident, Stage};
 use crate::model::name::{IncidentId, closest_name};
 use crate::plan::new_incident_command;
 use crate::redact;
 use crate::report::{RemoteRemoval, Removal, WithdrawalReport};
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand};
 
 pub(crate) struct WithdrawRequest {
     pub(crate) repository: RepositoryOptions,
@@ -209,23 +209,26 @@ impl Withdrawal<'_> {
         let state = IncidentState::new(incident, incident.pitr.was_enabled);
         match lifecycle::undo(state, Rollout::Merged(BackupEvidence::Unknown)) {
             Undo::Failback(_) => {
-                let id = self
-                    .stages
-                    .incident_to_undo
-                    .as_ref()
-                    .unwrap_or(&incident.id);
-                let failback = SuggestedCommand::leeward(Subcommand::Propose)
+                let id = &self.stages.incident_to_undo;
+                let mut failback = SuggestedCommand::leeward(Subcommand::Propose)
                     .flag("--incident", id)
                     .flag("--stage", Stage::Failback.as_str());
+                // An earlier incident can have more clusters than this one.
+                if *id != incident.id {
+                    failback = failback.append(&select_clusters(&self.stages.merged));
+                }
                 refused(format!("{message}: only another proposal takes it back")).hint(failback)
             }
             Undo::NewIncident => {
                 let Some(storage) = incident.affected.storages.first() else {
                     return nothing_to_withdraw();
                 };
-                let target = &incident.destination.target;
-                refused(format!("{message}: only a new incident takes it back"))
-                    .hint(new_incident_command(incident.action, storage, target))
+                let merged = self.stages.merged.iter();
+                let failed_back = merged.filter(|other| other.stage == incident.stage);
+                let plan =
+                    new_incident_command(incident.action, storage, &incident.destination.target)
+                        .append(&select_clusters(failed_back));
+                refused(format!("{message}: only a new incident takes it back")).hint(plan)
             }
             Undo::Withdraw | Undo::Revert | Undo::LaterIncidentFirst | Undo::Nothing => {
                 nothing_to_withdraw()
@@ -322,6 +325,15 @@ impl Withdrawal<'_> {
     fn command_for_incident(&self, subcommand: Subcommand) -> SuggestedCommand {
         SuggestedCommand::leeward(subcommand).flag("--incident", &self.request.incident)
     }
+}
+
+/// Returns a `--cluster` flag for the cluster of each incident file.
+fn select_clusters<'a>(incidents: impl IntoIterator<Item = &'a Incident>) -> Arguments {
+    let mut flags = Arguments::new();
+    for incident in incidents {
+        flags = flags.flag("--cluster", incident.cluster.to_selector());
+    }
+    flags
 }
 
 fn describe_remote(remote: &Remote<'_>, deletion: &BranchDeletion) -> RemoteRemoval {

@@ -15,8 +15,10 @@ pub(crate) struct IncidentStages {
     pub(crate) proposed: Vec<Stage>,
     /// The incident file of the base that has the latest stage.
     pub(crate) latest_merged: Option<Incident>,
-    /// The id of the incident whose failback undoes `latest_merged`.
-    pub(crate) incident_to_undo: Option<String>,
+    /// The incident files of the base, one for each cluster.
+    pub(crate) merged: Vec<Incident>,
+    /// The id of the incident whose failback undoes the merged stages.
+    pub(crate) incident_to_undo: String,
     /// The name of the storage that failed, if the incident is an outage.
     pub(crate) failed_storage: Option<String>,
 }
@@ -48,11 +50,12 @@ impl IncidentStages {
             .iter()
             .max_by_key(|incident| incident.stage.position());
         let other_incidents: Vec<&Incident> = other_incidents.iter().collect();
-        let incident_to_undo = latest_merged.map(|incident| {
+        let per_cluster = merged.iter().map(|incident| {
             lifecycle::incident_to_undo(incident, &other_incidents)
                 .id
-                .clone()
+                .as_str()
         });
+        let incident_to_undo = lifecycle::shared_incident_to_undo(id, per_cluster).to_owned();
 
         let on_branches = branches.open.iter().map(|(_, incident)| incident);
         let outage = merged
@@ -68,6 +71,7 @@ impl IncidentStages {
                 .and_then(|incident| incident.original_storages().into_iter().next()),
             latest_merged: latest_merged.cloned(),
             incident_to_undo,
+            merged,
         })
     }
 

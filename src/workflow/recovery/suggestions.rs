@@ -1,7 +1,6 @@
 //! The commands that a recovery suggests: variations of the current run, and the step after the
 //! merge.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::Recovery;
@@ -141,20 +140,11 @@ pub fn pull_request_follow_up(
     }
 }
 
-/// Returns the incident whose failback undoes the plan. If its clusters have different histories,
-/// that is the plan's own incident, because no other one has all of them.
+/// Returns the id of the incident whose failback undoes the plan.
 fn choose_incident_to_undo(recovery: &Recovery) -> String {
-    let mut ids: BTreeSet<&String> = recovery
-        .plan
-        .clusters
-        .iter()
-        .filter_map(|plan| plan.incident_to_undo.as_ref())
-        .collect();
-
-    match ids.pop_first() {
-        Some(id) if ids.is_empty() => id.clone(),
-        Some(_) | None => recovery.plan.incident.to_string(),
-    }
+    let plans = recovery.plan.clusters.iter();
+    let per_cluster = plans.filter_map(|plan| plan.incident_to_undo.as_deref());
+    lifecycle::shared_incident_to_undo(recovery.plan.incident.as_str(), per_cluster).to_owned()
 }
 
 /// Names each cluster of the plan. If there are too many, repeats the selection of this run.

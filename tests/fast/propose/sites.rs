@@ -438,6 +438,37 @@ fn withdrawing_a_merged_failback_suggests_a_new_incident() {
 
     let run = sites.run(REFUSED, "withdraw outage --stage failback");
 
-    let hint = "hint: leeward plan --action failover --storage old\n";
+    let hint = "hint: leeward plan --action failover --storage old --cluster eu:shop/db\n";
     assert!(run.stderr.ends_with(hint), "{run:?}");
+}
+
+/// Returns the hint of `withdraw` after both sites got a buffer, and `eu` left it with `action`.
+fn withdrawal_hint_after_leaving_a_buffer(action: &str) -> String {
+    let sites = DeployedSites::new(NO_CONTEXTS);
+    sites.merge("protect", "--storage old --size 10Gi");
+    let selection = "--incident second --cluster eu:shop/db --now 2026-11-22T10:00:10Z";
+    sites.run(
+        0,
+        &format!("propose {selection} --storage buffer --to new --action {action}"),
+    );
+    sites.repo.fast_forward("leeward/second/protect");
+
+    let run = sites.run(REFUSED, "withdraw second");
+    run.stderr.lines().last().unwrap().to_owned()
+}
+
+#[test]
+fn a_failover_from_a_buffer_is_undone_only_for_its_own_clusters() {
+    assert_eq!(
+        withdrawal_hint_after_leaving_a_buffer("failover"),
+        "hint: leeward propose --incident outage --stage failback --cluster eu:shop/db"
+    );
+}
+
+#[test]
+fn a_planned_move_from_a_buffer_is_undone_by_its_own_failback() {
+    assert_eq!(
+        withdrawal_hint_after_leaving_a_buffer("move"),
+        "hint: leeward propose --incident second --stage failback"
+    );
 }

@@ -17,9 +17,28 @@ pub fn first_in_chain<'a>(incident: &'a Incident, merged: &[&'a Incident]) -> &'
 /// Returns the incident whose failback undoes `incident`. This is `incident` itself, unless that
 /// would return the backups to a buffer, which is only a stopgap.
 pub fn incident_to_undo<'a>(incident: &'a Incident, merged: &[&'a Incident]) -> &'a Incident {
+    // A planned move and a rotation have no failed storage, so their own failback always fits.
+    if !incident.action.is_outage() {
+        return incident;
+    }
+
     match find_previous(incident, merged) {
         Some(previous) if previous.action == Action::Buffer => incident_to_undo(previous, merged),
         Some(_) | None => incident,
+    }
+}
+
+/// Returns the id for one command that undoes the incident `own_id` on several clusters.
+/// `per_cluster` has the id of the [`incident_to_undo`] of each. If they differ, only the incident
+/// itself has all of these clusters.
+pub fn shared_incident_to_undo<'a>(
+    own_id: &'a str,
+    per_cluster: impl IntoIterator<Item = &'a str>,
+) -> &'a str {
+    let mut ids = per_cluster.into_iter();
+    match ids.next() {
+        Some(first) if ids.all(|id| id == first) => first,
+        Some(_) | None => own_id,
     }
 }
 
