@@ -438,8 +438,14 @@ fn withdrawing_a_merged_failback_suggests_a_new_incident() {
 
     let run = sites.run(REFUSED, "withdraw outage --stage failback");
 
-    let hint = "hint: leeward plan --action failover --storage old --cluster eu:shop/db\n";
-    assert!(run.stderr.ends_with(hint), "{run:?}");
+    let plan = "plan --action failover --storage old --cluster eu:shop/db";
+    assert!(
+        run.stderr.ends_with(&format!("hint: leeward {plan}\n")),
+        "{run:?}"
+    );
+
+    // The site `us` has not failed back, so the first incident is still open.
+    assert_eq!(sites.json(0, plan)["incident"], "old-1122");
 }
 
 /// Returns the hint of `withdraw` after both sites got a buffer, and `eu` left it with `action`.

@@ -59,9 +59,13 @@ pub(crate) fn resolve_incident(
         .map(|selected_cluster| &selected_cluster.storage)
         .collect();
 
-    // A storage that fails again after a failback starts a new incident.
+    // A storage that fails again after a failback starts a new incident, even if other clusters of
+    // the old one have not failed back yet.
+    let failed_back_ids = find_failed_back_ids(state, selected);
     let is_over = |incident: &Incident| {
-        incident.stage == Stage::Failback && state.request.incident.stage == Stage::Protect
+        let has_failed_back =
+            incident.stage == Stage::Failback || failed_back_ids.contains(incident.id.as_str());
+        has_failed_back && state.request.incident.stage == Stage::Protect
     };
     let is_candidate = |incident: &&Incident| {
         may_be_same_failure(incident, &failed_storages) && !is_over(incident)
@@ -128,6 +132,19 @@ pub(crate) fn resolve_incident(
         findings,
         open_incidents,
     })
+}
+
+/// Returns the ids of the incidents whose failback is merged for one of the selected clusters.
+fn find_failed_back_ids<'a>(
+    state: &'a BaseState,
+    selected: &[SelectedCluster],
+) -> BTreeSet<&'a str> {
+    selected
+        .iter()
+        .flat_map(|selected_cluster| state.incidents_of(&selected_cluster.id))
+        .filter(|merged| merged.incident.stage == Stage::Failback)
+        .map(|merged| merged.incident.id.as_str())
+        .collect()
 }
 
 fn resolve_action(state: &BaseState, selected: &[SelectedCluster]) -> Result<Action, Failure> {
