@@ -331,9 +331,12 @@ fn next_commands_quote_paths_and_name_the_remote() {
 
 #[test]
 fn the_name_of_the_demo_folder_does_not_change_other_paths() {
-    // `a/` is also a part of `clusters/prod-a/pxc`.
+    // `a/` is also a part of the name `pxc-a/cluster1`.
     let run = TestRepo::empty().leeward(&["demo", "--dir", "a"]).success();
-    assert!(run.stdout.contains("clusters/prod-a/pxc"), "{run:?}");
+    assert!(
+        run.stdout.contains("  pxc-a/cluster1, pxc-b/cluster1: "),
+        "{run:?}"
+    );
 }
 
 #[test]
