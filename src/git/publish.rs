@@ -1,7 +1,7 @@
 //! Publishes a proposal: fetches, creates the commit, pushes, and starts again if another push came
 //! first.
 //!
-//! Each attempt computes the commit anew instead of rebasing it. Publishing stops if the inputs of
+//! Each attempt recomputes the commit instead of rebasing it. Publishing stops if the inputs of
 //! that computation differ between attempts, because the result would no longer be the change that
 //! the user requested.
 
@@ -35,8 +35,8 @@ pub struct PushDestination<'a> {
 #[derive(Debug, Clone)]
 pub struct PushCandidate {
     pub commit: Commit,
-    /// What the commit was computed from, by name, such as the text of `leeward.yaml`. It must be
-    /// the same in every attempt.
+    /// The named inputs of the commit, such as the text of `leeward.yaml`. They must be the same
+    /// in every attempt.
     pub inputs: BTreeMap<String, String>,
 }
 

@@ -17,7 +17,7 @@ use super::write::{TreeChanges, can_hold_file};
 use crate::failure::{Failure, refused};
 use crate::suggestion::SuggestedCommand;
 
-/// What a user's change conflicts with.
+/// The other side of a conflict with a user's change.
 #[derive(Debug, Clone, Copy)]
 enum ConflictWith {
     Base,

@@ -157,7 +157,7 @@ async fn retry_after_discovery<'a>(
                 request,
                 ReadResult::Absent(Absence::Kind),
             )),
-            // The assumed URL was right, or discovery failed. The first error stands.
+            // The assumed URL was right, or discovery failed. Keep the first error.
             Ok(Some(_)) | Err(_) => outcomes.push(previous),
         }
     }

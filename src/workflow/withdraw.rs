@@ -115,7 +115,7 @@ impl Withdrawal<'_> {
         // Nothing was open and no stage was named, so the user must mean the merged stage.
         if !was_withdrawn
             && self.request.stage.is_none()
-            && let Some(merged) = &self.stages.latest_merged
+            && let Some(merged) = self.stages.latest_merged()
         {
             return Err(self.already_merged_error(merged.stage).into());
         }
@@ -202,7 +202,7 @@ impl Withdrawal<'_> {
             refused(format!("{message}: there is nothing to withdraw"))
                 .hint(self.command_for_incident(Subcommand::Status))
         };
-        let Some(incident) = &self.stages.latest_merged else {
+        let Some(incident) = self.stages.latest_merged() else {
             return nothing_to_withdraw();
         };
 

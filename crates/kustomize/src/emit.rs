@@ -18,7 +18,7 @@ const FOLD_COLUMN: usize = 80;
 /// go-yaml writes a longer key in the explicit form `? key`, which this emitter does not support.
 const MAX_KEY_BYTES: usize = 128;
 
-/// Where a node stands in its document.
+/// The position of a node in its document.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Position {
     Root,

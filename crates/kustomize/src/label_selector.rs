@@ -32,7 +32,7 @@ struct LabelRequirement {
     condition: Condition,
 }
 
-/// What a requirement demands of its label.
+/// The condition that a requirement places on one label.
 #[derive(Debug)]
 enum Condition {
     Exists,

@@ -22,7 +22,7 @@ const MAX_REINDENTED: usize = 16;
 /// The anchor id that saphyr reports for a node without an anchor.
 const NO_ANCHOR: usize = 0;
 
-/// What to do with a mapping that has a key twice.
+/// Whether a mapping may contain the same key twice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum DuplicateKeys {
     Allow,

@@ -13,8 +13,6 @@ use crate::model::incident::{Incident, Stage};
 pub(crate) struct IncidentStages {
     /// The stages that have an unmerged branch, in chronological order.
     pub(crate) proposed: Vec<Stage>,
-    /// The incident file of the base that has the latest stage.
-    pub(crate) latest_merged: Option<Incident>,
     /// The incident files of the base, one for each cluster.
     pub(crate) merged: Vec<Incident>,
     /// The id of the incident whose failback undoes the merged stages.
@@ -46,9 +44,6 @@ impl IncidentStages {
             }
         }
 
-        let latest_merged = merged
-            .iter()
-            .max_by_key(|incident| incident.stage.position());
         let other_incidents: Vec<&Incident> = other_incidents.iter().collect();
         let per_cluster = merged.iter().map(|incident| {
             lifecycle::incident_to_undo(incident, &other_incidents)
@@ -69,16 +64,21 @@ impl IncidentStages {
             proposed: Stage::ALL.into_iter().filter(has_open_branch).collect(),
             failed_storage: outage
                 .and_then(|incident| incident.original_storages().into_iter().next()),
-            latest_merged: latest_merged.cloned(),
             incident_to_undo,
             merged,
         })
     }
 
+    /// Returns the incident file of the base that has the latest stage.
+    pub(crate) fn latest_merged(&self) -> Option<&Incident> {
+        self.merged
+            .iter()
+            .max_by_key(|incident| incident.stage.position())
+    }
+
     /// Returns whether `stage` or a later one is merged.
     pub(crate) fn is_merged(&self, stage: Stage) -> bool {
-        self.latest_merged
-            .as_ref()
+        self.latest_merged()
             .is_some_and(|incident| incident.stage.has_reached(stage))
     }
 }

@@ -40,7 +40,7 @@ fn unshare_base(repo: &TestRepo) {
     );
 }
 
-/// What leeward learns from the live cluster.
+/// The facts that were read from the live cluster.
 #[derive(Clone, Copy)]
 pub(super) enum Live<'a> {
     /// leeward gets no kubeconfig.

@@ -81,9 +81,8 @@ pub(super) fn interpret(log: &Log, sighting: &Sighting, hosts: &StorageHosts) ->
     })
 }
 
-/// Returns what a storage error really concerns, judging by the host that it mentions. For probes,
-/// and for errors of the cluster or the database, the host does not matter: they get
-/// `Relevance::Storage`, which ranks highest.
+/// Ranks an error by the host that it mentions. The host does not matter for probes, or for errors
+/// of the cluster or the database: they get the highest rank, `Relevance::Storage`.
 pub(super) fn relevance(log: &Log, sighting: &Sighting, hosts: &StorageHosts) -> Relevance {
     let blames_storage = match sighting.signature.meaning {
         LineMeaning::Cause(cause, _) => cause.side() == Side::Storage,

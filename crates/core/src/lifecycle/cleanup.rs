@@ -16,7 +16,7 @@ pub struct CleanupFacts {
     pub are_redirected_binlogs_off: bool,
 }
 
-/// A temporary setting that a cleanup would make permanent, named for the step that ends it.
+/// A step that ends a temporary setting, which a cleanup would otherwise make permanent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StepBeforeCleanup {
     /// Propose stage resume, which turns PITR on again.

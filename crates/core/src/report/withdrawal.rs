@@ -34,7 +34,7 @@ pub struct WithdrawalReport {
     pub next: Option<Hint>,
 }
 
-/// What happened to the branch at a remote.
+/// The result of deleting the branch on a remote.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct RemoteRemoval {
     /// The name of the remote, such as `origin`.

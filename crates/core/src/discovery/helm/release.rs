@@ -245,7 +245,7 @@ impl Release {
     }
 }
 
-/// Maps the JSON pointer to each cluster's backup values to what creates that cluster.
+/// Maps the JSON pointer of each cluster's backup values to the origin of that cluster.
 type OriginsByPointer = BTreeMap<String, ClusterOrigin>;
 
 /// Finds the clusters of a chart in the repository: one for each enabled dependency on Percona's

@@ -310,7 +310,7 @@ fn check_matches_tested_storage(context: &GuardContext) -> Option<Finding> {
     // A rotation changes only the Secret: the collector has already worked with its own bucket and
     // TLS settings.
     let is_rotation = context.desired.incident.action == Action::Rotate;
-    // The new storages of the schedules all come from one target, so the first stands for all.
+    // The new storages of the schedules all come from one target, so check only the first.
     let tested_storage = backup.storages.get(destination.storages.first()?)?;
     let binlog_storage = backup.storages.get(backup.active_pitr_storage()?)?;
     let ca = |storage: &Storage| storage.value.pointer("/s3/caBundle").cloned();

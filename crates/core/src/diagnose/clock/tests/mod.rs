@@ -83,7 +83,7 @@ pub(super) fn live_facts<'a>(
 }
 
 impl RiskClock {
-    /// Returns the schedules that missed runs, each with what it missed.
+    /// Returns the schedules that missed runs, each with those runs.
     pub(super) fn missed_runs(&self) -> impl Iterator<Item = (&ScheduleClock, &MissedRuns)> {
         let schedules = self
             .schedules
