@@ -103,7 +103,7 @@ pub enum VerifySecretsArg {
     None,
     /// Whether they exist
     Metadata,
-    /// Their keys too, to check them and to list the objects of the backup
+    /// Their keys too, to check them and to read the backup and its binlogs
     Values,
 }
 
@@ -123,7 +123,13 @@ pub struct BackupArgs {
     #[arg(long, env = "LEEWARD_STORAGE", value_name = "NAME")]
     pub storage: Option<String>,
 
-    /// File with keys that can list the objects of the backup
+    /// Download every chunk of the backup and verify its checksum
+    ///
+    /// Without it, only the listing and the metadata are read.
+    #[arg(long, env = "LEEWARD_DEEP", value_parser = BoolishValueParser::new())]
+    pub deep: bool,
+
+    /// File with keys that can list and read the objects of the backup
     ///
     /// Without it, the keys come from the Secret if --secrets is `values`, else from
     /// `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`.
@@ -134,8 +140,8 @@ pub struct BackupArgs {
     #[arg(long, env = "LEEWARD_CA_FILE", value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
 
-    /// Write restore manifests to this file: for the verified backup, and for the newest one on the
-    /// old storage
+    /// Write restore manifests to this file: for the best backup, and for the best one on another
+    /// server
     ///
     /// Nothing is applied. An existing file is overwritten only if an earlier run wrote it.
     #[arg(long, env = "LEEWARD_RESTORE_MANIFEST", value_name = "FILE")]

@@ -9,8 +9,10 @@ use super::CommandOutput;
 use super::comment::CommentStep;
 use super::outputs::{self, StepOutputs, StepResult};
 use crate::cli::{Format, VerifyArgs, VerifySecretsArg, repeat_flags};
+use crate::console::progress;
 use crate::forge::Marker;
 use crate::git::Repository;
+use crate::integrity::Depth;
 use crate::kubernetes::ReadDetail;
 use crate::model::name::IncidentId;
 use crate::report::Report as _;
@@ -90,6 +92,12 @@ fn to_request(args: &VerifyArgs) -> VerifyRequest {
             None => BackupSelection::Existing,
         },
         storage: backup.storage.clone(),
+        depth: if backup.deep {
+            Depth::Deep
+        } else {
+            Depth::Quick
+        },
+        on_download: progress::show_download,
         credentials_file: backup.credentials.clone(),
         ca_file: backup.ca_file.clone(),
         verdict_file: wait.verdict_out.clone(),

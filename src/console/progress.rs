@@ -6,11 +6,13 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
+use crate::model::quantity::format_size;
 use crate::{redact, report};
 
 static STATE: Mutex<ProgressState> = Mutex::new(ProgressState {
     bar: None,
     message: String::new(),
+    download: None,
     is_finished: false,
 });
 
@@ -18,7 +20,24 @@ struct ProgressState {
     /// The line that is currently on the terminal.
     bar: Option<ProgressBar>,
     message: String,
+    /// Set while the line shows a download instead of the message.
+    download: Option<Download>,
     is_finished: bool,
+}
+
+struct Download {
+    backup: String,
+    reported_tenths: Option<u64>,
+}
+
+impl ProgressState {
+    fn clear(&mut self) {
+        self.message.clear();
+        self.download = None;
+        if let Some(bar) = self.bar.take() {
+            bar.finish_and_clear();
+        }
+    }
 }
 
 /// Returns whether stderr is a terminal that can update a line in place.
@@ -35,6 +54,9 @@ pub fn show(message: &str) {
         return;
     }
 
+    if state.download.is_some() {
+        state.clear();
+    }
     state.message.clone_from(&message);
     if can_redraw() {
         state
@@ -43,6 +65,42 @@ pub fn show(message: &str) {
             .set_message(message);
     } else {
         write_line(&message);
+    }
+}
+
+/// Shows a progress bar for the download of a backup. On other streams than a terminal, writes a
+/// line for each tenth.
+pub fn show_download(backup: &str, received: u64, total: u64) {
+    let mut state = lock_state();
+    if state.is_finished {
+        return;
+    }
+
+    if state
+        .download
+        .as_ref()
+        .is_none_or(|download| download.backup != backup)
+    {
+        state.clear();
+        state.download = Some(Download {
+            backup: backup.to_owned(),
+            reported_tenths: None,
+        });
+        state.bar = can_redraw().then(|| create_download_bar(backup, total));
+    }
+
+    let tenths = received.saturating_mul(10).checked_div(total);
+    if let Some(bar) = &state.bar {
+        bar.set_position(received);
+    } else if let Some(download) = &mut state.download
+        && tenths > download.reported_tenths
+    {
+        download.reported_tenths = tenths;
+        let percent = tenths.unwrap_or_default() * 10;
+        let size = format_size(total);
+        write_line(&sanitize(&format!(
+            "reading `{backup}`: {percent}% of {size}"
+        )));
     }
 }
 
@@ -63,11 +121,15 @@ pub fn finish() {
 
 /// Removes the progress line until the next update.
 pub(super) fn clear() {
-    let mut state = lock_state();
-    state.message.clear();
-    if let Some(bar) = state.bar.take() {
-        bar.finish_and_clear();
-    }
+    lock_state().clear();
+}
+
+fn create_download_bar(backup: &str, total: u64) -> ProgressBar {
+    let template = "{msg} {wide_bar} {bytes} of {total_bytes}, {bytes_per_sec}, {eta} left";
+    let style = ProgressStyle::with_template(template).expect("the template is constant");
+    ProgressBar::new(total)
+        .with_style(style)
+        .with_message(sanitize(backup))
 }
 
 fn create_bar() -> ProgressBar {

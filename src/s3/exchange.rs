@@ -23,6 +23,19 @@ pub(super) struct Exchange {
     pub(super) duration: Duration,
 }
 
+/// Returns an error and its causes as one line.
+pub(super) fn describe_transport_error(error: &reqwest::Error) -> String {
+    let mut causes = vec![error.to_string()];
+    let mut next = error.source();
+    while let Some(cause) = next {
+        causes.push(cause.to_string());
+        next = cause.source();
+    }
+
+    causes.dedup();
+    Redactor::default().redact_to_single_line(&causes.join(": "), MAX_MESSAGE_CHARS)
+}
+
 impl Exchange {
     pub(super) fn answered(kind: RequestKind, response: S3Response) -> Self {
         Self::new(kind, Ok(response))
@@ -33,17 +46,7 @@ impl Exchange {
     }
 
     pub(super) fn from_transport_error(kind: RequestKind, error: &reqwest::Error) -> Self {
-        let mut causes = vec![error.to_string()];
-        let mut next = error.source();
-        while let Some(cause) = next {
-            causes.push(cause.to_string());
-            next = cause.source();
-        }
-
-        causes.dedup();
-        let reason =
-            Redactor::default().redact_to_single_line(&causes.join(": "), MAX_MESSAGE_CHARS);
-        Self::new(kind, Err(reason))
+        Self::new(kind, Err(describe_transport_error(error)))
     }
 
     fn new(kind: RequestKind, response: Result<S3Response, String>) -> Self {

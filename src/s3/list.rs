@@ -3,32 +3,22 @@
 //! An incomplete listing is always an error, because callers conclude from it that a backup is
 //! missing.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use jiff::Timestamp;
 use quick_xml::events::Event;
 use reqwest::Client;
 
-use super::request::{RequestSigner, S3Request};
+use super::bucket::Bucket;
+use super::request::S3Request;
 use super::response::S3Response;
-use super::send::{build_client, send_and_read};
+use super::send::send_and_read;
 use super::xml::XmlReader;
-use super::{S3Credentials, S3Location, TlsTrust, block_on};
-use crate::failure::Failure;
 use crate::model::live::{ErrorReason, RequestError};
-use crate::suggestion::{Hint, placeholder};
+use crate::model::stored_object::{Md5Digest, StoredObject};
 
 /// A page holds up to 1,000 objects.
 const MAX_PAGES: usize = 1000;
 const MAX_PAGE_BYTES: usize = 8 * 1024 * 1024;
-
-/// An object in a bucket.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StoredObject {
-    pub key: String,
-    /// The size in bytes.
-    pub size: u64,
-}
 
 #[derive(Debug, PartialEq, Eq)]
 struct ObjectPage {
@@ -37,67 +27,33 @@ struct ObjectPage {
     continuation_token: Option<String>,
 }
 
-/// Returns all objects in the bucket whose keys start with `prefix`.
-///
-/// # Errors
-/// Fails if the server denies the request or does not return the complete listing in time.
-pub fn list_objects(
-    location: &S3Location,
-    credentials: &S3Credentials,
-    prefix: &str,
-    timeout: Duration,
-    now: Timestamp,
-) -> Result<Vec<StoredObject>, RequestError> {
-    // Without the CA bundle the server cannot be authenticated, so no credentials are sent.
-    if let TlsTrust::UnreadBundle { secret, key } = &location.trust
-        && location.uses_tls()
-    {
-        let message = format!("the certificates in key `{key}` of Secret `{secret}` were not read");
-        return Err(RequestError::new(ErrorReason::NotRequested, message)
-            .hint(Hint::flag("--ca-file", placeholder("FILE"))));
-    }
+impl Bucket {
+    /// Returns all objects whose keys start with `prefix`.
+    ///
+    /// # Errors
+    /// Fails if the server denies the request or does not return the complete listing. The reason
+    /// is [`ErrorReason::Absent`] if the bucket does not exist.
+    pub fn list(&self, prefix: &str) -> Result<Vec<StoredObject>, RequestError> {
+        let mut objects: Vec<StoredObject> = Vec::new();
+        let mut continuation_token: Option<String> = None;
+        for _ in 0..MAX_PAGES {
+            let request = self.signer.list(prefix, continuation_token.as_deref());
+            let deadline = Instant::now() + self.timeout;
+            let fetch = fetch_page(&self.connection.client, request, deadline);
+            let page = self.connection.block_on(fetch)?;
 
-    let setup_error = |failure: Failure| RequestError {
-        reason: ErrorReason::Rejected,
-        message: failure.message,
-        hint: failure.hint,
-    };
-    let client = build_client(location).map_err(setup_error)?;
-    let signer = RequestSigner::new(location, Some(credentials), now).map_err(setup_error)?;
-
-    block_on(fetch_all_pages(
-        &client,
-        &signer,
-        prefix,
-        Instant::now() + timeout,
-    ))
-    .map_err(setup_error)?
-}
-
-async fn fetch_all_pages(
-    client: &Client,
-    signer: &RequestSigner,
-    prefix: &str,
-    deadline: Instant,
-) -> Result<Vec<StoredObject>, RequestError> {
-    let mut objects: Vec<StoredObject> = Vec::new();
-    let mut continuation_token: Option<String> = None;
-    for _ in 0..MAX_PAGES {
-        let request = signer.list(prefix, continuation_token.as_deref());
-        let page = fetch_page(client, request, deadline).await?;
-        objects.extend(page.objects);
-        match page.continuation_token {
-            None => return Ok(objects),
-            // The server repeats its token, so the listing would never end.
-            Some(token) if continuation_token.as_ref() == Some(&token) => break,
-            Some(token) => continuation_token = Some(token),
+            objects.extend(page.objects);
+            match page.continuation_token {
+                None => return Ok(objects),
+                // The server repeats its token, so the listing would never end.
+                Some(token) if continuation_token.as_ref() == Some(&token) => break,
+                Some(token) => continuation_token = Some(token),
+            }
         }
-    }
 
-    Err(RequestError::new(
-        ErrorReason::CannotTell,
-        "the storage's list does not end",
-    ))
+        let message = format!("the storage's list does not end within {MAX_PAGES} pages");
+        Err(RequestError::new(ErrorReason::CannotTell, message))
+    }
 }
 
 async fn fetch_page(
@@ -140,6 +96,8 @@ async fn fetch_page(
     Err(if status == 403 {
         RequestError::new(ErrorReason::Forbidden, message)
             .hint("allow `s3:ListBucket` on the bucket and its prefix")
+    } else if code == "NoSuchBucket" {
+        RequestError::new(ErrorReason::Absent, message)
     } else {
         RequestError::new(ErrorReason::CannotTell, message)
     })
@@ -184,11 +142,15 @@ fn parse_page(text: &str) -> Option<ObjectPage> {
 fn parse_object(reader: &mut XmlReader<'_>) -> Option<StoredObject> {
     let mut key = None;
     let mut size = None;
+    let mut etag = None;
+    let mut modified_at = None;
     loop {
         match reader.next_event()? {
             Event::Start(tag) => match tag.name().0 {
                 "Key" => key = Some(reader.read_text("Key")?),
                 "Size" => size = reader.read_text("Size")?.trim().parse().ok(),
+                "ETag" => etag = Md5Digest::from_hex(reader.read_text("ETag")?.trim_matches('"')),
+                "LastModified" => modified_at = reader.read_text("LastModified")?.parse().ok(),
                 // The next object starts before this one has ended.
                 "Contents" => return None,
                 _ => {}
@@ -197,6 +159,8 @@ fn parse_object(reader: &mut XmlReader<'_>) -> Option<StoredObject> {
                 return Some(StoredObject {
                     key: key?,
                     size: size?,
+                    etag,
+                    modified_at,
                 });
             }
             _ => {}
@@ -228,6 +192,8 @@ mod tests {
         let stored = |key: &str, size| StoredObject {
             key: key.to_owned(),
             size,
+            etag: None,
+            modified_at: None,
         };
 
         assert_eq!(
@@ -251,6 +217,22 @@ mod tests {
     }
 
     #[test]
+    fn keeps_only_etags_that_look_like_md5_digests() {
+        let digest = "900150983cd24fb0d6963f7d28e17f72";
+        let parse_etag = |etag: &str| {
+            let element = format!("</Size><ETag>&#34;{etag}&#34;</ETag>");
+            let text = body(&[("a", 3)], "").replace("</Size>", &element);
+            parse_page(&text).unwrap().objects[0].etag
+        };
+
+        assert_eq!(
+            parse_etag(digest),
+            Some(Md5Digest::from_hex(digest).unwrap())
+        );
+        assert_eq!(parse_etag(&format!("{digest}-2")), None);
+    }
+
+    #[test]
     fn parses_objects_with_attributes_and_cdata() {
         let text = body(&[("<![CDATA[ a</Key><Contents>&amp; ]]>", 1)], "").replacen(
             "<Contents>",
@@ -260,6 +242,8 @@ mod tests {
         let expected = StoredObject {
             key: " a</Key><Contents>&amp; ".to_owned(),
             size: 1,
+            etag: None,
+            modified_at: None,
         };
         assert_eq!(parse_page(&text).unwrap().objects, [expected]);
     }

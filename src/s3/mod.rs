@@ -1,4 +1,4 @@
-//! The S3 adapter: probes storages, lists objects, tests permissions, and manages MinIO access
+//! The S3 adapter: probes storages, lists and reads objects, tests permissions, and manages MinIO access
 //! keys.
 //!
 //! A probe sends the requests that a backup would send and returns a log for `diagnose`. It only
@@ -6,10 +6,12 @@
 //! redacted from its responses. All public functions block; async code stays inside this module.
 
 mod admin;
+mod bucket;
 mod certificate;
 mod connectivity;
 mod credentials;
 mod credentials_file;
+mod download;
 mod exchange;
 mod http_probe;
 mod list;
@@ -33,9 +35,10 @@ use jiff::Timestamp;
 use crate::failure::{Failure, external};
 use crate::model::probe::{ProbeFinding, ProbeLog};
 pub use admin::{Account, MinioAdmin, is_access_key_rejected};
+pub use bucket::Bucket;
 pub use credentials::S3Credentials;
+pub use download::{ObjectSink, object_too_large};
 use exchange::Exchange;
-pub use list::{StoredObject, list_objects};
 pub use location::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
 pub use permissions::{OperationTest, PermissionReport, test_permissions};
 pub use policy::backup_policy;
@@ -103,13 +106,16 @@ impl ProbeRecorder {
     }
 }
 
-/// Runs a future on a temporary runtime.
-fn block_on<T>(task: impl Future<Output = T>) -> Result<T, Failure> {
-    let no_runtime = |error| external(format!("no runtime to ask a storage: {error}"));
-    let runtime = tokio::runtime::Builder::new_current_thread()
+fn new_runtime() -> Result<tokio::runtime::Runtime, Failure> {
+    tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .map_err(no_runtime)?;
+        .map_err(|error| external(format!("no runtime to ask a storage: {error}")))
+}
+
+/// Runs a future on a temporary runtime.
+fn block_on<T>(task: impl Future<Output = T>) -> Result<T, Failure> {
+    let runtime = new_runtime()?;
     let output = runtime.block_on(task);
     // Dropping the runtime would wait for a DNS lookup that hangs.
     runtime.shutdown_background();

@@ -1,5 +1,7 @@
 //! Builds and signs the S3 requests that leeward sends.
 
+use std::time::Instant;
+
 use jiff::Timestamp;
 use reqwest::header::HeaderMap;
 use reqwest::{Method, Url};
@@ -45,6 +47,16 @@ pub(super) struct RequestSigner {
     credentials: Option<S3Credentials>,
     /// The time of the signatures.
     now: Timestamp,
+    series: Option<LongSeries>,
+}
+
+/// The state of a signer for thousands of requests over hours.
+struct LongSeries {
+    /// A signature expires after 15 minutes, so its time advances from here.
+    started: Instant,
+    /// Building a redactor for each signature would take longer than the request. These requests
+    /// report only status and error code, so no echo of a signature is shown.
+    redactor: Redactor,
 }
 
 impl RequestSigner {
@@ -97,7 +109,23 @@ impl RequestSigner {
             prefix,
             credentials: credentials.cloned(),
             now,
+            series: None,
         })
+    }
+
+    pub(super) fn for_long_series(self) -> Self {
+        let secrets = self
+            .credentials
+            .iter()
+            .flat_map(S3Credentials::exposed_values);
+        let series = LongSeries {
+            started: Instant::now(),
+            redactor: Redactor::new(secrets),
+        };
+        Self {
+            series: Some(series),
+            ..self
+        }
     }
 
     /// Returns the key of an object below the prefix.
@@ -292,10 +320,19 @@ impl RequestSigner {
         let Some(credentials) = &self.credentials else {
             return request;
         };
-        let (headers, signature) = sign_request(credentials, &self.region, self.now, &request);
+        let elapsed = self.series.as_ref().map(|series| series.started.elapsed());
+        let now = self
+            .now
+            .checked_add(elapsed.unwrap_or_default())
+            .unwrap_or(self.now);
+
+        let (headers, signature) = sign_request(credentials, &self.region, now, &request);
         S3Request {
             headers,
-            redactor: redactor(credentials, &signature),
+            redactor: match &self.series {
+                Some(series) => series.redactor.clone(),
+                None => redactor(credentials, &signature),
+            },
             ..request
         }
     }

@@ -13,6 +13,7 @@ pub mod errors;
 pub(crate) mod files;
 pub(crate) mod forges;
 pub(crate) mod incidents;
+pub(crate) mod integrity;
 pub(crate) mod keys;
 pub(crate) mod live_cluster;
 mod options;
@@ -24,7 +25,6 @@ pub(crate) mod reverted;
 pub(crate) mod roots;
 pub mod sites;
 pub(crate) mod status;
-pub(crate) mod stored_objects;
 pub(crate) mod verify;
 pub(crate) mod withdraw;
 

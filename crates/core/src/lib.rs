@@ -16,6 +16,7 @@
 //!
 //! - [`model`] has the shared types.
 //! - [`backups`] predicts how long each Backup is retained.
+//! - [`integrity`] decides whether a backup can be restored, and up to which time.
 //! - [`publish`] generates the commands that store a new S3 key in a Secret.
 //! - [`failure`] has the errors that the user can fix, and [`suggestion`] the hints for them.
 //! - [`report`] formats the results, and [`redact`] removes secrets from them.
@@ -38,6 +39,7 @@ pub mod diagnose;
 pub mod discovery;
 pub mod failure;
 pub mod fleet;
+pub mod integrity;
 pub mod lifecycle;
 pub mod model;
 pub mod plan;

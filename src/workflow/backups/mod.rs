@@ -14,6 +14,7 @@ use jiff::Timestamp;
 
 use crate::backups::{RetainedBackup, list_retained, recorded_storage};
 use crate::failure::{Failure, external, refused};
+use crate::integrity::StoredBackup;
 use crate::kubernetes::KubeOptions;
 use crate::model::backup::BackupSpec;
 use crate::model::live::RequestError;
@@ -22,8 +23,8 @@ use crate::model::version::Version;
 use crate::report::{BackupsReport, RetainedBackupReport, StorageSummary};
 use crate::suggestion::{ArgumentValue, Hint, Subcommand, SuggestedCommand};
 use crate::verify::BackupDestination;
+use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
 use crate::workflow::live_cluster::{ClusterSelector, LiveCluster};
-use crate::workflow::stored_objects::{ObjectLister, count_backup_objects};
 use crate::workflow::{RepositoryOptions, cluster_lookup};
 
 pub(crate) struct BackupsRequest {
@@ -180,16 +181,13 @@ fn measure_sizes(
     spec: &BackupSpec,
     now: Timestamp,
 ) -> BackupSizes {
-    let lister = ObjectLister {
+    let cluster = ClusterStorages {
         client: &live.client,
         namespace: &live.namespace,
-        reads_secrets: true,
-        file_keys: None,
-        environment_keys: None,
-        ca_pem: None,
-        hint: Hint::switch("--read-secrets"),
-        now,
+        spec,
     };
+    let keys = StorageKeys::from_secrets(true, Hint::switch("--read-secrets"));
+    let mut checker = BackupChecker::new(keys, CheckOptions::quick(now));
 
     let mut sizes = BackupSizes::default();
     for RetainedBackup { backup, .. } in retained {
@@ -200,11 +198,16 @@ fn measure_sizes(
             continue;
         };
 
-        match lister.list(&recorded_storage(backup, spec), &destination.path) {
+        let bucket = checker.open(
+            cluster,
+            &recorded_storage(backup, spec),
+            &destination.bucket,
+        );
+        match bucket.and_then(|bucket| bucket.list(&destination.path)) {
             Ok(objects) => {
                 sizes.bytes.insert(
                     backup.meta.name.clone(),
-                    count_backup_objects(&objects, &destination.path).bytes,
+                    StoredBackup::from_listing(&destination.path, &objects).bytes(),
                 );
             }
             Err(mut error) => {

@@ -9,7 +9,7 @@ use crate::failure::external;
 use crate::model::live::RequestError;
 use crate::model::permission::Permission;
 use crate::s3::{
-    PermissionReport, S3Credentials, S3Location, backup_policy, list_objects, test_permissions,
+    Bucket, PermissionReport, S3Credentials, S3Location, backup_policy, test_permissions,
 };
 
 /// The error code for a bucket that does not exist.
@@ -225,13 +225,9 @@ impl KeyContext<'_> {
         let Some(admin) = self.admin_keys.as_ref() else {
             return FolderContents::Unknown;
         };
-        if let Ok(objects) = list_objects(
-            &folder.location,
-            admin,
-            &format!("{}/", folder.location.prefix),
-            self.request.timeout,
-            self.now,
-        ) {
+        let listing = Bucket::open(&folder.location, admin, self.request.timeout, self.now)
+            .and_then(|bucket| bucket.list(&format!("{}/", folder.location.prefix)));
+        if let Ok(objects) = listing {
             return if objects.is_empty() {
                 FolderContents::Empty
             } else {

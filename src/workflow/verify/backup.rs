@@ -99,6 +99,22 @@ impl<'a> BackupTracker<'a> {
         }
     }
 
+    /// Follows or creates the successor of a backup that cannot be restored. Returns `None` if there
+    /// is no newer backup and none may be created.
+    pub(super) fn replace(
+        &self,
+        reader: &mut PollReader<'_>,
+        unusable: &BackupObject,
+        creation: BackupCreation,
+    ) -> Option<FollowedBackup> {
+        let test_backup = self.change.test_backup();
+        match test_backup.choose_replacement(unusable, self.namespace_backups, creation) {
+            BackupChoice::Follow(name) => Some(self.follow_by_name(reader, &name)),
+            BackupChoice::Create(name) => Some(self.create(reader, &name)),
+            BackupChoice::Await { .. } | BackupChoice::None => None,
+        }
+    }
+
     fn follow_by_name(&self, reader: &mut PollReader<'_>, name: &str) -> FollowedBackup {
         match self.find_listed(name) {
             Some(object) => self.follow(reader, object),

@@ -8,7 +8,6 @@
 //! sync, output files.
 
 mod backup;
-mod bucket;
 mod collector;
 mod controller;
 mod git_snapshot;
@@ -19,23 +18,22 @@ mod output_files;
 mod poll;
 mod reader;
 mod request;
+mod restores;
+mod stored_backup;
 mod wait;
-
-use std::path::Path;
 
 use jiff::Timestamp;
 
 use super::incidents::Proposal;
+use super::integrity::{BackupChecker, CheckOptions};
 use super::sites::access_for_single;
 use crate::failure::{Failure, refused};
 use crate::git::Repository;
 use crate::kubernetes::KubeClient;
 use crate::model::name::closest_name;
-use crate::render::restore;
 use crate::report::{Report as _, VerdictReport, VerifiedCluster};
 use crate::suggestion::{ArgumentValue, Hint};
-use crate::verify::{ExpectedChange, Outcome, select_restores};
-use bucket::BucketAccess;
+use crate::verify::Outcome;
 use git_snapshot::GitSnapshot;
 use output_files::OutputKind;
 use poll::{Poll, PollHistory, PollResult};
@@ -58,7 +56,7 @@ pub(crate) fn verify_proposal(
     on_progress: &dyn Fn(&str),
 ) -> anyhow::Result<VerifyOutcome> {
     let repository = Repository::open(&request.proposal.repository.path)?;
-    let bucket = BucketAccess::load(request)?;
+    let keys = stored_backup::load_keys(request)?;
     output_files::ensure_writable(
         request.verdict_file.as_deref(),
         request.restore_file.as_deref(),
@@ -74,16 +72,22 @@ pub(crate) fn verify_proposal(
     )?)?;
 
     let mut history = PollHistory::default();
+    let options = CheckOptions {
+        depth: request.depth,
+        now: timer.now(),
+        on_progress: request.on_download,
+    };
+    let mut checker = BackupChecker::new(keys.clone(), options);
     let result = loop {
+        checker.refresh(stored_backup::keys_for_change(&keys, &git));
         client.set_time_limit(timer.poll_timeout());
         let poll = Poll {
             request,
             git: &git,
-            bucket: &bucket,
             started_at: now,
             now: timer.now(),
         };
-        let result = poll.run(&client, &mut history)?;
+        let result = poll.run(&client, &mut history, &mut checker)?;
 
         let Some(pause) = timer.next_pause(&result, request.fetch) else {
             break result;
@@ -118,8 +122,10 @@ pub(crate) fn verify_proposal(
         write_errors.push(error);
     }
     if let Some(file) = &request.restore_file {
-        match write_restores(file, &git.expected_change(), &history) {
-            Ok(note) => notes.push(note),
+        client.set_time_limit(STEP_TIMEOUT);
+        let backups = history.backups.as_deref();
+        match restores::write(file, &git.expected_change(), backups, &client, &mut checker) {
+            Ok(restore_notes) => notes.extend(restore_notes),
             Err(error) => write_errors.push(error),
         }
     }
@@ -186,6 +192,7 @@ fn build_report(
         verdict: Outcome::CannotTell,
         checks: Vec::new(),
         backup: result.backup.clone(),
+        restorability: result.restorability.clone(),
         base: proposal.base.name.clone(),
         commit: proposal.base.commit.id.clone(),
         live_source: api_server,
@@ -204,43 +211,4 @@ fn build_report(
     }
 
     report
-}
-
-/// Writes restore manifests for the newest backups, if there are any. Returns a note for the user.
-fn write_restores(
-    file: &Path,
-    change: &ExpectedChange<'_>,
-    history: &PollHistory,
-) -> anyhow::Result<String> {
-    let path = file.display();
-    let Some(backups) = &history.backups else {
-        return Ok(format!(
-            "no restore was written to `{path}`: no backup was read"
-        ));
-    };
-
-    let restores = select_restores(
-        change,
-        backups,
-        history.followed_backup.as_deref(),
-        history.collector_created_at,
-    );
-    if restores.is_empty() {
-        return Ok(format!(
-            "no restore was written to `{path}`: no successful backup is known"
-        ));
-    }
-
-    let manifests =
-        restore::render_restores(change.desired.name(), &change.desired.namespace, &restores)?;
-    output_files::write(file, OutputKind::Restores, manifests)?;
-
-    let names: Vec<String> = restores
-        .iter()
-        .map(|restore| format!("`{}`", restore.backup))
-        .collect();
-    Ok(format!(
-        "a restore of {} is in `{path}`; it is not applied",
-        names.join(" and of ")
-    ))
 }

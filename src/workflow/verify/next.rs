@@ -5,6 +5,7 @@
 use super::git_snapshot::GitSnapshot;
 use super::poll::PollResult;
 use super::{BackupSelection, VerifyRequest};
+use crate::integrity::Restorability;
 use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
 use crate::model::incident::Stage;
 use crate::redact;
@@ -47,6 +48,10 @@ fn choose_rerun<'a>(request: &VerifyRequest, result: &'a PollResult) -> Option<R
     }
 
     let backup_outcome = outcome_of(result, CheckName::Backup)?;
+    if (result.restorability.as_ref()).is_some_and(Restorability::needs_replacement) {
+        return Some(Rerun::TakeTestBackup);
+    }
+
     if let Some(backup) = &result.backup {
         // `--backup` accepts only a backup on the current storage. For another `--storage`,
         // repeating `--test-backup` follows the running backup.
@@ -55,7 +60,9 @@ fn choose_rerun<'a>(request: &VerifyRequest, result: &'a PollResult) -> Option<R
         } else {
             Rerun::WaitForBackup(&backup.name)
         };
-        return (backup_outcome == Outcome::Waiting).then_some(rerun);
+        let is_waiting = backup_outcome == Outcome::Waiting
+            || outcome_of(result, CheckName::Binlogs) == Some(Outcome::Waiting);
+        return is_waiting.then_some(rerun);
     }
 
     let test_backup_can_help = match backup_outcome {

@@ -11,20 +11,22 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::backup::{self, BackupTracker};
-use super::bucket::BucketAccess;
 use super::collector::{self, ObservedRun};
 use super::git_snapshot::GitSnapshot;
 use super::reader::PollReader;
-use super::{VerifyRequest, controller, lock, operator};
+use super::stored_backup::StoredBackupCheck;
+use super::{BackupSelection, VerifyRequest, controller, lock, operator};
+use crate::integrity::Restorability;
 use crate::kubernetes::{KubeClient, WatchedObject};
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::BACKUP_KIND;
-use crate::model::observed::{BackupObject, ClusterState, Meta};
+use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::CheckedBackup;
 use crate::verify::{
-    self, ApplyStatus, Check, CheckName, CollectorDeployment, CollectorPod, ExpectedCollector,
+    self, ApplyStatus, BackupCreation, Check, CollectorDeployment, CollectorPod, ExpectedCollector,
     FollowedBackup, ObservedCheckInput, Outcome, SpecComparison, Verdict,
 };
+use crate::workflow::integrity::BackupChecker;
 use crate::workflow::sites::check_identity;
 
 /// The state that is carried from one poll to the next.
@@ -36,9 +38,11 @@ pub(super) struct PollHistory {
     /// collector's grace period.
     applied_at: Option<Timestamp>,
     collector_run: Option<ObservedRun>,
-    pub(super) collector_created_at: Option<Timestamp>,
     /// The name of the Backup that this run waits for.
     pub(super) followed_backup: Option<String>,
+    /// Whether this run has seen a Backup before it finished. From then on, it creates no
+    /// replacement for one that cannot be restored, so that a lasting fault ends the run.
+    has_awaited_backup: bool,
     /// The last successful listing of the namespace's Backups.
     pub(super) backups: Option<Vec<BackupObject>>,
     /// The results of asking the controller to sync, which happens only once.
@@ -49,6 +53,7 @@ pub(super) struct PollHistory {
 pub(super) struct PollResult {
     pub(super) verdict: Verdict,
     pub(super) backup: Option<CheckedBackup>,
+    pub(super) restorability: Option<Restorability>,
     /// A progress message for a backup that is still running.
     pub(super) backup_progress: Option<String>,
     /// The objects whose change should start the next poll.
@@ -61,7 +66,6 @@ pub(super) struct PollResult {
 pub(super) struct Poll<'a> {
     pub(super) request: &'a VerifyRequest,
     pub(super) git: &'a GitSnapshot<'a>,
-    pub(super) bucket: &'a BucketAccess,
     /// The start of the whole run.
     pub(super) started_at: Timestamp,
     /// The start of this poll.
@@ -76,6 +80,7 @@ impl Poll<'_> {
         &self,
         client: &KubeClient,
         history: &mut PollHistory,
+        checker: &mut BackupChecker,
     ) -> anyhow::Result<PollResult> {
         let mut result = PollResult::default();
         result.verdict.add(self.git.check_merged());
@@ -101,7 +106,25 @@ impl Poll<'_> {
             let applied_at = *history
                 .applied_at
                 .get_or_insert(applied_at.unwrap_or(self.started_at));
-            self.check_operator(&mut reader, live_cluster, applied_at, history, &mut result);
+            let followed = self.check_operator(
+                &mut reader,
+                live_cluster,
+                applied_at,
+                history,
+                checker,
+                &mut result,
+            );
+            if let Some(backup) =
+                followed.and_then(|followed| self.check_backup(followed, history, &mut result))
+            {
+                self.stored_backup_check(client).run(
+                    &backup,
+                    checker,
+                    applied_at,
+                    self.now,
+                    &mut result,
+                );
+            }
         }
 
         result.transient_error = reader.first_transient_error().cloned();
@@ -176,16 +199,17 @@ impl Poll<'_> {
         Ok(controller.applied_at())
     }
 
-    /// Checks the cluster's status, the Secrets, the backup lock, the binlog collector and finally
-    /// the backup.
+    /// Checks the cluster's status, the Secrets, the backup lock and the binlog collector. Returns
+    /// the backup to check next, and creates it if necessary.
     fn check_operator(
         &self,
         reader: &mut PollReader<'_>,
         live_cluster: &ClusterState,
         applied_at: Timestamp,
         history: &mut PollHistory,
+        checker: &mut BackupChecker,
         result: &mut PollResult,
-    ) {
+    ) -> Option<FollowedBackup> {
         let change = self.git.expected_change();
         let grace_end = change.collector_grace_end(applied_at);
 
@@ -242,19 +266,56 @@ impl Poll<'_> {
             backups,
             own_backup,
         ));
-        checks.extend(self.check_collector(reader, grace_end, backups, history));
+        checks.extend(self.check_collector(reader, grace_end, history));
 
         let may_create_backup = result.verdict.can_continue();
-        let followed = match tracker {
-            Ok(tracker) => tracker.follow_or_create(reader, may_create_backup),
+        match tracker {
+            Ok(tracker) => {
+                let followed = tracker.follow_or_create(reader, may_create_backup)?;
+                if !may_create_backup {
+                    return Some(followed);
+                }
+                Some(self.replace_unusable(reader, &tracker, followed, history, checker))
+            }
             Err(error) => Some(FollowedBackup::Unread {
                 subject: format!("the list of Backups in `{}`", reader.namespace),
                 error: error.clone(),
             }),
+        }
+    }
+
+    /// Moves on to a newer or new backup while the followed one is damaged or a gap follows it.
+    fn replace_unusable(
+        &self,
+        reader: &mut PollReader<'_>,
+        tracker: &BackupTracker<'_>,
+        mut followed: FollowedBackup,
+        history: &PollHistory,
+        checker: &mut BackupChecker,
+    ) -> FollowedBackup {
+        let creation = match self.request.backup {
+            BackupSelection::Named(_) => return followed,
+            BackupSelection::Test if !history.has_awaited_backup => BackupCreation::Allowed,
+            BackupSelection::Test | BackupSelection::Existing => BackupCreation::NotAllowed,
         };
 
-        if let Some(followed) = followed {
-            self.check_backup(reader, &followed, history, result);
+        let change = self.git.expected_change();
+        let check = self.stored_backup_check(reader.client);
+        while let FollowedBackup::Found(backup, _) = &followed
+            && change.proof_criteria().is_met_by(backup)
+            && check.restorability(backup, checker).needs_replacement()
+            && let Some(replacement) = tracker.replace(reader, backup, creation)
+        {
+            followed = replacement;
+        }
+        followed
+    }
+
+    fn stored_backup_check<'a>(&'a self, client: &'a KubeClient) -> StoredBackupCheck<'a> {
+        StoredBackupCheck {
+            request: self.request,
+            git: self.git,
+            client,
         }
     }
 
@@ -264,11 +325,9 @@ impl Poll<'_> {
         &self,
         reader: &mut PollReader<'_>,
         grace_end: Option<Timestamp>,
-        backups: Result<&[BackupObject], &RequestError>,
         history: &mut PollHistory,
     ) -> Option<Check> {
         let change = self.git.expected_change();
-        history.collector_created_at = None;
         let expected = match change.backup_spec().active_pitr_storage() {
             // If the storage is not defined, `?` skips this check. The operator reports that
             // mistake in the cluster's status, which has its own check.
@@ -280,9 +339,6 @@ impl Poll<'_> {
         let id = reader.object_id("apps", "Deployment", &name);
         let read_result = reader.get(&id);
         reader.watch_cached(&id);
-        history.collector_created_at = read_result
-            .found()
-            .and_then(|deployment| Meta::from_object(deployment).created_at);
 
         let actual = match (&read_result, expected) {
             (ReadResult::Found(deployment), ExpectedCollector::UploadsTo(_)) => {
@@ -307,77 +363,28 @@ impl Poll<'_> {
             (ReadResult::Unread(error), _) => CollectorDeployment::Unread(error),
         };
 
-        let check = verify::check_collector(&name, expected, &actual);
-
-        // After a planned move to another storage, also check the binlogs that have arrived there.
-        if let ExpectedCollector::UploadsTo(storage) = expected
-            && check.outcome == Outcome::Passed
-            && change.is_planned_binlog_move()
-        {
-            let keys = self.bucket.list_binlog_keys(reader, storage, self.now);
-            return Some(verify::check_binlog_coverage(
-                check,
-                storage,
-                keys.as_deref(),
-                backups,
-                &change.proof_criteria(),
-                self.now,
-            ));
-        }
-
-        Some(check)
+        Some(verify::check_collector(&name, expected, &actual))
     }
 
+    /// Adds the `backup` check. Returns the backup if its stored data can be checked next.
     fn check_backup(
         &self,
-        reader: &PollReader<'_>,
-        followed: &FollowedBackup,
+        followed: FollowedBackup,
         history: &mut PollHistory,
         result: &mut PollResult,
-    ) {
-        result.verdict.add(verify::check_backup(followed, self.now));
-        result.backup_progress = backup::progress_message(followed);
+    ) -> Option<Box<BackupObject>> {
+        result
+            .verdict
+            .add(verify::check_backup(&followed, self.now));
+        result.backup_progress = backup::progress_message(&followed);
 
-        if let FollowedBackup::Found(backup, _) = followed {
-            history.followed_backup = Some(backup.meta.name.clone());
-            result.backup = Some(backup::backup_report(backup));
-
-            if result.verdict.can_continue() && backup.state.is_finished() {
-                self.check_stored_data(reader, backup, &mut result.verdict);
-            }
-        }
-    }
-
-    /// Checks two things that `Succeeded` does not prove: the backup is at the location in Git, and
-    /// its objects exist.
-    fn check_stored_data(
-        &self,
-        reader: &PollReader<'_>,
-        backup: &BackupObject,
-        verdict: &mut Verdict,
-    ) {
-        let Some(storage) = self
-            .git
-            .desired
-            .cluster
-            .backup
-            .storages
-            .get(&backup.storage)
-        else {
-            let message = format!(
-                "Git has no storage `{}`, so the location of the backup is not known",
-                backup.storage
-            );
-            verdict.add(Check::failed(CheckName::Location, message));
-            return;
+        let FollowedBackup::Found(backup, _) = followed else {
+            return None;
         };
+        history.followed_backup = Some(backup.meta.name.clone());
+        history.has_awaited_backup |= !backup.state.is_finished();
+        result.backup = Some(backup::backup_report(&backup));
 
-        verdict.add(verify::check_location(backup, storage));
-        if verdict.can_continue() {
-            let objects = self
-                .bucket
-                .count_backup_objects(reader, backup, storage, self.now);
-            verdict.checks.extend(verify::check_objects(&objects));
-        }
+        (result.verdict.can_continue() && backup.state.is_finished()).then_some(backup)
     }
 }

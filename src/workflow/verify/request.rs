@@ -3,11 +3,13 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use crate::integrity::Depth;
 use crate::kubernetes::{KubeOptions, ReadDetail};
 use crate::kustomize::restrict::Restrictor;
 use crate::suggestion::Arguments;
 use crate::workflow::BuildOptions;
 use crate::workflow::incidents::ProposalQuery;
+use crate::workflow::integrity::DownloadProgress;
 
 pub(crate) struct VerifyRequest {
     pub(crate) proposal: ProposalQuery,
@@ -31,14 +33,16 @@ pub(crate) struct VerifyRequest {
     pub(crate) backup: BackupSelection,
     /// The storage of the test backup. `None` selects one of the new storages.
     pub(crate) storage: Option<String>,
-    /// A file with access keys for listing the objects of the backup.
+    pub(crate) depth: Depth,
+    pub(crate) on_download: DownloadProgress,
+    /// A file with access keys for reading the objects of the backup.
     pub(crate) credentials_file: Option<PathBuf>,
     /// A PEM file with the CA of the storage.
     pub(crate) ca_file: Option<PathBuf>,
 
     /// Where to write the verdict as JSON.
     pub(crate) verdict_file: Option<PathBuf>,
-    /// Where to write manifests that restore the newest backups.
+    /// Where to write manifests that restore the best backups.
     pub(crate) restore_file: Option<PathBuf>,
 
     /// The flags that give a suggested command the same `access`.

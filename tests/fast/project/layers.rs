@@ -16,8 +16,8 @@ fn may_import(importer: &str, imported: &str) -> bool {
     let allowed: &[&str] = match importer {
         "lib" | "main" | "commands" | "kustomize" => return true,
         "workflow" => return !["cli", "commands", "console"].contains(&imported),
-        "process" | "http_client" | "verbose" | "diagnose" | "backups" => &[],
-        "verify" => &["diagnose", "discovery", "preview", "render"],
+        "process" | "http_client" | "verbose" | "diagnose" | "backups" | "integrity" => &[],
+        "verify" => &["diagnose", "discovery", "integrity", "preview", "render"],
         "discovery" => &["kustomize"],
         "plan" | "preview" | "publish" => &["discovery"],
         "render" => &["kustomize", "plan"],
@@ -25,6 +25,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
         "report" => &[
             "backups",
             "diagnose",
+            "integrity",
             "kustomize",
             "plan",
             "preview",
@@ -103,8 +104,12 @@ fn workflows_do_not_use_clap() {
 
 #[test]
 fn the_library_crates_do_no_io() {
-    assert_absent(r"std::(env|fs|io|net|process)\b|Timestamp::now", |file| {
+    assert_absent(r"std::(env|fs|net|process)\b|Timestamp::now", |file| {
         file.path.starts_with("crates")
+    });
+    // Decompressors take their input through `std::io::Read`, also from memory.
+    assert_absent(r"std::io\b", |file| {
+        file.path.starts_with("crates") && !file.path.ends_with("integrity/compression.rs")
     });
 }
 

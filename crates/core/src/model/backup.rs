@@ -208,17 +208,24 @@ impl Storage {
     /// Returns the bucket or container, and the prefix. The prefix can be in `bucket`, in `prefix`
     /// or split over both.
     pub fn bucket_and_prefix(&self) -> (String, String) {
-        let (_, bucket_path) = self.url_and_bucket();
-        let bucket_path = bucket_path.unwrap_or_default().trim_matches('/');
-        let (bucket, inline_prefix) = bucket_path.split_once('/').unwrap_or((bucket_path, ""));
+        let (bucket, inline_prefix) = self.binlog_folder();
         let parts = [
-            inline_prefix,
+            inline_prefix.as_str(),
             self.string_field("prefix").unwrap_or_default(),
         ]
         .map(|part| part.trim_matches('/'));
         let prefix: Vec<&str> = parts.into_iter().filter(|part| !part.is_empty()).collect();
 
-        (bucket.to_owned(), prefix.join("/"))
+        (bucket, prefix.join("/"))
+    }
+
+    /// Returns the bucket or container, and the folder to which the collector writes binlogs. The
+    /// collector and the recoverer ignore the `prefix` setting (docs/operator.md 12.1).
+    pub fn binlog_folder(&self) -> (String, String) {
+        let (_, bucket_path) = self.url_and_bucket();
+        let bucket_path = bucket_path.unwrap_or_default().trim_matches('/');
+        let (bucket, folder) = bucket_path.split_once('/').unwrap_or((bucket_path, ""));
+        (bucket.to_owned(), folder.trim_matches('/').to_owned())
     }
 
     /// Returns the canonical `host:port`, or `type:name` for a storage without a URL. Storages with

@@ -24,6 +24,7 @@ pub mod probe_result;
 pub mod quantity;
 pub mod revision;
 pub mod shell;
+pub mod stored_object;
 pub mod substitution;
 pub mod target;
 pub mod target_entry;

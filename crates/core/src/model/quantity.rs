@@ -1,5 +1,5 @@
 //! Parses Kubernetes quantities such as `500Gi`, with integer arithmetic and the rounding that
-//! Kubernetes uses.
+//! Kubernetes uses, and formats sizes.
 
 use std::fmt;
 
@@ -137,6 +137,27 @@ fn split_suffix(text: &str) -> (&str, &str) {
         text.find(|c: char| !c.is_ascii_digit() && c != '.')
             .unwrap_or(text.len()),
     )
+}
+
+/// Formats a size in binary units, rounded down to one decimal.
+pub fn format_size(bytes: u64) -> String {
+    let units = ["KiB", "MiB", "GiB", "TiB"];
+    if bytes < 1024 {
+        return format!("{bytes} bytes");
+    }
+
+    // Count in tenths of the unit, to get one decimal without floating point.
+    let mut tenths = u128::from(bytes) * 10 / 1024;
+    let mut unit = units[0];
+    for next in &units[1..] {
+        if tenths / 10 < 1024 {
+            break;
+        }
+        tenths /= 1024;
+        unit = next;
+    }
+
+    format!("{}.{} {unit}", tenths / 10, tenths % 10)
 }
 
 #[cfg(test)]

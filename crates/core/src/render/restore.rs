@@ -17,6 +17,8 @@ const MAX_SCOPE_CHARS: usize = 10;
 pub struct RestoreManifest {
     /// Describes the backup in a comment.
     pub description: String,
+    /// Says in a comment whether the backup is complete.
+    pub data_note: String,
     /// The name of the restore.
     pub name: String,
     /// The Backup object.
@@ -24,8 +26,8 @@ pub struct RestoreManifest {
     /// The storage with the binlogs that follow the backup. Empty if none are known.
     #[serde(rename = "binlogs")]
     pub binlog_storage: String,
-    /// Explains in a comment why `binlog_storage` is empty.
-    pub no_binlogs_reason: String,
+    /// Says in a comment how far the binlogs reach, or why `binlog_storage` is empty.
+    pub binlog_note: String,
 }
 
 /// Returns `restore-LABEL-SCOPE-CHECKSUM`. `scope` is an incident id or a cluster name. The
@@ -81,13 +83,14 @@ pub fn render_restores(
 mod tests {
     use super::*;
 
-    fn restore(binlog_storage: &str, no_binlogs_reason: &str) -> RestoreManifest {
+    fn restore(binlog_storage: &str, binlog_note: &str) -> RestoreManifest {
         RestoreManifest {
             description: "the newest backup on minio-b: yes".to_owned(),
             name: restore_name("new", "minio-a-1122-with-a-long", "on"),
             backup: "on".to_owned(),
             binlog_storage: binlog_storage.to_owned(),
-            no_binlogs_reason: no_binlogs_reason.to_owned(),
+            data_note: "complete".to_owned(),
+            binlog_note: binlog_note.to_owned(),
         }
     }
 
@@ -97,7 +100,7 @@ mod tests {
             "cluster1",
             "pxc",
             &[
-                restore("minio-b-binlogs", ""),
+                restore("minio-b-binlogs", "continuous"),
                 restore("", "no binlogs reach back"),
             ],
         )
@@ -105,9 +108,11 @@ mod tests {
 
         let expected = "\
 # Restores of cluster1, made by `leeward verify`. Nothing applies this file: read it first.
-# One restore at a time: the first is as it would be applied, the other has a mark before each line.
+# Apply only one restore. A second one is commented out.
 ---
 # the newest backup on minio-b: yes
+# Data: complete
+# Binlogs: continuous
 apiVersion: pxc.percona.com/v1
 kind: PerconaXtraDBClusterRestore
 metadata:
@@ -122,7 +127,8 @@ spec:
       storageName: \"minio-b-binlogs\"
 # ---
 # # the newest backup on minio-b: yes
-# # without point-in-time recovery: no binlogs reach back
+# # Data: complete
+# # Binlogs: no binlogs reach back
 # apiVersion: pxc.percona.com/v1
 # kind: PerconaXtraDBClusterRestore
 # metadata:

@@ -13,8 +13,8 @@ use super::phrases::pluralize;
 use super::writer::TextWriter;
 use super::{Report, StyledText, next_step};
 use crate::backups::{RetainedBackup, RetentionReason};
+use crate::model::quantity::format_size;
 use crate::suggestion::Hint;
-use crate::verify::format_size;
 
 const HEADERS: [&str; 6] = ["BACKUP", "STORAGE", "STATE", "AGE", "SIZE", "STAYS UNTIL"];
 

@@ -10,7 +10,7 @@
 mod applied;
 mod argo;
 mod backup;
-mod binlog_coverage;
+mod binlogs;
 mod collector;
 mod controller_lookup;
 mod desired_cluster;
@@ -37,7 +37,7 @@ mod verdict;
 pub use applied::{ControllerState, check_applied};
 pub use argo::ArgoApplication;
 pub use backup::{BackupPods, FailingPod, FollowedBackup, check_backup, describe_progress};
-pub use binlog_coverage::{binlog_key_prefix, check_binlog_coverage};
+pub use binlogs::check_binlogs;
 pub use collector::{
     CollectorDeployment, CollectorFailure, CollectorPod, ExpectedCollector, MIN_COLLECTOR_UPTIME,
     check_collector, has_reached_storage,
@@ -51,11 +51,11 @@ pub use location::{BackupDestination, check_location, location_mismatch};
 pub use lock::{BackupLock, LockHolder, check_lock};
 pub use merged::{MergedState, ProposalMerge, check_merged};
 pub use missing_change::find_missing_change;
-pub use objects::{BackupFileTotals, BackupFiles, check_objects, format_size};
+pub use objects::check_objects;
 pub use observed::{ObservedCheckInput, UnfinishedRestore, check_observed};
 pub use pod_health::{PodHealth, explain_crash};
 pub use proof::ProofCriteria;
-pub use restore_selection::select_restores;
+pub use restore_selection::{RestoreCandidate, select_restores};
 pub use revert_effects::describe_revert_effects;
 pub use revision::{ContainsChange, commit_id};
 pub use secret::{ObservedSecret, REQUIRED_SECRET_KEYS, SecretState, check_secrets};

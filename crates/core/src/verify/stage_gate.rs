@@ -70,13 +70,15 @@ impl Verdict {
 #[cfg(test)]
 mod tests {
     use super::CheckName::{
-        Applied, Backup, Collector, Intended, Location, Lock, Merged, Objects, Observed, Secret,
+        Applied, Backup, Binlogs, Collector, Intended, Location, Lock, Merged, Objects, Observed,
+        Secret,
     };
     use super::Outcome::{CannotTell, Failed, Passed, Waiting};
     use super::*;
 
-    const ALL: [CheckName; 10] = [
+    const ALL: [CheckName; 11] = [
         Merged, Applied, Intended, Observed, Secret, Lock, Collector, Backup, Location, Objects,
+        Binlogs,
     ];
 
     /// Returns the blocking check if `name` has `outcome` and all other checks passed.

@@ -2,8 +2,9 @@
 //! backup*: one that `verify` creates to prove that a change to the backup settings works.
 //!
 //! Test backups are labelled, so a rerun finds them again regardless of clock skew. A new one is
-//! needed if the last one failed or tested an earlier version of the change. It is only created
-//! once no other is in progress. Backups on other storages than the new ones are never chosen.
+//! needed if the last one failed, cannot be restored, or tested an earlier version of the change.
+//! It is only created once no other is in progress. Backups on other storages than the new ones
+//! are never chosen.
 
 use serde_json::{Value, json};
 
@@ -105,6 +106,32 @@ impl TestBackup<'_> {
         // There is no test, or it is being deleted. Prefer another backup, such as a scheduled one.
         match self.best_existing_backup(backups).or(newest_test.map(name)) {
             Some(backup) => BackupChoice::Follow(backup),
+            None => BackupChoice::None,
+        }
+    }
+
+    /// Chooses the successor of a backup that has succeeded but cannot be restored: a newer backup
+    /// if there is one, or else a new test backup. An older backup would only hide the problem.
+    pub fn choose_replacement(
+        &self,
+        unusable: &BackupObject,
+        backups: &[Value],
+        creation: BackupCreation,
+    ) -> BackupChoice {
+        let newer = backups
+            .iter()
+            .map(BackupObject::from_value)
+            .filter(|backup| {
+                backup.meta.created_at > unusable.meta.created_at
+                    && self.criteria.covers(backup)
+                    && self.can_prove_change(backup)
+            });
+
+        match newer.max_by_key(|backup| backup.meta.created_at) {
+            Some(backup) => BackupChoice::Follow(backup.meta.name),
+            None if creation == BackupCreation::Allowed => {
+                BackupChoice::Create(self.next_name(backups))
+            }
             None => BackupChoice::None,
         }
     }

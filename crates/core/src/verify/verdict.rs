@@ -31,13 +31,15 @@ pub enum CheckName {
     /// The backup reports the location that Git declares.
     #[serde(rename = "place")]
     Location,
-    /// The backup's files are in the bucket.
+    /// All data of the backup is in the bucket.
     Objects,
+    /// The collected binlogs continue the backup without a gap.
+    Binlogs,
 }
 
 impl_as_str! { CheckName:
     Merged "merged", Applied "applied", Intended "intended", Observed "observed", Secret "secret", Lock "lock",
-    Collector "collector", Backup "backup", Location "place", Objects "objects"
+    Collector "collector", Backup "backup", Location "place", Objects "objects", Binlogs "binlogs"
 }
 
 /// The outcome of a check, ordered from best to worst.

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Report, StyledText, json, next_step};
 use crate::failure::{Failure, refused};
+use crate::integrity::Restorability;
 use crate::model::incident::{Action, Stage};
 use crate::model::name::parse_object_name;
 use crate::redact::{self, redact_lines};
@@ -32,6 +33,10 @@ pub struct VerdictReport {
     pub checks: Vec<Check>,
     /// The backup that was checked, if there was one.
     pub backup: Option<CheckedBackup>,
+    /// Whether that backup can be restored; null if the checks did not get that far, for a backup
+    /// on a volume, and from an older leeward.
+    #[serde(default)]
+    pub restorability: Option<Restorability>,
     /// The name of the base branch.
     pub base: String,
     /// The commit of the base.

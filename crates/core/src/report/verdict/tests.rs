@@ -13,6 +13,7 @@ pub(super) fn report() -> VerdictReport {
     };
 
     VerdictReport {
+        restorability: None,
         incident: "minio-a-1122".to_owned(),
         action: Action::Failover,
         stage: Stage::Protect,

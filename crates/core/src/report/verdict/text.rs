@@ -1,5 +1,5 @@
-//! The text output of `leeward verify`. Without details, it lists the backup and the checks that
-//! did not pass.
+//! The text output of `leeward verify`. Without details, it lists the backup, its binlogs and the
+//! checks that did not pass.
 
 use jiff::Timestamp;
 
@@ -18,7 +18,9 @@ pub(super) fn render(report: &VerdictReport, with_details: bool) -> StyledText {
     let mut writer = TextWriter::default();
     writer.line(&headline(report));
     let is_shown = |check: &&Check| {
-        with_details || check.outcome != Outcome::Passed || check.name == CheckName::Backup
+        with_details
+            || check.outcome != Outcome::Passed
+            || matches!(check.name, CheckName::Backup | CheckName::Binlogs)
     };
     for check in report.checks.iter().filter(is_shown) {
         let style = if check.outcome == Outcome::Failed {

@@ -1,0 +1,270 @@
+//! Compares the objects of a backup with its manifests, and with what a restore needs.
+//!
+//! An `ETag` that differs from the manifest is only a suspicion, because server-side encryption
+//! and multipart uploads change `ETag`s. Only a download shows that a chunk is corrupt.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::chunk::{ChunkVerifier, PREFIX_BYTES, VerifiedChunk};
+use super::layout::{Chunk, StoredBackup, Upload};
+use super::{BackupContents, Completeness, Damage, DamageKind, Manifest, Unchecked};
+use crate::model::live::RequestError;
+use crate::model::stored_object::{Md5Digest, StoredObject};
+
+/// `xtrabackup --prepare` fails without these files.
+const REQUIRED_FILES: [&str; 2] = ["xtrabackup_checkpoints", "xtrabackup_logfile"];
+/// Backups of `MySQL` 8 have this data dictionary, and those of 5.7 do not.
+const DATA_DICTIONARY: &str = "mysql.ibd";
+/// The last file that xtrabackup 8 writes.
+const TABLESPACE_MAP: &str = "xtrabackup_tablespaces";
+/// A quick check downloads at most this many of the chunks with an unexpected `ETag`.
+const MAX_SUSPECT_DOWNLOADS: usize = 16;
+
+/// How much of a backup is downloaded.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Depth {
+    /// The manifests, and a few chunks whose `ETag` differs from the manifest.
+    #[default]
+    Quick,
+    /// Every chunk.
+    Deep,
+}
+
+/// A chunk to download and pass through its [`verifier`](Self::verifier).
+#[derive(Debug, Clone, Copy)]
+pub struct ChunkDownload<'a> {
+    pub object: &'a StoredObject,
+    name: &'a str,
+    index: u64,
+    digest: Md5Digest,
+}
+
+/// The result of [`ChunkVerifier::finish`], or the reason why the download failed.
+pub type DownloadResult = Result<Option<VerifiedChunk>, RequestError>;
+
+/// The check of one backup. [`Audit::new`] does what a listing allows. The caller then fetches the
+/// [`downloads`](Audit::downloads) and passes the results to [`Audit::finish`].
+#[derive(Debug)]
+pub struct Audit<'a> {
+    depth: Depth,
+    bytes: u64,
+    /// The chunks that a manifest lists and that exist, file by file.
+    chunks: Vec<ChunkDownload<'a>>,
+    damage: BTreeMap<DamageKind, Damage>,
+}
+
+impl ChunkDownload<'_> {
+    pub fn verifier(&self) -> ChunkVerifier {
+        ChunkVerifier::new(self.digest, self.has_matching_etag())
+    }
+
+    fn has_matching_etag(&self) -> bool {
+        self.object.etag == Some(self.digest)
+    }
+}
+
+impl<'a> Audit<'a> {
+    /// `manifest` and `sst_info_manifest` are the contents of these objects, if they exist.
+    pub fn new(
+        backup: &StoredBackup<'a>,
+        manifest: Option<&[u8]>,
+        sst_info_manifest: Option<&[u8]>,
+        depth: Depth,
+    ) -> Self {
+        let mut audit = Self {
+            depth,
+            bytes: backup.bytes(),
+            chunks: Vec::new(),
+            damage: BTreeMap::new(),
+        };
+
+        if backup.data.files.is_empty() {
+            audit.record(DamageKind::NoData, || "its folder has no data".to_owned());
+            return audit;
+        }
+
+        audit.check_required_files(&backup.data);
+        if manifest.is_none() {
+            audit.record(DamageKind::NoManifest, || {
+                "`.md5` is missing, which an upload writes last".to_owned()
+            });
+        }
+        audit.check_upload(&backup.data, ".md5", manifest);
+
+        // Backups by the operator's sidecar have no `sst_info`.
+        if !backup.sst_info.is_empty() {
+            audit.check_upload(&backup.sst_info, ".sst_info.md5", sst_info_manifest);
+        }
+        audit
+    }
+
+    /// Returns the chunks to download. There are none if the backup is known to be damaged.
+    pub fn downloads(&self) -> Vec<ChunkDownload<'a>> {
+        if !self.damage.is_empty() {
+            return Vec::new();
+        }
+
+        let mut chunks = self.chunks.clone();
+        if self.depth == Depth::Quick {
+            chunks.retain(|chunk| chunk.object.etag.is_some() && !chunk.has_matching_etag());
+            chunks.sort_by_key(|chunk| chunk.object.size);
+            chunks.truncate(MAX_SUSPECT_DOWNLOADS);
+        }
+        chunks
+    }
+
+    /// `results` belong to the [`downloads`](Self::downloads), in the same order.
+    pub fn finish(mut self, results: Vec<DownloadResult>) -> Completeness {
+        let matching_etags = self.chunks.iter().filter(|chunk| chunk.has_matching_etag());
+        let mut checksums_verified = matching_etags.count() as u64;
+        let mut first_error = None;
+        // Where the previous chunk ended in its file, if that is known.
+        let mut previous_end = None;
+
+        for (chunk, result) in self.downloads().into_iter().zip(results) {
+            let expected_offset = match self.depth {
+                Depth::Deep if chunk.index == 0 => Some(0),
+                Depth::Deep => previous_end,
+                Depth::Quick => None,
+            };
+            previous_end = None;
+
+            match result {
+                Ok(Some(VerifiedChunk { extent })) => {
+                    checksums_verified += u64::from(!chunk.has_matching_etag());
+                    let Some(extent) = extent else { continue };
+                    previous_end = Some(extent.end);
+                    if expected_offset.is_some_and(|offset| offset != extent.start) {
+                        self.record_chunk(
+                            DamageKind::CorruptChunk,
+                            chunk.name,
+                            "has a wrong offset",
+                        );
+                    }
+                }
+                Ok(None) => self.record_chunk(
+                    DamageKind::CorruptChunk,
+                    chunk.name,
+                    "does not match its checksum",
+                ),
+                Err(error) => first_error = first_error.or(Some(error)),
+            }
+        }
+
+        if !self.damage.is_empty() {
+            let damage = self.damage.into_values().collect();
+            return Completeness::Damaged { damage };
+        }
+        if let Some(error) = first_error {
+            return Completeness::NotChecked(Unchecked::from(error));
+        }
+        Completeness::Complete(BackupContents {
+            chunks: self.chunks.len() as u64,
+            bytes: self.bytes,
+            checksums_verified,
+            deep: self.depth == Depth::Deep,
+        })
+    }
+
+    fn check_required_files(&mut self, data: &Upload<'_>) {
+        let tablespace_map = data.metadata_file(DATA_DICTIONARY).map(|_| TABLESPACE_MAP);
+        for name in REQUIRED_FILES.into_iter().chain(tablespace_map) {
+            if data.metadata_file(name).is_none() {
+                self.record(DamageKind::MissingFile, || format!("`{name}` is missing"));
+            }
+        }
+    }
+
+    fn check_upload(&mut self, upload: &Upload<'a>, manifest_name: &str, manifest: Option<&[u8]>) {
+        let missing_before = self.count(DamageKind::MissingChunk);
+        match manifest.map(Manifest::parse) {
+            Some(Ok(manifest)) => self.compare_with_manifest(upload, &manifest),
+            Some(Err(error)) => self.record(DamageKind::InvalidManifest, || {
+                format!("`{manifest_name}` {error}")
+            }),
+            None => {}
+        }
+
+        // The manifest lists whatever xbcloud received, even if the stream was cut off. So the
+        // files are checked too, unless that would report the missing chunks a second time.
+        if self.count(DamageKind::MissingChunk) == missing_before {
+            for (file, chunks) in &upload.files {
+                self.check_file(file, chunks);
+            }
+        }
+    }
+
+    fn compare_with_manifest(&mut self, upload: &Upload<'a>, manifest: &Manifest<'_>) {
+        let stored: BTreeSet<&str> = upload.chunks().map(|chunk| chunk.name).collect();
+        for name in manifest.names().filter(|name| !stored.contains(name)) {
+            self.record_chunk(DamageKind::MissingChunk, name, "is missing");
+        }
+
+        for &Chunk {
+            name,
+            index,
+            object,
+        } in upload.chunks()
+        {
+            match manifest.digest(name) {
+                Some(digest) => self.chunks.push(ChunkDownload {
+                    object,
+                    name,
+                    index,
+                    digest,
+                }),
+                None => {
+                    self.record_chunk(DamageKind::UnlistedChunk, name, "is not in the manifest")
+                }
+            }
+        }
+    }
+
+    fn check_file(&mut self, file: &str, chunks: &[Chunk<'_>]) {
+        let file_name = || file.escape_debug();
+        if let Some((index, _)) = (0..)
+            .zip(chunks)
+            .find(|(index, chunk)| chunk.index != *index)
+        {
+            self.record(DamageKind::MissingChunk, || {
+                format!("chunk {index} of `{}` is missing", file_name())
+            });
+        }
+
+        // An end-of-file chunk holds only the path, which may start with `./`.
+        let end_size = (PREFIX_BYTES + file.len()) as u64;
+        let is_end = |chunk: &Chunk<'_>| [end_size, end_size + 2].contains(&chunk.object.size);
+        if !chunks.last().is_some_and(is_end) {
+            self.record(DamageKind::UnfinishedFile, || {
+                format!("`{}` has no end-of-file chunk", file_name())
+            });
+        }
+
+        for chunk in chunks.iter().filter(|chunk| chunk.object.size < end_size) {
+            self.record_chunk(
+                DamageKind::CorruptChunk,
+                chunk.name,
+                "is shorter than its header",
+            );
+        }
+    }
+
+    fn count(&self, kind: DamageKind) -> u64 {
+        self.damage.get(&kind).map_or(0, |damage| damage.count)
+    }
+
+    fn record_chunk(&mut self, kind: DamageKind, name: &str, problem: &str) {
+        self.record(kind, || {
+            format!("chunk `{}` {problem}", name.escape_debug())
+        });
+    }
+
+    fn record(&mut self, kind: DamageKind, example: impl FnOnce() -> String) {
+        let damage = self.damage.entry(kind).or_insert_with(|| Damage {
+            kind,
+            count: 0,
+            example: example(),
+        });
+        damage.count += 1;
+    }
+}

@@ -1,0 +1,98 @@
+//! Recognizes the objects that the operator's binlog collector writes.
+//!
+//! A binlog is named `binlog_<Unix time of its first event>_...`. The collector then writes the
+//! binlog's GTID set to an object with the same name and the suffix `-gtid-set`.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+
+use super::GtidSet;
+use crate::model::stored_object::StoredObject;
+
+pub const MAX_GTID_SET_BYTES: usize = 64 << 10;
+/// How much of the end of a binlog [`last_event_time`] needs. The last event is a small one: the
+/// rotation to the next binlog, or a commit.
+pub const BINLOG_TAIL_BYTES: usize = 1024;
+
+const GTID_SET_SUFFIX: &str = "-gtid-set";
+/// An event starts with its time (4 bytes), type (1), server (4), size (4), end position (4) and
+/// flags (2).
+const EVENT_HEADER_BYTES: usize = 19;
+const EVENT_SIZE_OFFSET: usize = 9;
+const EVENT_END_OFFSET: usize = 13;
+
+/// A binlog in a listing.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StoredBinlog {
+    pub key: String,
+    pub size: u64,
+    pub first_event_at: Timestamp,
+}
+
+/// A binlog whose GTID set was read.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Binlog {
+    pub stored: StoredBinlog,
+    pub gtids: GtidSet,
+}
+
+impl StoredBinlog {
+    pub fn gtid_set_key(&self) -> String {
+        format!("{}{GTID_SET_SUFFIX}", self.key)
+    }
+}
+
+/// Returns the common start of the keys of all binlogs in a folder.
+pub fn binlog_key_prefix(folder: &str) -> String {
+    if folder.is_empty() {
+        "binlog_".to_owned()
+    } else {
+        format!("{folder}/binlog_")
+    }
+}
+
+/// Returns the binlogs that a restore can use, newest first. The recoverer skips a binlog without
+/// a GTID set, and an empty one has no transactions.
+pub fn list_binlogs(folder: &str, objects: &[StoredObject]) -> Vec<StoredBinlog> {
+    let prefix = binlog_key_prefix(folder);
+    let with_gtid_set: BTreeSet<&str> = objects
+        .iter()
+        .filter_map(|object| object.key.strip_suffix(GTID_SET_SUFFIX))
+        .collect();
+
+    let mut binlogs: Vec<StoredBinlog> = objects
+        .iter()
+        .filter(|object| object.size > 0 && with_gtid_set.contains(object.key.as_str()))
+        .filter_map(|object| {
+            let (seconds, _) = object.key.strip_prefix(&prefix)?.split_once('_')?;
+            Some(StoredBinlog {
+                key: object.key.clone(),
+                size: object.size,
+                first_event_at: Timestamp::from_second(seconds.parse().ok()?).ok()?,
+            })
+        })
+        .collect();
+    binlogs.sort_by_key(|binlog| Reverse(binlog.first_event_at));
+    binlogs
+}
+
+/// Returns the time of a binlog's last event, given the last bytes of the binlog.
+///
+/// Events can only be parsed forwards. The last one is recognized by its header, in which both the
+/// size and the end position lead to the end of the binlog.
+pub fn last_event_time(binlog: &StoredBinlog, tail: &[u8]) -> Option<Timestamp> {
+    let number = |header: &[u8], offset: usize| {
+        Some(u32::from_le_bytes(*header.get(offset..)?.first_chunk()?))
+    };
+
+    let mut headers = tail.windows(EVENT_HEADER_BYTES).enumerate().rev();
+    let (_, header) = headers.find(|(start, header)| {
+        number(header, EVENT_SIZE_OFFSET).map(u64::from) == Some((tail.len() - start) as u64)
+            && number(header, EVENT_END_OFFSET).map(u64::from) == Some(binlog.size)
+    })?;
+
+    let time = Timestamp::from_second(number(header, 0)?.into()).ok()?;
+    Some(time.max(binlog.first_event_at))
+}

@@ -1,0 +1,117 @@
+//! Reads a backup's position in the history of its cluster from the files that the operator's
+//! recoverer reads (`cmd/pitr/recoverer` in the operator's source).
+
+use jiff::Timestamp;
+use serde_json::Value;
+
+use super::compression::{decompress_lz4, decompress_zstd};
+use super::gtid::{GtidSet, parse_uuid};
+use super::layout::parse_utc;
+use super::{FormatError, chunk};
+use crate::model::stored_object::StoredObject;
+
+/// The limit for a metadata file, before and after decompression.
+pub const MAX_METADATA_BYTES: usize = 1 << 20;
+
+/// The point in the history of a cluster that a backup restores.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BackupPosition {
+    /// The transactions that the backup contains.
+    pub executed: GtidSet,
+    /// The Galera UUID of the cluster, which is the source of its GTIDs. A restore or a new
+    /// bootstrap changes it, and so starts another *timeline*.
+    pub timeline: String,
+}
+
+/// A small file of a backup.
+#[derive(Debug, Clone, Copy)]
+pub struct MetadataFile<'a> {
+    /// The name without the extensions for compression and encryption.
+    pub name: &'static str,
+    pub object: &'a StoredObject,
+    pub(super) encoding: Encoding,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Encoding {
+    /// The object is the file. In all other cases, it is a chunk.
+    BareObject,
+    Plain,
+    Lz4,
+    Zstd,
+    Qpress,
+    Encrypted,
+}
+
+impl Encoding {
+    pub(super) fn from_extension(extension: &str) -> Option<Self> {
+        match extension {
+            "" => Some(Self::Plain),
+            ".lz4" => Some(Self::Lz4),
+            ".zst" => Some(Self::Zstd),
+            ".qp" => Some(Self::Qpress),
+            _ => extension.ends_with(".xbcrypt").then_some(Self::Encrypted),
+        }
+    }
+}
+
+impl MetadataFile<'_> {
+    /// Parses the GTID set in `xtrabackup_binlog_info` or `xtrabackup_info`.
+    pub fn parse_gtid_set(&self, object: &[u8]) -> Result<GtidSet, FormatError> {
+        let text = self.decode(object)?;
+        let set = match text.split_once("GTID of the last change '") {
+            Some((_, rest)) => rest.split_once('\'').map(|(set, _)| set),
+            // The columns are the name of a binlog, a position and the set.
+            None => text.splitn(3, '\t').nth(2),
+        };
+
+        let set = GtidSet::parse(set.unwrap_or_default())?;
+        if set.is_empty() {
+            return Err(FormatError::new("has no GTID set"));
+        }
+        Ok(set)
+    }
+
+    /// Parses the cluster's UUID in `sst_info` or `meta.json`.
+    pub fn parse_timeline(&self, object: &[u8]) -> Result<String, FormatError> {
+        let text = self.decode(object)?;
+        let uuid = match serde_json::from_str::<Value>(&text) {
+            Ok(meta) => meta["cluster_uuid"].as_str().and_then(parse_uuid),
+            Err(_) => {
+                setting(&text, "galera-gtid").and_then(|gtid| parse_uuid(gtid.split_once(':')?.0))
+            }
+        };
+
+        uuid.ok_or_else(|| FormatError::new("has no cluster UUID"))
+    }
+
+    fn decode(&self, object: &[u8]) -> Result<String, FormatError> {
+        let bytes = match self.encoding {
+            Encoding::BareObject => object.to_vec(),
+            Encoding::Plain => chunk::payload(object)?.to_vec(),
+            Encoding::Lz4 => decompress_lz4(chunk::payload(object)?)?,
+            Encoding::Zstd => decompress_zstd(chunk::payload(object)?)?,
+            Encoding::Qpress => {
+                return Err(FormatError::new(
+                    "is compressed with qpress, which leeward does not read",
+                ));
+            }
+            Encoding::Encrypted => return Err(FormatError::new("is encrypted")),
+        };
+
+        String::from_utf8(bytes).map_err(|_| FormatError::new("is not text"))
+    }
+}
+
+/// Returns the value of a line `NAME=VALUE`.
+fn setting<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+    text.lines()
+        .filter_map(|line| line.split_once('='))
+        .find_map(|(key, value)| (key.trim() == name).then_some(value.trim()))
+}
+
+/// Returns `end_time` of `xtrabackup_info`, assuming that the container's time zone was UTC.
+pub fn backup_end_time(info: &MetadataFile<'_>, object: &[u8]) -> Option<Timestamp> {
+    let text = info.decode(object).ok()?;
+    parse_utc("%Y-%m-%d %H:%M:%S", setting(&text, "end_time")?)
+}

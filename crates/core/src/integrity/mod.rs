@@ -1,0 +1,53 @@
+//! Decides from the objects in a bucket whether a backup can be restored, and up to which time.
+//!
+//! There are two questions, and a [`Restorability`] holds the answers for one backup:
+//!
+//! 1. Is the backup complete? [`StoredBackup`] sorts a listing into the parts of a backup, and an
+//!    [`Audit`] compares them with the backup's [`Manifest`].
+//! 2. Do the binlogs continue it? [`compare_binlogs`] compares their GTID sets with the backup's
+//!    [`BackupPosition`].
+//!
+//! The caller reads the objects. What it could not read is [`Unchecked`], which is neither damage
+//! nor success. docs/restorability.md describes the formats.
+
+mod audit;
+mod binlog;
+mod chunk;
+mod completeness;
+mod compression;
+mod continuity;
+mod gtid;
+mod layout;
+mod manifest;
+mod metadata;
+#[cfg(test)]
+mod properties;
+mod restorability;
+mod timeline;
+
+pub use audit::{Audit, ChunkDownload, Depth, DownloadResult};
+pub use binlog::{
+    BINLOG_TAIL_BYTES, Binlog, MAX_GTID_SET_BYTES, StoredBinlog, binlog_key_prefix,
+    last_event_time, list_binlogs,
+};
+pub use chunk::{ChunkVerifier, VerifiedChunk};
+pub use completeness::{BackupContents, Completeness, Damage, DamageKind};
+pub use continuity::{Continuity, Gap, Replay, compare_binlogs, is_conclusive};
+pub use gtid::GtidSet;
+pub use layout::{StoredBackup, backup_start_time};
+pub use manifest::{MAX_MANIFEST_BYTES, Manifest};
+pub use metadata::{BackupPosition, MAX_METADATA_BYTES, MetadataFile, backup_end_time};
+pub use restorability::{BinlogCheck, Restorability, Unchecked};
+pub use timeline::{RestorableRange, Timeline, best_backup};
+
+/// Metadata that does not have the expected format. The message is a phrase that follows the name
+/// of the object.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct FormatError(String);
+
+impl FormatError {
+    fn new(message: impl Into<String>) -> Self {
+        Self(message.into())
+    }
+}

@@ -1,0 +1,179 @@
+//! Everything that is known about restoring one backup, and the decisions that follow from it.
+//! Every command that says whether a backup can be restored asks this type.
+
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::completeness::describe_damage;
+use super::{Completeness, Continuity};
+use crate::model::live::{ErrorReason, RequestError};
+use crate::suggestion::Hint;
+
+/// Whether a backup can be restored, and up to which time.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Restorability {
+    /// When the backup ended; null if that is not known.
+    pub finished_at: Option<Timestamp>,
+    /// Whether all its data is in the bucket.
+    pub data: Completeness,
+    /// One entry for each location of binlogs. Empty if there is none, or if the backup is damaged
+    /// or still uploading.
+    pub binlogs: Vec<BinlogCheck>,
+    /// Whether the operator refuses point-in-time recovery from this backup, because it was the
+    /// newest one when the collector reported a gap.
+    pub pitr_refused: bool,
+}
+
+/// The comparison of a backup with the binlogs in one location.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct BinlogCheck {
+    /// The name of the storage with the binlogs.
+    pub storage: String,
+    /// Whether the collector writes there now.
+    pub active: bool,
+    /// The result.
+    #[serde(flatten)]
+    pub continuity: Continuity,
+}
+
+/// The reason why something was not checked.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Unchecked {
+    /// The kind of obstacle.
+    pub reason: ErrorReason,
+    /// The obstacle, for people.
+    #[serde(rename = "fact")]
+    pub message: String,
+    /// A flag or right that makes the check possible.
+    pub hint: Option<Hint>,
+}
+
+impl Unchecked {
+    pub fn new(reason: ErrorReason, message: impl Into<String>) -> Self {
+        RequestError::new(reason, message).into()
+    }
+}
+
+impl From<RequestError> for Unchecked {
+    fn from(error: RequestError) -> Self {
+        Self {
+            reason: error.reason,
+            message: error.message,
+            hint: error.hint,
+        }
+    }
+}
+
+impl Restorability {
+    pub fn is_complete(&self) -> bool {
+        matches!(self.data, Completeness::Complete(_))
+    }
+
+    /// Describes the damage to the backup's data, if any is known.
+    pub fn damage(&self) -> Option<String> {
+        match &self.data {
+            Completeness::Damaged { damage } => Some(describe_damage(damage)),
+            _ => None,
+        }
+    }
+
+    /// Returns the comparison with the location that the collector writes to.
+    pub fn active_binlogs(&self) -> Option<&BinlogCheck> {
+        self.binlogs.iter().find(|check| check.active)
+    }
+
+    /// Explains why the binlogs that are being collected cannot bring this backup up to the
+    /// present. Only a new full backup mends that.
+    pub fn binlog_break(&self) -> Option<String> {
+        let active = self.active_binlogs()?;
+        if active.continuity.is_broken() {
+            return Some(active.describe());
+        }
+        self.pitr_refused.then(|| PITR_REFUSED.to_owned())
+    }
+
+    /// Returns whether a new full backup is needed in place of this one.
+    pub fn needs_replacement(&self) -> bool {
+        self.damage().is_some() || self.binlog_break().is_some()
+    }
+
+    /// Returns whether an older backup of the cluster may restore more than this one. After a gap
+    /// it cannot, because it has the same gap.
+    pub fn may_be_worse_than_older_backups(&self) -> bool {
+        self.damage().is_some() || self.pitr_refused
+    }
+
+    /// Returns the first obstacle to checking the data or the binlogs that are being collected.
+    pub fn unchecked(&self) -> Option<&Unchecked> {
+        match (
+            &self.data,
+            self.active_binlogs().map(|check| &check.continuity),
+        ) {
+            (Completeness::NotChecked(unchecked), _)
+            | (_, Some(Continuity::NotChecked(unchecked))) => Some(unchecked),
+            _ => None,
+        }
+    }
+
+    /// Returns the binlogs that a restore can replay to their end.
+    ///
+    /// # Errors
+    /// Explains why a restore of this backup must not use point-in-time recovery.
+    pub fn pitr_source(&self) -> Result<&BinlogCheck, String> {
+        if self.pitr_refused {
+            return Err(PITR_REFUSED.to_owned());
+        }
+
+        let continuous = self
+            .binlogs
+            .iter()
+            .filter_map(|check| match &check.continuity {
+                Continuity::Continuous(replay) => Some((replay.transactions, check)),
+                _ => None,
+            });
+        let longest = continuous.max_by_key(|(transactions, check)| (*transactions, check.active));
+        longest.map(|(_, check)| check).ok_or_else(|| {
+            let check = self.active_binlogs().or(self.binlogs.first());
+            check.map_or_else(
+                || "no binlogs are collected".to_owned(),
+                BinlogCheck::describe,
+            )
+        })
+    }
+
+    /// Explains, for a comment in a restore manifest, what its `pitr` part does or why it has none.
+    pub fn describe_pitr(&self) -> String {
+        let reason = match self.pitr_source() {
+            Ok(binlogs) => return binlogs.describe(),
+            Err(reason) => format!("no point-in-time recovery, because {reason}"),
+        };
+
+        match self
+            .restorable_until()
+            .filter(|until| Some(*until) > self.finished_at)
+        {
+            Some(until) => format!("{reason}; a restore of type `date` is safe until {until}"),
+            None => reason,
+        }
+    }
+
+    /// Returns the latest time that a restore is known to reach. If the binlogs have a gap, the
+    /// restore has to name this time instead of `latest`.
+    pub fn restorable_until(&self) -> Option<Timestamp> {
+        let usable = self.binlogs.iter().filter(|_| !self.pitr_refused);
+        let ends = usable.filter_map(|check| check.continuity.replay()?.until);
+        ends.max()
+            .max(self.finished_at)
+            .filter(|_| self.is_complete())
+    }
+}
+
+const PITR_REFUSED: &str =
+    "the operator has seen a gap in the binlogs and marked the backup as `pitr-not-ready`";
+
+impl BinlogCheck {
+    pub fn describe(&self) -> String {
+        format!("the binlogs on `{}` {}", self.storage, self.continuity)
+    }
+}

@@ -1,0 +1,89 @@
+//! Read-only access to one bucket, for any number of requests.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+use reqwest::Client;
+use tokio::runtime::Runtime;
+
+use super::request::RequestSigner;
+use super::send::build_client;
+use super::{S3Credentials, S3Location, TlsTrust, new_runtime};
+use crate::failure::Failure;
+use crate::model::live::{ErrorReason, RequestError};
+use crate::suggestion::{Hint, placeholder};
+
+/// A bucket with the credentials to read it. The location's prefix is ignored: all keys are
+/// complete.
+pub struct Bucket {
+    pub(super) location: S3Location,
+    pub(super) signer: RequestSigner,
+    /// How long the server may take for a page of a listing, or pause during a download.
+    pub(super) timeout: Duration,
+    pub(super) connection: Connection,
+}
+
+/// An HTTP client and the runtime that drives its connections. Each thread needs its own.
+pub(super) struct Connection {
+    pub(super) client: Client,
+    /// Only `None` while the value is dropped.
+    runtime: Option<Runtime>,
+}
+
+impl Bucket {
+    /// Prepares the requests without sending one. `now` is the time of this call.
+    ///
+    /// # Errors
+    /// Fails if the location or the credentials are invalid, or if the CA bundle is missing.
+    pub fn open(
+        location: &S3Location,
+        credentials: &S3Credentials,
+        timeout: Duration,
+        now: Timestamp,
+    ) -> Result<Self, RequestError> {
+        // Without the CA bundle the server cannot be authenticated, so no credentials are sent.
+        if let TlsTrust::UnreadBundle { secret, key } = &location.trust
+            && location.uses_tls()
+        {
+            let message =
+                format!("the certificates in key `{key}` of Secret `{secret}` were not read");
+            return Err(RequestError::new(ErrorReason::NotRequested, message)
+                .hint(Hint::flag("--ca-file", placeholder("FILE"))));
+        }
+
+        let signer = RequestSigner::new(location, Some(credentials), now).map_err(setup_error)?;
+        Ok(Self {
+            location: location.clone(),
+            signer: signer.for_long_series(),
+            timeout,
+            connection: Connection::new(location)?,
+        })
+    }
+}
+
+impl Connection {
+    pub(super) fn new(location: &S3Location) -> Result<Self, RequestError> {
+        Ok(Self {
+            client: build_client(location).map_err(setup_error)?,
+            runtime: Some(new_runtime().map_err(setup_error)?),
+        })
+    }
+
+    pub(super) fn block_on<T>(&self, task: impl Future<Output = T>) -> T {
+        let runtime = self.runtime.as_ref();
+        runtime.expect("only `drop` takes it").block_on(task)
+    }
+}
+
+impl Drop for Connection {
+    fn drop(&mut self) {
+        // Dropping the runtime would wait for a DNS lookup that hangs.
+        if let Some(runtime) = self.runtime.take() {
+            runtime.shutdown_background();
+        }
+    }
+}
+
+fn setup_error(failure: Failure) -> RequestError {
+    RequestError::new(ErrorReason::Rejected, failure.message).optional_hint(failure.hint)
+}

@@ -1,0 +1,269 @@
+//! Downloads objects, in parallel and without holding more of them in memory than the caller keeps.
+
+use std::num::NonZero;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::thread;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use reqwest::header::{HeaderValue, RANGE};
+use reqwest::{Client, Response};
+
+use super::bucket::{Bucket, Connection};
+use super::exchange::describe_transport_error;
+use super::request::S3Request;
+use super::response::S3Response;
+use super::send::without_query;
+use crate::model::live::{ErrorReason, RequestError};
+use crate::model::quantity::format_size;
+
+const MAX_THREADS: usize = 4;
+const REQUESTS_PER_THREAD: usize = 8;
+/// The pauses before the second and third attempt after a server error or a broken connection.
+const RETRY_PAUSES: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)];
+
+/// Consumes the content of one object.
+pub trait ObjectSink {
+    type Output: Send;
+
+    /// Takes the next bytes. An error ends the download.
+    fn write(&mut self, bytes: &[u8]) -> Result<(), RequestError>;
+
+    fn finish(self) -> Self::Output;
+}
+
+/// Collects an object of at most `limit` bytes.
+struct Buffer<'a> {
+    key: &'a str,
+    bytes: Vec<u8>,
+    limit: usize,
+}
+
+enum AttemptError {
+    /// Another attempt may succeed.
+    Transient(RequestError),
+    Permanent(RequestError),
+}
+
+type Results<S> = Vec<Result<<S as ObjectSink>::Output, RequestError>>;
+
+impl Bucket {
+    /// Returns an object of at most `limit` bytes.
+    ///
+    /// # Errors
+    /// The reason is [`ErrorReason::Absent`] if the object does not exist.
+    pub fn read(&self, key: &str, limit: usize) -> Result<Vec<u8>, RequestError> {
+        self.connection.block_on(self.download(
+            &self.connection.client,
+            || self.signer.get(key),
+            || Buffer::new(key, limit),
+        ))
+    }
+
+    /// Returns the last `length` bytes of an object, or all of a shorter one.
+    pub fn read_tail(&self, key: &str, length: usize) -> Result<Vec<u8>, RequestError> {
+        let range = HeaderValue::try_from(format!("bytes=-{length}")).expect("it is ASCII");
+        let request = || {
+            let mut request = self.signer.get(key);
+            request.headers.insert(RANGE, range.clone());
+            request
+        };
+
+        let download = self.download(&self.connection.client, request, || {
+            Buffer::new(key, length)
+        });
+        self.connection.block_on(download)
+    }
+
+    /// Like [`Self::read`], for many objects in parallel.
+    pub fn read_all(&self, keys: &[&str], limit: usize) -> Vec<Result<Vec<u8>, RequestError>> {
+        self.download_all(keys, |index| Buffer::new(keys[index], limit))
+    }
+
+    /// Passes each object to the sink that `new_sink` creates for its index. Returns one result for
+    /// each key.
+    ///
+    /// After an error other than a missing object, the remaining keys get that error without a
+    /// request.
+    pub fn download_all<S: ObjectSink>(
+        &self,
+        keys: &[&str],
+        new_sink: impl Fn(usize) -> S + Sync,
+    ) -> Results<S> {
+        let next_index = AtomicUsize::new(0);
+        let first_error = OnceLock::new();
+
+        let take_from_queue = async |client: &Client| {
+            let mut results = Vec::new();
+            while first_error.get().is_none() {
+                let index = next_index.fetch_add(1, Ordering::Relaxed);
+                let Some(key) = keys.get(index) else { break };
+
+                let request = || self.signer.get(key);
+                let result = self.download(client, request, || new_sink(index)).await;
+                if let Err(error) = &result
+                    && error.reason != ErrorReason::Absent
+                {
+                    first_error.get_or_init(|| error.clone());
+                }
+                results.push((index, result));
+            }
+            results
+        };
+        let run_on = |connection: &Connection| {
+            let tasks = (0..REQUESTS_PER_THREAD).map(|_| take_from_queue(&connection.client));
+            connection.block_on(join_all(tasks))
+        };
+
+        let mut results = thread::scope(|scope| {
+            // A thread that cannot create its client leaves the work to the others.
+            let run_on_new_connection = || Connection::new(&self.location).map(|new| run_on(&new));
+            let others: Vec<_> = (1..thread_count(keys.len()))
+                .map(|_| scope.spawn(run_on_new_connection))
+                .collect();
+
+            let own = run_on(&self.connection);
+            let others = others.into_iter().flat_map(|thread| {
+                let results = thread.join().expect("a download never panics");
+                results.unwrap_or_default()
+            });
+            own.into_iter().chain(others).flatten().collect::<Vec<_>>()
+        });
+
+        // The queue is taken from its start, so the keys without a result are the last ones.
+        results.sort_by_key(|(index, _)| *index);
+        let mut results: Results<S> = results.into_iter().map(|(_, result)| result).collect();
+        if let Some(error) = first_error.get() {
+            results.resize_with(keys.len(), || Err(error.clone()));
+        }
+        results
+    }
+
+    async fn download<S: ObjectSink>(
+        &self,
+        client: &Client,
+        request: impl Fn() -> S3Request,
+        new_sink: impl Fn() -> S,
+    ) -> Result<S::Output, RequestError> {
+        let mut pauses = RETRY_PAUSES.into_iter();
+        loop {
+            let error = match self.attempt(client, request(), new_sink()).await {
+                Ok(output) => return Ok(output),
+                Err(AttemptError::Permanent(error)) => return Err(error),
+                Err(AttemptError::Transient(error)) => error,
+            };
+            tokio::time::sleep(pauses.next().ok_or(error)?).await;
+        }
+    }
+
+    async fn attempt<S: ObjectSink>(
+        &self,
+        client: &Client,
+        mut request: S3Request,
+        mut sink: S,
+    ) -> Result<S::Output, AttemptError> {
+        let _timer =
+            tracing::info_span!("storage", method = "GET", url = %without_query(&request.url));
+        let headers = std::mem::take(&mut request.headers);
+        let send = client.get(request.url.clone()).headers(headers).send();
+        let mut response = self.with_timeout(send).await?;
+        if !response.status().is_success() {
+            return Err(self.status_error(&request, response).await);
+        }
+
+        while let Some(bytes) = self.with_timeout(response.chunk()).await? {
+            sink.write(&bytes).map_err(AttemptError::Permanent)?;
+        }
+        Ok(sink.finish())
+    }
+
+    async fn with_timeout<T>(
+        &self,
+        step: impl Future<Output = reqwest::Result<T>>,
+    ) -> Result<T, AttemptError> {
+        match tokio::time::timeout(self.timeout, step).await {
+            Ok(Ok(output)) => Ok(output),
+            Ok(Err(error)) => Err(AttemptError::Transient(RequestError::new(
+                ErrorReason::Unreachable,
+                format!(
+                    "the storage did not answer: {}",
+                    describe_transport_error(&error.without_url())
+                ),
+            ))),
+            Err(_elapsed) => Err(AttemptError::Permanent(RequestError::new(
+                ErrorReason::TimedOut,
+                "the storage did not return an object in time",
+            ))),
+        }
+    }
+
+    async fn status_error(&self, request: &S3Request, mut response: Response) -> AttemptError {
+        let status = response.status().as_u16();
+        // The error code is at the start of the body.
+        let body = self.with_timeout(response.chunk()).await;
+        let body = body.ok().flatten().unwrap_or_default();
+        let parsed = S3Response::parse(
+            request.kind,
+            status,
+            response.headers(),
+            &body,
+            &request.redactor,
+        );
+
+        let code = parsed.code.as_deref().unwrap_or("no code");
+        let message = format!("the storage does not return an object ({status} {code})");
+        match status {
+            403 => AttemptError::Permanent(
+                RequestError::new(ErrorReason::Forbidden, message)
+                    .hint("allow `s3:GetObject` on the bucket and its prefix"),
+            ),
+            404 => AttemptError::Permanent(RequestError::new(ErrorReason::Absent, message)),
+            429 | 500.. => {
+                AttemptError::Transient(RequestError::new(ErrorReason::CannotTell, message))
+            }
+            _ => AttemptError::Permanent(RequestError::new(ErrorReason::CannotTell, message)),
+        }
+    }
+}
+
+fn thread_count(key_count: usize) -> usize {
+    let cores = thread::available_parallelism().map_or(1, NonZero::get);
+    cores.min(MAX_THREADS).min(key_count / REQUESTS_PER_THREAD)
+}
+
+impl<'a> Buffer<'a> {
+    fn new(key: &'a str, limit: usize) -> Self {
+        Self {
+            key,
+            bytes: Vec::new(),
+            limit,
+        }
+    }
+}
+
+impl ObjectSink for Buffer<'_> {
+    type Output = Vec<u8>;
+
+    fn write(&mut self, bytes: &[u8]) -> Result<(), RequestError> {
+        if self.bytes.len() + bytes.len() > self.limit {
+            return Err(object_too_large(self.key, self.limit));
+        }
+        self.bytes.extend_from_slice(bytes);
+        Ok(())
+    }
+
+    fn finish(self) -> Vec<u8> {
+        self.bytes
+    }
+}
+
+/// Returns the error for an object that exceeds the limit for its kind.
+pub fn object_too_large(key: &str, limit: usize) -> RequestError {
+    let message = format!(
+        "`{}` is larger than the limit of {}",
+        key.escape_debug(),
+        format_size(limit as u64)
+    );
+    RequestError::new(ErrorReason::Rejected, message)
+}

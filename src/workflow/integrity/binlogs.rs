@@ -1,0 +1,150 @@
+//! Reads the GTID sets of the binlogs in one folder.
+//!
+//! Each set takes one request, so they are read from the newest binlog backwards, and only until
+//! older ones can no longer change the result.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use jiff::Timestamp;
+
+use crate::integrity::{
+    BINLOG_TAIL_BYTES, BackupPosition, Binlog, BinlogCheck, Continuity, GtidSet,
+    MAX_GTID_SET_BYTES, StoredBinlog, Unchecked, binlog_key_prefix, compare_binlogs, is_conclusive,
+    last_event_time, list_binlogs,
+};
+use crate::model::live::{ErrorReason, RequestError};
+use crate::s3::Bucket;
+
+/// Each further batch is as large as all earlier ones together, which keeps the total work linear.
+const FIRST_BATCH: usize = 64;
+
+/// The binlogs of one storage. Nothing is read before the first comparison.
+pub(crate) struct BinlogFolder {
+    storage: String,
+    is_active: bool,
+    /// After an error, that error is the result of all later comparisons.
+    reader: Result<FolderReader, Unchecked>,
+}
+
+struct FolderReader {
+    bucket: Rc<Bucket>,
+    folder: String,
+    /// The binlogs whose sets were not read yet, newest first. `None` before the listing.
+    unread: Option<Vec<StoredBinlog>>,
+    binlogs: Vec<Binlog>,
+    /// The time of the last event by the key of the binlog.
+    end_times: BTreeMap<String, Timestamp>,
+}
+
+impl BinlogFolder {
+    /// `storage` names the folder in results. `is_active` says whether the collector writes to it.
+    pub(crate) fn new(
+        storage: &str,
+        is_active: bool,
+        bucket: Result<Rc<Bucket>, RequestError>,
+        folder: &str,
+    ) -> Self {
+        let reader = bucket.map(|bucket| FolderReader {
+            bucket,
+            folder: folder.to_owned(),
+            unread: None,
+            binlogs: Vec::new(),
+            end_times: BTreeMap::new(),
+        });
+
+        Self {
+            storage: storage.to_owned(),
+            is_active,
+            reader: reader.map_err(Unchecked::from),
+        }
+    }
+
+    pub(super) fn compare(
+        &mut self,
+        position: Result<&BackupPosition, &Unchecked>,
+        backup_started_at: Option<Timestamp>,
+    ) -> BinlogCheck {
+        let result = position
+            .map_err(Unchecked::clone)
+            .and_then(|position| self.read_and_compare(position, backup_started_at));
+
+        BinlogCheck {
+            storage: self.storage.clone(),
+            active: self.is_active,
+            continuity: result.unwrap_or_else(Continuity::NotChecked),
+        }
+    }
+
+    fn read_and_compare(
+        &mut self,
+        position: &BackupPosition,
+        backup_started_at: Option<Timestamp>,
+    ) -> Result<Continuity, Unchecked> {
+        let reader = self.reader.as_mut().map_err(|error| error.clone())?;
+        let result = reader.compare(position, backup_started_at);
+        if let Err(error) = &result {
+            self.reader = Err(error.clone());
+        }
+        result
+    }
+}
+
+impl FolderReader {
+    fn compare(
+        &mut self,
+        position: &BackupPosition,
+        backup_started_at: Option<Timestamp>,
+    ) -> Result<Continuity, Unchecked> {
+        let mut unread = match self.unread.take() {
+            Some(unread) => unread,
+            None => list_binlogs(
+                &self.folder,
+                &self.bucket.list(&binlog_key_prefix(&self.folder))?,
+            ),
+        };
+        while !unread.is_empty() && !is_conclusive(position, &self.binlogs) {
+            let batch_size = self.binlogs.len().max(FIRST_BATCH).min(unread.len());
+            self.read_sets(unread.drain(..batch_size).collect())?;
+        }
+        self.unread = Some(unread);
+
+        // If the end of a binlog cannot be read, its start is a safe lower bound.
+        let read_end_time = |binlog: &StoredBinlog| {
+            let tail = self.bucket.read_tail(&binlog.key, BINLOG_TAIL_BYTES).ok();
+            let end_time = tail.and_then(|tail| last_event_time(binlog, &tail));
+            end_time.unwrap_or(binlog.first_event_at)
+        };
+        let end_time = |binlog: &StoredBinlog| {
+            let entry = self.end_times.entry(binlog.key.clone());
+            *entry.or_insert_with(|| read_end_time(binlog))
+        };
+        Ok(compare_binlogs(
+            position,
+            backup_started_at,
+            &self.binlogs,
+            end_time,
+        ))
+    }
+
+    fn read_sets(&mut self, batch: Vec<StoredBinlog>) -> Result<(), Unchecked> {
+        let keys: Vec<String> = batch.iter().map(StoredBinlog::gtid_set_key).collect();
+        let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
+        let contents = self.bucket.read_all(&keys, MAX_GTID_SET_BYTES);
+
+        for ((stored, key), content) in batch.into_iter().zip(keys).zip(contents) {
+            let content = match content {
+                // The set was deleted since the listing, so a restore would skip the binlog too.
+                Err(error) if error.reason == ErrorReason::Absent => continue,
+                other => other?,
+            };
+
+            let gtids = GtidSet::parse(&String::from_utf8_lossy(&content)).map_err(|error| {
+                let message = format!("`{}` {error}", key.escape_debug());
+                Unchecked::new(ErrorReason::Rejected, message)
+            })?;
+            self.binlogs.push(Binlog { stored, gtids });
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,180 @@
+//! Checks the Backups of one live cluster, and reads nothing twice.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Instant;
+
+use super::{BinlogFolder, CheckOptions, InspectedBackup, StorageKeys};
+use crate::backups::recorded_storage;
+use crate::integrity::{Completeness, Restorability, Unchecked};
+use crate::kubernetes::KubeClient;
+use crate::model::backup::{BackupSpec, Storage};
+use crate::model::live::{ErrorReason, RequestError};
+use crate::model::observed::BackupObject;
+use crate::s3::Bucket;
+use crate::verify::BackupDestination;
+
+/// The storages of a cluster, and the API server that has their Secrets.
+#[derive(Clone, Copy)]
+pub(crate) struct ClusterStorages<'a> {
+    pub(crate) client: &'a KubeClient,
+    pub(crate) namespace: &'a str,
+    pub(crate) spec: &'a BackupSpec,
+}
+
+/// Use one checker for each cluster. Its caches know Secrets and storages by name only, and
+/// another site can have the same names.
+pub(crate) struct BackupChecker {
+    keys: StorageKeys,
+    options: CheckOptions,
+    created: Instant,
+    /// By the name of the bucket and the settings of the storage.
+    buckets: BTreeMap<(String, String), Rc<Bucket>>,
+    /// The endpoints that did not answer. They are not waited for again.
+    unreachable: BTreeMap<String, RequestError>,
+    /// By the name of the Backup.
+    backups: BTreeMap<String, InspectedBackup>,
+    /// By the name of the storage.
+    binlog_folders: BTreeMap<String, BinlogFolder>,
+}
+
+impl BackupChecker {
+    pub(crate) fn new(keys: StorageKeys, options: CheckOptions) -> Self {
+        Self {
+            keys,
+            options,
+            created: Instant::now(),
+            buckets: BTreeMap::new(),
+            unreachable: BTreeMap::new(),
+            backups: BTreeMap::new(),
+            binlog_folders: BTreeMap::new(),
+        }
+    }
+
+    /// Checks a Backup that has succeeded, and compares it with the binlogs that the cluster
+    /// collects.
+    pub(crate) fn check(
+        &mut self,
+        cluster: ClusterStorages<'_>,
+        backup: &BackupObject,
+    ) -> Restorability {
+        self.check_with_former_binlogs(cluster, backup, &[])
+    }
+
+    /// Like [`Self::check`], but also compares the Backup with the binlogs that the collector wrote
+    /// to other storages earlier. Names that the cluster no longer has are ignored.
+    pub(crate) fn check_with_former_binlogs(
+        &mut self,
+        cluster: ClusterStorages<'_>,
+        backup: &BackupObject,
+        former_storages: &[&str],
+    ) -> Restorability {
+        let active = cluster.spec.active_pitr_storage();
+        let is_selected = |name: &str| Some(name) == active || former_storages.contains(&name);
+        for (name, storage) in &cluster.spec.storages {
+            if is_selected(name) && !self.binlog_folders.contains_key(name) {
+                let (bucket_name, folder) = storage.binlog_folder();
+                let bucket = self.open(cluster, storage, &bucket_name);
+                let binlogs = BinlogFolder::new(name, active == Some(name), bucket, &folder);
+                self.binlog_folders.insert(name.clone(), binlogs);
+            }
+        }
+
+        // This comes last, because a deep check can outlast the time limit for reading Secrets.
+        let inspected = self.inspect_once(cluster, backup);
+        let folders = self.binlog_folders.iter_mut();
+        let selected = folders.filter_map(|(name, folder)| is_selected(name).then_some(folder));
+        let mut result = inspected.restorability(selected);
+        result.pitr_refused |= backup.pitr_ready == Some(false);
+        result
+    }
+
+    /// Checks only whether a Backup is complete.
+    pub(crate) fn check_data(
+        &mut self,
+        cluster: ClusterStorages<'_>,
+        backup: &BackupObject,
+    ) -> Restorability {
+        self.inspect_once(cluster, backup).restorability([])
+    }
+
+    /// Forgets everything that may have changed, for a caller that polls, and replaces the keys.
+    /// Only the results for the data of finished backups are kept.
+    pub(crate) fn refresh(&mut self, keys: StorageKeys) {
+        self.keys = keys;
+        self.buckets.clear();
+        self.unreachable.clear();
+        self.binlog_folders.clear();
+        self.backups
+            .retain(|_, backup| !matches!(backup.data, Completeness::NotChecked(_)));
+    }
+
+    fn inspect_once(
+        &mut self,
+        cluster: ClusterStorages<'_>,
+        backup: &BackupObject,
+    ) -> InspectedBackup {
+        if let Some(inspected) = self.backups.get(&backup.meta.name) {
+            return inspected.clone();
+        }
+
+        let inspected = self.inspect(cluster, backup);
+        self.backups
+            .insert(backup.meta.name.clone(), inspected.clone());
+        inspected
+    }
+
+    fn inspect(&mut self, cluster: ClusterStorages<'_>, backup: &BackupObject) -> InspectedBackup {
+        let unchecked =
+            |unchecked| InspectedBackup::unchecked(unchecked, &backup.destination, Some(backup));
+        let Some(destination) = BackupDestination::parse(&backup.destination) else {
+            let message = format!(
+                "leeward reads only backups on S3, and this one is at `{}`",
+                backup.destination.escape_debug()
+            );
+            return unchecked(Unchecked::new(ErrorReason::NotModelled, message));
+        };
+
+        let storage = recorded_storage(backup, cluster.spec);
+        let bucket = match self.open(cluster, &storage, &destination.bucket) {
+            Ok(bucket) => bucket,
+            Err(error) => return unchecked(error.into()),
+        };
+
+        let inspected =
+            InspectedBackup::read(&bucket, &destination.path, Some(backup), self.options);
+        if let Completeness::NotChecked(Unchecked {
+            reason, message, ..
+        }) = &inspected.data
+            && matches!(reason, ErrorReason::Unreachable | ErrorReason::TimedOut)
+        {
+            let error = RequestError::new(*reason, message);
+            self.unreachable.insert(storage.endpoint(), error);
+        }
+        inspected
+    }
+
+    /// Opens a bucket on the server of a storage, with the keys of that storage.
+    pub(crate) fn open(
+        &mut self,
+        cluster: ClusterStorages<'_>,
+        storage: &Storage,
+        bucket_name: &str,
+    ) -> Result<Rc<Bucket>, RequestError> {
+        if let Some(error) = self.unreachable.get(&storage.endpoint()) {
+            return Err(error.clone());
+        }
+
+        let id = (bucket_name.to_owned(), storage.value.to_string());
+        if let Some(bucket) = self.buckets.get(&id) {
+            return Ok(Rc::clone(bucket));
+        }
+
+        // Signatures need the current time, and the checker may be hours old.
+        let start = self.options.now;
+        let now = start.checked_add(self.created.elapsed()).unwrap_or(start);
+        let bucket = Rc::new(self.keys.open(cluster, storage, bucket_name, now)?);
+        self.buckets.insert(id, Rc::clone(&bucket));
+        Ok(bucket)
+    }
+}

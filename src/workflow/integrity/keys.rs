@@ -1,0 +1,156 @@
+//! Finds the access keys and the CA for reading a storage of a cluster.
+//!
+//! The keys come from a file, the storage's own Secret or the environment, in that order.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use serde_json::Value;
+
+use super::ClusterStorages;
+use crate::kubernetes::{ReadDetail, ReadRequest};
+use crate::model::backup::Storage;
+use crate::model::live::{ErrorReason, ReadResult, RequestError};
+use crate::model::object::ObjectId;
+use crate::s3::{Bucket, S3Credentials, S3Location, TlsTrust, UnsupportedStorage};
+use crate::suggestion::Hint;
+use crate::workflow::files;
+
+/// How long a storage may take for one response.
+pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_mins(1);
+
+/// The sources of access keys that the user has allowed.
+#[derive(Clone)]
+pub(crate) struct StorageKeys {
+    reads_secrets: bool,
+    /// The flag that allows reading Secrets. It is suggested if there are no keys.
+    hint: Hint,
+    file_keys: Option<S3Credentials>,
+    environment_keys: Option<S3Credentials>,
+    /// The only endpoints that get the keys from the file or the environment.
+    endpoints: BTreeSet<String>,
+    ca_pem: Option<Vec<u8>>,
+}
+
+impl StorageKeys {
+    /// Uses only the storages' Secrets, if `reads_secrets` allows it. `hint` is that flag.
+    pub(crate) fn from_secrets(reads_secrets: bool, hint: Hint) -> Self {
+        Self {
+            reads_secrets,
+            hint,
+            file_keys: None,
+            environment_keys: None,
+            endpoints: BTreeSet::new(),
+            ca_pem: None,
+        }
+    }
+
+    /// Adds the keys of `--credentials` and of the environment, and the CA of `--ca-file`. The keys
+    /// are not used until [`Self::for_storages`] says whose they are.
+    ///
+    /// # Errors
+    /// Fails if a file cannot be read or is invalid.
+    pub(crate) fn with_files(
+        self,
+        credentials_file: Option<&Path>,
+        ca_file: Option<&Path>,
+    ) -> anyhow::Result<Self> {
+        Ok(Self {
+            file_keys: credentials_file.map(files::read_keys).transpose()?,
+            environment_keys: files::keys_from_environment(),
+            ca_pem: files::read_ca_file(ca_file)?,
+            ..self
+        })
+    }
+
+    /// Declares that the keys from the file or the environment belong to the servers of these
+    /// storages.
+    pub(crate) fn for_storages<'a>(self, storages: impl IntoIterator<Item = &'a Storage>) -> Self {
+        Self {
+            endpoints: storages.into_iter().map(Storage::endpoint).collect(),
+            ..self
+        }
+    }
+
+    /// Opens a bucket on the server of a storage.
+    pub(crate) fn open(
+        &self,
+        cluster: ClusterStorages<'_>,
+        storage: &Storage,
+        bucket_name: &str,
+        now: Timestamp,
+    ) -> Result<Bucket, RequestError> {
+        let mut location = S3Location::from_storage(storage).map_err(|error| match error {
+            UnsupportedStorage::Kind(kind) => RequestError::new(
+                ErrorReason::NotModelled,
+                format!("leeward does not read storages of type `{kind}`"),
+            ),
+            UnsupportedStorage::Setting(reason) => RequestError::new(ErrorReason::Rejected, reason),
+        })?;
+        bucket_name.clone_into(&mut location.bucket);
+
+        // The storage names a Secret with its CA. `--ca-file` takes precedence over that Secret.
+        if let TlsTrust::UnreadBundle { secret, key } = &location.trust {
+            let from_secret =
+                || files::decode_secret_entry(&self.read_secret(cluster, secret)?.ok()?, key);
+            if let Some(pem) = self.ca_pem.clone().or_else(from_secret) {
+                location.trust = TlsTrust::Bundle(pem);
+            }
+        }
+
+        let credentials = self.credentials(cluster, storage)?;
+        Bucket::open(&location, &credentials, REQUEST_TIMEOUT, now)
+    }
+
+    fn credentials(
+        &self,
+        cluster: ClusterStorages<'_>,
+        storage: &Storage,
+    ) -> Result<S3Credentials, RequestError> {
+        let may_use_given_keys = self.endpoints.contains(&storage.endpoint());
+        if let Some(keys) = self.file_keys.as_ref().filter(|_| may_use_given_keys) {
+            return Ok(keys.clone());
+        }
+
+        let name = storage.credentials_secret().unwrap_or_default();
+        if let Some(secret) = self.read_secret(cluster, name) {
+            let origin = format!("Secret `{name}`");
+            return S3Credentials::from_secret(&secret?, origin.clone()).map_err(|reason| {
+                RequestError::new(ErrorReason::Rejected, format!("{origin}: {reason}"))
+            });
+        }
+
+        let from_environment = self.environment_keys.clone().filter(|_| may_use_given_keys);
+        from_environment.ok_or_else(|| {
+            RequestError::new(ErrorReason::NotRequested, "no key of the storage was given")
+                .optional_hint((!self.reads_secrets).then_some(&self.hint))
+        })
+    }
+
+    /// Returns `None` if Secrets may not be read, or if the name is empty.
+    fn read_secret(
+        &self,
+        cluster: ClusterStorages<'_>,
+        name: &str,
+    ) -> Option<Result<Value, RequestError>> {
+        if !self.reads_secrets || name.is_empty() {
+            return None;
+        }
+
+        let id = ObjectId::namespaced("", "v1", "Secret", cluster.namespace, name);
+        let request = ReadRequest {
+            id: id.clone(),
+            detail: ReadDetail::Whole,
+        };
+        Some(match cluster.client.read(&[request]).remove(&id)? {
+            ReadResult::Found(secret) => Ok(secret),
+            ReadResult::Absent(_) => Err(RequestError::new(
+                ErrorReason::Absent,
+                format!("Secret `{name}` does not exist"),
+            )),
+            ReadResult::Unread(error) => Err(error),
+        })
+    }
+}

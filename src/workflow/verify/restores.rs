@@ -1,0 +1,115 @@
+//! Writes the manifests of `--restore-manifest`, for the backups that a check shows to be the best.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use super::output_files::{self, OutputKind};
+use crate::backups::recorded_storage;
+use crate::kubernetes::KubeClient;
+use crate::model::observed::{BackupObject, BackupState};
+use crate::render::restore::render_restores;
+use crate::verify::{ExpectedChange, RestoreCandidate, select_restores};
+use crate::workflow::integrity::{BackupChecker, ClusterStorages};
+
+/// Writes restores of the best among `backups`, if there are any. Returns notes for the user.
+pub(super) fn write(
+    file: &Path,
+    change: &ExpectedChange<'_>,
+    backups: Option<&[BackupObject]>,
+    client: &KubeClient,
+    checker: &mut BackupChecker,
+) -> anyhow::Result<Vec<String>> {
+    let path = file.display();
+    let Some(backups) = backups else {
+        return Ok(vec![format!(
+            "no restore was written to `{path}`: no backup was read"
+        )]);
+    };
+
+    let candidates = check_newest_backups(change, backups, client, checker);
+    let mut notes: Vec<String> = candidates
+        .iter()
+        .filter_map(|candidate| {
+            let damage = candidate.restorability.damage()?;
+            Some(format!(
+                "do not restore `{}`: {damage}",
+                candidate.backup.meta.name
+            ))
+        })
+        .collect();
+
+    let restores = select_restores(change.incident, &candidates);
+    if restores.is_empty() {
+        let reason = if candidates.is_empty() {
+            "no successful backup is known"
+        } else {
+            "every backup is damaged"
+        };
+        notes.push(format!("no restore was written to `{path}`: {reason}"));
+        return Ok(notes);
+    }
+
+    let manifests = render_restores(change.desired.name(), &change.desired.namespace, &restores)?;
+    output_files::write(file, OutputKind::Restores, manifests)?;
+
+    let names: Vec<String> = restores
+        .iter()
+        .map(|restore| format!("`{}`", restore.backup))
+        .collect();
+    notes.push(format!(
+        "a restore of {} is in `{path}`; it is not applied",
+        names.join(" and of ")
+    ));
+    Ok(notes)
+}
+
+/// Checks the backups on each server from the newest one backwards, until an older one cannot be
+/// better.
+fn check_newest_backups<'a>(
+    change: &ExpectedChange<'_>,
+    backups: &'a [BackupObject],
+    client: &KubeClient,
+    checker: &mut BackupChecker,
+) -> Vec<RestoreCandidate<'a>> {
+    let cluster = ClusterStorages {
+        client,
+        namespace: &change.desired.namespace,
+        spec: change.backup_spec(),
+    };
+    let former_binlog_storages = [
+        change.incident.pitr.original_storage.as_str(),
+        change.incident.destination.binlog_storage.as_str(),
+    ];
+
+    let mut succeeded: Vec<&BackupObject> = backups
+        .iter()
+        .filter(|backup| {
+            backup.cluster == change.desired.name()
+                && backup.state == BackupState::Succeeded
+                && backup.meta.deletion_requested_at.is_none()
+        })
+        .collect();
+    succeeded.sort_by_key(|backup| Reverse(backup.completed_at));
+
+    let mut finished_endpoints = BTreeSet::new();
+    let mut candidates = Vec::new();
+    for backup in succeeded {
+        let endpoint = recorded_storage(backup, cluster.spec).endpoint();
+        if finished_endpoints.contains(&endpoint) {
+            continue;
+        }
+
+        let restorability =
+            checker.check_with_former_binlogs(cluster, backup, &former_binlog_storages);
+        if !restorability.may_be_worse_than_older_backups() {
+            finished_endpoints.insert(endpoint.clone());
+        }
+        candidates.push(RestoreCandidate {
+            backup,
+            endpoint,
+            restorability,
+        });
+    }
+    candidates
+}

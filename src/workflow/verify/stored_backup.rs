@@ -1,0 +1,97 @@
+//! Checks what `Succeeded` does not prove: that a backup is at the location in Git, that it is
+//! complete, and that the binlogs continue it.
+
+use jiff::Timestamp;
+
+use super::VerifyRequest;
+use super::git_snapshot::GitSnapshot;
+use super::poll::PollResult;
+use crate::integrity::Restorability;
+use crate::kubernetes::{KubeClient, ReadDetail};
+use crate::model::observed::BackupObject;
+use crate::suggestion::Hint;
+use crate::verify::{self, Check, CheckName};
+use crate::workflow::integrity::{BackupChecker, ClusterStorages, StorageKeys};
+
+/// Reads the files with keys and CAs that the user named.
+pub(super) fn load_keys(request: &VerifyRequest) -> anyhow::Result<StorageKeys> {
+    let reads_secrets = request.secrets == Some(ReadDetail::Whole);
+    StorageKeys::from_secrets(reads_secrets, Hint::flag("--secrets", "values")).with_files(
+        request.credentials_file.as_deref(),
+        request.ca_file.as_deref(),
+    )
+}
+
+/// Assigns the keys from the file or the environment to the storages that are being verified.
+pub(super) fn keys_for_change(keys: &StorageKeys, git: &GitSnapshot<'_>) -> StorageKeys {
+    let change = git.expected_change();
+    let storages = &change.backup_spec().storages;
+    keys.clone()
+        .for_storages(change.storages.iter().filter_map(|name| storages.get(name)))
+}
+
+pub(super) struct StoredBackupCheck<'a> {
+    pub(super) request: &'a VerifyRequest,
+    pub(super) git: &'a GitSnapshot<'a>,
+    pub(super) client: &'a KubeClient,
+}
+
+impl StoredBackupCheck<'_> {
+    /// Adds the checks `place`, `objects` and `binlogs` for a backup that has succeeded.
+    pub(super) fn run(
+        &self,
+        backup: &BackupObject,
+        checker: &mut BackupChecker,
+        applied_at: Timestamp,
+        now: Timestamp,
+        result: &mut PollResult,
+    ) {
+        let change = self.git.expected_change();
+        let Some(storage) = change.backup_spec().storages.get(&backup.storage) else {
+            let message = format!(
+                "Git has no storage `{}`, so the location of the backup is not known",
+                backup.storage
+            );
+            result
+                .verdict
+                .add(Check::failed(CheckName::Location, message));
+            return;
+        };
+
+        result.verdict.add(verify::check_location(backup, storage));
+        // The files on a volume cannot be read from outside the cluster.
+        if !result.verdict.can_continue() || storage.kind() == "filesystem" {
+            return;
+        }
+
+        let restorability = self.restorability(backup, checker);
+        let deadline = change.binlog_upload_deadline(applied_at, backup);
+        let checks = &mut result.verdict.checks;
+        checks.push(verify::check_objects(&restorability.data));
+        checks.extend(verify::check_binlogs(&restorability, deadline, now));
+        result.restorability = Some(restorability);
+    }
+
+    pub(super) fn restorability(
+        &self,
+        backup: &BackupObject,
+        checker: &mut BackupChecker,
+    ) -> Restorability {
+        let desired = &self.git.desired;
+        let cluster = ClusterStorages {
+            client: self.client,
+            namespace: &desired.namespace,
+            spec: &desired.cluster.backup,
+        };
+
+        // A test backup on a storage that the incident left only has to show that it works again.
+        let original_storages = &self.git.proposal.original_storages;
+        let is_on_original = (self.request.storage.as_ref())
+            .is_some_and(|storage| original_storages.contains_key(storage));
+        if is_on_original {
+            checker.check_data(cluster, backup)
+        } else {
+            checker.check(cluster, backup)
+        }
+    }
+}

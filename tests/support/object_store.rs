@@ -1,0 +1,163 @@
+//! A fake S3 server with content: it lists and returns the objects that a test has put there.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+use std::sync::{Arc, Mutex};
+
+use percent_encoding::percent_decode_str;
+
+use crate::support::http::{Request, Response};
+use crate::support::s3::{FakeS3, s3_error};
+use crate::support::stored_backup::{Objects, md5_hex};
+
+/// The time at which all objects were written: shortly before the clock of the tests.
+const MODIFIED_AT: &str = "2026-11-22T09:59:00.000Z";
+/// Small pages make every test follow continuation tokens.
+const PAGE_SIZE: usize = 10;
+
+#[derive(Default)]
+struct StoreState {
+    buckets: BTreeMap<String, Objects>,
+    /// The `ETag`s that differ from the digest of the content, by key.
+    etags: BTreeMap<String, String>,
+    is_encrypted: bool,
+}
+
+pub(crate) struct ObjectStore {
+    /// The server. It records the requests, and can be made to fail.
+    pub(crate) s3: FakeS3,
+    state: Arc<Mutex<StoreState>>,
+}
+
+impl ObjectStore {
+    /// Starts a server without buckets.
+    pub(crate) fn start() -> Self {
+        Self::behind(FakeS3::start())
+    }
+
+    /// Serves the objects for the `GET` requests that no rule of `s3` answers.
+    pub(crate) fn behind(s3: FakeS3) -> Self {
+        let state = Arc::new(Mutex::new(StoreState::default()));
+        let shared_state = Arc::clone(&state);
+        let s3 = s3.with_rule(move |request| shared_state.lock().unwrap().respond(request));
+        Self { s3, state }
+    }
+
+    pub(crate) fn endpoint(&self) -> String {
+        self.s3.endpoint()
+    }
+
+    /// Adds objects, and creates the bucket if necessary.
+    pub(crate) fn put(&self, bucket: &str, objects: Objects) {
+        self.change(bucket, |stored| stored.extend(objects));
+    }
+
+    pub(crate) fn change(&self, bucket: &str, change: impl FnOnce(&mut Objects)) {
+        let mut state = self.state.lock().unwrap();
+        change(state.buckets.entry(bucket.to_owned()).or_default());
+    }
+
+    /// Changes the last byte of an object but not its `ETag`, as a failing disk does.
+    pub(crate) fn corrupt_silently(&self, bucket: &str, key: &str) {
+        let mut state = self.state.lock().unwrap();
+        let content = state.buckets.get_mut(bucket).unwrap().get_mut(key).unwrap();
+        let etag = md5_hex(content);
+        *content.last_mut().unwrap() ^= 1;
+        state.etags.insert(key.to_owned(), etag);
+    }
+
+    /// Gives all objects `ETag`s that only look like MD5 digests, as SSE-KMS does.
+    pub(crate) fn encrypt(&self) {
+        self.state.lock().unwrap().is_encrypted = true;
+    }
+}
+
+impl StoreState {
+    fn respond(&self, request: &Request) -> Option<Response> {
+        if request.method != "GET" || request.path.starts_with("/minio/") {
+            return None;
+        }
+
+        let path = decode(&request.path);
+        let (bucket, key) = path[1..].split_once('/').unwrap_or((&path[1..], ""));
+        let Some(objects) = self.buckets.get(bucket) else {
+            return Some(s3_error(404, "NoSuchBucket"));
+        };
+        if key.is_empty() {
+            return Some(Response::new(200, self.list(objects, request)));
+        }
+
+        let Some(content) = objects.get(key) else {
+            return Some(s3_error(404, "NoSuchKey"));
+        };
+        let range = request.header("range");
+        Some(
+            match range.and_then(|range| range.strip_prefix("bytes=-")) {
+                Some(length) => {
+                    let start = content.len().saturating_sub(length.parse().unwrap());
+                    Response::new(206, content[start..].to_vec())
+                }
+                None => Response::new(200, content.clone()),
+            },
+        )
+    }
+
+    fn list(&self, objects: &Objects, request: &Request) -> String {
+        let parameter = |name| decode(request.parameter(name).unwrap_or_default());
+        let (prefix, delimiter) = (parameter("prefix"), parameter("delimiter"));
+        let token = parameter("continuation-token");
+
+        // With a delimiter, the objects of a folder become one entry: their common prefix.
+        let entries: BTreeSet<&str> = objects
+            .keys()
+            .filter_map(|key| {
+                let rest = key.strip_prefix(&prefix)?;
+                let folder_end = rest.find(&delimiter).filter(|_| !delimiter.is_empty());
+                Some(folder_end.map_or(&key[..], |end| &key[..=prefix.len() + end]))
+            })
+            .filter(|entry| **entry > *token)
+            .collect();
+        let page: Vec<&str> = entries.iter().copied().take(PAGE_SIZE).collect();
+
+        let is_truncated = entries.len() > PAGE_SIZE;
+        let mut xml = format!("<ListBucketResult><IsTruncated>{is_truncated}</IsTruncated>");
+        if is_truncated {
+            let last = escape(page[PAGE_SIZE - 1]);
+            write!(xml, "<NextContinuationToken>{last}</NextContinuationToken>").unwrap();
+        }
+        for entry in page {
+            let name = escape(entry);
+            match objects.get(entry) {
+                Some(content) => write!(
+                    xml,
+                    "<Contents><Key>{name}</Key><LastModified>{MODIFIED_AT}</LastModified>\
+                     <ETag>&#34;{}&#34;</ETag><Size>{}</Size></Contents>",
+                    self.etag(entry, content),
+                    content.len()
+                ),
+                None => write!(
+                    xml,
+                    "<CommonPrefixes><Prefix>{name}</Prefix></CommonPrefixes>"
+                ),
+            }
+            .unwrap();
+        }
+        xml + "</ListBucketResult>"
+    }
+
+    fn etag(&self, key: &str, content: &[u8]) -> String {
+        match self.etags.get(key) {
+            _ if self.is_encrypted => md5_hex(key.as_bytes()),
+            Some(etag) => etag.clone(),
+            None => md5_hex(content),
+        }
+    }
+}
+
+fn decode(text: &str) -> String {
+    percent_decode_str(text).decode_utf8().unwrap().into_owned()
+}
+
+fn escape(text: &str) -> String {
+    quick_xml::escape::escape(text).into_owned()
+}
