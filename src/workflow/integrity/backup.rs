@@ -7,8 +7,8 @@ use jiff::Timestamp;
 use super::{BinlogFolder, CheckOptions};
 use crate::integrity::{
     Audit, BackupPosition, BinlogCheck, ChunkDownload, ChunkVerifier, Completeness, Depth,
-    DownloadResult, FormatError, MAX_MANIFEST_BYTES, MAX_METADATA_BYTES, MetadataFile,
-    Restorability, StoredBackup, Unchecked, VerifiedChunk, backup_end_time, backup_start_time,
+    DownloadResult, FormatError, MAX_METADATA_BYTES, MetadataFile, Restorability, StoredBackup,
+    Unchecked, VerifiedChunk, backup_start_time,
 };
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::observed::BackupObject;
@@ -124,10 +124,7 @@ fn estimate_end_time(
 ) -> Option<Timestamp> {
     let uploaded_at = stored.manifest()?.modified_at;
     let recorded = stored.info_file().and_then(|info| {
-        backup_end_time(
-            &info,
-            &read_object(bucket, info.object, MAX_METADATA_BYTES).ok()?,
-        )
+        info.parse_end_time(&read_object(bucket, info.object, MAX_METADATA_BYTES).ok()?)
     });
 
     // The recorded time has no time zone, so it counts only if it is plausible.
@@ -143,18 +140,9 @@ fn audit(
     name: &str,
     options: CheckOptions,
 ) -> Result<Completeness, RequestError> {
-    let read_manifest = |object: Option<&StoredObject>| {
-        object
-            .map(|object| read_object(bucket, object, MAX_MANIFEST_BYTES))
-            .transpose()
-    };
-    let audit = Audit::new(
-        stored,
-        read_manifest(stored.manifest())?.as_deref(),
-        read_manifest(stored.sst_info_manifest())?.as_deref(),
-        options.depth,
-    );
-
+    let audit = Audit::new(stored, options.depth, |object, limit| {
+        read_object(bucket, object, limit)
+    })?;
     let results = verify_chunks(bucket, &audit.downloads(), name, options);
     Ok(audit.finish(results))
 }

@@ -1,144 +1,298 @@
-//! The `objects` check lists the files of a backup in the S3 storage. The credentials that it uses
-//! must never be printed.
+//! The `objects` check compares the objects of a backup with its manifest.
 
-use serde_json::json;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::helpers::{ReportedCheck, find_check};
+use super::helpers::find_check;
+use super::stored_incident::{NEW_BUCKET, StoredIncident};
 use crate::support::exit_code::{EXTERNAL, FOUND};
 use crate::support::http::Response;
-use crate::support::merged_incident::{IncidentFixture, TEST_BACKUP_PATH};
-use crate::support::s3::{FakeS3, KEY_FILE};
+use crate::support::object_store::ObjectStore;
+use crate::support::s3::{FakeS3, KEY_FILE, s3_error, url_contains};
+use crate::support::stored_backup::{
+    BackupFiles, Objects, chunk_key, chunk_prefix, payload_chunk, write_manifest,
+};
 
-/// Returns an S3 listing. Each object is a suffix of the backup's path and a size in bytes.
-fn bucket_listing(objects: &[(&str, u64)]) -> String {
-    let path = "clusters/prod-a/pxc/cluster1/daily/cluster1-2026-11-22-10:00:00-full";
-    let object = |(suffix, size): &(&str, u64)| {
-        format!("<Contents><Key>{path}{suffix}</Key><Size>{size}</Size></Contents>")
-    };
-    let objects = objects.iter().map(object).collect::<Vec<_>>().concat();
-    format!("<ListBucketResult><IsTruncated>false</IsTruncated>{objects}</ListBucketResult>")
-}
+const SIZE: &str = "20 chunks, 3.1 KiB";
 
-/// Returns a failover to this storage, with a test backup that the operator reports as succeeded.
-fn fixture_with_backup_on(storage: &FakeS3) -> IncidentFixture {
-    let url = storage.endpoint();
-    let fixture = IncidentFixture::proposed_after(|repo| {
-        repo.replace("leeward.yaml", "https://minio.b.example:9000", &url);
-        repo.commit("a storage that answers");
-    });
-    fixture.merge_and_apply();
-    fixture.verify(&["--test-backup", "--timeout", "0"]);
-    fixture.api.change(TEST_BACKUP_PATH, |backup| {
-        backup["status"] = json!({
-            "state": "Succeeded",
-            "completed": "2026-11-22T10:04:12Z",
-            "destination": "s3://pxc-dr/clusters/prod-a/pxc/cluster1/daily/cluster1-2026-11-22-10:00:00-full",
-            "s3": {"bucket": "pxc-dr/clusters/prod-a/pxc/cluster1/daily", "endpointUrl": url},
-        });
-    });
-
-    fixture
-}
-
-fn objects_check(fixture: &IncidentFixture, flags: &[&str]) -> ReportedCheck {
-    let run = fixture.verify_once(flags);
-    // Both the access key and the secret key contain `sesame`.
-    assert!(!format!("{run:?}").contains("sesame"), "{run:?}");
-    find_check(&run, "objects")
+fn with_backup() -> (StoredIncident, String) {
+    let incident = StoredIncident::protected();
+    let path = incident.add_backup("nightly", "10:20", &BackupFiles::new(100));
+    (incident, path)
 }
 
 #[test]
-fn all_checks_pass_if_the_backup_files_exist() {
-    let listing = bucket_listing(&[
-        ("/ibdata1.00000000000000000000", 70_000),
-        (".sst_info/s", 200),
-        // The checksum file is reported separately, and adds to neither count nor size.
-        (".md5", 30_000),
-    ]);
-    let storage = FakeS3::always(Response::new(200, listing));
-    let fixture = fixture_with_backup_on(&storage);
-    fixture.repo.write("../keys", KEY_FILE);
+fn a_complete_backup_passes_without_a_download_of_its_data() {
+    let (incident, _) = with_backup();
 
-    objects_check(&fixture, &["--credentials", "../keys"])
-        .assert_outcome("passed", "2 objects, 68.5 KiB, `.md5` there")
+    incident
+        .check("objects", &[])
+        .assert_outcome(
+            "passed",
+            &format!("complete: {SIZE}, checksums match the ETags"),
+        )
         .assert_exit_code(0);
 
-    let requests = storage.request_lines();
-    assert_eq!(requests.len(), 1);
-
-    let prefix =
-        "prefix=clusters%2Fprod-a%2Fpxc%2Fcluster1%2Fdaily%2Fcluster1-2026-11-22-10%3A00%3A00-full";
-    assert!(
-        requests[0].starts_with("GET /pxc-dr/?") && requests[0].contains(prefix),
-        "{requests:?}"
-    );
+    assert_eq!(incident.new.s3.count_requests(url_contains("/ibdata1.")), 0);
 }
 
-#[test]
-fn credentials_are_read_from_the_secret_only_if_the_flag_allows_values() {
-    let storage = FakeS3::always(Response::new(
-        200,
-        bucket_listing(&[("/ibdata1.0", 70_000), (".md5", 30_000)]),
-    ));
-    let fixture = fixture_with_backup_on(&storage);
-    fixture.api.put(json!({
-        "apiVersion": "v1",
-        "kind": "Secret",
-        "metadata": {"name": "minio-b-credentials", "namespace": "pxc-a"},
-        "data": {
-            "AWS_ACCESS_KEY_ID": "c2VzYW1lLWtleQ==",
-            "AWS_SECRET_ACCESS_KEY": "c2VzYW1lLXNlY3JldA==",
+type Change = fn(&mut Objects, &str);
+
+const DAMAGE: [(Change, &str); 11] = [
+    (
+        |objects, path| drop(objects.remove(&chunk_key(path, "ibdata1", 1))),
+        "chunk `ibdata1.00000000000000000001` is missing",
+    ),
+    (
+        |objects, _| objects.retain(|key, _| !key.contains("/shop/")),
+        "chunk `shop/orders.ibd.00000000000000000000` is missing (and 1 more)",
+    ),
+    (
+        |objects, _| objects.retain(|key, _| !key.contains(".sst_info")),
+        "`sst_info` is missing",
+    ),
+    (
+        |objects, path| objects.retain(|key, _| !key.starts_with(&format!("{path}/"))),
+        "its folder has no data",
+    ),
+    (
+        |objects, path| objects.get_mut(&chunk_key(path, "ibdata1", 0)).unwrap()[99] ^= 1,
+        "chunk `ibdata1.00000000000000000000` does not match its checksum",
+    ),
+    (
+        |objects, path| drop(objects.remove(&format!("{path}.md5"))),
+        "`.md5` is missing, which an upload writes last",
+    ),
+    (
+        |objects, path| {
+            objects
+                .get_mut(&format!("{path}.md5"))
+                .unwrap()
+                .truncate(40);
         },
-    }));
+        "`.md5` ends in the middle of a line",
+    ),
+    (
+        |objects, path| {
+            objects.insert(chunk_key(path, "stray", 0), chunk_prefix(b'E', "stray"));
+        },
+        "chunk `stray.00000000000000000000` is not in the manifest",
+    ),
+    // xbcloud also writes a manifest if its input ends early.
+    (
+        |objects, path| {
+            objects.remove(&chunk_key(path, "ibdata1", 3));
+            write_manifest(objects, path);
+        },
+        "`ibdata1` has no end-of-file chunk",
+    ),
+    (
+        |objects, path| {
+            objects.retain(|key, _| !key.contains("xtrabackup_tablespaces"));
+            write_manifest(objects, path);
+        },
+        "`xtrabackup_tablespaces` is missing",
+    ),
+    (
+        |objects, path| {
+            objects.retain(|key, _| !key.contains("xtrabackup_logfile"));
+            write_manifest(objects, path);
+        },
+        "`xtrabackup_logfile` is missing",
+    ),
+];
 
-    objects_check(&fixture, &["--secrets", "values"]).assert_exit_code(0);
-    // Without the Secret's values, leeward has no credentials to list the files with.
-    assert_eq!(
-        objects_check(&fixture, &["--secrets", "metadata"]).outcome,
-        "cannot-tell"
-    );
+#[test]
+fn damage_fails_and_the_next_step_is_a_new_backup() {
+    let (incident, path) = with_backup();
+
+    for (damage, expected) in DAMAGE {
+        incident.new.change(NEW_BUCKET, |objects| {
+            *objects = BackupFiles::new(100).objects(&path);
+            damage(objects, &path);
+        });
+
+        let check = incident.check("objects", &[]);
+        check
+            .assert_outcome("failed", &format!("damaged: {expected}"))
+            .assert_exit_code(FOUND);
+        assert!(check.next_command.ends_with(" --test-backup"), "{check:?}");
+    }
 }
 
 #[test]
-fn missing_files_or_an_unreadable_listing_do_not_pass() {
-    let storage = FakeS3::start();
-    let fixture = fixture_with_backup_on(&storage);
-    fixture.repo.write("../keys", KEY_FILE);
+fn only_a_deep_check_finds_a_change_that_left_the_etag() {
+    let (incident, path) = with_backup();
+    let complete = format!("complete: {SIZE}, all downloaded and verified");
+    let run = incident.verify(&["--deep"]);
+    find_check(&run, "objects").assert_outcome("passed", &complete);
+    assert!(
+        run.stderr.ends_with("reading `nightly`: 100% of 3.1 KiB\n"),
+        "{run:?}"
+    );
 
-    for (status, body, exit_code, outcome, message) in [
+    incident
+        .new
+        .corrupt_silently(NEW_BUCKET, &chunk_key(&path, "ibdata1", 1));
+
+    incident.check("objects", &[]).assert_exit_code(0);
+    let damaged = "damaged: chunk `ibdata1.00000000000000000001` does not match its checksum";
+    incident
+        .check("objects", &["--deep"])
+        .assert_outcome("failed", damaged);
+}
+
+#[test]
+fn a_deep_check_finds_a_chunk_that_does_not_continue_its_file() {
+    let (incident, path) = with_backup();
+    incident.new.change(NEW_BUCKET, |objects| {
+        objects.insert(
+            chunk_key(&path, "ibdata1", 2),
+            payload_chunk("ibdata1", 9, &[3]),
+        );
+        write_manifest(objects, &path);
+    });
+
+    let damaged = "damaged: chunk `ibdata1.00000000000000000002` has a wrong offset";
+    incident
+        .check("objects", &["--deep"])
+        .assert_outcome("failed", damaged);
+}
+
+#[test]
+fn server_side_encryption_is_no_damage_and_leaves_checksums_unchecked() {
+    let (incident, _) = with_backup();
+    incident.new.encrypt();
+
+    let quick = format!("complete: {SIZE}, 4 checksums not checked: the ETags are not MD5 sums");
+    incident
+        .check("objects", &[])
+        .assert_outcome("passed", &quick);
+    let deep = format!("complete: {SIZE}, all downloaded and verified");
+    incident
+        .check("objects", &["--deep"])
+        .assert_outcome("passed", &deep);
+}
+
+#[test]
+fn other_kinds_of_backups_raise_no_false_alarm() {
+    let (incident, path) = with_backup();
+    let files = || BackupFiles::new(100);
+    let without_sst_info = |files: BackupFiles| {
+        let mut objects = files.objects(&path);
+        objects.retain(|key, _| !key.contains(".sst_info"));
+        objects
+    };
+
+    let mysql_5_7 = files()
+        .without_file("mysql.ibd")
+        .without_file("xtrabackup_tablespaces");
+    let sidecar_info = "tool_command = --backup --target-dir=/backup/ --socket=/tmp/mysql.sock\n";
+    let mut sidecar_1_20 = without_sst_info(files());
+    sidecar_1_20.insert(format!("{path}.meta.json"), b"{}".to_vec());
+    let mut sparse = files().objects(&path);
+    let sparse_chunk = [chunk_prefix(b'S', "ibdata1"), vec![7; 90]].concat();
+    sparse.insert(chunk_key(&path, "ibdata1", 1), sparse_chunk);
+    write_manifest(&mut sparse, &path);
+
+    for (kind, objects) in [
+        ("MySQL 5.7", mysql_5_7.objects(&path)),
         (
-            200,
-            bucket_listing(&[]),
-            FOUND,
-            "failed",
-            "there are no files at its location",
+            "qpress",
+            files().encoded(".qp", <[u8]>::to_vec).objects(&path),
         ),
         (
-            200,
-            bucket_listing(&[("/ibdata1.0", 70_000)]),
-            FOUND,
-            "failed",
-            "1 object, 68.3 KiB, but no `.md5`, which a backup writes last",
+            "encrypted",
+            files()
+                .encoded(".lz4.xbcrypt", <[u8]>::to_vec)
+                .objects(&path),
         ),
         (
-            403,
-            "<Error><Code>AccessDenied</Code><Message>sesame</Message></Error>".to_owned(),
-            EXTERNAL,
+            "empty file",
+            files()
+                .with_chunks("general_log.CSV", Vec::new())
+                .objects(&path),
+        ),
+        (
+            "sidecar 1.19",
+            without_sst_info(files().with_file("xtrabackup_info", sidecar_info)),
+        ),
+        ("sidecar 1.20", sidecar_1_20),
+        ("sparse", sparse),
+    ] {
+        incident.new.change(NEW_BUCKET, |stored| *stored = objects);
+
+        let check = incident.check("objects", &["--deep"]);
+        assert_eq!(check.outcome, "passed", "{kind}: {check:?}");
+    }
+}
+
+#[test]
+fn keys_come_from_a_file_or_from_the_secret_if_the_flag_allows_values() {
+    let (incident, _) = with_backup();
+    incident.fixture.repo.write("../keys", KEY_FILE);
+    let check = |flags| find_check(&incident.verify_without_secrets(flags), "objects");
+
+    check(&["--credentials", "../keys"]).assert_exit_code(0);
+    check(&["--secrets", "metadata"])
+        .assert_outcome(
             "cannot-tell",
-            "the list of the backup's files was not read: the storage refuses to list the objects (403 AccessDenied)",
+            "not checked: no key of the storage was given",
+        )
+        .assert_hint("--secrets values");
+}
+
+#[test]
+fn a_failed_request_is_neither_damage_nor_success() {
+    let denied = s3_error(403, "AccessDenied");
+    for (target, response, reason) in [
+        (
+            "list-type",
+            denied.clone(),
+            "the storage refuses to list the objects (403 AccessDenied)",
         ),
         (
-            200,
-            "<html>".to_owned(),
-            EXTERNAL,
-            "cannot-tell",
-            "the list of the backup's files was not read: the answer is not the list of a bucket",
+            "list-type",
+            Response::new(200, "<html>"),
+            "the answer is not the list of a bucket",
+        ),
+        (
+            "full.md5",
+            denied.clone(),
+            "the storage does not return an object (403 AccessDenied)",
+        ),
+        (
+            "/mysql.ibd",
+            denied,
+            "the storage does not return an object (403 AccessDenied)",
         ),
     ] {
-        storage.set_response(Response::new(status, body));
+        let store = ObjectStore::behind(FakeS3::start().on(url_contains(target), response));
+        let incident = StoredIncident::protected_on(store);
+        incident.add_backup("nightly", "10:20", &BackupFiles::new(100));
 
-        objects_check(&fixture, &["--credentials", "../keys"])
-            .assert_outcome(outcome, message)
-            .assert_exit_code(exit_code);
+        incident
+            .check("objects", &["--deep"])
+            .assert_outcome("cannot-tell", &format!("not checked: {reason}"))
+            .assert_exit_code(EXTERNAL);
     }
+}
+
+#[test]
+fn a_download_is_repeated_after_a_server_error() {
+    let has_failed = AtomicBool::new(false);
+    let s3 = FakeS3::start().with_rule(move |request| {
+        let is_first =
+            request.path.contains("/mysql.ibd") && !has_failed.swap(true, Ordering::Relaxed);
+        is_first.then(|| s3_error(503, "SlowDown"))
+    });
+    let incident = StoredIncident::protected_on(ObjectStore::behind(s3));
+    incident.add_backup("nightly", "10:20", &BackupFiles::new(100));
+
+    incident.check("objects", &["--deep"]).assert_exit_code(0);
+
+    // The file has two chunks.
+    assert_eq!(
+        incident.new.s3.count_requests(url_contains("/mysql.ibd")),
+        3
+    );
 }

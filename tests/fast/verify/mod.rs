@@ -7,6 +7,7 @@
 mod applied;
 mod backup_files;
 mod backup_validity;
+mod binlogs;
 mod collector;
 mod faults;
 mod fetch;
@@ -18,5 +19,7 @@ mod operator;
 mod output_files;
 mod rbac;
 mod reconcile;
+mod restore_manifests;
 mod saved_verdict;
+mod stored_incident;
 mod test_backup;

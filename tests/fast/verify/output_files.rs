@@ -177,10 +177,11 @@ fn restores_from_both_storages_are_written_but_not_applied() {
 
     let file = std::fs::read_to_string(fixture.repo.temp_dir().join("restores.yaml")).unwrap();
     let expected = "# Restores of cluster1, made by `leeward verify`. Nothing applies this file: read it first.
-# One restore at a time: the first is as it would be applied, the other has a mark before each line.
+# Apply only one restore. A second one is commented out.
 ---
-# the backup on the new storage, minio-b-daily of 2026-11-22T10:04:12Z
-# without point-in-time recovery: it is off
+# The best backup: on minio-b-daily, finished at 2026-11-22T10:04:12Z
+# Data: not checked: no key of the storage was given
+# Binlogs: no point-in-time recovery, because the binlogs on `minio-a-binlogs` were not checked: no key of the storage was given
 apiVersion: pxc.percona.com/v1
 kind: PerconaXtraDBClusterRestore
 metadata:
@@ -190,8 +191,9 @@ spec:
   pxcCluster: \"cluster1\"
   backupName: \"leeward-minio-a-1122-1\"
 # ---
-# # the newest backup on the failed storage, minio-a of 2026-11-21T00:07:00Z
-# # without point-in-time recovery: whether the binlogs on minio-a-binlogs reach back to this backup is not known; if they do, add `pitr`
+# # The best backup on another server: on minio-a, finished at 2026-11-21T00:07:00Z
+# # Data: not checked: no key of the storage was given
+# # Binlogs: no point-in-time recovery, because the binlogs on `minio-a-binlogs` were not checked: no key of the storage was given
 # apiVersion: pxc.percona.com/v1
 # kind: PerconaXtraDBClusterRestore
 # metadata:

@@ -59,7 +59,7 @@ backup `leeward-minio-a-1122-1` is Running
         "it is on minio.b.example:9000, below s3://pxc-dr/clusters/prod-a/pxc/cluster1/daily/";
     find_check(&run, "place").assert_outcome("passed", location);
 
-    let objects = "the list of the backup's files was not read: no key of the storage was given";
+    let objects = "not checked: no key of the storage was given";
     find_check(&run, "objects")
         .assert_outcome("cannot-tell", objects)
         .assert_exit_code(EXTERNAL);

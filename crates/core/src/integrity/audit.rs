@@ -6,17 +6,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::chunk::{ChunkVerifier, PREFIX_BYTES, VerifiedChunk};
-use super::layout::{Chunk, StoredBackup, Upload};
-use super::{BackupContents, Completeness, Damage, DamageKind, Manifest, Unchecked};
+use super::layout::{Chunk, StoredBackup, Upload, split_chunk_name};
+use super::manifest::{MAX_MANIFEST_BYTES, Manifest};
+use super::{BackupContents, Completeness, Damage, DamageKind, MAX_METADATA_BYTES, Unchecked};
 use crate::model::live::RequestError;
 use crate::model::stored_object::{Md5Digest, StoredObject};
 
-/// `xtrabackup --prepare` fails without these files.
-const REQUIRED_FILES: [&str; 2] = ["xtrabackup_checkpoints", "xtrabackup_logfile"];
 /// Backups of `MySQL` 8 have this data dictionary, and those of 5.7 do not.
 const DATA_DICTIONARY: &str = "mysql.ibd";
-/// The last file that xtrabackup 8 writes.
+/// The last file that xtrabackup 8 writes. xbcloud looks for it after an upload.
 const TABLESPACE_MAP: &str = "xtrabackup_tablespaces";
+/// The file that xbcloud 2.4, for `MySQL` 5.7, looks for instead.
+const INFO_FILE: &str = "xtrabackup_info";
+/// xtrabackup writes these together with [`INFO_FILE`], and `--prepare` fails without them.
+const PREPARE_FILES: [&str; 2] = ["xtrabackup_checkpoints", "xtrabackup_logfile"];
 /// A quick check downloads at most this many of the chunks with an unexpected `ETag`.
 const MAX_SUSPECT_DOWNLOADS: usize = 16;
 
@@ -55,7 +58,8 @@ pub struct Audit<'a> {
 
 impl ChunkDownload<'_> {
     pub fn verifier(&self) -> ChunkVerifier {
-        ChunkVerifier::new(self.digest, self.has_matching_etag())
+        let file = split_chunk_name(self.name).map_or(self.name, |(file, _)| file);
+        ChunkVerifier::new(file, self.digest, self.has_matching_etag())
     }
 
     fn has_matching_etag(&self) -> bool {
@@ -64,13 +68,13 @@ impl ChunkDownload<'_> {
 }
 
 impl<'a> Audit<'a> {
-    /// `manifest` and `sst_info_manifest` are the contents of these objects, if they exist.
+    /// Checks everything except the content of the chunks. `read` returns a small object, given the
+    /// limit for its size.
     pub fn new(
         backup: &StoredBackup<'a>,
-        manifest: Option<&[u8]>,
-        sst_info_manifest: Option<&[u8]>,
         depth: Depth,
-    ) -> Self {
+        read: impl Fn(&StoredObject, usize) -> Result<Vec<u8>, RequestError>,
+    ) -> Result<Self, RequestError> {
         let mut audit = Self {
             depth,
             bytes: backup.bytes(),
@@ -80,22 +84,36 @@ impl<'a> Audit<'a> {
 
         if backup.data.files.is_empty() {
             audit.record(DamageKind::NoData, || "its folder has no data".to_owned());
-            return audit;
+            return Ok(audit);
         }
 
         audit.check_required_files(&backup.data);
-        if manifest.is_none() {
+        if backup.data.manifest.is_none() {
             audit.record(DamageKind::NoManifest, || {
                 "`.md5` is missing, which an upload writes last".to_owned()
             });
         }
-        audit.check_upload(&backup.data, ".md5", manifest);
 
-        // Backups by the operator's sidecar have no `sst_info`.
-        if !backup.sst_info.is_empty() {
-            audit.check_upload(&backup.sst_info, ".sst_info.md5", sst_info_manifest);
+        for (upload, name) in [(&backup.data, ".md5"), (&backup.sst_info, ".sst_info.md5")] {
+            let manifest = upload
+                .manifest
+                .map(|object| read(object, MAX_MANIFEST_BYTES));
+            audit.check_upload(upload, name, manifest.transpose()?.as_deref());
         }
-        audit
+
+        // The sidecar of operator 1.19 writes neither `sst_info` nor its replacement.
+        if backup.timeline_file().is_none() && backup.sst_info.manifest.is_none() {
+            let may_be_by_sidecar = match backup.info_file() {
+                Some(info) => info.may_be_by_sidecar(&read(info.object, MAX_METADATA_BYTES)?),
+                None => false,
+            };
+            if !may_be_by_sidecar {
+                audit.record(DamageKind::MissingFile, || {
+                    "`sst_info` is missing".to_owned()
+                });
+            }
+        }
+        Ok(audit)
     }
 
     /// Returns the chunks to download. There are none if the backup is known to be damaged.
@@ -167,9 +185,19 @@ impl<'a> Audit<'a> {
     }
 
     fn check_required_files(&mut self, data: &Upload<'_>) {
-        let tablespace_map = data.metadata_file(DATA_DICTIONARY).map(|_| TABLESPACE_MAP);
-        for name in REQUIRED_FILES.into_iter().chain(tablespace_map) {
-            if data.metadata_file(name).is_none() {
+        let has_file = |name| data.metadata_file(name).is_some();
+        let is_mysql_8 = has_file(DATA_DICTIONARY) || has_file(TABLESPACE_MAP);
+        let mut required = vec![if is_mysql_8 {
+            TABLESPACE_MAP
+        } else {
+            INFO_FILE
+        }];
+        if has_file(INFO_FILE) {
+            required.extend(PREPARE_FILES);
+        }
+
+        for name in required {
+            if !has_file(name) {
                 self.record(DamageKind::MissingFile, || format!("`{name}` is missing"));
             }
         }
@@ -214,7 +242,7 @@ impl<'a> Audit<'a> {
                     digest,
                 }),
                 None => {
-                    self.record_chunk(DamageKind::UnlistedChunk, name, "is not in the manifest")
+                    self.record_chunk(DamageKind::UnlistedChunk, name, "is not in the manifest");
                 }
             }
         }

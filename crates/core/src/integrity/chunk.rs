@@ -89,11 +89,12 @@ pub(super) fn payload(chunk: &[u8]) -> Result<&[u8], FormatError> {
 /// Verifies one chunk while it is downloaded, in constant memory.
 ///
 /// The chunk has to match its own CRC-32 and the MD5 digest in the manifest. MD5 is much slower,
-/// so it is skipped if the `ETag` shows that the right chunk was uploaded and the CRC-32 can show
-/// that it is unchanged. Chunks in other formats, such as sparse ones, are verified by MD5 alone.
+/// so it is skipped if the `ETag` shows that the right chunk was uploaded, the header is the
+/// expected one, and the CRC-32 can show that the data is unchanged. Chunks in other formats, such as sparse ones, are verified by MD5 alone.
 pub struct ChunkVerifier {
     expected: Md5Digest,
-    has_matching_etag: bool,
+    /// The header that a payload chunk has up to the end of its path, if the `ETag` matches.
+    trusted_prefix: Option<Vec<u8>>,
     /// The first bytes, until there are enough for any header.
     start: Vec<u8>,
     body: Option<Body>,
@@ -115,10 +116,12 @@ pub struct VerifiedChunk {
 }
 
 impl ChunkVerifier {
-    pub(super) fn new(expected: Md5Digest, has_matching_etag: bool) -> Self {
+    pub(super) fn new(file: &str, expected: Md5Digest, has_matching_etag: bool) -> Self {
+        let path_length = u32::try_from(file.len()).unwrap_or(u32::MAX).to_le_bytes();
+        let prefix = || [MAGIC, &[0, PAYLOAD_TYPE], &path_length, file.as_bytes()].concat();
         Self {
             expected,
-            has_matching_etag,
+            trusted_prefix: has_matching_etag.then(prefix),
             start: Vec::new(),
             body: None,
         }
@@ -162,7 +165,9 @@ impl ChunkVerifier {
 
     fn read_header(&self) -> Body {
         let header = Header::parse(&self.start);
-        let needs_md5 = !(self.has_matching_etag && matches!(header, Header::Payload { .. }));
+        let is_trusted = |prefix: &Vec<u8>| self.start.starts_with(prefix);
+        let needs_md5 =
+            header == Header::Other || !self.trusted_prefix.as_ref().is_some_and(is_trusted);
         let (header_bytes, data) = self.start.split_at(match header {
             Header::Payload { size, .. } | Header::EndOfFile { size } => size,
             Header::Other => 0,

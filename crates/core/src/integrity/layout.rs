@@ -36,6 +36,7 @@ pub struct StoredBackup<'a> {
 #[derive(Debug, Default)]
 pub(super) struct Upload<'a> {
     pub(super) manifest: Option<&'a StoredObject>,
+    bytes: u64,
     /// The chunks of each file, in the order of their indices.
     pub(super) files: BTreeMap<&'a str, Vec<Chunk<'a>>>,
 }
@@ -78,10 +79,9 @@ impl<'a> StoredBackup<'a> {
         backup
     }
 
-    /// Returns the size of all chunks.
+    /// Returns the size of all objects in the backup's folders.
     pub fn bytes(&self) -> u64 {
-        let sizes = self.chunks().map(|chunk| chunk.object.size);
-        sizes.fold(0, u64::saturating_add)
+        self.data.bytes.saturating_add(self.sst_info.bytes)
     }
 
     /// Returns whether the operator has marked the backup as unfit for point-in-time recovery.
@@ -98,10 +98,6 @@ impl<'a> StoredBackup<'a> {
 
     pub fn manifest(&self) -> Option<&'a StoredObject> {
         self.data.manifest
-    }
-
-    pub fn sst_info_manifest(&self) -> Option<&'a StoredObject> {
-        self.sst_info.manifest
     }
 
     /// Returns the file from which the operator's recoverer takes the backup's GTID set.
@@ -135,9 +131,13 @@ impl<'a> Upload<'a> {
     fn add(&mut self, suffix: &'a str, object: &'a StoredObject) {
         if suffix == ".md5" {
             self.manifest = Some(object);
-        } else if let Some(name) = suffix.strip_prefix('/').map(without_dot_slash)
-            && let Some((file, index)) = split_chunk_name(name)
-        {
+        }
+        let Some(name) = suffix.strip_prefix('/').map(without_dot_slash) else {
+            return;
+        };
+
+        self.bytes = self.bytes.saturating_add(object.size);
+        if let Some((file, index)) = split_chunk_name(name) {
             let chunk = Chunk {
                 name,
                 index,
@@ -149,10 +149,6 @@ impl<'a> Upload<'a> {
 
     pub(super) fn chunks(&self) -> impl Iterator<Item = &Chunk<'a>> {
         self.files.values().flatten()
-    }
-
-    pub(super) fn is_empty(&self) -> bool {
-        self.manifest.is_none() && self.files.is_empty()
     }
 
     /// Returns the first chunk of a file, which may be compressed or encrypted.

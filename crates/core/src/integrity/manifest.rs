@@ -8,14 +8,14 @@ use super::FormatError;
 use crate::model::stored_object::Md5Digest;
 
 /// Enough for the million objects that a listing may have.
-pub const MAX_MANIFEST_BYTES: usize = 256 << 20;
+pub(super) const MAX_MANIFEST_BYTES: usize = 256 << 20;
 
 /// The digests by the name of the chunk, relative to the backup's folder.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Manifest<'a>(BTreeMap<&'a str, Md5Digest>);
+pub(super) struct Manifest<'a>(BTreeMap<&'a str, Md5Digest>);
 
 impl<'a> Manifest<'a> {
-    pub fn parse(bytes: &'a [u8]) -> Result<Self, FormatError> {
+    pub(super) fn parse(bytes: &'a [u8]) -> Result<Self, FormatError> {
         let text = str::from_utf8(bytes).map_err(|_| FormatError::new("is not text"))?;
         if text.is_empty() {
             return Err(FormatError::new("is empty"));

@@ -12,6 +12,8 @@ use crate::model::stored_object::StoredObject;
 
 /// The limit for a metadata file, before and after decompression.
 pub const MAX_METADATA_BYTES: usize = 1 << 20;
+/// The sidecar always passes this to xtrabackup. A backup Job gets a temporary folder instead.
+const SIDECAR_ARGUMENT: &str = "--target-dir=/backup/";
 
 /// The point in the history of a cluster that a backup restores.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -85,6 +87,23 @@ impl MetadataFile<'_> {
         uuid.ok_or_else(|| FormatError::new("has no cluster UUID"))
     }
 
+    /// Parses `end_time` of `xtrabackup_info`, assuming that the container's time zone was UTC.
+    pub fn parse_end_time(&self, object: &[u8]) -> Option<Timestamp> {
+        parse_utc(
+            "%Y-%m-%d %H:%M:%S",
+            setting(&self.decode(object).ok()?, "end_time")?,
+        )
+    }
+
+    /// Returns whether `xtrabackup_info` has the command line of the operator's sidecar, or cannot
+    /// be decoded.
+    pub(super) fn may_be_by_sidecar(&self, object: &[u8]) -> bool {
+        let Ok(text) = self.decode(object) else {
+            return true;
+        };
+        setting(&text, "tool_command").is_some_and(|command| command.contains(SIDECAR_ARGUMENT))
+    }
+
     fn decode(&self, object: &[u8]) -> Result<String, FormatError> {
         let bytes = match self.encoding {
             Encoding::BareObject => object.to_vec(),
@@ -108,10 +127,4 @@ fn setting<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     text.lines()
         .filter_map(|line| line.split_once('='))
         .find_map(|(key, value)| (key.trim() == name).then_some(value.trim()))
-}
-
-/// Returns `end_time` of `xtrabackup_info`, assuming that the container's time zone was UTC.
-pub fn backup_end_time(info: &MetadataFile<'_>, object: &[u8]) -> Option<Timestamp> {
-    let text = info.decode(object).ok()?;
-    parse_utc("%Y-%m-%d %H:%M:%S", setting(&text, "end_time")?)
 }

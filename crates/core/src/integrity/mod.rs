@@ -3,7 +3,7 @@
 //! There are two questions, and a [`Restorability`] holds the answers for one backup:
 //!
 //! 1. Is the backup complete? [`StoredBackup`] sorts a listing into the parts of a backup, and an
-//!    [`Audit`] compares them with the backup's [`Manifest`].
+//!    [`Audit`] compares them with the backup's manifest.
 //! 2. Do the binlogs continue it? [`compare_binlogs`] compares their GTID sets with the backup's
 //!    [`BackupPosition`].
 //!
@@ -35,8 +35,7 @@ pub use completeness::{BackupContents, Completeness, Damage, DamageKind};
 pub use continuity::{Continuity, Gap, Replay, compare_binlogs, is_conclusive};
 pub use gtid::GtidSet;
 pub use layout::{StoredBackup, backup_start_time};
-pub use manifest::{MAX_MANIFEST_BYTES, Manifest};
-pub use metadata::{BackupPosition, MAX_METADATA_BYTES, MetadataFile, backup_end_time};
+pub use metadata::{BackupPosition, MAX_METADATA_BYTES, MetadataFile};
 pub use restorability::{BinlogCheck, Restorability, Unchecked};
 pub use timeline::{RestorableRange, Timeline, best_backup};
 
