@@ -55,6 +55,7 @@ case "$name" in
     pxc-operator)
         module='pxc-operator' upstream=github.com/percona/percona-xtradb-cluster-operator package=$upstream/cmd/manager
         assets=deploy/crd.yaml ;;
+    pitr) module='pxc-operator' package=github.com/percona/percona-xtradb-cluster-operator/cmd/pitr ;;
     kustomize | oracle | oracle-5.8)
         module=kustomize package=sigs.k8s.io/kustomize/kustomize/v5 local_sources=oracle/main.go
         # The oracle uses kustomize's libraries to build many folders in one process.

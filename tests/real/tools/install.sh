@@ -16,6 +16,12 @@ if [ "${1-}" = --find ]; then
 fi
 name=${1:?usage: install.sh [--find] NAME}
 
+# These two are neither on conda-forge nor written in Go.
+case $name in
+    mbstream) exec "$tools/unpack-mbstream.sh" "$find_only" ;;
+    binlog_utils_udf.so) exec "$tools/mysql-plugin/build.sh" "$find_only" ;;
+esac
+
 # The versions are fixed, so that a new package cannot change a test result.
 # MinIO is not listed: its package (2025-01-20) treats key policies and a full disk differently from the pinned version.
 # etcd is not listed: with its package (3.4.16), the API server rejects watches that have no resource version.
@@ -29,13 +35,16 @@ case $name in
     age-keygen) package=age=1.3.1 ;;
     weed) package=seaweedfs=4.18 ;;
     shellcheck) package=shellcheck=0.11.0 ;;
+    mysqld) package=mysql-server=8.0.33 ;;
+    mysql) package=mysql-client=8.0.33 ;;
     *) package='' ;;
 esac
 
-# ShellCheck and SeaweedFS have no pinned build.
-if [ "${LEEWARD_TESTBED_PINNED-}" = 1 ] && [ "$name" != shellcheck ] && [ "$name" != weed ]; then
-    package=''
-fi
+case $name in
+    # These have no pinned build.
+    shellcheck | weed | mysqld | mysql) ;;
+    *) [ "${LEEWARD_TESTBED_PINNED-}" != 1 ] || package='' ;;
+esac
 
 if [ -n "$package" ]; then
     prefix=${XDG_CACHE_HOME:-$HOME/.cache}/leeward-testbed/prebuilt/${package%=*}-${package#*=}
