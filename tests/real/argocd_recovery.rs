@@ -53,6 +53,7 @@ pub(crate) fn completes_a_failover_with_argo_cd(testbed: &Testbed) {
 
     env.merge_resume(&test_backup_name(1));
     let run = env.spawn_verify(&[&TEST_BACKUP[..], &["--stage", "resume"]].concat());
+    env.pxc.upload_binlog(&minio, "minio-b-binlogs", "1-150");
     env.complete_test_backup(2);
     let verdict = run.wait();
     verdict.assert_passed();

@@ -9,16 +9,15 @@ use serde_json::{Value, json};
 
 use super::environment::{BUCKET, IncidentEnv};
 use crate::support::exit_code::SUCCESS;
+use crate::support::stored_backup::BackupFiles;
 use crate::testbed::operator::{CLUSTER, PodExit, START_TIMEOUT};
 use crate::testbed::s3_server::S3Server;
 use crate::testbed::wait::wait_until;
 
-/// The objects of a simulated backup: the suffix after its destination, and the size in bytes.
-pub(super) const OBJECTS: [(&str, usize); 3] = [
-    ("/ibdata1.00000000000000000000", 70_000),
-    (".sst_info/sst_info.00000000000000000000", 200),
-    (".md5", 30_000),
-];
+/// The number of objects of a simulated backup.
+pub(super) const OBJECTS_PER_BACKUP: usize = 22;
+/// Each simulated backup has the transactions from 1 to this number.
+const LAST_TRANSACTION: u64 = 100;
 
 impl IncidentEnv<'_> {
     /// Simulates a successful backup on A and returns its name.
@@ -189,13 +188,12 @@ impl IncidentEnv<'_> {
             .unwrap();
         assert!(path.contains(&format!("{CLUSTER}-")), "{destination}");
 
-        for (suffix, size) in OBJECTS {
-            storage
-                .put(BUCKET, &format!("{path}{suffix}"), &vec![b'x'; size])
-                .unwrap();
-        }
-
-        assert_eq!(storage.objects(BUCKET, path).unwrap().len(), OBJECTS.len());
+        let objects = BackupFiles::new(LAST_TRANSACTION).objects(path);
+        storage.put_all(BUCKET, &objects).unwrap();
+        assert_eq!(
+            storage.objects(BUCKET, path).unwrap().len(),
+            OBJECTS_PER_BACKUP
+        );
 
         destination
     }

@@ -18,17 +18,17 @@ use crate::testbed::s3_software::S3Software;
 use crate::testbed::wait::wait_until;
 
 /// The bucket of each storage.
-pub(super) const BUCKET: &str = "pxc";
+pub(crate) const BUCKET: &str = "pxc";
 /// The credentials of a user with full access.
 const ACCESS_KEY: &str = "backups";
 const SECRET_KEY: &str = "sesame-only-on-loopback";
 
 /// A schedule on A: its name, its cron expression, and the number of backups to retain.
-pub(super) type ScheduleSpec = (&'static str, &'static str, u8);
+pub(crate) type ScheduleSpec = (&'static str, &'static str, u8);
 /// The schedule for tests that create only on-demand backups.
-pub(super) const DAILY: [ScheduleSpec; 1] = [("daily", "0 3 * * *", 2)];
+pub(crate) const DAILY: [ScheduleSpec; 1] = [("daily", "0 3 * * *", 2)];
 
-/// What exists at one moment of an incident. A complete backup has three objects.
+/// What exists at one moment of an incident. Binlogs are not counted.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Counts {
     pub(super) backups: usize,
@@ -36,13 +36,13 @@ pub(super) struct Counts {
     pub(super) objects_on_b: usize,
 }
 
-pub(super) struct IncidentEnv<'a> {
-    pub(super) testbed: &'a Testbed,
+pub(crate) struct IncidentEnv<'a> {
+    pub(crate) testbed: &'a Testbed,
     /// The original storage.
-    pub(super) storage_a: S3Server,
+    pub(crate) storage_a: S3Server,
     /// The storage that the backups move to.
-    pub(super) storage_b: S3Server,
-    pub(super) pxc: PxcCluster<'a>,
+    pub(crate) storage_b: S3Server,
+    pub(crate) pxc: PxcCluster<'a>,
     pub(super) repository: GiteaRepo<'a>,
 }
 
@@ -50,9 +50,20 @@ impl<'a> IncidentEnv<'a> {
     /// Starts both storages, deploys a cluster through Flux, and waits until it is ready.
     pub(super) fn start(
         testbed: &'a Testbed,
+        storage_names: [&'static str; 2],
+        options_b: S3Options,
+        schedules: &[ScheduleSpec],
+    ) -> Self {
+        Self::start_with_spec(testbed, storage_names, options_b, schedules, &json!({}))
+    }
+
+    /// Like [`Self::start`], with `spec_patch` merged into the cluster's `spec`.
+    pub(crate) fn start_with_spec(
+        testbed: &'a Testbed,
         [name_a, name_b]: [&'static str; 2],
         options_b: S3Options,
         schedules: &[ScheduleSpec],
+        spec_patch: &Value,
     ) -> Self {
         // `start_storage` creates a user only on MinIO.
         let credentials_b = if options_b.software == S3Software::Versity {
@@ -75,6 +86,7 @@ impl<'a> IncidentEnv<'a> {
             &mut pxc.manifest["spec"]["backup"],
             &backup_settings(&storage_a, schedules),
         );
+        merge_patch(&mut pxc.manifest["spec"], spec_patch);
         create_key_secrets(&pxc, credentials_b);
 
         let repository = testbed
@@ -103,16 +115,18 @@ impl<'a> IncidentEnv<'a> {
     }
 
     /// Returns the value for `--cluster`.
-    pub(super) fn cluster_id(&self) -> String {
+    pub(crate) fn cluster_id(&self) -> String {
         format!("{}/{CLUSTER}", self.pxc.namespace)
     }
 
     /// Counts the Backups and the stored objects. A stopped storage counts as empty.
     pub(super) fn counts(&self) -> Counts {
         let count_objects = |storage: &S3Server| {
-            storage
-                .objects(BUCKET, "")
-                .map_or(0, |objects| objects.len())
+            let objects = storage.objects(BUCKET, "").unwrap_or_default();
+            objects
+                .iter()
+                .filter(|(key, _)| !key.contains("/binlog_"))
+                .count()
         };
         Counts {
             backups: self.pxc.backups().len(),
@@ -123,7 +137,7 @@ impl<'a> IncidentEnv<'a> {
 
     /// Returns a `leeward` command that runs in the work tree, with access to Gitea and the
     /// cluster.
-    pub(super) fn leeward(&self, args: &[&str]) -> Command {
+    pub(crate) fn leeward(&self, args: &[&str]) -> Command {
         let mut command = self.testbed.command(env!("CARGO_BIN_EXE_leeward"));
         for role in ["AUTHOR", "COMMITTER"] {
             command
@@ -164,7 +178,7 @@ impl<'a> IncidentEnv<'a> {
 
     /// Runs `propose --pr` and returns the number of the new pull request. Without `--stage`, it
     /// passes the report that [`Self::diagnose`] saved, if there is one.
-    pub(super) fn open_pull_request(&self, args: &[&str]) -> u64 {
+    pub(crate) fn open_pull_request(&self, args: &[&str]) -> u64 {
         let diagnosis = self.temp_file("diagnosis.json");
         let mut flags = vec!["--no-sign", "--forge=gitea", "--pr"];
         if diagnosis.exists() && !args.contains(&"--stage") {
@@ -203,7 +217,7 @@ impl<'a> IncidentEnv<'a> {
     }
 
     /// Merges a pull request on the forge, and waits until Flux has applied it.
-    pub(super) fn merge_and_reconcile(&self, number: u64) {
+    pub(crate) fn merge_and_reconcile(&self, number: u64) {
         self.merge(number);
         self.reconcile(&self.repository.git(&["rev-parse", "origin/main"]).unwrap());
     }

@@ -3,11 +3,11 @@
 //! none is lost.
 //!
 //! The storages, Kubernetes, the operator, Flux and Gitea are real. Nodes, pods and the database
-//! are simulated, so the test uploads the objects of each backup itself. A successful backup has
-//! three objects, and a stopped storage counts as empty.
+//! are simulated, so the test uploads the objects of each backup itself. A stopped storage counts
+//! as empty.
 
 mod backups;
-mod environment;
+pub(crate) mod environment;
 pub(crate) mod planned_move;
 pub(crate) mod retention;
 
@@ -16,6 +16,7 @@ use serde_json::{Value, json};
 use crate::support::exit_code::{FOUND, SUCCESS};
 use crate::testbed::Testbed;
 use crate::testbed::s3_server::S3Options;
+use backups::OBJECTS_PER_BACKUP;
 use environment::{Counts, DAILY, IncidentEnv};
 
 pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
@@ -31,7 +32,7 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
         env.counts(),
         Counts {
             backups: 1,
-            objects_on_a: 3,
+            objects_on_a: OBJECTS_PER_BACKUP,
             objects_on_b: 0
         },
     );
@@ -92,8 +93,8 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
         env.counts(),
         Counts {
             backups: 3,
-            objects_on_a: 3,
-            objects_on_b: 3
+            objects_on_a: OBJECTS_PER_BACKUP,
+            objects_on_b: OBJECTS_PER_BACKUP
         },
         "nothing is lost"
     );
@@ -138,7 +139,7 @@ fn verify_protect(env: &IncidentEnv<'_>) -> String {
         Counts {
             backups: 3,
             objects_on_a: 0,
-            objects_on_b: 3
+            objects_on_b: OBJECTS_PER_BACKUP
         },
         "the test backup is on B"
     );
@@ -162,7 +163,7 @@ fn verify_protect(env: &IncidentEnv<'_>) -> String {
         Counts {
             backups: 3,
             objects_on_a: 0,
-            objects_on_b: 3
+            objects_on_b: OBJECTS_PER_BACKUP
         }
     );
 
@@ -234,6 +235,8 @@ fn resume_pitr(env: &IncidentEnv<'_>, test_backup: &str) {
         .operator
         .set_pod_log(&collector, "initializing collector")
         .unwrap();
+    env.pxc
+        .upload_binlog(&env.storage_b, "minio-b-binlogs", "1-150");
     let verdict = env.run_json(
         &[
             "verify",
@@ -273,8 +276,8 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
         env.counts(),
         Counts {
             backups: 4,
-            objects_on_a: 6,
-            objects_on_b: 3
+            objects_on_a: 2 * OBJECTS_PER_BACKUP,
+            objects_on_b: OBJECTS_PER_BACKUP
         }
     );
 
@@ -315,8 +318,8 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
         env.counts(),
         Counts {
             backups: 4,
-            objects_on_a: 6,
-            objects_on_b: 3
+            objects_on_a: 2 * OBJECTS_PER_BACKUP,
+            objects_on_b: OBJECTS_PER_BACKUP
         },
         "the failback loses nothing"
     );

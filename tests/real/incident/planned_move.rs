@@ -3,9 +3,9 @@
 //! Backups continue during the move, and schedules and binlogs switch only after a test backup.
 //! `verify` must find a gap between that backup and the first binlog.
 
-use jiff::Timestamp;
 use serde_json::{Value, json};
 
+use super::backups::OBJECTS_PER_BACKUP;
 use super::environment::{BUCKET, Counts, DAILY, IncidentEnv};
 use crate::support::exit_code::{FOUND, SUCCESS};
 use crate::testbed::Testbed;
@@ -46,14 +46,16 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
     );
 
     env.simulate_good_backup("between");
-    let (verdict, test_backup) = env.verify_new_storage();
+    env.pxc
+        .upload_binlog(&env.storage_a, "minio-a-binlogs", "1-120");
+    let (verdict, _) = env.verify_new_storage();
     assert_eq!(verdict["verdict"], "passed", "{verdict:#}");
     assert_eq!(
         env.counts(),
         Counts {
             backups: 3,
-            objects_on_a: 6,
-            objects_on_b: 3
+            objects_on_a: 2 * OBJECTS_PER_BACKUP,
+            objects_on_b: OBJECTS_PER_BACKUP
         }
     );
 
@@ -68,20 +70,20 @@ pub(crate) fn moves_backups_and_detects_a_binlog_gap(testbed: &Testbed) {
         })
     );
 
-    assert_verify_detects_a_binlog_gap(&env, &test_backup);
+    assert_verify_detects_a_binlog_gap(&env);
     assert_eq!(env.stage(), json!("resume"), "status, from Git alone");
     assert_eq!(
-        env.storage_a.objects(BUCKET, "").unwrap().len(),
-        6,
+        env.counts().objects_on_a,
+        2 * OBJECTS_PER_BACKUP,
         "nothing is lost on the old storage"
     );
 
     clean_up_move(&env);
 }
 
-/// Asserts that the check `collector` fails until the new storage has a binlog that begins before
-/// the test backup.
-fn assert_verify_detects_a_binlog_gap(env: &IncidentEnv<'_>, test_backup: &str) {
+/// Asserts that the check `binlogs` fails until the binlogs on the new storage continue the test
+/// backup, which ends with transaction 100.
+fn assert_verify_detects_a_binlog_gap(env: &IncidentEnv<'_>) {
     let collector = env
         .pxc
         .operator
@@ -91,35 +93,10 @@ fn assert_verify_detects_a_binlog_gap(env: &IncidentEnv<'_>, test_backup: &str) 
         .operator
         .set_pod_log(&collector, "initializing collector")
         .unwrap();
-    let backup = env
-        .pxc
-        .operator
-        .wait_for_backup(&env.pxc.namespace, test_backup, "Succeeded")
-        .unwrap();
-    let created: Timestamp = backup["metadata"]["creationTimestamp"]
-        .as_str()
-        .unwrap()
-        .parse()
-        .unwrap();
 
-    // If the first binlog is newer than the backup, a restore silently skips the transactions in
-    // between.
-    let upload_binlog_and_verify = |seconds_after_backup: i64, expected_code: i32| {
-        let live = env.pxc.wait_until_reconciled();
-        let bucket = &live["spec"]["backup"]["storages"]["minio-b-binlogs"]["s3"]["bucket"];
-        let folder = bucket
-            .as_str()
-            .unwrap()
-            .strip_prefix(&format!("{BUCKET}/"))
-            .unwrap()
-            .to_owned();
-
-        // A binlog's name holds the time at which it begins.
-        let key = format!(
-            "{folder}/binlog_{}_000007_0a1b",
-            created.as_second() + seconds_after_backup
-        );
-        env.storage_b.put(BUCKET, &key, b"binlog").unwrap();
+    let upload_binlog_and_verify = |transactions: &str, expected_code: i32| {
+        env.pxc
+            .upload_binlog(&env.storage_b, "minio-b-binlogs", transactions);
         let report = env.run_json(
             &[
                 "verify",
@@ -136,17 +113,20 @@ fn assert_verify_detects_a_binlog_gap(env: &IncidentEnv<'_>, test_backup: &str) 
         let checks = report["checks"].as_array().unwrap();
         checks
             .iter()
-            .find(|check| check["name"] == "collector")
-            .unwrap()["outcome"]
+            .find(|check| check["name"] == "binlogs")
+            .unwrap()
             .clone()
     };
 
-    assert_eq!(
-        upload_binlog_and_verify(60, FOUND),
-        json!("failed"),
-        "the binlogs begin a minute after the backup"
+    let check = upload_binlog_and_verify("151-200", FOUND);
+    assert_eq!(check["outcome"], "failed", "{check:#}");
+    assert!(
+        check["fact"].as_str().unwrap().contains("50 transactions"),
+        "{check:#}"
     );
-    assert_eq!(upload_binlog_and_verify(-60, SUCCESS), json!("passed"));
+
+    let check = upload_binlog_and_verify("1-150", SUCCESS);
+    assert_eq!(check["outcome"], "passed", "{check:#}");
 }
 
 /// Runs stage `cleanup`, which moves the overlay's settings into the manifest. The old storage

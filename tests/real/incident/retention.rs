@@ -7,7 +7,7 @@ use std::thread::ScopedJoinHandle;
 
 use serde_json::Value;
 
-use super::backups::OBJECTS;
+use super::backups::OBJECTS_PER_BACKUP;
 use super::environment::{BUCKET, IncidentEnv, ScheduleSpec};
 use crate::testbed::Testbed;
 use crate::testbed::operator::{CLUSTER, START_TIMEOUT};
@@ -243,14 +243,14 @@ fn check_remaining(
         let own_objects = stored_objects
             .iter()
             .filter(|(key, _)| key.starts_with(&backup.path));
-        own_objects.count() == OBJECTS.len()
+        own_objects.count() == OBJECTS_PER_BACKUP
     };
     let still_live: Vec<_> = completed.iter().filter(is_live).collect();
     let still_stored: Vec<_> = completed.iter().filter(has_all_data).collect();
 
     if expected.matches(&still_live)
         && expected.matches(&still_stored)
-        && stored_objects.len() == live_backups.len() * OBJECTS.len()
+        && stored_objects.len() == live_backups.len() * OBJECTS_PER_BACKUP
     {
         return Ok(());
     }

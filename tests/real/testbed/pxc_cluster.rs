@@ -8,12 +8,14 @@ use leeward::model::yaml;
 use serde_json::{Value, json};
 
 use crate::support::json::merge_patch;
+use crate::support::stored_backup;
 use crate::testbed::Testbed;
 use crate::testbed::operator::{
     CLUSTER, PodExit, RunningOperator, START_TIMEOUT, SharedAccess, cluster_manifest,
 };
 use crate::testbed::process::{run_checked, search_path};
 use crate::testbed::program;
+use crate::testbed::s3_server::S3Server;
 use crate::testbed::wait::wait_until;
 
 /// How long to wait for a run of a schedule that fires every minute.
@@ -209,6 +211,18 @@ impl<'a> PxcCluster<'a> {
         self.operator
             .wait_for_backup(&self.namespace, name, "Succeeded")
             .unwrap()
+    }
+
+    /// Uploads a binlog with the transactions `numbers`, such as `1-150`, to the storage that the
+    /// live cluster has as `storage_name`.
+    pub(crate) fn upload_binlog(&self, server: &S3Server, storage_name: &str, numbers: &str) {
+        let cluster = self.wait_until_reconciled();
+        let s3 = &cluster["spec"]["backup"]["storages"][storage_name]["s3"];
+        let (bucket, folder) = s3["bucket"].as_str().unwrap().split_once('/').unwrap();
+        let start = cluster["metadata"]["creationTimestamp"].as_str().unwrap();
+
+        let objects = stored_backup::binlog(folder, start, numbers);
+        server.put_all(bucket, &objects).unwrap();
     }
 
     /// Creates an on-demand Backup.

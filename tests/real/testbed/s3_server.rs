@@ -3,13 +3,14 @@
 //! All operations use MinIO's client `mc`, in which the server has the alias `it`.
 
 use std::io::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::Value;
 
+use crate::support::stored_backup::Objects;
 use crate::testbed::certificate::CertificateAndKey;
 use crate::testbed::http_client::check_health;
 use crate::testbed::process::{ServerProcess, program_command};
@@ -146,6 +147,24 @@ impl S3Server {
 
     pub(crate) fn put(&self, bucket: &str, key: &str, bytes: &[u8]) -> Result<(), String> {
         self.mc_with_input(&["pipe", &format!("it/{bucket}/{key}")], bytes)
+            .map(drop)
+    }
+
+    /// Uploads many objects with one command, in no particular order.
+    pub(crate) fn put_all(&self, bucket: &str, objects: &Objects) -> Result<(), String> {
+        let staging = tempfile::tempdir_in(self.sandbox.path()).unwrap();
+        for (key, bytes) in objects {
+            let file = staging.path().join(key);
+            std::fs::create_dir_all(file.parent().unwrap()).unwrap();
+            std::fs::write(file, bytes).unwrap();
+        }
+        self.put_folder(staging.path(), bucket)
+    }
+
+    /// Uploads the files below `folder`. `destination` is a bucket, optionally with a prefix.
+    pub(crate) fn put_folder(&self, folder: &Path, destination: &str) -> Result<(), String> {
+        let source = format!("{}/", folder.display());
+        self.mc(&["cp", "--recursive", &source, &format!("it/{destination}/")])
             .map(drop)
     }
 

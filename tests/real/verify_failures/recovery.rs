@@ -9,6 +9,7 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::guards::plan::{leeward_command, repository_files};
+use crate::support::stored_backup::BackupFiles;
 use crate::testbed::Testbed;
 use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy};
 use crate::testbed::gitea::{FileTree, GiteaRepo};
@@ -264,7 +265,7 @@ impl<'a> FailoverEnv<'a> {
             .unwrap()
     }
 
-    /// Uploads the objects of a test backup and ends its pod successfully.
+    /// Uploads a test backup with the transactions 1 to 100, and ends its pod successfully.
     pub(crate) fn complete_test_backup(&self, number: u8) {
         let path = format!(
             "/apis/pxc.percona.com/v1/namespaces/{}/perconaxtradbclusterbackups",
@@ -289,14 +290,8 @@ impl<'a> FailoverEnv<'a> {
             .split_once('/')
             .unwrap();
 
-        for (part, size) in [
-            ("/xtrabackup_info.00000000000000000000", 100),
-            (".md5", 30_000),
-        ] {
-            self.minio
-                .put(bucket, &format!("{key}{part}"), &vec![b'x'; size])
-                .unwrap();
-        }
+        let objects = BackupFiles::new(100).objects(key);
+        self.minio.put_all(bucket, &objects).unwrap();
 
         self.pxc.complete_backup(&test_backup_name(number));
     }
