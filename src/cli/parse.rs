@@ -166,6 +166,23 @@ fn resolve_plan(args: &mut PlanArgs, matches: &ArgMatches) {
     if uses_api_server && args.api_server.is_explicit() {
         args.recovery.incident.api_server = Some(args.api_server.clone());
     }
+    ignore_foreign_key_variables(&mut args.recovery, matches);
+}
+
+/// Ignores the variables for keys where they would stop a recovery that works without them.
+/// Pipelines set them for other commands, which also accept `STORAGE=FILE` or create the file.
+fn ignore_foreign_key_variables(args: &mut RecoveryArgs, matches: &ArgMatches) {
+    let is_typed = |flag| find_on_command_line(matches, &[flag]).is_some();
+    let RecoveryArgs { keys, incident, .. } = args;
+
+    keys.credentials
+        .take_if(|file| !is_typed("credentials") && !file.exists());
+    keys.ca_file
+        .take_if(|file| !is_typed("ca_file") && !file.exists());
+
+    let names_backup = incident.confirmed_backup.is_some() || !incident.verdict.is_empty();
+    let is_offline = names_backup && incident.api_server.is_none();
+    keys.read_secrets &= is_typed("read_secrets") || !is_offline;
 }
 
 fn resolve_propose(args: &mut ProposeArgs, matches: &ArgMatches) -> Result<(), clap::Error> {
@@ -187,6 +204,7 @@ fn resolve_propose(args: &mut ProposeArgs, matches: &ArgMatches) -> Result<(), c
     incident.api_server = api_server.is_explicit().then_some(api_server);
     // `--pr` and `--push-to` imply `--push`.
     args.push.push |= pull.pr || args.push.push_to.is_some();
+    ignore_foreign_key_variables(&mut args.recovery, matches);
     Ok(())
 }
 

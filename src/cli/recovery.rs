@@ -79,6 +79,28 @@ pub struct RecoveryArgs {
 
     #[command(flatten)]
     pub incident: IncidentArgs,
+
+    #[command(flatten)]
+    pub keys: StorageKeyArgs,
+}
+
+/// The keys with which the stages after the first check backups and binlogs in their buckets.
+#[derive(Debug, Clone, Args, Serialize)]
+#[command(next_help_heading = "Checks in the bucket (stages resume, failback and cleanup)")]
+pub struct StorageKeyArgs {
+    /// Check backups and binlogs with the keys and CAs of the storages' Secrets in the cluster
+    ///
+    /// Each Secret is read by its name. Values are never shown.
+    #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
+    pub read_secrets: bool,
+
+    /// File with keys for the server that backups use after the stage
+    #[arg(long, env = "LEEWARD_CREDENTIALS", value_name = "FILE")]
+    pub credentials: Option<PathBuf>,
+
+    /// PEM file with the CA of the storage, if its Secret is not read
+    #[arg(long, env = "LEEWARD_CA_FILE", value_name = "FILE")]
+    pub ca_file: Option<PathBuf>,
 }
 
 /// Selects the repository and controls how it is built.
@@ -228,11 +250,11 @@ pub struct IncidentArgs {
     #[arg(long, env = "LEEWARD_DIAGNOSIS", value_name = "FILE")]
     pub diagnosis: Option<PathBuf>,
 
-    /// For stage resume of one cluster: a Backup that succeeded on the target
+    /// For stage resume or failback of one cluster: a Backup that succeeded on the next storage
     #[arg(long, env = "LEEWARD_CONFIRMED_BACKUP", value_name = "NAME")]
     pub confirmed_backup: Option<String>,
 
-    /// For stage resume: a file that `verify --verdict-out` wrote, one for each cluster, repeatable
+    /// For stage resume or failback: a file that `verify --verdict-out` wrote, one for each cluster, repeatable
     #[arg(
         long,
         env = "LEEWARD_VERDICT",

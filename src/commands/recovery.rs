@@ -18,8 +18,8 @@ use crate::render::overlay::ActivationMethod;
 use crate::report::parse_verdict;
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::{
-    ConfigFile, IncidentOptions, MissingOption, RecoveryFlags, RecoveryOutcome, RecoveryRequest,
-    SavedDiagnosis, SavedVerdict, SelectionOptions, TargetOptions, sanitize_line,
+    ConfigFile, IncidentOptions, KeyOptions, MissingOption, RecoveryFlags, RecoveryOutcome,
+    RecoveryRequest, SavedDiagnosis, SavedVerdict, SelectionOptions, TargetOptions, sanitize_line,
 };
 use crate::workflow::{RepositoryOptions, files};
 
@@ -33,6 +33,7 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
         selection,
         target,
         incident,
+        keys,
     } = args;
     // The incident id and the Secret name are parsed only to reject invalid ones early.
     if let Some(id) = &incident.incident {
@@ -107,6 +108,11 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
             .api_server
             .as_ref()
             .map(|api_server| api_server.to_kube_options(build.timeout)),
+        keys: KeyOptions {
+            reads_secrets: keys.read_secrets,
+            credentials: keys.credentials.clone(),
+            ca_file: keys.ca_file.clone(),
+        },
         flags: repeat_recovery_flags(args),
     })
 }
@@ -170,6 +176,10 @@ fn repeat_recovery_flags(args: &RecoveryArgs) -> RecoveryFlags {
     {
         stage = stage.append(&api_server.to_flags());
         stage.redact(&redact::redact_url_credentials);
+    }
+
+    if args.incident.stage != Stage::Protect {
+        stage = stage.append(&repeat_flags(Subcommand::Propose, &args.keys));
     }
 
     RecoveryFlags {

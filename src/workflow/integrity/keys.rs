@@ -74,14 +74,15 @@ impl StorageKeys {
         }
     }
 
-    /// Opens a bucket on the server of a storage.
-    pub(crate) fn open(
+    /// Opens a bucket on the server of a storage. Without a `cluster`, no Secret is read.
+    pub(crate) fn open<'a>(
         &self,
-        cluster: ClusterStorages<'_>,
+        cluster: impl Into<Option<ClusterStorages<'a>>>,
         storage: &Storage,
         bucket_name: &str,
         now: Timestamp,
     ) -> Result<Bucket, RequestError> {
+        let cluster = cluster.into();
         let mut location = S3Location::from_storage(storage).map_err(|error| match error {
             UnsupportedStorage::Kind(kind) => RequestError::new(
                 ErrorReason::NotModelled,
@@ -104,9 +105,14 @@ impl StorageKeys {
         Bucket::open(&location, &credentials, REQUEST_TIMEOUT, now)
     }
 
-    fn credentials(
+    /// Returns the keys for a storage.
+    ///
+    /// # Errors
+    /// The reason is [`ErrorReason::Absent`] if its Secret does not exist, and
+    /// [`ErrorReason::Rejected`] if that Secret lacks a key.
+    pub(crate) fn credentials(
         &self,
-        cluster: ClusterStorages<'_>,
+        cluster: Option<ClusterStorages<'_>>,
         storage: &Storage,
     ) -> Result<S3Credentials, RequestError> {
         let may_use_given_keys = self.endpoints.contains(&storage.endpoint());
@@ -132,9 +138,10 @@ impl StorageKeys {
     /// Returns `None` if Secrets may not be read, or if the name is empty.
     fn read_secret(
         &self,
-        cluster: ClusterStorages<'_>,
+        cluster: Option<ClusterStorages<'_>>,
         name: &str,
     ) -> Option<Result<Value, RequestError>> {
+        let cluster = cluster?;
         if !self.reads_secrets || name.is_empty() {
             return None;
         }

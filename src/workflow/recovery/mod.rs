@@ -9,7 +9,8 @@
 //!    it with the plan.
 //! 5. `checks` looks for effects on other clusters.
 //!
-//! Nothing is written. Kubernetes is read only if a context is given or configured.
+//! Nothing is written. Kubernetes is read only if a context is given or configured, and S3 only
+//! with keys that the user has allowed.
 
 mod base;
 mod changes;
@@ -75,7 +76,7 @@ pub use inputs::resolve_operator_rules;
 pub use plain_folder::build_manifests;
 pub use report::{RecoveryOutcome, build_report, failure_if_refused};
 pub use request::{
-    IncidentOptions, RecoveryRequest, SavedVerdict, SelectionOptions, TargetOptions,
+    IncidentOptions, KeyOptions, RecoveryRequest, SavedVerdict, SelectionOptions, TargetOptions,
 };
 pub(crate) use sanitize::sanitize_line;
 pub use selection::clusters::select_one_cluster;

@@ -2,6 +2,8 @@
 //!
 //! The *base* is the branch that Flux or Argo CD deploys, and a *root* is a folder that it deploys.
 
+use std::path::PathBuf;
+
 use jiff::civil::Date;
 
 use super::config::ConfigFile;
@@ -9,6 +11,7 @@ use super::selection::diagnosis::SavedDiagnosis;
 use super::suggestions::RecoveryFlags;
 use crate::kubernetes::KubeOptions;
 use crate::kustomize::restrict::Restrictor;
+use crate::model::cluster::ClusterId;
 use crate::model::incident::{Action, Stage};
 use crate::model::target::Target;
 use crate::model::version::Version;
@@ -36,8 +39,36 @@ pub struct RecoveryRequest {
     pub verdicts: Vec<SavedVerdict>,
     /// The API server on which to look for Backups.
     pub access: Option<KubeOptions>,
+    pub keys: KeyOptions,
     /// The flags that repeat this request in a suggested command.
     pub flags: RecoveryFlags,
+}
+
+impl RecoveryRequest {
+    /// Returns the first verdict for a cluster.
+    pub(super) fn find_verdict(&self, id: &ClusterId) -> Option<&VerdictReport> {
+        let mut reports = self.verdicts.iter().map(|saved| &saved.report);
+        reports.find(|report| {
+            let cluster = &report.cluster;
+            cluster.root == id.root.as_str()
+                && cluster.name == id.name
+                && id.may_be_in(&cluster.namespace)
+        })
+    }
+}
+
+/// The sources of keys for checking backups and binlogs in their buckets.
+pub struct KeyOptions {
+    pub reads_secrets: bool,
+    /// A file with keys for the server that backups use after the stage.
+    pub credentials: Option<PathBuf>,
+    pub ca_file: Option<PathBuf>,
+}
+
+impl KeyOptions {
+    pub(super) fn has_keys(&self) -> bool {
+        self.reads_secrets || self.credentials.is_some()
+    }
 }
 
 /// The clusters and storages to recover.

@@ -54,7 +54,10 @@ impl CommandContext<'_> {
             NextStep::Propose(Stage::Resume) => {
                 propose(Stage::Resume).optional_flag("--confirmed-backup", confirmed_backup)
             }
-            NextStep::Propose(stage) => propose(stage),
+            // Only keys show whether the original location of the binlogs is fit by now.
+            NextStep::Propose(stage) => {
+                propose(stage).switch_if("--read-secrets", state.are_binlogs_away)
+            }
             // `propose` checks the original storage and refuses until a backup has succeeded there.
             NextStep::AwaitOriginalStorage => {
                 let first = lifecycle::first_in_chain(incident, &self.merged_incidents);

@@ -30,6 +30,7 @@ use super::sites::access_for_single;
 use crate::failure::{Failure, refused};
 use crate::git::Repository;
 use crate::kubernetes::KubeClient;
+use crate::model::incident::Stage;
 use crate::model::name::closest_name;
 use crate::report::{Report as _, VerdictReport, VerifiedCluster};
 use crate::suggestion::{ArgumentValue, Hint};
@@ -151,7 +152,11 @@ fn ensure_relevant_storage(request: &VerifyRequest, proposal: &Proposal) -> Resu
         .chain(proposal.original_storages.keys())
         .map(String::as_str)
         .collect();
-    if relevant.contains(&name) {
+    // If the schedules have returned to volumes, the binlogs wait for a backup on their own storage.
+    let incident = proposal.incident();
+    let is_original_binlog_storage =
+        incident.stage == Stage::Failback && incident.pitr.original_storage == name;
+    if relevant.contains(&name) || is_original_binlog_storage {
         return Ok(());
     }
 

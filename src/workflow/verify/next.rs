@@ -6,6 +6,7 @@ use super::git_snapshot::GitSnapshot;
 use super::poll::PollResult;
 use super::{BackupSelection, VerifyRequest};
 use crate::integrity::Restorability;
+use crate::kubernetes::ReadDetail;
 use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
 use crate::model::incident::Stage;
 use crate::redact;
@@ -150,14 +151,23 @@ fn propose_next_stage(
 
     // These stages are only proposed with evidence of a successful backup.
     let needs_this_backup = matches!(step, NextStep::Propose(Stage::Resume | Stage::Failback));
-    let command = match &request.verdict_file {
-        Some(file) if needs_this_backup => command.flag("--verdict", file.display()),
-        // With access to the cluster, `propose` checks the Backup instead of trusting its name.
-        None if needs_this_backup => command
-            .flag("--confirmed-backup", backup_name)
-            .append(&request.access_flags),
-        _ => command.append(&request.access_flags),
+    let verdict_file = request.verdict_file.as_ref().filter(|_| needs_this_backup);
+    let mut command = match verdict_file {
+        Some(file) => command.flag("--verdict", file.display()),
+        None => command.optional_flag(
+            "--confirmed-backup",
+            needs_this_backup.then_some(backup_name),
+        ),
     };
+
+    // With access to the cluster, `propose` checks the Backup instead of trusting its name. Only
+    // the Secrets show whether binlogs that a failback has held back can return by now.
+    if verdict_file.is_none() || state.are_binlogs_away {
+        let reads_secrets = request.secrets == Some(ReadDetail::Whole) || state.are_binlogs_away;
+        command = command
+            .append(&request.access_flags)
+            .switch_if("--read-secrets", reads_secrets);
+    }
     Some(command.switch_if("--pr", is_on_forge(git.repository)))
 }
 

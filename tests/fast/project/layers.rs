@@ -19,7 +19,8 @@ fn may_import(importer: &str, imported: &str) -> bool {
         "process" | "http_client" | "verbose" | "diagnose" | "backups" | "integrity" => &[],
         "verify" => &["diagnose", "discovery", "integrity", "preview", "render"],
         "discovery" => &["kustomize"],
-        "plan" | "preview" | "publish" => &["discovery"],
+        "plan" => &["discovery", "integrity"],
+        "preview" | "publish" => &["discovery"],
         "render" => &["kustomize", "plan"],
         "fleet" => &["discovery", "preview"],
         "report" => &[

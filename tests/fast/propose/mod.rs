@@ -1,8 +1,10 @@
 //! Tests of `leeward propose`.
 
 mod bad_disk;
+mod binlog_return;
 mod cleanup;
 mod continued;
+mod damaged_backup;
 mod everyday_edits;
 mod failback;
 mod failed_target;
@@ -13,3 +15,4 @@ pub(crate) mod push;
 mod resume;
 mod resume_live;
 mod sites;
+mod stored_incident;

@@ -490,3 +490,38 @@ fn a_buffer_on_volumes_cannot_resume() {
         "{run:?}"
     );
 }
+
+#[test]
+fn a_verdict_passes_on_what_it_found_in_the_bucket() {
+    let repo = repo_after_failover();
+    let with_data = |data: Value| {
+        let result =
+            json!({"finished_at": null, "data": data, "binlogs": [], "pitr_refused": false});
+        resume_with_verdict(&repo, &json!({"restorability": result}))
+    };
+
+    let damaged = with_data(json!({"state": "damaged", "damage": []}));
+    assert!(
+        damaged.code == REFUSED && damaged.stderr.contains("backup-damaged"),
+        "{damaged:?}"
+    );
+
+    let unchecked = json!({"state": "not-checked", "reason": "not-asked", "fact": "no keys"});
+    let run = with_data(unchecked).success();
+    assert!(
+        one_line(&run.stdout).contains("can be restored was not checked: no keys"),
+        "{run:?}"
+    );
+}
+
+#[test]
+fn refuses_a_verdict_whose_backup_has_an_invalid_time() {
+    let patch = json!({"backup": {"completed": "yesterday"}});
+    let run = resume_with_verdict(&repo_after_failover(), &patch);
+
+    let message = "`backup/completed` `yesterday` is not an RFC 3339 time";
+    assert!(
+        run.code == REFUSED && run.stderr.contains(message),
+        "{run:?}"
+    );
+}

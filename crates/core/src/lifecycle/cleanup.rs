@@ -25,6 +25,8 @@ pub enum StepBeforeCleanup {
     FinishMove,
     /// Propose stage failback a second time, which turns PITR on again.
     FinishFailback,
+    /// Propose stage failback a second time, which moves the binlogs off the target.
+    ReturnBinlogs,
     /// Move the backups from volumes to S3, with a new incident.
     LeaveBuffer,
 }
@@ -42,6 +44,9 @@ pub fn step_before_cleanup(state: IncidentState, facts: CleanupFacts) -> Option<
         (Protect, Move) => facts
             .uses_original_storage
             .then_some(StepBeforeCleanup::FinishMove),
+        (Failback, Failover | Buffer | Rotate | Move) if state.are_binlogs_away => {
+            Some(StepBeforeCleanup::ReturnBinlogs)
+        }
         (Failback, Failover | Buffer | Rotate | Move) => state
             .is_pitr_paused
             .then_some(StepBeforeCleanup::FinishFailback),

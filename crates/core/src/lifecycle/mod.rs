@@ -59,7 +59,7 @@ pub enum BackupEvidence {
 pub enum NextStep {
     /// Preview the proposal and merge it.
     Review,
-    /// Take a test backup now, because stage resume is waiting for one.
+    /// Take a test backup now, because stage resume or a gap in the binlogs is waiting for one.
     TakeTestBackup,
     /// Verify the change with a scheduled backup. An extra one would only load the database.
     Verify,
@@ -121,10 +121,9 @@ fn step_after_merge(state: IncidentState, evidence: BackupEvidence) -> NextStep 
         return NextStep::Done;
     }
 
+    let is_backup_urgent = state.needs_full_backup || after_backup == NextStep::Propose(Resume);
     match evidence {
-        BackupEvidence::Unknown if after_backup == NextStep::Propose(Resume) => {
-            NextStep::TakeTestBackup
-        }
+        BackupEvidence::Unknown if is_backup_urgent => NextStep::TakeTestBackup,
         BackupEvidence::Unknown => NextStep::Verify,
         BackupEvidence::OnCurrentStorage => after_backup,
         BackupEvidence::OnOriginalStorage => NextStep::Propose(Failback),
@@ -142,8 +141,10 @@ fn step_after_backup(state: IncidentState) -> NextStep {
         (Protect, Failover | Rotate) if state.is_pitr_paused => NextStep::Propose(Resume),
         (Protect | Resume, Failover | Buffer) => NextStep::AwaitOriginalStorage,
         (Protect | Resume, Rotate) | (Resume, Move) => NextStep::Propose(Cleanup),
-        // A second failback turns point-in-time recovery back on.
-        (Failback, Failover | Buffer | Rotate | Move) if state.is_pitr_paused => {
+        // A second failback returns the binlogs.
+        (Failback, Failover | Buffer | Rotate | Move)
+            if state.is_pitr_paused || state.are_binlogs_away =>
+        {
             NextStep::Propose(Failback)
         }
         (Failback, Failover | Buffer | Rotate | Move) => NextStep::Propose(Cleanup),

@@ -14,9 +14,24 @@ pub struct IncidentState {
     pub stage: Stage,
     /// Whether point-in-time recovery (PITR) was on before the incident and is off at this stage.
     pub is_pitr_paused: bool,
+    /// Whether a failback has returned the schedules, but the binlogs still go to the target.
+    pub are_binlogs_away: bool,
+    /// Whether this stage may leave a gap in the binlogs, which only a new full backup closes.
+    pub needs_full_backup: bool,
 }
 
 impl IncidentState {
+    /// Returns the state of a stage that leaves nothing to do for the binlogs.
+    pub const fn plain(action: Action, stage: Stage) -> Self {
+        Self {
+            action,
+            stage,
+            is_pitr_paused: false,
+            are_binlogs_away: false,
+            needs_full_backup: false,
+        }
+    }
+
     /// Returns the state at the recorded stage. `is_pitr_enabled` is the cluster's setting with the
     /// overlay applied.
     pub fn new(incident: &Incident, is_pitr_enabled: bool) -> Self {
@@ -48,6 +63,8 @@ impl IncidentState {
             action: incident.action,
             stage,
             is_pitr_paused,
+            are_binlogs_away: stage == Failback && incident.binlogs_remain_on.is_some(),
+            needs_full_backup: stage == incident.stage && incident.needs_full_backup,
         }
     }
 

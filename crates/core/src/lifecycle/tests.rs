@@ -30,12 +30,21 @@ pub(crate) fn reachable_states() -> Vec<IncidentState> {
                 (Protect | Failback, _) => &[true, false],
             };
             states.extend(pitr_cases.iter().map(|&is_pitr_paused| IncidentState {
-                action,
-                stage,
                 is_pitr_paused,
+                ..IncidentState::plain(action, stage)
             }));
         }
     }
+
+    // These flags have the same effect for every action.
+    states.push(IncidentState {
+        are_binlogs_away: true,
+        ..IncidentState::plain(Failover, Failback)
+    });
+    states.extend([Resume, Failback].map(|stage| IncidentState {
+        needs_full_backup: true,
+        ..IncidentState::plain(Failover, stage)
+    }));
 
     states
 }
@@ -43,6 +52,10 @@ pub(crate) fn reachable_states() -> Vec<IncidentState> {
 pub(crate) fn describe_state(state: IncidentState) -> String {
     let pitr = if state.is_pitr_paused {
         ", point-in-time recovery paused"
+    } else if state.are_binlogs_away {
+        ", binlogs still on the target"
+    } else if state.needs_full_backup {
+        ", binlogs expired"
     } else {
         ""
     };
@@ -122,7 +135,7 @@ fn no_stage_is_proposed_without_a_successful_backup() {
 fn cleanup_waits_for_point_in_time_recovery() {
     for state in reachable_states()
         .into_iter()
-        .filter(|state| state.is_pitr_paused)
+        .filter(|state| state.is_pitr_paused || state.are_binlogs_away)
     {
         for rollout in ROLLOUTS {
             assert_ne!(

@@ -149,9 +149,14 @@ impl PitrSpec {
 }
 
 impl Storage {
+    /// Returns whether this storage writes to volumes.
+    pub fn is_volume(&self) -> bool {
+        self.kind() == "filesystem"
+    }
+
     /// Returns whether this storage writes to volumes, and a Backup's `destination` is one.
     pub fn is_own_volume(&self, destination: &str) -> bool {
-        self.kind() == "filesystem" && destination.starts_with("pvc/")
+        self.is_volume() && destination.starts_with("pvc/")
     }
 
     /// Returns the storage type: `s3`, `azure`, `filesystem`.

@@ -106,6 +106,13 @@ pub struct Incident {
     pub pitr: PitrBefore,
     /// The Backup that showed that the target works. Set from stage resume on.
     pub confirmed_backup: Option<String>,
+    /// The storage that still receives the binlogs after a failback has returned the schedules.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub binlogs_remain_on: Option<String>,
+    /// Whether the nodes may have purged binlogs that their new storage lacks, so that
+    /// point-in-time recovery needs a full backup from after this stage.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_full_backup: bool,
 }
 
 /// Why an incident was opened.

@@ -8,6 +8,7 @@ pub mod binlog;
 pub mod cluster;
 pub mod config;
 pub mod cron;
+pub mod duration;
 pub mod finding;
 pub mod git_address;
 pub mod incident;

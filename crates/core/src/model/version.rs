@@ -152,6 +152,8 @@ pub enum Quirk {
     HonoursLegacyFinalizer,
     /// Retention selects Backups by the labels of crVersion 1.15 and older.
     PrunesByLegacyLabels,
+    /// The binlog collector keeps the GTID set of each binlog in a cache file beside the binlogs.
+    CachesGtidSets,
 }
 
 /// An operator version or a `crVersion`.
@@ -297,6 +299,7 @@ impl VersionRules {
             Quirk::MarksGaps | Quirk::HasSidecar => operator >= 19,
             Quirk::CollectorSkipsStorageCheck => cr <= 13,
             Quirk::UploadIntervalIsTimeout => (14..=16).contains(&cr),
+            Quirk::CachesGtidSets => cr >= 17,
             Quirk::AssumesRegion => cr >= 18,
             Quirk::IgnoresSessionToken => cr <= 19,
         }

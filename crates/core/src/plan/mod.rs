@@ -9,6 +9,7 @@
 //! incident's changes. A [`PlanSubject`] is one cluster with the data needed to plan for it.
 
 mod affected;
+mod binlog_switch;
 mod binlogs;
 mod changes;
 mod desired;
@@ -28,6 +29,10 @@ mod tests;
 use serde::Serialize;
 
 pub use affected::storage_endpoint;
+pub use binlog_switch::{
+    BinlogCache, BinlogEvidence, CacheFile, ClusterHistory, FinishedRestore, LocationState,
+    cache_key, find_next_binlog_storage,
+};
 pub use changes::{BackupChange, StorageRole};
 pub use drift::{check_added_schedules, find_returned_schedule};
 pub(crate) use failover::POD_FIELDS;
@@ -36,11 +41,13 @@ pub use guard::shared_root::{ClusterInstance, check_instances, describe_instance
 pub use hints::{new_incident_command, protect_command, repair_command};
 pub use incident_id::{find_open_incident, generate_incident_id};
 pub use request::{
-    BackupProof, ForeignSecret, PlanSubject, PriorStorageFailure, RenamedSecret, StageRequest,
-    StorageRecovery, StorageScope,
+    BackupProof, ForeignSecret, InspectedBackup, PlanSubject, PriorStorageFailure, RenamedSecret,
+    StageRequest, StorageRecovery, StorageScope,
 };
 pub use stage::cleanup::keep_storages;
+pub use stage::failback::failback_proof_storages;
 
+use binlog_switch::BinlogSwitch;
 use desired::DesiredState;
 use guard::{GuardContext, PlanFinding};
 
@@ -200,15 +207,25 @@ fn check_cluster(
     subject: &PlanSubject,
     desired: &DesiredState,
 ) -> Vec<Finding> {
+    let context = GuardContext {
+        request,
+        subject,
+        desired,
+    };
     let mut findings = match request.stage {
-        Stage::Protect | Stage::Resume => guard::check(&GuardContext {
-            request,
-            subject,
-            desired,
-        }),
-        Stage::Failback => stage::failback::check(subject, desired),
+        Stage::Protect | Stage::Resume => guard::check(&context),
+        Stage::Failback => {
+            let mut findings = stage::failback::check(subject, desired);
+            findings.extend(guard::check_failback(&context));
+            findings
+        }
         Stage::Cleanup => stage::cleanup::check(request, subject, desired),
     };
+
+    findings.extend(guard::integrity::check(&context));
+    if let Some(switch) = BinlogSwitch::find(request.stage, subject) {
+        findings.extend(switch.check());
+    }
 
     // Since the first stage was merged, someone may have added a schedule on the old storage.
     if subject.incident_in_base.is_some() && matches!(request.stage, Stage::Resume | Stage::Cleanup)

@@ -9,8 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::Date;
 
+use super::BinlogEvidence;
 use crate::discovery::Owner;
 use crate::failure::Failure;
+use crate::integrity::Restorability;
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, Incident, IncidentCause, Stage};
@@ -82,6 +84,11 @@ pub struct PlanSubject {
     pub underlying_incidents: Vec<Incident>,
     /// For stages `resume` and `failback`: the evidence that the destination works.
     pub proof: BackupProof,
+    /// For stages `resume` and `failback`: what is known about the next location of the binlogs.
+    pub binlogs: BinlogEvidence,
+    /// The backups whose objects were checked, newest first: the proof of stage `resume` or
+    /// `failback`, or for stage `cleanup` the successful ones up to the first that is not defective.
+    pub inspected_backups: Vec<InspectedBackup>,
     /// The storages that failed in other open incidents.
     pub failed_storages: Vec<PriorStorageFailure>,
     /// For stage `cleanup`: the number of Backups on each storage, or `None` if they were not read.
@@ -90,6 +97,13 @@ pub struct PlanSubject {
     pub backup_count_error: Option<Failure>,
     /// For stage `failback`: the Backups on the failed storages that are being deleted.
     pub terminating_backups: Vec<String>,
+}
+
+/// A Backup with the result of checking its data and its binlogs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct InspectedBackup {
+    pub name: String,
+    pub restorability: Restorability,
 }
 
 /// A Secret whose name gets a prefix or suffix in the build.
@@ -159,6 +173,14 @@ impl BackupProof {
     pub fn backup(&self) -> Option<&str> {
         match self {
             Self::Verdict { backup, .. } | Self::Seen { backup, .. } => Some(backup),
+            Self::Unchecked | Self::Refuted { .. } => None,
+        }
+    }
+
+    /// Returns the storage of the successful Backup.
+    pub fn storage(&self) -> Option<&str> {
+        match self {
+            Self::Verdict { storage, .. } | Self::Seen { storage, .. } => Some(storage),
             Self::Unchecked | Self::Refuted { .. } => None,
         }
     }

@@ -350,6 +350,12 @@ impl PatchBuilder<'_> {
             ("enabled", Action::Rotate) if incident.stage == Stage::Failback => {
                 "Point-in-time recovery waits for a backup with the old keys: a collector with wrong ones stops every backup.".to_owned()
             }
+            ("enabled", Action::Failover | Action::Move) if incident.stage == Stage::Failback => {
+                "Point-in-time recovery waits for a second failback: a collector that cannot use its storage stops every backup.".to_owned()
+            }
+            ("storageName", _) if incident.binlogs_remain_on.is_some() => {
+                "Binlogs stay on this storage until a second failback returns them.".to_owned()
+            }
             ("enabled", Action::Rotate) => "Point-in-time recovery waits for a backup with the new keys (stage resume): its collector is only replaced while the cluster is ready.".to_owned(),
             ("enabled", Action::Failover | Action::Move) => {
                 format!("Point-in-time recovery waits for a full backup on {} (stage resume): on a dead bucket it stops every backup.", incident.destination.target)

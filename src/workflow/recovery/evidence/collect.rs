@@ -43,6 +43,10 @@ pub(crate) fn attach_backup_proofs(
 
     let verdicts = &state.request.verdicts;
     let confirmed_backup = state.request.incident.confirmed_backup.as_deref();
+    let merge_times: BTreeMap<&ClusterId, Option<Timestamp>> = requirements
+        .iter()
+        .map(|requirement| (&requirement.cluster.id, requirement.bounds.merged_at))
+        .collect();
     let mut proofs = BTreeMap::new();
     for requirement in &requirements {
         let proof = if verdicts.is_empty() {
@@ -73,6 +77,9 @@ pub(crate) fn attach_backup_proofs(
     }
 
     for subject in subjects {
+        let id = &subject.without_overlay.id;
+        subject.binlogs.now = Some(now);
+        subject.binlogs.merged_at = merge_times.get(id).copied().flatten();
         subject.proof = proofs
             .remove(&subject.without_overlay.id)
             .unwrap_or(BackupProof::Unchecked);

@@ -126,6 +126,10 @@ pub(crate) fn find_recovery_evidence(
             && let Some(completed_at) = &backup.completed
             && is_after_failure(completed_at.parse().ok())
             && backup.state == "Succeeded"
+            && verdict
+                .restorability
+                .as_ref()
+                .is_none_or(|result| result.damage().is_none())
             && is_failed_storage(&backup.storage)
             && confirmed_backup.is_none_or(|name| *name == backup.name)
         {

@@ -39,11 +39,13 @@ impl<'a> LiveBackups<'a> {
     pub(crate) fn new(state: &'a BaseState<'a>, ids: &BTreeSet<ClusterId>) -> Self {
         let request = state.request;
         // `--confirmed-backup` and `--verdict` name a successful backup. Contexts from
-        // `leeward.yaml` are then not contacted, so that the command also works offline.
+        // `leeward.yaml` are then not contacted, so that the command also works offline, unless
+        // the user asks for their Secrets.
         let names_backup =
             request.incident.confirmed_backup.is_some() || !request.verdicts.is_empty();
+        let uses_configured = !names_backup || request.keys.reads_secrets;
         let is_requested = |id: &&ClusterId| {
-            request.access.is_some() || (!names_backup && state.config.context(id).is_some())
+            request.access.is_some() || (uses_configured && state.config.context(id).is_some())
         };
 
         Self {
@@ -51,6 +53,13 @@ impl<'a> LiveBackups<'a> {
             requested: ids.iter().filter(is_requested).cloned().collect(),
             observations: OnceCell::new(),
         }
+    }
+
+    /// Returns the access that the flags select. A context in `leeward.yaml` takes precedence.
+    pub(crate) fn access(&self) -> KubeOptions {
+        let request = self.state.request;
+        let default = || KubeOptions::new(None, None, request.build.timeout);
+        request.access.clone().unwrap_or_else(default)
     }
 
     /// Returns the Backups that are known to belong to a cluster.
@@ -159,13 +168,7 @@ impl<'a> LiveBackups<'a> {
             return Ok(observations.clusters.get(id));
         }
 
-        let request = self.state.request;
-        let timeout = request.build.timeout;
-        let access = request
-            .access
-            .clone()
-            .unwrap_or_else(|| KubeOptions::new(None, None, timeout));
-        let observations = observe(&self.state.fleet()?, &self.requested, &access)?;
+        let observations = observe(&self.state.fleet()?, &self.requested, &self.access())?;
 
         Ok(self
             .observations

@@ -1,7 +1,10 @@
-//! Evidence that backups succeed on a storage, from saved verdicts and live Backup objects.
+//! Evidence that backups succeed on a storage, from saved verdicts, live Backup objects and the
+//! buckets themselves.
 
+mod binlog_location;
 pub(super) mod bounds;
 pub(super) mod collect;
 pub(super) mod failed_storages;
 pub(super) mod live_backups;
 mod requirement;
+pub(super) mod storage_reader;

@@ -15,7 +15,7 @@ use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, FoundIncident, Incident, Stage};
 use crate::model::observed::BackupObject;
-use crate::plan::BackupProof;
+use crate::plan::{BackupProof, failback_proof_storages};
 use crate::report::{CheckedBackup, VerdictReport, format_duration};
 use crate::verify::{self, BlockingCheck, CheckName, Outcome};
 use crate::workflow::recovery::request::SavedVerdict;
@@ -95,9 +95,9 @@ impl BackupRequirement<'_> {
             )));
         }
 
-        let completed_at = backup.completed.as_ref().and_then(|at| at.parse().ok());
+        // Without a time, the backup may be as old as the change that it tests.
         let age_problem = self
-            .find_age_problem(completed_at)
+            .find_age_problem(backup.completed_at().or(self.bounds.merged_at))
             .map(|reason| format!("is for Backup `{}`, which {reason}", backup.name));
         Ok(match self.find_change_mismatch(verdict)?.or(age_problem) {
             Some(reason) => reject(reason),
@@ -128,7 +128,9 @@ impl BackupRequirement<'_> {
             ));
         }
 
-        let verified_at: Timestamp = verdict.read_at.parse().ok()?;
+        let Ok(verified_at) = verdict.read_at.parse::<Timestamp>() else {
+            return Some("has no valid date".to_owned());
+        };
         if verified_at > self.now.saturating_add(MAX_CLOCK_SKEW).unwrap_or(self.now) {
             return Some(format!("is dated {verified_at}, which is in the future"));
         }
@@ -194,6 +196,11 @@ impl BackupRequirement<'_> {
             spec: &self.cluster.backup,
         };
 
+        // The planner keeps the binlogs where they are if the proof is on a volume.
+        let rejection_reason = |backup: &BackupObject| {
+            let is_on_volume = self.stage == Stage::Failback && criteria.is_met_on_volume(backup);
+            criteria.rejection_reason(backup).filter(|_| !is_on_volume)
+        };
         let accept = |backup: &BackupObject| BackupProof::Seen {
             backup: backup.meta.name.clone(),
             storage: backup.storage.clone(),
@@ -206,8 +213,7 @@ impl BackupRequirement<'_> {
                 ));
             };
 
-            return match criteria
-                .rejection_reason(backup)
+            return match rejection_reason(backup)
                 .or_else(|| self.find_age_problem(backup.meta.created_at))
             {
                 Some(reason) => refuted(format!("Backup `{name}` does not count: it {reason}")),
@@ -215,7 +221,9 @@ impl BackupRequirement<'_> {
             };
         }
 
-        let valid_backups = backups.iter().filter(|backup| criteria.is_met_by(backup));
+        let valid_backups = backups
+            .iter()
+            .filter(|backup| rejection_reason(backup).is_none());
         let newest =
             valid_backups.max_by_key(|&backup| (backup.meta.created_at, &backup.meta.name));
         if let Some(backup) = newest {
@@ -235,8 +243,8 @@ impl BackupRequirement<'_> {
         ))
     }
 
-    /// Rejects a Backup outside the expected S3 location. One on a volume does not show that
-    /// binlogs can be stored.
+    /// Rejects a Backup outside the expected location. One on a volume counts only for a failback,
+    /// because it does not show that binlogs can be stored.
     fn find_location_mismatch(&self, backup: &CheckedBackup) -> Option<String> {
         let CheckedBackup {
             storage,
@@ -253,12 +261,14 @@ impl BackupRequirement<'_> {
             ));
         }
 
-        let s3_storage = self
-            .cluster
-            .backup
-            .storages
-            .get(storage)
-            .filter(|storage| Storage::kind(storage) == "s3");
+        let storage = self.cluster.backup.storages.get(storage);
+        if self.stage == Stage::Failback
+            && storage.is_some_and(|storage| storage.is_own_volume(destination))
+        {
+            return None;
+        }
+
+        let s3_storage = storage.filter(|storage| Storage::kind(storage) == "s3");
         if let Some(s3_storage) = s3_storage
             && destination.starts_with("s3://")
         {
@@ -300,7 +310,7 @@ impl BackupRequirement<'_> {
     /// Returns the storages on which a backup counts as proof.
     fn accepted_storages(&self) -> Vec<String> {
         if self.stage == Stage::Failback {
-            return self.incident().original_storages();
+            return failback_proof_storages(self.incident(), &self.cluster.backup);
         }
         let destination = &self.incident().destination;
         if destination.storages.is_empty() {

@@ -17,6 +17,7 @@ use super::evidence::failed_storages::{
     FailedStorage, find_failed_storages, find_recovery_evidence,
 };
 use super::evidence::live_backups::LiveBackups;
+use super::evidence::storage_reader::attach_storage_evidence;
 use super::request::RecoveryRequest;
 use super::selection::clusters::SelectedCluster;
 use super::selection::incident::ResolvedIncident;
@@ -28,7 +29,7 @@ use crate::model::name::parse_object_name;
 use crate::model::object::Object;
 use crate::model::target::Target;
 use crate::model::version::{Version, VersionRules};
-use crate::plan::{self, BackupProof, PlanSubject, PriorStorageFailure};
+use crate::plan::{self, BackupProof, BinlogEvidence, PlanSubject, PriorStorageFailure};
 use crate::render::proof::produced_secrets;
 use secrets::{find_renamed_secrets, secrets_in_other_namespaces};
 use target::resolve_target;
@@ -70,6 +71,7 @@ pub(crate) fn collect_subjects(
 
     attach_backup_proofs(&mut subjects, state, &live, this_incident, now)?;
     live.count_by_storage(&mut subjects, this_incident.stage)?;
+    attach_storage_evidence(&mut subjects, state, &live, this_incident.stage, now)?;
     Ok(subjects)
 }
 
@@ -140,8 +142,10 @@ fn build_subject(
             .prerequisites(&selected_cluster.id)
             .map(|overlay| overlay.incident.clone())
             .collect(),
-        // `collect_subjects` fills in the next four fields.
+        // `collect_subjects` fills in the next six fields.
         proof: BackupProof::Unchecked,
+        binlogs: BinlogEvidence::default(),
+        inspected_backups: Vec::new(),
         backup_counts: None,
         backup_count_error: None,
         terminating_backups: Vec::new(),

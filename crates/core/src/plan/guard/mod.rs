@@ -4,6 +4,7 @@
 //! A condition that only the API server could confirm is reported as not checked.
 
 mod cluster;
+pub(super) mod integrity;
 mod merged_incident;
 pub(super) mod missing_location;
 mod operator;
@@ -16,6 +17,8 @@ mod shared_quota;
 pub(super) mod shared_root;
 mod storage;
 mod volume;
+
+pub(super) use pitr::{check_failback, find_different_setting};
 
 use super::ClusterPlan;
 use super::desired::DesiredState;

@@ -38,6 +38,26 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     findings
 }
 
+/// Runs the checks of stage `resume` that concern the cluster's settings, if a failback restarts
+/// the binlog collector on the original storage.
+pub(in crate::plan) fn check_failback(context: &GuardContext) -> Vec<Finding> {
+    let before = context.subject.current.backup.active_pitr_storage();
+    let after = context.desired.backup.active_pitr_storage();
+    if after.is_none() || after == before {
+        return Vec::new();
+    }
+
+    [
+        check_binlogs_on_volumes(context),
+        check_schedule_on_volumes(context),
+        check_timeout(context),
+        check_resources(context, Level::Refuse),
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
+}
+
 /// Warns if the original binlog storage has an `s3.prefix`, which the collector ignores.
 fn check_ignored_prefix(context: &GuardContext) -> Option<Finding> {
     let backup = &context.subject.without_overlay.backup;
@@ -313,22 +333,7 @@ fn check_matches_tested_storage(context: &GuardContext) -> Option<Finding> {
     // The new storages of the schedules all come from one target, so check only the first.
     let tested_storage = backup.storages.get(destination.storages.first()?)?;
     let binlog_storage = backup.storages.get(backup.active_pitr_storage()?)?;
-    let ca = |storage: &Storage| storage.value.pointer("/s3/caBundle").cloned();
-
-    // Find the first difference: its name for the message, and its field path for the hint.
-    let (setting, field) = if tested_storage.endpoint() != binlog_storage.endpoint() {
-        ("endpoint", "s3.endpointUrl")
-    } else if !is_rotation && tested_storage.bucket() != binlog_storage.bucket() {
-        ("bucket", "s3.bucket")
-    } else if tested_storage.credentials_secret() != binlog_storage.credentials_secret() {
-        ("Secret", "s3.credentialsSecret")
-    } else if !is_rotation && tested_storage.verifies_tls() != binlog_storage.verifies_tls() {
-        ("verifyTLS", "verifyTLS")
-    } else if !is_rotation && ca(tested_storage) != ca(binlog_storage) {
-        ("caBundle", "s3.caBundle")
-    } else {
-        return None;
-    };
+    let (setting, field) = find_different_setting(tested_storage, binlog_storage, is_rotation)?;
 
     let message = format!(
         "{setting} of `{}` differs from that of `{}`, where a backup succeeded",
@@ -338,6 +343,30 @@ fn check_matches_tested_storage(context: &GuardContext) -> Option<Finding> {
         Finding::refuse("binlogs-unlike-backups", message)
             .hint(format!("storages.{}.{field}", binlog_storage.name)),
     )
+}
+
+/// Returns the first connection setting in which two storages differ: its name for a message, and
+/// its field path for a hint. With `only_keys`, the bucket and the TLS settings are not compared.
+pub(in crate::plan) fn find_different_setting(
+    tested: &Storage,
+    other: &Storage,
+    only_keys: bool,
+) -> Option<(&'static str, &'static str)> {
+    let ca = |storage: &Storage| storage.value.pointer("/s3/caBundle").cloned();
+
+    if tested.endpoint() != other.endpoint() {
+        Some(("endpoint", "s3.endpointUrl"))
+    } else if !only_keys && tested.bucket() != other.bucket() {
+        Some(("bucket", "s3.bucket"))
+    } else if tested.credentials_secret() != other.credentials_secret() {
+        Some(("Secret", "s3.credentialsSecret"))
+    } else if !only_keys && tested.verifies_tls() != other.verifies_tls() {
+        Some(("verifyTLS", "verifyTLS"))
+    } else if !only_keys && ca(tested) != ca(other) {
+        Some(("caBundle", "s3.caBundle"))
+    } else {
+        None
+    }
 }
 
 /// Warns if new keys were proven in another bucket than that of the binlogs, where they may lack

@@ -190,6 +190,10 @@ fn refuse_unfinished(merged: &Incident, subject: &PlanSubject) -> Result<(), Fin
             "point-in-time recovery is still off: stage failback turns it on after a backup at home",
             stage_hint(Stage::Failback),
         ),
+        StepBeforeCleanup::ReturnBinlogs => (
+            "binlogs still go to the storage of the incident: a second failback returns them",
+            stage_hint(Stage::Failback),
+        ),
         StepBeforeCleanup::LeaveBuffer => (
             "backups still go to volumes: move them to S3 first",
             leave_buffer_command(merged).into(),

@@ -2,18 +2,19 @@
 //!
 //! The storages that the incident added stay until no Backup needs them. Binlogs normally return
 //! with the schedules, because a full backup has already succeeded on the original storage
-//! (docs/operator.md 12.20). If that is unsafe, point-in-time recovery (PITR) stays off until the
-//! stage is proposed a second time.
+//! (docs/operator.md 12.20). If that is unsafe, they return when the stage is proposed a second
+//! time. Until then they keep their current storage, or point-in-time recovery (PITR) stays off.
 //!
 //! `merged` is the incident's record on the deployed branch.
 
 use serde_json::Value;
 
 use super::resume::refuse_if_later_incident_moved_backups;
-use crate::model::backup::Storage;
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::plan::affected::AffectedSet;
+use crate::plan::binlog_switch::BinlogSwitch;
 use crate::plan::changes::diff_specs;
 use crate::plan::desired::{DesiredState, parse_spec};
 use crate::plan::hints::test_backup_command;
@@ -48,9 +49,21 @@ pub(super) fn desired_state(
     if merged.action != Action::Rotate {
         block["storages"] = current.value["storages"].clone();
     }
-    if must_pause_pitr(merged, subject) {
+
+    let switch = BinlogSwitch::find(Stage::Failback, subject);
+    let is_blocked = switch.as_ref().is_some_and(BinlogSwitch::is_blocked);
+    let binlogs_remain_on = current.active_pitr_storage().filter(|_| is_blocked);
+    if let Some(storage) = binlogs_remain_on {
+        block["pitr"]["storageName"] = Value::from(storage);
+    } else if is_blocked || must_pause_pitr(merged, subject) {
         block["pitr"]["enabled"] = Value::Bool(false);
     }
+
+    let needs_full_backup = match &switch {
+        Some(switch) => !is_blocked && switch.has_expired(),
+        // Proposing a merged failback again does not change what it recorded.
+        None => merged.stage == Stage::Failback && merged.needs_full_backup,
+    };
 
     // A backup that was made with the new Secret proves nothing about the old one.
     let confirmed_backup = if restores_old_secret(merged) {
@@ -66,6 +79,8 @@ pub(super) fn desired_state(
     let incident = Incident {
         stage: Stage::Failback,
         confirmed_backup,
+        binlogs_remain_on: binlogs_remain_on.map(str::to_owned),
+        needs_full_backup,
         ..merged.clone()
     };
     let backup = parse_spec(&block)?;
@@ -84,7 +99,7 @@ pub(super) fn desired_state(
 }
 
 /// Returns whether PITR has to stay off until another backup succeeds on the original storage.
-fn must_pause_pitr(merged: &Incident, subject: &PlanSubject) -> bool {
+pub(in crate::plan) fn must_pause_pitr(merged: &Incident, subject: &PlanSubject) -> bool {
     let is_second_failback = merged.stage == Stage::Failback;
     if is_second_failback || !subject.without_overlay.backup.pitr.enabled {
         return false;
@@ -201,32 +216,30 @@ fn secret_switch_warnings(merged: &Incident, subject: &PlanSubject) -> Vec<Findi
     ]
 }
 
+/// Returns the storages on which a backup is the proof for a failback of `merged`. `spec` is the
+/// cluster's current backup spec.
+///
+/// These are the storages of the returning schedules. If they are volumes, binlogs return in a
+/// second failback, and its proof is a backup on their own storage.
+pub fn failback_proof_storages(merged: &Incident, spec: &BackupSpec) -> Vec<String> {
+    let storages = merged.original_storages();
+    let is_volume = |name: &String| spec.storages.get(name).is_some_and(Storage::is_volume);
+    let are_binlogs_waiting =
+        merged.binlogs_remain_on.is_some() || (merged.pitr.was_enabled && !spec.pitr.enabled);
+
+    if merged.stage == Stage::Failback && are_binlogs_waiting && storages.iter().all(is_volume) {
+        vec![merged.pitr.original_storage.clone()]
+    } else {
+        storages
+    }
+}
+
 /// Reports the backup that shows that the original storage works, or refuses if there is none.
 fn check_backup_proof(subject: &PlanSubject, incident: &Incident) -> Finding {
-    let original_storages = incident.original_storages().join("`, `");
+    let merged = subject.incident_in_base.as_ref().unwrap_or(incident);
+    let original_storages = failback_proof_storages(merged, &subject.current.backup).join("`, `");
+    let test_backup = proof_command(subject, merged);
 
-    // The suggested test backup needs `--storage` only for the first failback. Once that is merged,
-    // the original storage is the default.
-    let is_first_failback = subject
-        .incident_in_base
-        .as_ref()
-        .is_some_and(|merged| merged.stage != Stage::Failback);
-    let storage = if is_first_failback {
-        incident.original_storages().into_iter().next()
-    } else {
-        None
-    };
-
-    // `verify` checks the settings in effect, and those come from the latest incident.
-    let latest_incident = subject
-        .other_incidents
-        .iter()
-        .chain([incident])
-        .max_by_key(|other| &other.opened_at)
-        .unwrap_or(incident);
-
-    let test_backup = test_backup_command(&latest_incident.id, &incident.cluster)
-        .optional_flag("--storage", storage);
     match (&subject.proof, &incident.confirmed_backup) {
         (BackupProof::Refuted { message }, _) => {
             Finding::refuse("unconfirmed", message.as_str()).hint(test_backup)
@@ -254,4 +267,22 @@ fn check_backup_proof(subject: &PlanSubject, incident: &Incident) -> Finding {
             format!("Backup `{backup}` succeeded on `{storage}`"),
         ),
     }
+}
+
+/// Returns the command that takes the backup that a failback of `merged` needs.
+pub(in crate::plan) fn proof_command(subject: &PlanSubject, merged: &Incident) -> SuggestedCommand {
+    let storages = failback_proof_storages(merged, &subject.current.backup);
+    // Once a failback is merged, the original storage is the default of `--storage`.
+    let is_default = merged.stage == Stage::Failback && storages == merged.original_storages();
+    let storage = storages.into_iter().next().filter(|_| !is_default);
+
+    // `verify` checks the settings in effect, and those come from the latest incident.
+    let latest_incident = subject
+        .other_incidents
+        .iter()
+        .chain([merged])
+        .max_by_key(|other| &other.opened_at)
+        .unwrap_or(merged);
+
+    test_backup_command(&latest_incident.id, &merged.cluster).optional_flag("--storage", storage)
 }

@@ -220,5 +220,7 @@ pub(super) fn new_incident(
             original_storage: cluster.backup.pitr.storage.clone().unwrap_or_default(),
         },
         confirmed_backup: None,
+        binlogs_remain_on: None,
+        needs_full_backup: false,
     }
 }

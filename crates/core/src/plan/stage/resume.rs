@@ -18,6 +18,7 @@ use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident, MovedSchedule, Stage};
 use crate::plan::affected::AffectedSet;
+use crate::plan::binlog_switch::BinlogSwitch;
 use crate::plan::changes::diff_specs;
 use crate::plan::desired::{DesiredState, parse_spec};
 use crate::plan::drift::find_returned_schedule;
@@ -71,6 +72,8 @@ pub(super) fn desired_state(
         stage: Stage::Resume,
         confirmed_backup: choose_confirmed_backup(request, subject, merged),
         schedules: schedules_to_record(merged, subject),
+        needs_full_backup: BinlogSwitch::find(Stage::Resume, subject)
+            .map_or(merged.needs_full_backup, |switch| switch.has_expired()),
         ..merged.clone()
     };
 

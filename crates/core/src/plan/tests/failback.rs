@@ -9,7 +9,7 @@ use crate::model::incident::{Action, Incident, Stage};
 use crate::plan::BackupProof;
 
 /// Merges the case and requests a failback, with a successful Backup on the original storage.
-fn failback(case: PlanCase) -> PlanCase {
+pub(super) fn failback(case: PlanCase) -> PlanCase {
     let seen = BackupProof::Seen {
         backup: "home-1".to_owned(),
         storage: "minio-a".to_owned(),

@@ -15,7 +15,9 @@ use crate::model::target::Target;
 use crate::model::target_entry::{TargetEntry, TargetSyntax};
 use crate::model::version::{Version, VersionRules};
 use crate::model::yaml;
-use crate::plan::{BackupProof, ClusterPlan, PlanSubject, StageRequest, StorageScope, plan};
+use crate::plan::{
+    BackupProof, BinlogEvidence, ClusterPlan, PlanSubject, StageRequest, StorageScope, plan,
+};
 
 /// A cluster with one storage that fails, one that does not, a schedule on each, and point-in-time
 /// recovery.
@@ -113,6 +115,8 @@ impl PlanCase {
             incident_in_base: None,
             other_incidents: Vec::new(),
             proof: BackupProof::Unchecked,
+            binlogs: BinlogEvidence::default(),
+            inspected_backups: Vec::new(),
             failed_storages: Vec::new(),
             backup_counts: None,
             backup_count_error: None,

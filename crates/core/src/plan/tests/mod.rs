@@ -1,10 +1,12 @@
 //! Tests that trigger each finding of a plan, and check its level, message and hint.
 
+mod binlog_switch;
 mod cleanup;
 mod cluster;
 mod failback;
 mod fixture;
 mod ids;
+mod integrity;
 mod operator;
 mod pitr;
 mod repository;

@@ -332,6 +332,13 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
             } if field[0] != "annotations" => {
                 other_changes.push(format!("{storage}: {} → {now}", field.join(".")));
             }
+            BackupChange::SetPitr {
+                field,
+                now: Value::String(storage),
+                ..
+            } if field == "storageName" && report.stage == Stage::Failback => {
+                other_changes.push(format!("binlogs → {storage}"));
+            }
             BackupChange::SetPitr { field, .. }
                 if field == "storageName" && report.action == Action::Move =>
             {

@@ -49,14 +49,18 @@ impl FollowUp {
             code_block(&[&self.plan_command]),
         ];
 
-        // The clusters share the action and the stage. They differ only in whether they use
-        // point-in-time recovery.
+        // The clusters share the action and the stage. They differ only in the state of their
+        // binlogs.
         let (with_paused_pitr, others): (Vec<_>, Vec<_>) = self
             .clusters
             .iter()
             .partition(|cluster| cluster.state.is_pitr_paused);
+        let (with_binlogs_away, others): (Vec<_>, Vec<_>) = others
+            .into_iter()
+            .partition(|cluster| cluster.state.are_binlogs_away);
         blocks.push("### How to verify".to_owned());
         blocks.extend(describe_verification(&with_paused_pitr));
+        blocks.extend(describe_verification(&with_binlogs_away));
         blocks.extend(describe_verification(&others));
 
         blocks.push("### How to go back".to_owned());
@@ -140,7 +144,11 @@ fn describe_next_stage(state: IncidentState) -> Option<&'static str> {
         (NextStep::Propose(Stage::Resume), false) => {
             "Stage `resume` then moves the backups. Until it is merged, they go to the current storage."
         }
-        (NextStep::Propose(Stage::Failback), _) => {
+        (NextStep::Propose(Stage::Failback), false) => {
+            "Binlogs keep going to their current storage. Once the warning about their original location is resolved, \
+             a second `failback` returns them."
+        }
+        (NextStep::Propose(Stage::Failback), true) => {
             "Point-in-time recovery stays off until then. A second `failback` turns it on again."
         }
         (NextStep::Propose(Stage::Cleanup), _) => {

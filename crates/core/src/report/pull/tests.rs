@@ -82,9 +82,8 @@ fn follow_up_at(state: IncidentState) -> FollowUp {
 
 fn follow_up() -> FollowUp {
     follow_up_at(IncidentState {
-        action: Action::Failover,
-        stage: Stage::Protect,
         is_pitr_paused: true,
+        ..IncidentState::plain(Action::Failover, Stage::Protect)
     })
 }
 

@@ -91,6 +91,12 @@ pub struct CheckedBackup {
     pub completed: Option<String>,
 }
 
+impl CheckedBackup {
+    pub fn completed_at(&self) -> Option<Timestamp> {
+        self.completed.as_ref()?.parse().ok()
+    }
+}
+
 impl VerdictReport {
     /// Adds the checks and redacts them, because their messages quote controllers, the operator and
     /// forges.
@@ -162,16 +168,19 @@ pub fn parse_verdict(text: &str) -> Result<VerdictReport, Failure> {
     let VerdictReport {
         backup, read_at, ..
     } = &saved.report;
-    if read_at.parse::<Timestamp>().is_err() {
-        return Err(refused(format!(
-            "`at` `{}` is not an RFC 3339 time",
-            read_at.escape_debug()
-        ))
-        .hint(hint));
-    }
+    let check_time = |field: &str, text: &str| {
+        text.parse::<Timestamp>().map_err(|_| {
+            let text = text.escape_debug();
+            refused(format!("`{field}` `{text}` is not an RFC 3339 time")).hint(hint)
+        })
+    };
+    check_time("at", read_at)?;
 
     if let Some(backup) = backup {
         parse_object_name("`backup/name`", &backup.name).map_err(|refusal| refusal.hint(hint))?;
+        if let Some(completed) = &backup.completed {
+            check_time("backup/completed", completed)?;
+        }
     }
 
     Ok(saved.report)

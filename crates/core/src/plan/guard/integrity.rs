@@ -1,0 +1,179 @@
+//! Guards that a stage does not rely on a backup that cannot be restored.
+//!
+//! [`Restorability`] decides what damage is. Known damage refuses the stage, and a check that was
+//! not possible is a warning.
+
+use super::GuardContext;
+use crate::integrity::Restorability;
+use crate::model::finding::{Finding, Level};
+use crate::model::incident::{Action, Stage};
+use crate::plan::hints::test_backup_command;
+use crate::plan::request::{BackupProof, InspectedBackup};
+use crate::plan::stage::failback::proof_command;
+use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
+
+pub(in crate::plan) fn check(context: &GuardContext) -> Vec<Finding> {
+    match context.request.stage {
+        Stage::Protect => Vec::new(),
+        Stage::Resume | Stage::Failback => check_proof(context).into_iter().collect(),
+        Stage::Cleanup => check_remaining_backups(context),
+    }
+}
+
+/// Checks the backup that allows stage `resume` or `failback`.
+fn check_proof(context: &GuardContext) -> Option<Finding> {
+    let subject = context.subject;
+    // Without a backup, the stage either needs none or is refused already.
+    let name = context.desired.incident.confirmed_backup.as_ref()?;
+    // The schedules of a planned move have not left before stage `resume`.
+    let merged = subject.incident_in_base.as_ref()?;
+    let changes_nothing = context.request.stage == Stage::Failback
+        && (merged.action, merged.stage) == (Action::Move, Stage::Protect);
+    if changes_nothing || matches!(subject.proof, BackupProof::Refuted { .. }) {
+        return None;
+    }
+
+    let mut inspected = subject.inspected_backups.iter();
+    let Some(backup) = inspected.find(|backup| backup.name == *name) else {
+        let message = format!("whether Backup `{name}` can be restored was not checked");
+        return Some(Finding::warn("integrity-not-checked", message).hint(access_hint()));
+    };
+
+    find_defect(backup)
+        .map(|defect| defect.hint(new_backup_hint(context)))
+        .or_else(|| warn_unchecked(backup))
+}
+
+/// Checks that the cluster can still be restored after a cleanup. Only storages without Backups are
+/// removed, but they may hold binlogs, or the data of Backups whose objects were deleted.
+fn check_remaining_backups(context: &GuardContext) -> Vec<Finding> {
+    let backups = &context.subject.inspected_backups;
+    let removed: Vec<&str> = context
+        .subject
+        .current
+        .backup
+        .storages
+        .keys()
+        .filter(|name| !context.desired.backup.storages.contains_key(*name))
+        .map(String::as_str)
+        .collect();
+
+    let Some(newest) = backups.first() else {
+        let message = format!(
+            "no successful Backup is known on the remaining storages, so `{}` may hold the only data to restore",
+            removed.join("`, `")
+        );
+        let warning =
+            Finding::warn("integrity-not-checked", message).hint(new_backup_hint(context));
+        return Vec::from_iter((!removed.is_empty()).then_some(warning));
+    };
+
+    let mut findings = Vec::new();
+    let mut usable = newest;
+    if let Some(defect) = find_defect(newest) {
+        let defect = defect.hint(new_backup_hint(context));
+        // An older backup takes the place of the newest one only if it has passed every check.
+        let is_verified = |backup: &&InspectedBackup| has_passed(&backup.restorability);
+        let Some(older) = backups.iter().find(is_verified) else {
+            return vec![defect];
+        };
+
+        usable = older;
+        findings.push(Finding {
+            level: Level::Warn,
+            ..defect
+        });
+    }
+
+    if !removed.is_empty() {
+        let needed_binlogs = refuse_removing_binlogs(usable, &removed)
+            .map(|refusal| refusal.hint(new_backup_hint(context)));
+        findings.extend(
+            needed_binlogs
+                .or_else(|| warn_unchecked(usable))
+                .or_else(|| warn_missing_binlogs(usable)),
+        );
+    }
+    findings
+}
+
+fn has_passed(restorability: &Restorability) -> bool {
+    restorability.is_complete()
+        && !restorability.needs_replacement()
+        && restorability.unchecked().is_none()
+}
+
+/// Refuses to remove the storage whose binlogs take a backup further than any others.
+fn refuse_removing_binlogs(backup: &InspectedBackup, removed: &[&str]) -> Option<Finding> {
+    let storage = &backup.restorability.pitr_source().ok()?.storage;
+    let message = format!(
+        "storage `{storage}` would be removed, but a point-in-time recovery of Backup `{}` needs its binlogs",
+        backup.name
+    );
+    removed
+        .contains(&storage.as_str())
+        .then(|| Finding::refuse("binlogs-needed", message))
+}
+
+/// Warns if point-in-time recovery is on, but no binlogs are known to continue the backup yet.
+fn warn_missing_binlogs(backup: &InspectedBackup) -> Option<Finding> {
+    backup.restorability.active_binlogs()?;
+    let reason = backup.restorability.pitr_source().err()?;
+    let message = format!(
+        "a point-in-time recovery of Backup `{}` may need the storages that are removed: {reason}",
+        backup.name
+    );
+    Some(Finding::warn("integrity-not-checked", message))
+}
+
+fn find_defect(backup: &InspectedBackup) -> Option<Finding> {
+    let name = &backup.name;
+    if let Some(damage) = backup.restorability.damage() {
+        let message = format!("Backup `{name}` cannot be restored: {damage}");
+        return Some(Finding::refuse("backup-damaged", message));
+    }
+
+    let reason = backup.restorability.binlog_break()?;
+    let message = format!("Backup `{name}` cannot be restored up to the present: {reason}");
+    Some(Finding::refuse("binlog-gap", message))
+}
+
+fn warn_unchecked(backup: &InspectedBackup) -> Option<Finding> {
+    let restorability = &backup.restorability;
+    let name = &backup.name;
+    let Some(unchecked) = restorability.unchecked() else {
+        let message = format!("Backup `{name}` was still uploading when it was checked");
+        return (!restorability.is_complete())
+            .then(|| Finding::warn("integrity-not-checked", message));
+    };
+
+    let question = if restorability.is_complete() {
+        format!("the binlogs continue Backup `{name}`")
+    } else {
+        format!("Backup `{name}` can be restored")
+    };
+    let message = format!("whether {question} was not checked: {}", unchecked.message);
+    Some(Finding::warn("integrity-not-checked", message).optional_hint(unchecked.hint.clone()))
+}
+
+/// Returns the flags with which leeward finds a Backup and the keys of its storage.
+fn access_hint() -> Hint {
+    Hint::Flags(
+        Arguments::new()
+            .flag("--context", placeholder("NAME"))
+            .switch("--read-secrets"),
+    )
+}
+
+/// Returns the step that replaces a defective backup.
+fn new_backup_hint(context: &GuardContext) -> Hint {
+    let subject = context.subject;
+    match (&subject.incident_in_base, context.request.stage) {
+        (Some(merged), Stage::Failback) => proof_command(subject, merged).into(),
+        (Some(merged), _) => test_backup_command(&merged.id, &merged.cluster).into(),
+        // `verify` takes a backup only for an incident.
+        (None, _) => SuggestedCommand::leeward(Subcommand::Backups)
+            .flag("--cluster", &subject.current.id)
+            .into(),
+    }
+}

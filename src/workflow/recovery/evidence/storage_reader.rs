@@ -1,0 +1,240 @@
+//! Reads buckets for the guards of stages resume, failback and cleanup: whether the backups that a
+//! stage relies on can be restored, and whether the next location of the binlogs is fit.
+//!
+//! A read that fails is recorded as not checked, and does not end the run.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+
+use jiff::Timestamp;
+
+use super::binlog_location::LocationReader;
+use super::live_backups::{BackupLookup, LiveBackups};
+use crate::integrity::Restorability;
+use crate::kubernetes::KubeClient;
+use crate::model::backup::Storage;
+use crate::model::incident::Stage;
+use crate::model::observed::{BackupObject, BackupState};
+use crate::plan::{BackupProof, InspectedBackup, PlanSubject, find_next_binlog_storage};
+use crate::suggestion::Hint;
+use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
+use crate::workflow::recovery::base::BaseState;
+use crate::workflow::sites::access_for;
+
+/// Sets `inspected_backups` and `binlogs` of each subject. Their `proof` has to be set already.
+///
+/// # Errors
+/// Fails if a file with keys or certificates is invalid, or if the API server that the flags select
+/// cannot be read.
+pub(crate) fn attach_storage_evidence(
+    subjects: &mut [PlanSubject],
+    state: &BaseState,
+    live: &LiveBackups,
+    stage: Stage,
+    now: Timestamp,
+) -> anyhow::Result<()> {
+    if stage == Stage::Protect {
+        return Ok(());
+    }
+
+    let options = &state.request.keys;
+    let keys = StorageKeys::from_secrets(options.reads_secrets, Hint::switch("--read-secrets"))
+        .with_files(options.credentials.as_deref(), options.ca_file.as_deref())?;
+    let reader = StorageReader {
+        state,
+        stage,
+        keys,
+        now,
+    };
+    // A verdict replaces the API server at stage resume, unless there is more to check.
+    let uses_api_server =
+        stage != Stage::Resume || state.request.verdicts.is_empty() || options.has_keys();
+
+    let mut clients = BTreeMap::new();
+    for subject in subjects {
+        let id = &subject.current.id;
+        let lookup = if uses_api_server {
+            live.find(id)?
+        } else {
+            BackupLookup::NotRequested
+        };
+        // Backups are found only on an API server that is known to run this cluster.
+        let BackupLookup::Found(backups) = lookup else {
+            reader.attach(subject, None, &[]);
+            continue;
+        };
+
+        let access = access_for(&state.config, id, &live.access());
+        let client = match clients.entry(access.context.clone()) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => entry.insert(KubeClient::connect(&access)?),
+        };
+        reader.attach(subject, Some(client), backups);
+    }
+
+    Ok(())
+}
+
+struct StorageReader<'a> {
+    state: &'a BaseState<'a>,
+    stage: Stage,
+    /// The keys from `--credentials` are not yet assigned to a server.
+    keys: StorageKeys,
+    now: Timestamp,
+}
+
+impl StorageReader<'_> {
+    fn attach(
+        &self,
+        subject: &mut PlanSubject,
+        mut client: Option<&mut KubeClient>,
+        backups: &[BackupObject],
+    ) {
+        let keys = self.keys_for(subject);
+        let spec = subject.current.backup.clone();
+        let namespace = subject.current.id.namespace.clone().unwrap_or_default();
+
+        // Reading a bucket can outlast the API server's time limit, so each step gets a new one.
+        if let Some(client) = &mut client {
+            client.restart_time_limit();
+        }
+        if let Some(storage) = find_next_binlog_storage(self.stage, subject) {
+            let reader = LocationReader {
+                cluster: client.as_deref().map(|client| ClusterStorages {
+                    client,
+                    namespace: &namespace,
+                    spec: &spec,
+                }),
+                secret_keys: &self.keys,
+                keys: &keys,
+                now: self.now,
+            };
+            subject.binlogs = reader.read(self.stage, subject, storage);
+        }
+
+        if let Some(client) = &mut client {
+            client.restart_time_limit();
+        }
+        let cluster = client.as_deref().map(|client| ClusterStorages {
+            client,
+            namespace: &namespace,
+            spec: &spec,
+        });
+        let mut checker = BackupChecker::new(keys, CheckOptions::quick(self.now));
+        if self.stage != Stage::Cleanup {
+            self.inspect_proof(subject, backups, |backup| {
+                Some(checker.check(cluster?, backup))
+            });
+        } else if let Some(cluster) = cluster {
+            subject.inspected_backups = inspect_newest(subject, backups, &mut checker, cluster);
+        }
+    }
+
+    /// Assigns the keys from `--credentials` to the server that backups use after the stage.
+    fn keys_for(&self, subject: &PlanSubject) -> StorageKeys {
+        // Without a file, this would also release the keys of the environment.
+        if self.state.request.keys.credentials.is_none() {
+            return self.keys.clone();
+        }
+
+        let spec = &subject.current.backup;
+        let names = match (&subject.incident_in_base, self.stage) {
+            (Some(merged), Stage::Failback) => merged.original_storages(),
+            (Some(merged), _) => merged.destination_storages(),
+            (None, _) => spec
+                .schedules
+                .iter()
+                .map(|schedule| schedule.storage.clone())
+                .collect(),
+        };
+        let storages: Vec<&Storage> = names
+            .iter()
+            .filter_map(|name| spec.storages.get(name))
+            .collect();
+
+        // An incident that moved only the binlogs has no other storage.
+        let binlog_storage = find_next_binlog_storage(self.stage, subject);
+        let fallback = binlog_storage.filter(|_| storages.is_empty());
+        self.keys
+            .clone()
+            .for_storages(storages.into_iter().chain(fallback))
+    }
+
+    /// Records the age and the restorability of the backup that is the proof of the stage.
+    fn inspect_proof(
+        &self,
+        subject: &mut PlanSubject,
+        backups: &[BackupObject],
+        check: impl FnOnce(&BackupObject) -> Option<Restorability>,
+    ) {
+        let Some(name) = subject.proof.backup().map(str::to_owned) else {
+            return;
+        };
+        let live_backup = backups.iter().find(|backup| backup.meta.name == name);
+        let verdict = match &subject.proof {
+            BackupProof::Verdict { .. } => self.state.request.find_verdict(&subject.current.id),
+            _ => None,
+        };
+
+        let recorded_time = verdict.and_then(|verdict| verdict.backup.as_ref()?.completed_at());
+        let live_time = live_backup.and_then(|backup| backup.meta.created_at);
+        subject.binlogs.backup_taken_at = live_time.or(recorded_time);
+
+        // A defect counts wherever it was found: `verify --deep` sees more than a quick check.
+        let recorded = verdict.and_then(|verdict| verdict.restorability.clone());
+        let results = live_backup.and_then(check).into_iter().chain(recorded);
+        let most_telling = results
+            .min_by_key(|result| (!result.needs_replacement(), result.unchecked().is_some()));
+        subject.inspected_backups = most_telling
+            .map(|restorability| InspectedBackup {
+                name,
+                restorability,
+            })
+            .into_iter()
+            .collect();
+    }
+}
+
+/// Checks the successful Backups, newest first, until one is not known to be defective.
+fn inspect_newest(
+    subject: &PlanSubject,
+    backups: &[BackupObject],
+    checker: &mut BackupChecker,
+    cluster: ClusterStorages<'_>,
+) -> Vec<InspectedBackup> {
+    let mut successful: Vec<&BackupObject> = backups
+        .iter()
+        .filter(|backup| {
+            backup.state == BackupState::Succeeded && backup.meta.deletion_requested_at.is_none()
+        })
+        .collect();
+    successful.sort_by_key(|backup| (backup.meta.created_at, &backup.meta.name));
+
+    // Only a storage that nothing writes to can be removed. Its binlogs matter only while they are
+    // ahead of those in use, and it may be on a server that no longer answers.
+    let spec = &subject.current.backup;
+    let unused: Vec<&str> = spec
+        .storages
+        .keys()
+        .map(String::as_str)
+        .filter(|name| !spec.uses(name))
+        .collect();
+
+    let mut inspected = Vec::new();
+    for backup in successful.into_iter().rev() {
+        let mut restorability = checker.check(cluster, backup);
+        let is_usable = !restorability.needs_replacement();
+        if is_usable && restorability.is_complete() && restorability.pitr_source().is_err() {
+            restorability = checker.check_with_former_binlogs(cluster, backup, &unused);
+        }
+
+        inspected.push(InspectedBackup {
+            name: backup.meta.name.clone(),
+            restorability,
+        });
+        if is_usable {
+            break;
+        }
+    }
+    inspected
+}
