@@ -71,7 +71,9 @@ impl Connection {
 
     pub(super) fn block_on<T>(&self, task: impl Future<Output = T>) -> T {
         let runtime = self.runtime.as_ref();
-        runtime.expect("only `drop` takes it").block_on(task)
+        runtime
+            .expect("only `drop` takes the runtime")
+            .block_on(task)
     }
 }
 

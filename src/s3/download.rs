@@ -63,7 +63,7 @@ impl Bucket {
 
     /// Returns the last `length` bytes of an object, or all of a shorter one.
     pub fn read_tail(&self, key: &str, length: usize) -> Result<Vec<u8>, RequestError> {
-        let range = HeaderValue::try_from(format!("bytes=-{length}")).expect("it is ASCII");
+        let range = HeaderValue::try_from(format!("bytes=-{length}")).expect("the range is ASCII");
         let request = || {
             let mut request = self.signer.get(key);
             request.headers.insert(RANGE, range.clone());

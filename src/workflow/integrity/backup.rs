@@ -38,7 +38,13 @@ impl InspectedBackup {
     ) -> Self {
         let objects = match bucket.list(path) {
             Ok(objects) => objects,
-            Err(error) => return Self::unchecked(error.into(), path, succeeded),
+            Err(error) => {
+                return Self::without_objects(
+                    Completeness::from_listing_error(error),
+                    path,
+                    succeeded,
+                );
+            }
         };
 
         let stored = StoredBackup::from_listing(path, &objects);
@@ -73,10 +79,17 @@ impl InspectedBackup {
         path: &str,
         succeeded: Option<&BackupObject>,
     ) -> Self {
+        Self::without_objects(Completeness::NotChecked(unchecked), path, succeeded)
+    }
+
+    fn without_objects(data: Completeness, path: &str, succeeded: Option<&BackupObject>) -> Self {
         let started_at = start_time(path, succeeded);
         Self {
-            data: Completeness::NotChecked(unchecked.clone()),
-            position: Some(Err(unchecked)),
+            position: match &data {
+                Completeness::NotChecked(unchecked) => Some(Err(unchecked.clone())),
+                _ => None,
+            },
+            data,
             started_at,
             finished_at: succeeded
                 .and_then(|backup| backup.completed_at)

@@ -9,9 +9,9 @@ use std::rc::Rc;
 use jiff::Timestamp;
 
 use crate::integrity::{
-    BINLOG_TAIL_BYTES, BackupPosition, Binlog, BinlogCheck, Continuity, GtidSet,
-    MAX_GTID_SET_BYTES, StoredBinlog, Unchecked, binlog_key_prefix, compare_binlogs, is_conclusive,
-    last_event_time, list_binlogs,
+    BINLOG_TAIL_BYTES, BackupPosition, Binlog, BinlogCheck, BinlogComparison, Continuity, GtidSet,
+    MAX_GTID_SET_BYTES, Recoverer, StoredBinlog, Unchecked, binlog_key_prefix, last_event_time,
+    list_binlogs,
 };
 use crate::model::live::{ErrorReason, RequestError};
 use crate::s3::Bucket;
@@ -30,6 +30,7 @@ pub(crate) struct BinlogFolder {
 struct FolderReader {
     bucket: Rc<Bucket>,
     folder: String,
+    recoverer: Recoverer,
     /// The binlogs whose sets were not read yet, newest first. `None` before the listing.
     unread: Option<Vec<StoredBinlog>>,
     binlogs: Vec<Binlog>,
@@ -48,6 +49,7 @@ impl BinlogFolder {
         let reader = bucket.map(|bucket| FolderReader {
             bucket,
             folder: folder.to_owned(),
+            recoverer: Recoverer::Unknown,
             unread: None,
             binlogs: Vec::new(),
             end_times: BTreeMap::new(),
@@ -58,6 +60,14 @@ impl BinlogFolder {
             is_active,
             reader: reader.map_err(Unchecked::from),
         }
+    }
+
+    /// Sets the recoverer that a restore would use, if the cluster's version is known.
+    pub(crate) fn with_recoverer(mut self, recoverer: Recoverer) -> Self {
+        if let Ok(reader) = &mut self.reader {
+            reader.recoverer = recoverer;
+        }
+        self
     }
 
     pub(super) fn compare(
@@ -103,7 +113,15 @@ impl FolderReader {
                 &self.bucket.list(&binlog_key_prefix(&self.folder))?,
             ),
         };
-        while !unread.is_empty() && !is_conclusive(position, &self.binlogs) {
+        let empty = BinlogComparison {
+            position,
+            backup_started_at,
+            binlogs: &[],
+            recoverer: self.recoverer,
+        };
+        let has_enough =
+            |binlogs: &[Binlog]| BinlogComparison { binlogs, ..empty }.has_enough_binlogs();
+        while !unread.is_empty() && !has_enough(&self.binlogs) {
             let batch_size = self.binlogs.len().max(FIRST_BATCH).min(unread.len());
             self.read_sets(unread.drain(..batch_size).collect())?;
         }
@@ -119,12 +137,8 @@ impl FolderReader {
             let entry = self.end_times.entry(binlog.key.clone());
             *entry.or_insert_with(|| read_end_time(binlog))
         };
-        Ok(compare_binlogs(
-            position,
-            backup_started_at,
-            &self.binlogs,
-            end_time,
-        ))
+        let binlogs = &self.binlogs;
+        Ok(BinlogComparison { binlogs, ..empty }.continuity(end_time))
     }
 
     fn read_sets(&mut self, batch: Vec<StoredBinlog>) -> Result<(), Unchecked> {

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use super::{BinlogFolder, CheckOptions, InspectedBackup, StorageKeys};
 use crate::backups::recorded_storage;
-use crate::integrity::{Completeness, Restorability, Unchecked};
+use crate::integrity::{Completeness, Recoverer, Restorability, Unchecked};
 use crate::kubernetes::KubeClient;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::live::{ErrorReason, RequestError};
@@ -27,6 +27,7 @@ pub(crate) struct ClusterStorages<'a> {
 pub(crate) struct BackupChecker {
     keys: StorageKeys,
     options: CheckOptions,
+    recoverer: Recoverer,
     created: Instant,
     /// By the name of the bucket and the settings of the storage.
     buckets: BTreeMap<(String, String), Rc<Bucket>>,
@@ -43,11 +44,20 @@ impl BackupChecker {
         Self {
             keys,
             options,
+            recoverer: Recoverer::Unknown,
             created: Instant::now(),
             buckets: BTreeMap::new(),
             unreachable: BTreeMap::new(),
             backups: BTreeMap::new(),
             binlog_folders: BTreeMap::new(),
+        }
+    }
+
+    /// Sets the cluster's `crVersion`. Without it, only what every version restores is promised.
+    pub(crate) fn with_cr_version(self, cr_version: &str) -> Self {
+        Self {
+            recoverer: Recoverer::from_cr_version(cr_version),
+            ..self
         }
     }
 
@@ -75,12 +85,14 @@ impl BackupChecker {
             if is_selected(name) && !self.binlog_folders.contains_key(name) {
                 let (bucket_name, folder) = storage.binlog_folder();
                 let bucket = self.open(cluster, storage, &bucket_name);
-                let binlogs = BinlogFolder::new(name, active == Some(name), bucket, &folder);
+                let binlogs = BinlogFolder::new(name, active == Some(name), bucket, &folder)
+                    .with_recoverer(self.recoverer);
                 self.binlog_folders.insert(name.clone(), binlogs);
             }
         }
 
-        // This comes last, because a deep check can outlast the time limit for reading Secrets.
+        // The binlog buckets are opened first: a deep check can outlast the time limit for reading
+        // their Secrets.
         let inspected = self.inspect_once(cluster, backup);
         let folders = self.binlog_folders.iter_mut();
         let selected = folders.filter_map(|(name, folder)| is_selected(name).then_some(folder));

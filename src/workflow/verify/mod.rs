@@ -78,7 +78,8 @@ pub(crate) fn verify_proposal(
         now: timer.now(),
         on_progress: request.on_download,
     };
-    let mut checker = BackupChecker::new(keys.clone(), options);
+    let mut checker = BackupChecker::new(keys.clone(), options)
+        .with_cr_version(&git.desired.rules.cr_version.to_string());
     let result = loop {
         checker.refresh(stored_backup::keys_for_change(&keys, &git));
         client.set_time_limit(timer.poll_timeout());

@@ -84,7 +84,7 @@ impl StoredBackupCheck<'_> {
             spec: &desired.cluster.backup,
         };
 
-        // A test backup on a storage that the incident left only has to show that it works again.
+        // Before a failback, no binlogs go to the original storage, so only the data is checked.
         let original_storages = &self.git.proposal.original_storages;
         let is_on_original = (self.request.storage.as_ref())
             .is_some_and(|storage| original_storages.contains_key(storage));

@@ -120,6 +120,17 @@ fn damage_fails_and_the_next_step_is_a_new_backup() {
 }
 
 #[test]
+fn a_deleted_bucket_is_damage() {
+    let missing = FakeS3::always(s3_error(404, "NoSuchBucket"));
+    let incident = StoredIncident::protected_on(ObjectStore::behind(missing));
+    incident.add_backup("nightly", "10:20", &BackupFiles::new(100));
+
+    let check = incident.check("objects", &[]);
+
+    check.assert_outcome("failed", "damaged: its bucket does not exist");
+}
+
+#[test]
 fn only_a_deep_check_finds_a_change_that_left_the_etag() {
     let (incident, path) = with_backup();
     let complete = format!("complete: {SIZE}, all downloaded and verified");

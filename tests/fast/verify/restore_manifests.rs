@@ -98,6 +98,24 @@ fn the_newest_backup_wins_on_either_storage_unless_it_cannot_be_read() {
 }
 
 #[test]
+fn a_backup_that_was_not_read_does_not_win_over_a_newer_one_that_could_not_be() {
+    let incident = StoredIncident::protected();
+    incident.add_old_backup("before", "03:00", &BackupFiles::new(10));
+    incident.add_backup("nightly", "10:20", &BackupFiles::new(100));
+    incident.fixture.repo.write("../keys", KEY_FILE);
+    incident.new.s3.set_response(s3_error(403, "AccessDenied"));
+
+    let run =
+        incident.verify_without_secrets(&[&["--credentials", "../keys"], &FLAGS[..]].concat());
+
+    assert!(
+        run.stderr
+            .contains("a restore of `nightly` and of `before`"),
+        "{run:?}"
+    );
+}
+
+#[test]
 fn the_key_of_the_new_storage_is_not_sent_to_the_old_one() {
     let incident = StoredIncident::protected();
     incident.add_old_backup("before", "03:00", &BackupFiles::new(10));

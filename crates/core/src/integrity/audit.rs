@@ -103,11 +103,11 @@ impl<'a> Audit<'a> {
 
         // The sidecar of operator 1.19 writes neither `sst_info` nor its replacement.
         if backup.timeline_file().is_none() && backup.sst_info.manifest.is_none() {
-            let may_be_by_sidecar = match backup.info_file() {
-                Some(info) => info.may_be_by_sidecar(&read(info.object, MAX_METADATA_BYTES)?),
+            let may_be_sidecar_backup = match backup.info_file() {
+                Some(info) => info.may_be_sidecar_backup(&read(info.object, MAX_METADATA_BYTES)?),
                 None => false,
             };
-            if !may_be_by_sidecar {
+            if !may_be_sidecar_backup {
                 audit.record(DamageKind::MissingFile, || {
                     "`sst_info` is missing".to_owned()
                 });

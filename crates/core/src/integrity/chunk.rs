@@ -88,9 +88,10 @@ pub(super) fn payload(chunk: &[u8]) -> Result<&[u8], FormatError> {
 
 /// Verifies one chunk while it is downloaded, in constant memory.
 ///
-/// The chunk has to match its own CRC-32 and the MD5 digest in the manifest. MD5 is much slower,
-/// so it is skipped if the `ETag` shows that the right chunk was uploaded, the header is the
-/// expected one, and the CRC-32 can show that the data is unchanged. Chunks in other formats, such as sparse ones, are verified by MD5 alone.
+/// The chunk has to match its own CRC-32 and the MD5 digest in the manifest. MD5 is much slower, so
+/// it is skipped for a payload chunk with the expected header and `ETag`: the `ETag` shows that the
+/// right chunk was uploaded, and the CRC-32 that it is unchanged. Chunks in other formats, such as
+/// sparse ones, are verified by MD5 alone.
 pub struct ChunkVerifier {
     expected: Md5Digest,
     /// The header that a payload chunk has up to the end of its path, if the `ETag` matches.

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Unchecked;
+use crate::model::live::{ErrorReason, RequestError};
 use crate::model::quantity::format_size;
 
 /// Whether all data of a backup is in the bucket.
@@ -71,6 +72,22 @@ pub enum DamageKind {
     UnlistedChunk,
     /// A chunk does not match its checksum, or does not continue the previous one.
     CorruptChunk,
+}
+
+impl Completeness {
+    /// Returns the result for a backup whose objects could not be listed.
+    pub fn from_listing_error(error: RequestError) -> Self {
+        if error.reason != ErrorReason::Absent {
+            return Self::NotChecked(error.into());
+        }
+
+        let damage = vec![Damage {
+            kind: DamageKind::NoData,
+            count: 1,
+            example: "its bucket does not exist".to_owned(),
+        }];
+        Self::Damaged { damage }
+    }
 }
 
 impl fmt::Display for Completeness {

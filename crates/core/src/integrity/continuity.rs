@@ -1,17 +1,12 @@
-//! Finds out whether binlogs continue a backup without a gap.
-//!
-//! The operator's recoverer replays the binlogs of the backup's timeline and never compares their
-//! GTID sets with each other. It skips a gap without an error (docs/operator.md 12.4).
+//! The answer to the question whether binlogs continue a backup without a gap.
 
 use std::fmt;
-use std::ops::RangeInclusive;
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{BackupPosition, Binlog, StoredBinlog, Unchecked};
-use crate::model::live::ErrorReason;
+use super::Unchecked;
 
 /// Whether the binlogs in one location continue a backup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -63,131 +58,6 @@ pub struct Gap {
     pub from: Option<Timestamp>,
     /// When the binlog after the gap begins.
     pub to: Timestamp,
-}
-
-/// The binlogs of a timeline, followed from the last transaction of a backup.
-struct Chain<'a> {
-    /// The last transaction before the first gap, and the binlog that ends with it.
-    end: ChainEnd<'a>,
-    holes: Vec<Hole<'a>>,
-}
-
-#[derive(Clone, Copy)]
-struct ChainEnd<'a> {
-    number: u64,
-    /// `None` if no binlog reaches the backup.
-    binlog: Option<&'a StoredBinlog>,
-}
-
-struct Hole<'a> {
-    numbers: RangeInclusive<u64>,
-    previous: Option<&'a StoredBinlog>,
-    next: &'a StoredBinlog,
-}
-
-impl<'a> Chain<'a> {
-    fn follow(position: &BackupPosition, binlogs: &'a [Binlog]) -> Self {
-        let mut intervals: Vec<(&RangeInclusive<u64>, &StoredBinlog)> = Vec::new();
-        for binlog in binlogs {
-            let own = binlog.gtids.intervals(&position.timeline).iter();
-            intervals.extend(own.map(|interval| (interval, &binlog.stored)));
-        }
-        intervals.sort_by_key(|(interval, _)| *interval.start());
-
-        let mut reached = ChainEnd {
-            number: position.executed.last_number(&position.timeline),
-            binlog: None,
-        };
-        let mut end_before_holes = None;
-        let mut holes = Vec::new();
-        for (interval, binlog) in intervals {
-            if *interval.start() > reached.number + 1 {
-                end_before_holes.get_or_insert(reached);
-                holes.push(Hole {
-                    numbers: reached.number + 1..=interval.start() - 1,
-                    previous: reached.binlog,
-                    next: binlog,
-                });
-            }
-            // Binlogs overlap if the collector has read from several nodes.
-            if *interval.end() >= reached.number {
-                reached = ChainEnd {
-                    number: *interval.end(),
-                    binlog: Some(binlog),
-                };
-            }
-        }
-
-        Self {
-            end: end_before_holes.unwrap_or(reached),
-            holes,
-        }
-    }
-}
-
-/// Returns whether older binlogs than these cannot change the result of [`compare_binlogs`].
-pub fn is_conclusive(position: &BackupPosition, newest_binlogs: &[Binlog]) -> bool {
-    let chain = Chain::follow(position, newest_binlogs);
-    chain.end.binlog.is_some() && chain.holes.is_empty()
-}
-
-/// Compares the GTID sets of binlogs with that of a backup that began at `started_at`.
-///
-/// `end_time` returns the time of a binlog's last event. It is only called for the binlogs at the
-/// end of a continuous run.
-pub fn compare_binlogs(
-    position: &BackupPosition,
-    started_at: Option<Timestamp>,
-    binlogs: &[Binlog],
-    mut end_time: impl FnMut(&StoredBinlog) -> Timestamp,
-) -> Continuity {
-    let timeline = &position.timeline;
-    let Chain { end, holes } = Chain::follow(position, binlogs);
-    let transactions = end.number - position.executed.last_number(timeline);
-    let replay = Replay {
-        transactions,
-        last_transaction: (transactions > 0).then(|| format!("{timeline}:{}", end.number)),
-        until: end.binlog.map(&mut end_time),
-    };
-
-    if !holes.is_empty() {
-        let to_gap = |hole: Hole<'_>| {
-            let (first, last) = hole.numbers.into_inner();
-            Gap {
-                gtids: format!("{timeline}:{first}-{last}"),
-                transactions: last - first + 1,
-                from: hole.previous.map(&mut end_time),
-                to: hole.next.first_event_at,
-            }
-        };
-        let gaps = holes.into_iter().map(to_gap).collect();
-        return Continuity::Gap { replay, gaps };
-    }
-
-    // These binlogs began after the backup, and the recoverer leaves them out.
-    let mut skipped = binlogs.iter().filter(|binlog| {
-        binlog.gtids.intervals(timeline).is_empty()
-            && !binlog.gtids.is_empty()
-            && started_at.is_some_and(|start| binlog.stored.first_event_at > start)
-    });
-    if (skipped.clone()).any(|binlog| binlog.gtids.shares_a_source_with(&position.executed)) {
-        return Continuity::NotChecked(Unchecked::new(
-            ErrorReason::NotModelled,
-            "binlogs after the backup have only transactions of another source, which operator \
-             1.20 does not replay: the cluster is a replica, or the collector's GTID cache is stale",
-        ));
-    }
-
-    let chain_end = end.binlog.map(|binlog| binlog.first_event_at);
-    let other_timeline_start = (&mut skipped)
-        .map(|binlog| binlog.stored.first_event_at)
-        .filter(|start| Some(*start) > chain_end)
-        .min();
-    match (other_timeline_start, end.binlog) {
-        (Some(since), _) => Continuity::Superseded { replay, since },
-        (None, Some(_)) => Continuity::Continuous(replay),
-        (None, None) => Continuity::Pending,
-    }
 }
 
 impl Continuity {

@@ -61,6 +61,10 @@ impl GtidSet {
         ends.max().unwrap_or(0)
     }
 
+    pub(super) fn sources(&self) -> impl Iterator<Item = &str> {
+        self.0.keys().map(String::as_str)
+    }
+
     pub(super) fn shares_a_source_with(&self, other: &Self) -> bool {
         self.0.keys().any(|source| other.0.contains_key(source))
     }

@@ -97,7 +97,7 @@ impl MetadataFile<'_> {
 
     /// Returns whether `xtrabackup_info` has the command line of the operator's sidecar, or cannot
     /// be decoded.
-    pub(super) fn may_be_by_sidecar(&self, object: &[u8]) -> bool {
+    pub(super) fn may_be_sidecar_backup(&self, object: &[u8]) -> bool {
         let Ok(text) = self.decode(object) else {
             return true;
         };

@@ -4,7 +4,7 @@
 //!
 //! 1. Is the backup complete? [`StoredBackup`] sorts a listing into the parts of a backup, and an
 //!    [`Audit`] compares them with the backup's manifest.
-//! 2. Do the binlogs continue it? [`compare_binlogs`] compares their GTID sets with the backup's
+//! 2. Do the binlogs continue it? A [`BinlogComparison`] compares their GTID sets with the
 //!    [`BackupPosition`].
 //!
 //! The caller reads the objects. What it could not read is [`Unchecked`], which is neither damage
@@ -12,6 +12,7 @@
 
 mod audit;
 mod binlog;
+mod chain;
 mod chunk;
 mod completeness;
 mod compression;
@@ -22,6 +23,7 @@ mod manifest;
 mod metadata;
 #[cfg(test)]
 mod properties;
+mod recoverer;
 mod restorability;
 mod timeline;
 
@@ -32,10 +34,11 @@ pub use binlog::{
 };
 pub use chunk::{ChunkVerifier, VerifiedChunk};
 pub use completeness::{BackupContents, Completeness, Damage, DamageKind};
-pub use continuity::{Continuity, Gap, Replay, compare_binlogs, is_conclusive};
+pub use continuity::{Continuity, Gap, Replay};
 pub use gtid::GtidSet;
 pub use layout::{StoredBackup, backup_start_time};
 pub use metadata::{BackupPosition, MAX_METADATA_BYTES, MetadataFile};
+pub use recoverer::{BinlogComparison, Recoverer};
 pub use restorability::{BinlogCheck, Restorability, Unchecked};
 pub use timeline::{RestorableRange, Timeline, best_backup};
 

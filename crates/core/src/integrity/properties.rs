@@ -85,9 +85,18 @@ fn binlog(first: u64, last: u64) -> Binlog {
     }
 }
 
+fn comparison<'a>(position: &'a BackupPosition, binlogs: &'a [Binlog]) -> BinlogComparison<'a> {
+    BinlogComparison {
+        position,
+        backup_started_at: None,
+        binlogs,
+        recoverer: Recoverer::ByGtid,
+    }
+}
+
 fn compare(backup_end: u64, binlogs: &[Binlog]) -> Continuity {
     let end_time = |binlog: &StoredBinlog| second(binlog.key.parse().unwrap());
-    compare_binlogs(&position(backup_end), None, binlogs, end_time)
+    comparison(&position(backup_end), binlogs).continuity(end_time)
 }
 
 fn position(backup_end: u64) -> BackupPosition {
@@ -235,7 +244,7 @@ proptest! {
     }
 
     #[test]
-    fn unread_binlogs_cannot_turn_a_conclusive_result_into_a_gap(
+    fn unread_binlogs_cannot_hide_a_gap(
         backup_end in 1..50_u64,
         mut intervals in intervals(),
         read: Index,
@@ -244,8 +253,8 @@ proptest! {
         let binlogs: Vec<Binlog> = intervals.iter().map(|&(a, b)| binlog(a, b)).collect();
         let newest = &binlogs[..read.index(binlogs.len() + 1)];
 
-        if is_conclusive(&position(backup_end), newest) {
-            prop_assert!(matches!(compare(backup_end, &binlogs), Continuity::Continuous(_)));
+        if comparison(&position(backup_end), newest).has_enough_binlogs() {
+            prop_assert!(!compare(backup_end, &binlogs).is_broken());
         }
     }
 }

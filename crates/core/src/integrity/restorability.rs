@@ -84,7 +84,7 @@ impl Restorability {
     }
 
     /// Explains why the binlogs that are being collected cannot bring this backup up to the
-    /// present. Only a new full backup mends that.
+    /// present. Only a new full backup fixes that.
     pub fn binlog_break(&self) -> Option<String> {
         let active = self.active_binlogs()?;
         if active.continuity.is_broken() {
@@ -101,7 +101,8 @@ impl Restorability {
     /// Returns whether an older backup of the cluster may restore more than this one. After a gap
     /// it cannot, because it has the same gap.
     pub fn may_be_worse_than_older_backups(&self) -> bool {
-        self.damage().is_some() || self.pitr_refused
+        let is_unreadable = matches!(&self.data, Completeness::NotChecked(unchecked) if unchecked.reason.is_failure());
+        self.damage().is_some() || is_unreadable || self.pitr_refused
     }
 
     /// Returns the first obstacle to checking the data or the binlogs that are being collected.

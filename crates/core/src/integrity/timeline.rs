@@ -91,37 +91,30 @@ fn collect_gaps(backups: &[(&str, &Restorability)]) -> Vec<Gap> {
 
 /// Returns the backup whose restore loses the least data, among those that may be restorable.
 ///
-/// A backup whose storage could not be read comes last, because a restore could not read it
-/// either. One that leeward did not try to read, such as a backup on a volume, counts by its time.
+/// A backup whose storage could not be read gives way to any that is known to be complete. One that
+/// leeward did not try to read, such as a backup on a volume, counts by its time.
 pub fn best_backup<T>(
     backups: impl IntoIterator<Item = T>,
     restorability: impl Fn(&T) -> &Restorability,
 ) -> Option<T> {
-    let rank = |backup: &Restorability| {
-        let is_readable = match &backup.data {
-            Completeness::Complete(_) => true,
-            Completeness::NotChecked(unchecked) => !unchecked.reason.is_failure(),
-            Completeness::Damaged { .. } | Completeness::Uploading => return None,
-        };
-        let replay = backup
-            .pitr_source()
-            .ok()
-            .and_then(|check| check.continuity.replay());
-        let reaches = replay
-            .and_then(|replay| replay.until)
-            .max(backup.finished_at);
-        Some((
-            is_readable,
-            reaches,
+    let mut candidates: Vec<T> = backups.into_iter().collect();
+    let has_complete = candidates
+        .iter()
+        .any(|backup| restorability(backup).is_complete());
+    candidates.retain(|backup| match &restorability(backup).data {
+        Completeness::Complete(_) => true,
+        Completeness::NotChecked(unchecked) => !(has_complete && unchecked.reason.is_failure()),
+        Completeness::Damaged { .. } | Completeness::Uploading => false,
+    });
+
+    candidates.into_iter().max_by_key(|backup| {
+        let backup = restorability(backup);
+        let binlogs = backup.pitr_source().ok();
+        let replayed_until = binlogs.and_then(|binlogs| binlogs.continuity.replay()?.until);
+        (
+            replayed_until.max(backup.finished_at),
             backup.is_complete(),
             backup.finished_at,
-        ))
-    };
-
-    let ranked = backups
-        .into_iter()
-        .filter_map(|backup| Some((rank(restorability(&backup))?, backup)));
-    ranked
-        .max_by_key(|(rank, _)| *rank)
-        .map(|(_, backup)| backup)
+        )
+    })
 }

@@ -129,7 +129,9 @@ impl TestBackup<'_> {
 
         match newer.max_by_key(|backup| backup.meta.created_at) {
             Some(backup) => BackupChoice::Follow(backup.meta.name),
-            None if creation == BackupCreation::Allowed => {
+            None if creation == BackupCreation::Allowed
+                && !self.existing_tests(backups).iter().any(is_in_progress) =>
+            {
                 BackupChoice::Create(self.next_name(backups))
             }
             None => BackupChoice::None,

@@ -1,0 +1,332 @@
+//! Predicts what the operator's recoverer does with the binlogs in a folder (`setBinlogs` in
+//! `cmd/pitr/recoverer` of the operator).
+//!
+//! The recoverer never compares the GTID sets of binlogs with each other, so it skips missing
+//! transactions without an error (docs/operator.md 12.4).
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+use jiff::Timestamp;
+
+use super::chain::{Chain, MissingRange};
+use super::{BackupPosition, Binlog, Continuity, Gap, Replay, StoredBinlog, Unchecked};
+use crate::model::live::ErrorReason;
+use crate::model::version::Version;
+
+const SKIPPED_BINLOGS: &str = "some binlogs have only transactions of another source: the cluster \
+    is a replica, another cluster writes to the folder, or the collector's GTID cache is stale";
+const REPEATED_SET: &str =
+    "two binlogs have the same GTID set: the collector's GTID cache is stale";
+const OTHER_SOURCE_GAP: &str = "transactions of another source than the cluster are missing";
+const DEPENDS_ON_VERSION: &str = "the collector has changed nodes, and only a cluster with \
+    crVersion 1.20 or later replays these binlogs without a gap";
+
+/// How a recoverer selects the binlogs to replay.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Recoverer {
+    /// Up to 1.19: from the newest name backwards, until a binlog overlaps the backup. That misses
+    /// a binlog that another node began earlier and closed later.
+    ByName,
+    /// From 1.20 on: all binlogs of the backup's timeline that end after it.
+    ByGtid,
+    /// Either of them. Only what holds for both is promised.
+    #[default]
+    Unknown,
+}
+
+impl Recoverer {
+    /// The recoverer comes from the init image, which follows `crVersion`.
+    pub fn from_cr_version(cr_version: &str) -> Self {
+        match Version::parse(cr_version) {
+            Ok(version) if version.minor >= 20 => Self::ByGtid,
+            Ok(_) => Self::ByName,
+            Err(_) => Self::Unknown,
+        }
+    }
+}
+
+/// A backup, and the binlogs of one folder that were read so far.
+#[derive(Debug, Clone, Copy)]
+pub struct BinlogComparison<'a> {
+    pub position: &'a BackupPosition,
+    pub backup_started_at: Option<Timestamp>,
+    /// The newest binlogs of the folder, or all of them.
+    pub binlogs: &'a [Binlog],
+    pub recoverer: Recoverer,
+}
+
+impl<'a> BinlogComparison<'a> {
+    /// Returns whether the older binlogs need not be read: these reach back to the backup's
+    /// position, and no transaction after it is missing.
+    pub fn has_enough_binlogs(&self) -> bool {
+        let mut of_timeline = self
+            .binlogs
+            .iter()
+            .filter(|binlog| self.is_on_timeline(binlog));
+        of_timeline.next().is_some() && self.follow(self.binlogs).missing.is_empty()
+    }
+
+    /// `end_time` returns the time of a binlog's last event. It is only called for the binlogs at
+    /// the end of a continuous run.
+    pub fn continuity(&self, mut end_time: impl FnMut(&StoredBinlog) -> Timestamp) -> Continuity {
+        let by_gtid = self.follow(self.binlogs);
+        let is_continuous_by_gtid = by_gtid.missing.is_empty();
+        let Chain { end, missing } = match self.recoverer {
+            Recoverer::ByGtid => by_gtid,
+            Recoverer::ByName | Recoverer::Unknown => self.follow(self.selected_by_name()),
+        };
+        if self.recoverer == Recoverer::Unknown && is_continuous_by_gtid && !missing.is_empty() {
+            return not_checked(DEPENDS_ON_VERSION);
+        }
+
+        let timeline = &self.position.timeline;
+        let chain_end = end.binlog.map(|binlog| binlog.first_event_at);
+        let doubt = self.doubt_until(chain_end);
+        let transactions = end.number - self.position.executed.last_number(timeline);
+        let replay = match doubt {
+            Some(_) => Replay::default(),
+            None => Replay {
+                transactions,
+                last_transaction: (transactions > 0).then(|| format!("{timeline}:{}", end.number)),
+                until: end.binlog.map(&mut end_time),
+            },
+        };
+
+        if !missing.is_empty() {
+            let to_gap = |range: MissingRange<'_>| {
+                let (first, last) = range.numbers.into_inner();
+                Gap {
+                    gtids: format!("{timeline}:{first}-{last}"),
+                    transactions: last - first + 1,
+                    from: range.previous.map(&mut end_time),
+                    to: range.next.first_event_at,
+                }
+            };
+            let gaps = missing.into_iter().map(to_gap).collect();
+            return Continuity::Gap { replay, gaps };
+        }
+
+        if let Some(reason) = doubt {
+            return not_checked(reason);
+        }
+        // A new timeline has a source that the backup cannot know.
+        let is_known_source =
+            |binlog: &Binlog| binlog.gtids.shares_a_source_with(&self.position.executed);
+        if self.foreign_binlogs().any(is_known_source) {
+            return not_checked(SKIPPED_BINLOGS);
+        }
+
+        let foreign_starts = self
+            .foreign_binlogs()
+            .map(|binlog| binlog.stored.first_event_at);
+        match (foreign_starts.min(), end.binlog) {
+            (Some(since), _) => Continuity::Superseded { replay, since },
+            (None, Some(_)) => Continuity::Continuous(replay),
+            (None, None) => Continuity::Pending,
+        }
+    }
+
+    fn follow(&self, binlogs: impl IntoIterator<Item = &'a Binlog>) -> Chain<'a> {
+        Chain::follow(&self.position.timeline, &self.position.executed, binlogs)
+    }
+
+    fn selected_by_name(&self) -> Vec<&'a Binlog> {
+        let timeline = &self.position.timeline;
+        let backup_end = self.position.executed.last_number(timeline);
+        let overlaps_backup = |binlog: &&Binlog| {
+            let mut intervals = binlog.gtids.intervals(timeline).iter();
+            intervals.any(|interval| *interval.start() <= backup_end)
+        };
+
+        let mut binlogs: Vec<&Binlog> = self.binlogs.iter().collect();
+        binlogs.sort_by_key(|binlog| Reverse(&binlog.stored.key));
+        if let Some(index) = binlogs.iter().position(overlaps_backup) {
+            binlogs.truncate(index + 1);
+        }
+        binlogs
+    }
+
+    /// Returns a reason not to trust a replay that ends with the binlog that began at `chain_end`,
+    /// although the numbers of the timeline are consecutive.
+    fn doubt_until(&self, chain_end: Option<Timestamp>) -> Option<&'static str> {
+        if self.has_repeated_set() {
+            return Some(REPEATED_SET);
+        }
+
+        let is_replayed = |binlog: &&Binlog| Some(binlog.stored.first_event_at) <= chain_end;
+        if self.foreign_binlogs().any(|binlog| is_replayed(&binlog)) {
+            return Some(SKIPPED_BINLOGS);
+        }
+
+        let BackupPosition { executed, timeline } = self.position;
+        let replayed = self
+            .binlogs
+            .iter()
+            .filter(is_replayed)
+            .filter(|binlog| self.is_on_timeline(binlog));
+        let has_gap = |source| {
+            !Chain::follow(source, executed, replayed.clone())
+                .missing
+                .is_empty()
+        };
+        let mut other_sources = executed.sources().filter(|source| source != timeline);
+        other_sources.any(has_gap).then_some(OTHER_SOURCE_GAP)
+    }
+
+    /// Returns whether a binlog that began after the backup has the set of an earlier one. The
+    /// collector does that if the name of a binlog is still in its cache from an earlier life of
+    /// the node. The transactions that the binlog really has are then unknown.
+    fn has_repeated_set(&self) -> bool {
+        let mut first_start: BTreeMap<Vec<(u64, u64)>, Timestamp> = BTreeMap::new();
+        let of_timeline = self
+            .binlogs
+            .iter()
+            .filter(|binlog| self.is_on_timeline(binlog));
+        let numbers = |binlog: &Binlog| {
+            let intervals = binlog
+                .gtids
+                .intervals(&self.position.timeline)
+                .iter()
+                .cloned();
+            intervals.map(RangeInclusive::into_inner).collect()
+        };
+
+        for binlog in of_timeline.clone() {
+            let start = binlog.stored.first_event_at;
+            let first = first_start.entry(numbers(binlog)).or_insert(start);
+            *first = start.min(*first);
+        }
+        of_timeline
+            .filter(|binlog| self.began_after_backup(binlog))
+            .any(|binlog| first_start[&numbers(binlog)] < binlog.stored.first_event_at)
+    }
+
+    /// Returns the binlogs that began after the backup and have no transaction of its timeline.
+    fn foreign_binlogs(&self) -> impl Iterator<Item = &'a Binlog> {
+        self.binlogs.iter().filter(|binlog| {
+            !self.is_on_timeline(binlog)
+                && !binlog.gtids.is_empty()
+                && self.began_after_backup(binlog)
+        })
+    }
+
+    fn is_on_timeline(&self, binlog: &Binlog) -> bool {
+        !binlog.gtids.intervals(&self.position.timeline).is_empty()
+    }
+
+    fn began_after_backup(&self, binlog: &Binlog) -> bool {
+        (self.backup_started_at).is_some_and(|start| binlog.stored.first_event_at > start)
+    }
+}
+
+fn not_checked(reason: &str) -> Continuity {
+    Continuity::NotChecked(Unchecked::new(ErrorReason::NotModelled, reason))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::integrity::GtidSet;
+
+    /// Expands `U` to the UUID of the backup's timeline, and `S` to that of another source.
+    fn gtids(text: &str) -> GtidSet {
+        let uuid = |digit: &str| format!("{}-0000-0000-0000-000000000000", digit.repeat(8));
+        GtidSet::parse(&text.replace('U', &uuid("1")).replace('S', &uuid("2"))).unwrap()
+    }
+
+    /// Compares a backup that began in second 100 with binlogs, each given by its start and set.
+    fn compare(recoverer: Recoverer, executed: &str, binlogs: &[(i64, &str)]) -> Continuity {
+        let to_binlog = |&(second, set): &(i64, &str)| Binlog {
+            stored: StoredBinlog {
+                key: format!("binlog_{second:010}"),
+                size: 1,
+                first_event_at: Timestamp::from_second(second).unwrap(),
+            },
+            gtids: gtids(set),
+        };
+        let position = BackupPosition {
+            executed: gtids(executed),
+            timeline: gtids("U:1").sources().collect(),
+        };
+
+        let comparison = BinlogComparison {
+            position: &position,
+            backup_started_at: Timestamp::from_second(100).ok(),
+            binlogs: &binlogs.iter().map(to_binlog).collect::<Vec<_>>(),
+            recoverer,
+        };
+        comparison.continuity(|binlog| binlog.first_event_at)
+    }
+
+    #[test]
+    fn only_the_recoverer_of_1_20_finds_a_binlog_that_another_node_began_earlier() {
+        let binlogs = [
+            (10, "U:1-40"),
+            (60, "U:11-20"),
+            (120, "U:21-30"),
+            (200, "U:41-50"),
+        ];
+        let with = |cr_version| compare(Recoverer::from_cr_version(cr_version), "U:1-15", &binlogs);
+
+        assert!(
+            matches!(with("1.20.0"), Continuity::Continuous(replay) if replay.transactions == 35)
+        );
+        assert!(
+            matches!(with("1.19.0"), Continuity::Gap { gaps, .. } if gaps[0].transactions == 10)
+        );
+        assert_eq!(with(""), not_checked(DEPENDS_ON_VERSION));
+    }
+
+    #[test]
+    fn consecutive_numbers_prove_nothing_if_the_recoverer_skips_or_misplaces_binlogs() {
+        for (executed, binlogs, reason) in [
+            (
+                "U:1-10",
+                [(90, "U:5-20"), (110, "U:21-30"), (900, "U:5-20")],
+                REPEATED_SET,
+            ),
+            (
+                "U:1-10",
+                [(90, "U:5-20"), (110, "S:1-9"), (120, "U:21")],
+                SKIPPED_BINLOGS,
+            ),
+            (
+                "U:1-10,S:1-5",
+                [(90, "U:5-20"), (110, "U:21"), (120, "S:6")],
+                SKIPPED_BINLOGS,
+            ),
+            (
+                "U:1-10,S:1-5",
+                [(90, "U:5-20"), (110, "U:21,S:9"), (120, "U:22")],
+                OTHER_SOURCE_GAP,
+            ),
+        ] {
+            let continuity = compare(Recoverer::ByGtid, executed, &binlogs);
+            assert_eq!(continuity, not_checked(reason), "{binlogs:?}");
+        }
+    }
+
+    #[test]
+    fn a_gap_promises_no_replay_if_binlogs_before_it_are_skipped() {
+        let binlogs = [(90, "U:5-20"), (110, "S:1-9"), (120, "U:21"), (130, "U:25")];
+
+        let continuity = compare(Recoverer::ByGtid, "U:1-10", &binlogs);
+
+        assert!(continuity.is_broken());
+        assert_eq!(continuity.replay(), Some(&Replay::default()));
+    }
+
+    #[test]
+    fn what_happened_before_the_backup_raises_no_alarm() {
+        let binlogs = [(10, "S:1-9"), (20, "U:1-4"), (30, "U:1-4"), (90, "U:5-20")];
+
+        let continuity = compare(Recoverer::Unknown, "U:1-10,S:1-3", &binlogs);
+
+        assert!(
+            matches!(continuity, Continuity::Continuous(_)),
+            "{continuity}"
+        );
+    }
+}
