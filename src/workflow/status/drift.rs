@@ -1,11 +1,12 @@
-//! Warnings about schedules and clusters that were added to the base branch during an incident.
+//! Warnings about schedules and clusters that were added to the base branch during an incident, and
+//! about binlogs that have not followed a failback.
 
 use super::built_roots::BuiltRoots;
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
-use crate::plan::check_added_schedules;
+use crate::plan::{check_added_schedules, check_binlogs_away};
 use crate::report::IncidentGitState;
 use crate::workflow::RepositoryOptions;
 use crate::workflow::incidents::{IncidentRecord, IncidentsByCluster};
@@ -37,6 +38,7 @@ pub(super) fn check_additions(
             finding.hint = finding.hint.map(|hint| repository.apply_to_hint(hint));
             findings.push(finding);
         }
+        findings.extend(check_binlogs_away(incident, &cluster.backup));
         findings.extend(check_shared_location(incident, cluster, roots));
     }
 

@@ -64,6 +64,8 @@ fn binlogs_follow_the_schedules_once_their_secret_and_bucket_exist() {
             "cleanup-early",
             "binlogs still go to",
         );
+        let status = incident.run("status").success();
+        assert!(status.stdout.contains("binlogs-away"), "{status:?}");
         let next = next_command(&incident, "--context eu --kubeconfig ../kubeconfig");
         assert!(next.contains("--stage failback --read-secrets"), "{next}");
 

@@ -54,6 +54,18 @@ pub fn check_added_schedules(
     backup.schedules.iter().filter(is_added).map(warn).collect()
 }
 
+/// Warns while the binlogs that a failback has held back still go to the incident's storage.
+pub fn check_binlogs_away(incident: &Incident, backup: &BackupSpec) -> Option<Finding> {
+    let storage = incident.binlogs_remain_on.as_deref()?;
+    let message = format!(
+        "the binlogs of `{}` still go to `{storage}`: keep that storage until a second failback returns them to `{}`",
+        incident.cluster.to_selector(),
+        incident.pitr.original_storage
+    );
+
+    (backup.active_pitr_storage() == Some(storage)).then(|| Finding::warn("binlogs-away", message))
+}
+
 /// Returns whether an incident at stage `resume` has lost a change that only its first stage,
 /// `protect`, can make again: a new storage, the binlog destination or a moved schedule.
 pub(super) fn needs_protect_again(

@@ -34,7 +34,7 @@ pub use binlog_switch::{
     cache_key, find_next_binlog_storage,
 };
 pub use changes::{BackupChange, StorageRole};
-pub use drift::{check_added_schedules, find_returned_schedule};
+pub use drift::{check_added_schedules, check_binlogs_away, find_returned_schedule};
 pub(crate) use failover::POD_FIELDS;
 pub use failover::target_from_patch;
 pub use guard::shared_root::{ClusterInstance, check_instances, describe_instances};

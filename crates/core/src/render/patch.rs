@@ -97,6 +97,9 @@ fn summary(incident: &Incident, cluster_name: &str) -> String {
     let from = describe_failed_storage(incident);
     // For a key rotation, the target is the name of the new Secret, or empty if the Secret stays.
     match incident.action {
+        _ if incident.binlogs_remain_on.is_some() => {
+            format!("full backups of {cluster_name} go to {from} again, but its binlogs do not")
+        }
         Action::Failover => format!(
             "backups of {cluster_name} go to {} while {from} is down",
             incident.destination.target

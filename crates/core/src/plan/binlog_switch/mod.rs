@@ -260,7 +260,9 @@ impl<'a> BinlogSwitch<'a> {
         };
 
         let proven = self.proven_storage()?;
-        let (setting, _) = find_different_setting(proven, self.storage, false)?;
+        // A read with other keys has tested everything but the Secret.
+        let only_keys = matches!(location, LocationState::Read { .. });
+        let (setting, _) = find_different_setting(proven, self.storage, only_keys)?;
         let message = format!(
             "{setting} of `{}` differs from that of `{}` and was not checked{reason}: if the binlog collector cannot use it, \
              every backup stops",

@@ -11,7 +11,7 @@ use super::fixture::PlanCase;
 use crate::lifecycle::{BackupEvidence, NextStep, Rollout, next_step};
 use crate::model::binlog::BinlogExpiry;
 use crate::model::incident::{Action, Stage};
-use crate::plan::{BackupProof, CacheFile, FinishedRestore, LocationState};
+use crate::plan::{BackupProof, CacheFile, FinishedRestore, LocationState, check_binlogs_away};
 
 const NODE: &str = "cluster1-pxc-0.cluster1-pxc.pxc-a.svc.cluster.local";
 const LAST_UPLOAD: &str = "2026-11-22T09:00:00.123456789Z";
@@ -148,6 +148,12 @@ fn cleanup_waits_for_the_binlogs() {
         .with_request(|request| request.stage = Stage::Cleanup)
         .with_subject(|subject| subject.backup_counts = Some([].into()));
 
+    let subject = &cleanup.subject;
+    let merged = subject.incident_in_base.as_ref().unwrap();
+    let warning = |spec| check_binlogs_away(merged, spec).map(|finding| finding.id);
+    assert_eq!(warning(&subject.current.backup), Some("binlogs-away"));
+    assert_eq!(warning(&subject.without_overlay.backup), None);
+
     cleanup.assert_findings(
         "cleanup-early",
         "refuse: binlogs still go to the storage of the incident: a second failback returns them\n  hint: --stage failback",
@@ -276,7 +282,13 @@ fn warns_about_a_binlog_bucket_that_nothing_has_tested() {
         "warn: bucket of `logs` differs from that of `minio-a` and was not checked: if the binlog collector cannot use it, \
          every backup stops\n  hint: --read-secrets",
     );
-    with_location(case, read(CacheFile::Absent)).assert_findings("binlogs-unproven", "");
+    for used_own_secret in [true, false] {
+        let location = LocationState::Read {
+            cache: CacheFile::Absent,
+            used_own_secret,
+        };
+        with_location(case.clone(), location).assert_findings("binlogs-unproven", "");
+    }
     failback(PlanCase::resume()).assert_findings("binlogs-unproven", "");
 }
 
