@@ -50,7 +50,8 @@ pub struct BackupsArgs {
     /// Print a shell script that copies backups and binlogs to TARGET
     ///
     /// TARGET is a storage of the cluster, or a target from leeward.yaml. Without --storage, the
-    /// script copies everything that is not already on the same S3 server as TARGET.
+    /// script copies everything that is not already on the same S3 server as TARGET. With
+    /// --read-secrets, its restore manifests replay the binlogs that continue a backup.
     #[arg(
         long,
         env = "LEEWARD_COPY_TO",

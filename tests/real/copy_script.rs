@@ -10,6 +10,7 @@ use std::process::Output;
 
 use serde_json::{Value, json};
 
+use crate::copy_site::{upload, with_manifest};
 use crate::testbed::Testbed;
 use crate::testbed::certificate::{TestCa, Validity};
 use crate::testbed::kubernetes::ControlPlane;
@@ -77,30 +78,23 @@ pub(crate) fn storage(server: &S3Server, bucket: &str, secret: &str) -> Value {
 /// Uploads three backups in xbcloud's layout, and some binlogs. One chunk is streamed, so the
 /// server has no MD5 for it.
 fn upload_backups(old: &S3Server) {
-    let chunk = |text: &str| text.repeat(4000).into_bytes();
-    let folder = old.folder("to-upload");
-    let write = |key: &str, bytes: &[u8]| {
-        let file = folder.join(key);
-        std::fs::create_dir_all(file.parent().unwrap()).unwrap();
-        std::fs::write(file, bytes).unwrap();
-    };
-
+    let mut objects = Vec::new();
     for day in ["20", "21", "22"] {
         let name = backup_prefix(day);
-        for (suffix, bytes) in [
-            ("/ibdata1.00000000000000000000", chunk("one")),
-            (
-                "/mysql/events_errors#p0 ö.sdi.00000000000000000000",
-                b"{}".to_vec(),
-            ),
-            (".sst_info/sst_info.00000000000000000000", b"[sst]".to_vec()),
-            (".pitr-not-ready", b"x".to_vec()),
-            (".md5", chunk("0123456789abcdef")),
-            // This key starts with the backup's prefix (`-fuller`), but is not part of the backup.
-            ("er/not-of-it", b"other".to_vec()),
-        ] {
-            write(&format!("{name}{suffix}"), &bytes);
-        }
+        let mut chunks = vec![
+            ("ibdata1.00000000000000000000", "one"),
+            ("mysql/events_errors#p0 ö.sdi.00000000000000000000", "{}"),
+        ];
+        chunks.extend((day == "21").then_some((SECOND_CHUNK, "two")));
+
+        objects.extend(with_manifest(&name, &chunks));
+        objects.extend(with_manifest(
+            &format!("{name}.sst_info"),
+            &[("sst_info.00000000000000000000", "[sst]")],
+        ));
+        objects.push((format!("{name}.pitr-not-ready"), Vec::new()));
+        // This key starts with the backup's prefix (`-fuller`), but is not part of the backup.
+        objects.push((format!("{name}er/not-of-it"), b"other".to_vec()));
     }
 
     for key in [
@@ -108,19 +102,13 @@ fn upload_backups(old: &S3Server) {
         "binlog_1763800000_a-gtid-set",
         "last-binlog-set-a",
     ] {
-        write(key, key.as_bytes());
+        objects.push((key.to_owned(), key.into()));
     }
 
     old.create_bucket("pxc-a").unwrap();
-    // `it` is the alias under which `mc` knows the server.
-    old.mc(&["mirror", &folder.display().to_string(), "it/pxc-a/c1"])
-        .unwrap();
-    old.put(
-        "pxc-a",
-        &format!("c1/{}/{SECOND_CHUNK}", backup_prefix("21")),
-        &chunk("two"),
-    )
-    .unwrap();
+    upload(old, "pxc-a/c1", objects);
+    let streamed = format!("c1/{}/{SECOND_CHUNK}", backup_prefix("21"));
+    old.put("pxc-a", &streamed, b"two").unwrap();
 }
 
 /// Sets the policy `reads`, which lets its user read every object except `denied_key`.
@@ -233,7 +221,10 @@ fn assert_copies_match(old: &S3Server, new: &S3Server, copy_folder: &str, name: 
         .filter(|key| !key.contains("fuller"))
         .collect();
 
-    assert_eq!(keys, list_copies(new, copy_folder, name));
+    let mut copies = list_copies(new, copy_folder, name);
+    copies.retain(|key| *key != format!("{name}.restore.yaml"));
+
+    assert_eq!(keys, copies);
     for key in &keys {
         let from = format!("it/pxc-a/c1/{key}");
         let to = format!("it/pxc-b/{copy_folder}/{key}");
@@ -356,7 +347,7 @@ pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbe
         "{second_run:?}"
     );
 
-    for (day, object_count) in [("20", 5), ("21", 6)] {
+    for (day, object_count) in [("20", 6), ("21", 7)] {
         assert_eq!(
             assert_copies_match(&old, &new, &copy_folder, &backup_prefix(day)),
             object_count

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 
 use crate::copy_script::{run_copy_script, storage};
+use crate::copy_site::{upload, with_manifest};
 use crate::support::two_sites::{SITES, succeeded_backup};
 use crate::testbed::Testbed;
 use crate::testbed::pxc_objects;
@@ -21,16 +22,9 @@ const LEGACY_FOLDER: &str = "new/copies/copied-sites/db/old";
 
 /// Writes a backup and a binlog whose content is the name of the site.
 fn write_backup(minio: &S3Server, folder: &str, site: &str) {
-    for key in [
-        "db-1-full/ibdata1.0",
-        "db-1-full.md5",
-        "binlog_1",
-        "binlog_1-gtid-set",
-    ] {
-        minio
-            .put("pxc", &format!("{folder}/{key}"), site.as_bytes())
-            .unwrap();
-    }
+    let mut objects = with_manifest("db-1-full", &[("ibdata1.0", site)]);
+    objects.extend(["binlog_1", "binlog_1-gtid-set"].map(|key| (key.to_owned(), site.into())));
+    upload(minio, &format!("pxc/{folder}"), objects);
 }
 
 /// Creates the Secret `keys`. Its credentials allow `eu/*`, `us/*` and `new/*`, but not the
@@ -54,8 +48,8 @@ fn create_restricted_credentials(testbed: &Testbed, minio: &S3Server) {
 }
 
 /// Creates the cluster of a site, copies its backups, and deletes it. Returns the folder with its
-/// restore manifests.
-fn copy_site(testbed: &Testbed, minio: &S3Server, site: &str, folder: &Path) -> PathBuf {
+/// restore manifests, and the output of the script.
+fn copy_site(testbed: &Testbed, minio: &S3Server, site: &str, folder: &Path) -> (PathBuf, String) {
     let kubernetes = testbed.kubernetes();
     let mut cluster = pxc_objects::sample_cluster(NAMESPACE);
     cluster["spec"]["backup"]["storages"] = json!({
@@ -95,7 +89,10 @@ fn copy_site(testbed: &Testbed, minio: &S3Server, site: &str, folder: &Path) -> 
     kubernetes
         .kubectl(&["delete", "pxc/db", "pxc-backup/old", "-n", NAMESPACE])
         .unwrap();
-    folder.join(format!("restores/{NAMESPACE}/db/{uid}"))
+    (
+        folder.join(format!("restores/{NAMESPACE}/db/{uid}")),
+        String::from_utf8(copied.stdout).unwrap(),
+    )
 }
 
 fn read_field(file: &Path, pointer: &str) -> String {
@@ -119,19 +116,19 @@ pub(crate) fn each_restore_reads_the_data_of_its_own_cluster(testbed: &Testbed) 
     // An earlier release has already copied the backup of `us`. Only `us` may reuse that copy.
     write_backup(&minio, LEGACY_FOLDER, "us");
 
-    let restore_folders =
-        SITES.map(|site| copy_site(testbed, &minio, site, &testbed.folder(NAMESPACE)));
+    let copies = SITES.map(|site| copy_site(testbed, &minio, site, &testbed.folder(NAMESPACE)));
 
-    for (site, restore_folder) in SITES.into_iter().zip(restore_folders) {
+    for (site, (restore_folder, output)) in SITES.into_iter().zip(copies) {
         let backup = read_field(
             &restore_folder.join("old.yaml"),
             "/spec/backupSource/destination",
         )
         .replace("s3://", "");
-        let binlogs = read_field(
-            &restore_folder.join("binlogs-old.yaml"),
-            "/pitr/backupSource/s3/bucket",
-        );
+        // The output ends with the command that checks the copy.
+        let (_, binlogs) = output
+            .trim_end()
+            .rsplit_once(&format!("--binlogs-url {}/", minio.endpoint()))
+            .unwrap();
 
         // `it` is the alias under which `mc` knows the server.
         for object in [

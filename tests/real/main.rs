@@ -14,7 +14,11 @@
 mod argocd_recovery;
 mod backup_retry;
 mod controllers;
+mod copy_binlogs;
+mod copy_damage;
+mod copy_manifests;
 mod copy_script;
+mod copy_site;
 mod copy_two_sites;
 mod diagnose_cluster;
 mod direct;
@@ -111,6 +115,34 @@ const TESTS: &[RealTest] = &[
     test!(
         copy_script::marks_only_complete_copies_and_resumes_on_a_rerun,
         [KUBERNETES, MINIO, VERSITYGW, RCLONE, OPERATOR_FILES]
+    ),
+    test!(
+        copy_damage::a_damaged_source_gets_no_restore_manifest,
+        [KUBERNETES, MINIO, RCLONE, OPERATOR_FILES]
+    ),
+    test!(
+        copy_damage::etags_of_encrypted_buckets_raise_no_alarm,
+        [KUBERNETES, MINIO, RCLONE, OPERATOR_FILES]
+    ),
+    test!(
+        copy_damage::a_rerun_checks_and_repairs_earlier_copies,
+        [KUBERNETES, MINIO, RCLONE, OPERATOR_FILES]
+    ),
+    test!(
+        copy_manifests::a_restore_has_the_options_and_the_location_of_its_copy,
+        [KUBERNETES, MINIO, RCLONE, OPERATOR_FILES]
+    ),
+    test!(
+        copy_manifests::a_gap_that_the_operator_found_is_copied,
+        [KUBERNETES, MINIO, RCLONE, OPERATOR_FILES]
+    ),
+    test!(
+        copy_binlogs::only_checked_and_continuous_binlogs_are_replayed,
+        [KUBERNETES, MINIO, RCLONE, OPERATOR_FILES]
+    ),
+    test!(
+        copy_binlogs::a_check_counts_only_for_the_objects_that_it_saw,
+        [KUBERNETES, MINIO, RCLONE, OPERATOR_FILES]
     ),
     test!(
         copy_two_sites::each_restore_reads_the_data_of_its_own_cluster,

@@ -4,6 +4,10 @@
 //! Each source storage gets its own folder on the target, which neither the operator nor the binlog
 //! collector reads. Anything that cannot be copied is listed with the reason.
 
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+
 use super::{BackupsRequest, target};
 use crate::backups::{RetainedBackup, recorded_storage};
 use crate::failure::refused;
@@ -12,11 +16,11 @@ use crate::model::name::parse_object_name;
 use crate::model::observed::ClusterState;
 use crate::model::target::{SecretKeyRef, parse_prefix};
 use crate::render::copy::{
-    BackupCopy, BinlogCopy, CopyScript, Destinations, RcloneRemote, RestoreSource,
-    render_copy_restore, render_pitr_section,
+    BackupCopy, BinlogCopy, CopyRestore, CopyScript, Destination, Destinations, RcloneRemote,
+    RestoreOptions, RestoreSource, render_copy_restore, render_gap_condition, render_pitr_section,
 };
 use crate::s3::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::verify::BackupDestination;
 use crate::workflow::live_cluster::LiveCluster;
 
@@ -45,6 +49,7 @@ pub(super) fn plan_copies(
     spec: &BackupSpec,
     retained: &[RetainedBackup],
     target_name: &str,
+    now: Timestamp,
 ) -> anyhow::Result<CopyScript> {
     let namespace = state.meta.namespace.as_str();
     let cluster_name = state.meta.name.as_str();
@@ -59,17 +64,7 @@ pub(super) fn plan_copies(
         "{}/copies/{namespace}/{cluster_name}",
         storage_folder(&target)
     );
-    let copies_location = format!("{}/{shared_folder}/", target.endpoint());
-    let binlog_location = spec
-        .pitr
-        .storage
-        .as_deref()
-        .and_then(|name| spec.storages.get(name))
-        .and_then(Storage::location);
-
-    // The collector could mistake copied binlogs in its folder for its own.
-    if binlog_location.is_some_and(|location| format!("{location}/").starts_with(&copies_location))
-    {
+    if collects_below(spec, &target.endpoint(), &shared_folder) {
         return Err(unusable(format!(
             "the binlog collector writes below `{shared_folder}`, where copies go"
         ))
@@ -98,6 +93,8 @@ pub(super) fn plan_copies(
         remotes: vec![remote],
         backups: Vec::new(),
         binlogs: Vec::new(),
+        gap_condition: render_gap_condition(now)?,
+        check_command: check_command(&target, namespace, cluster_name).to_string(),
     };
 
     let mut planner = CopyPlanner {
@@ -116,15 +113,7 @@ pub(super) fn plan_copies(
         }
     }
 
-    for storage in spec
-        .storages
-        .values()
-        .filter(|storage| storage.kind() == "s3")
-    {
-        if planner.is_source(&request.storages, storage) {
-            planner.add_binlogs(storage, spec)?;
-        }
-    }
+    planner.add_all_binlogs(&request.storages, spec)?;
 
     if planner.script.backups.is_empty() && planner.script.binlogs.is_empty() {
         let reason = planner
@@ -141,7 +130,38 @@ pub(super) fn plan_copies(
         .into());
     }
 
+    if planner.script.binlogs.is_empty() {
+        let message = "any binlogs, so the copies restore only to the times of their backups";
+        planner.script.skip_messages.push(message.to_owned());
+    }
+
     Ok(planner.script)
+}
+
+/// Returns whether the collector is configured to write in or below `folder` on `endpoint`. It
+/// could mistake copied binlogs for its own there.
+fn collects_below(spec: &BackupSpec, endpoint: &str, folder: &str) -> bool {
+    let storage = spec
+        .pitr
+        .storage
+        .as_ref()
+        .and_then(|name| spec.storages.get(name));
+
+    storage.is_some_and(|storage| {
+        storage.endpoint() == endpoint
+            && format!("{}/", binlog_folder(storage)).starts_with(&format!("{folder}/"))
+    })
+}
+
+/// Returns the command that checks a copy on `target` and writes a manifest with `pitr`. The script
+/// adds the URLs.
+fn check_command(target: &Storage, namespace: &str, cluster_name: &str) -> SuggestedCommand {
+    SuggestedCommand::leeward(Subcommand::Backups)
+        .switch("--verify")
+        .flag("--credentials", placeholder("FILE"))
+        .flag("--restore-manifest", "restore.yaml")
+        .flag("--cluster", format!("{namespace}/{cluster_name}"))
+        .optional_flag("--credentials-secret", target.credentials_secret())
 }
 
 /// Returns a folder name that distinguishes a cluster from those with the same name on other API
@@ -158,6 +178,12 @@ fn own_subfolder_name(live: &LiveCluster, state: &ClusterState) -> String {
 fn storage_folder(storage: &Storage) -> String {
     let (bucket, path) = storage.bucket_and_prefix();
     join_bucket(&bucket, &path)
+}
+
+/// Returns `BUCKET/PATH` that the collector writes to.
+fn binlog_folder(storage: &Storage) -> String {
+    let (bucket, folder) = storage.binlog_folder();
+    join_bucket(&bucket, &folder)
 }
 
 pub(super) fn join_bucket(bucket: &str, path: &str) -> String {
@@ -214,63 +240,113 @@ impl CopyPlanner<'_> {
             return Ok(());
         }
 
-        let remote = self.add_remote(&recorded_storage(backup, spec));
-        match (remote, split_destination(&backup.destination)) {
-            (Ok(remote), Ok((from, object_prefix))) => self.script.backups.push(BackupCopy {
-                backup: name.clone(),
-                uid: backup.meta.uid.clone(),
-                remote,
-                from,
-                to: self.destinations(&backup.storage, |source| {
-                    render_copy_restore(
-                        self.namespace,
-                        self.cluster_name,
-                        name,
-                        source,
-                        &object_prefix,
-                    )
-                })?,
-                name: object_prefix,
-            }),
-            (Err(reason), _) | (_, Err(reason)) => self
-                .script
-                .skip_messages
-                .push(format!("Backup `{name}`: {reason}")),
+        let storage = recorded_storage(backup, spec);
+        let source = split_destination(&backup.destination)
+            .and_then(|parts| Ok((self.add_remote(&storage)?, parts)));
+        let (remote, (from, object_prefix)) = match source {
+            Ok(source) => source,
+            Err(reason) => {
+                let message = format!("Backup `{name}`: {reason}");
+                self.script.skip_messages.push(message);
+                return Ok(());
+            }
+        };
+
+        let (options, omitted_options) = RestoreOptions::for_copy(&storage, &self.target);
+        let mut comments = vec![format!("It belongs to {}.", self.server)];
+        if !omitted_options.is_empty() {
+            comments.push(format!(
+                "These `containerOptions` are left out, because they select the old server or its keys: {}.",
+                omitted_options.join(", ").escape_debug()
+            ));
+        }
+
+        let to = self.destinations(&backup.storage, "--url", |source| {
+            render_copy_restore(&CopyRestore {
+                description: &format!("a copy of Backup {name}"),
+                comments: &comments,
+                namespace: self.namespace,
+                cluster: self.cluster_name,
+                backup: name,
+                object_prefix: &object_prefix,
+                source,
+                options: &options,
+            })
+        })?;
+
+        self.script.backups.push(BackupCopy {
+            backup: name.clone(),
+            uid: backup.meta.uid.clone(),
+            remote,
+            from,
+            to,
+            name: object_prefix,
+            has_gap: backup.pitr_ready == Some(false),
+            damage: String::new(),
+            pitr: None,
+        });
+        Ok(())
+    }
+
+    /// Adds the binlogs of the source storages to the plan, and records why others are not copied.
+    ///
+    /// Any storage may have held binlogs in the past. Storages that differ only in `s3.prefix` have
+    /// the same binlogs, which are copied once.
+    fn add_all_binlogs(&mut self, requested: &[String], spec: &BackupSpec) -> anyhow::Result<()> {
+        let mut storages_by_location: BTreeMap<_, Vec<&Storage>> = BTreeMap::new();
+        for storage in spec
+            .storages
+            .values()
+            .filter(|storage| storage.kind() == "s3")
+        {
+            let location = (storage.endpoint(), binlog_folder(storage));
+            storages_by_location
+                .entry(location)
+                .or_default()
+                .push(storage);
+        }
+
+        for storages in storages_by_location.into_values() {
+            let source = storages
+                .iter()
+                .find(|storage| self.is_source(requested, storage));
+            let storage = source.unwrap_or(&storages[0]);
+            let is_active = storages
+                .iter()
+                .any(|storage| spec.active_pitr_storage() == Some(&storage.name));
+
+            let reason = if source.is_none() && storage.endpoint() == self.target.endpoint() {
+                continue;
+            } else if is_active {
+                "they are still collected there".to_owned()
+            } else if source.is_none() {
+                "`--storage` does not name it".to_owned()
+            } else {
+                match self.add_remote(storage) {
+                    Ok(remote) => {
+                        self.add_binlogs(storage, remote)?;
+                        continue;
+                    }
+                    Err(reason) => reason,
+                }
+            };
+
+            let message = format!("binlogs on `{}`: {reason}", storage.name);
+            self.script.skip_messages.push(message);
         }
 
         Ok(())
     }
 
-    /// Adds any binlogs on a storage to the plan, or records why they cannot be copied.
-    fn add_binlogs(&mut self, storage: &Storage, spec: &BackupSpec) -> anyhow::Result<()> {
-        if spec.active_pitr_storage() == Some(&storage.name) {
-            let message = format!(
-                "binlogs on `{}`: they are still collected there",
-                storage.name
-            );
-            self.script.skip_messages.push(message);
-            return Ok(());
-        }
-
-        match self.add_remote(storage) {
-            Ok(remote) => {
-                let from = storage_folder(storage);
-                let to = self.destinations(&storage.name, |source| {
-                    render_pitr_section(&storage.name, source)
-                })?;
-                self.script.binlogs.push(BinlogCopy {
-                    storage: storage.name.clone(),
-                    remote,
-                    from,
-                    to,
-                });
-            }
-            Err(reason) => self
-                .script
-                .skip_messages
-                .push(format!("binlogs on `{}`: {reason}", storage.name)),
-        }
-
+    fn add_binlogs(&mut self, storage: &Storage, remote: String) -> anyhow::Result<()> {
+        self.script.binlogs.push(BinlogCopy {
+            storage: storage.name.clone(),
+            remote,
+            from: binlog_folder(storage),
+            backups_folder: storage_folder(storage),
+            to: self.destinations(&storage.name, "--binlogs-url", render_pitr_section)?,
+            checked_digest: String::new(),
+        });
         Ok(())
     }
 
@@ -297,40 +373,31 @@ impl CopyPlanner<'_> {
         Ok(name)
     }
 
-    /// Returns the folders for the copies of a storage, each with the manifest that `render` makes
-    /// for it.
+    /// Returns the folders for the copies of a storage, each with the YAML that `render` makes for
+    /// it and with its URL as the value of `url_flag`.
     fn destinations(
         &self,
         storage: &str,
+        url_flag: &str,
         render: impl Fn(&RestoreSource) -> anyhow::Result<String>,
     ) -> anyhow::Result<Destinations> {
-        let folder = format!("{}/{}/{storage}", self.shared_folder, self.own_subfolder);
-        // Earlier versions of leeward copied without the cluster's own subfolder.
-        let legacy_folder = format!("{}/{storage}", self.shared_folder);
+        let destination = |folder: String| {
+            let url = format!("{}/{folder}", self.script.remotes[0].endpoint);
+            anyhow::Ok(Destination {
+                manifest: render(&RestoreSource::new(&self.target, &folder))?,
+                url_flag: Arguments::new().flag(url_flag, url).to_string(),
+                folder,
+            })
+        };
 
         Ok(Destinations {
-            manifest: render(&self.restore_source(&folder))?,
-            legacy_manifest: render(&self.restore_source(&legacy_folder))?,
-            folder,
-            legacy_folder,
+            own: destination(format!(
+                "{}/{}/{storage}",
+                self.shared_folder, self.own_subfolder
+            ))?,
+            // Earlier versions of leeward copied without the cluster's own subfolder.
+            legacy: destination(format!("{}/{storage}", self.shared_folder))?,
         })
-    }
-
-    /// Returns the storage settings with which a restore reads a folder on the target.
-    fn restore_source(&self, folder: &str) -> RestoreSource {
-        let mut s3 = self.target.value["s3"]
-            .as_object()
-            .cloned()
-            .unwrap_or_default();
-        // `folder` is `BUCKET/PATH` and already includes the prefix, so it replaces both fields.
-        s3.retain(|field, value| field != "prefix" && !value.is_null() && value != "");
-        s3.insert("bucket".to_owned(), folder.into());
-
-        RestoreSource {
-            server: self.server.clone(),
-            verifies_tls: self.target.verifies_tls(),
-            s3,
-        }
     }
 }
 

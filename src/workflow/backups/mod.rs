@@ -5,6 +5,7 @@
 //! storages.
 
 mod copy;
+mod copy_check;
 mod target;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,7 +35,8 @@ pub(crate) struct BackupsRequest {
     pub(crate) storages: Vec<String>,
     /// The storage or target for which to generate a copy script.
     pub(crate) copy_to: Option<String>,
-    /// Whether to measure the size of each backup, with the keys in the cluster's Secrets.
+    /// Whether to use the keys in the cluster's Secrets, to measure the size of each backup or to
+    /// check the sources of a copy.
     pub(crate) reads_secrets: bool,
     pub(crate) access: KubeOptions,
     pub(crate) repository: RepositoryOptions,
@@ -88,7 +90,16 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
     let mut script = None;
     let mut sizes = BackupSizes::default();
     if let Some(target) = &request.copy_to {
-        let copies = copy::plan_copies(request, &live, &state, &spec, &retained, target)?;
+        let mut copies = copy::plan_copies(request, &live, &state, &spec, &retained, target, now)?;
+        if request.reads_secrets {
+            notes.extend(copy_check::check_sources(
+                &mut copies,
+                &live,
+                &spec,
+                &retained,
+                now,
+            ));
+        }
         notes.extend(
             copies
                 .skip_messages

@@ -14,11 +14,12 @@ use crate::support::script::write_script;
 /// A stub for kubectl and rclone. It appends its arguments to the file `$CALLS`, and prints the
 /// checksum of one file in the folder `$OBJECTS`, a Secret value, or the UID `$UID_SEEN`.
 ///
-/// For an `.md5` file, only `copyto` succeeds, so no backup appears to be copied already.
+/// Only the source has an `.md5` manifest, so no backup appears to be copied already.
 const STUB_PROGRAM: &str = r#"echo "$(basename "$0") $*" >>"$CALLS"
 case "$*" in
-    *.md5) [ "$1" = copyto ] ;;
+    "cat FROM"*) echo "d41d8cd98f00b204e9800998ecf8427e  part" ;;
     md5sum*) echo "d41d8cd98f00b204e9800998ecf8427e  $OBJECTS/part" ;;
+    rcat*) cat >/dev/null ;;
     *" secret "*) echo sesame ;;
     *uid*) echo "${UID_SEEN-u-d1}" ;;
 esac
@@ -247,10 +248,12 @@ fn the_script_copies_the_md5_file_last_and_resists_shell_injection() {
         // The stub has the files and the UID of `d1` only, so the other copies fail.
         assert_eq!(output.status.code(), Some(1), "{output:?}");
 
-        let position = |text: &str| calls.lines().position(|line| line.contains(text));
-        let md5_copy = position(
-            "copyto --checksum FROM_1:pxc-a/c1/d1-full.md5 TO:pxc-b/c1/copies/pxc/c1/u-c1/old/d1-full.md5",
-        );
+        let position_of_copy = |filter: &str| {
+            let is_copy = |line: &str| line.starts_with("rclone copy ") && line.contains(filter);
+            calls.lines().position(is_copy)
+        };
+        let md5_copy =
+            position_of_copy("TO:pxc-b/c1/copies/pxc/c1/u-c1/old/ --include /d1-full.md5");
         assert_eq!(md5_copy.is_some(), is_complete, "{calls}");
         assert_eq!(
             file("restores/pxc/c1/u-c1/d1.yaml").exists(),
@@ -259,8 +262,8 @@ fn the_script_copies_the_md5_file_last_and_resists_shell_injection() {
         );
         if is_complete {
             // The `.md5` file marks a backup as complete, so it must follow the data.
-            let data_copy = position("copy --checksum FROM_1:pxc-a/c1/ ");
-            assert!(md5_copy > data_copy, "{calls}");
+            let data_copy = position_of_copy("+ /d1-full.*");
+            assert!(data_copy.is_some() && md5_copy > data_copy, "{calls}");
         }
         assert!(!file("restores/pxc/c1/u-c1/d3.yaml").exists(), "{calls}");
     }
@@ -332,9 +335,44 @@ fn copies_go_to_a_target_of_leeward_yaml_too() {
     assert_eq!(run.code, 0, "{run:?}");
     for part in [
         "_TO_ENDPOINT=https://minio.b.example:9000",
-        "\nkeys TO minio-b-credentials\n",
+        "\nexport_keys TO minio-b-credentials\n",
         "\"$TO\"pxc-dr/copies/pxc/c1/u-c1/old",
     ] {
         assert!(run.stdout.contains(part), "{part}: {}", run.stdout);
+    }
+}
+
+#[test]
+fn binlogs_that_are_not_copied_are_named() {
+    let repo = TestRepo::gitops();
+    let mut cluster = cluster();
+    let backup_spec = &mut cluster["spec"]["backup"];
+    for name in ["earlier", "logs"] {
+        let mut storage = backup_spec["storages"]["old"].clone();
+        storage["s3"]["bucket"] = format!("pxc-a/{name}").into();
+        backup_spec["storages"][name] = storage;
+    }
+
+    // The collector ignores the prefix, so it writes to the folder of `old`.
+    backup_spec["storages"]["logs"]["s3"]["bucket"] = "pxc-a/c1".into();
+    backup_spec["storages"]["logs"]["s3"]["prefix"] = "binlogs".into();
+    backup_spec["pitr"] = json!({"enabled": true, "storageName": "logs"});
+    let api = FakeKubeApi::start(vec![cluster, backup("d1", 20, None)]);
+    std::fs::write(repo.temp_dir().join("kubeconfig"), api.kubeconfig()).unwrap();
+
+    let line = "backups --kubeconfig ../kubeconfig --cluster pxc/c1 --storage old --copy-to new";
+    let run = repo.leeward(&line.split(' ').collect::<Vec<_>>());
+
+    assert_eq!(run.code, 0, "{run:?}");
+    assert!(!run.stdout.contains("\ncopy_binlogs\n"), "{run:?}");
+    for note in [
+        "binlogs on `old`: they are still collected there",
+        "binlogs on `earlier`: `--storage` does not name it",
+        "any binlogs, so the copies restore only",
+    ] {
+        assert!(
+            run.stderr.contains(&format!("not copied: {note}")),
+            "{run:?}"
+        );
     }
 }

@@ -1,16 +1,26 @@
 //! Renders a shell script that copies backups to another storage with rclone and kubectl. The user
 //! runs it, not leeward.
 //!
-//! The script copies the data first and the object that marks a backup as complete last. It then
-//! writes a manifest that restores the copy. It contains no access keys, but reads them when it
-//! runs.
+//! The script copies the data, compares it with the backup's `.md5` manifest, and copies that
+//! manifest last. It then writes a manifest that restores the copy. It contains no access keys, but
+//! reads them when it runs.
 
+mod options;
+mod restore;
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
 use serde::Serialize;
-use serde_json::{Map, Value};
+use sha2::{Digest as _, Sha256};
 
-use super::restore::restore_name;
 use super::template;
 use crate::model::target::SecretKeyRef;
+
+pub use options::RestoreOptions;
+pub use restore::{
+    CopyRestore, RestoreSource, render_copy_restore, render_gap_condition, render_pitr_section,
+};
 
 /// The input of the script's template.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -24,15 +34,17 @@ pub struct CopyScript {
     pub context: String,
     pub kubeconfig: String,
     /// The local folder for the restore manifests.
-    #[serde(rename = "restores")]
     pub restore_folder: String,
     /// One message for each item that is not copied, with the reason.
-    #[serde(rename = "left_out")]
     pub skip_messages: Vec<String>,
     /// The storages. The one that copies go to is called `TO`.
     pub remotes: Vec<RcloneRemote>,
     pub backups: Vec<BackupCopy>,
     pub binlogs: Vec<BinlogCopy>,
+    /// The output of [`render_gap_condition`].
+    pub gap_condition: String,
+    /// The command that checks a copy, without the flags in [`Destination::url_flag`].
+    pub check_command: String,
 }
 
 /// The rclone settings for a storage.
@@ -50,7 +62,6 @@ pub struct RcloneRemote {
     /// A CA bundle to trust in addition to the system's.
     pub ca: Option<SecretKeyRef>,
     /// Whether TLS verification is off.
-    #[serde(rename = "trusts_any")]
     pub skips_tls_verification: bool,
 }
 
@@ -67,6 +78,21 @@ pub struct BackupCopy {
     pub to: Destinations,
     /// The common prefix of the backup's object names.
     pub name: String,
+    /// Whether the operator has already reported a gap in the binlogs after this backup.
+    pub has_gap: bool,
+    /// The damage that leeward found at the source. Empty if it found none or did not check.
+    pub damage: String,
+    /// The binlogs that leeward found to continue this backup.
+    pub pitr: Option<ContinuingBinlogs>,
+}
+
+/// Binlogs that continue a backup without a gap.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct ContinuingBinlogs {
+    /// The storage of a [`BinlogCopy`].
+    pub storage: String,
+    /// The time that a restore with them reaches, if it is known.
+    pub until: Option<Timestamp>,
 }
 
 /// Binlogs to copy.
@@ -75,31 +101,35 @@ pub struct BinlogCopy {
     /// The storage entry.
     pub storage: String,
     pub remote: String,
-    /// `BUCKET/PREFIX` that holds them.
+    /// `BUCKET/PATH` that the collector writes to.
     pub from: String,
+    /// `BUCKET/PATH` that the storage's backups go to. Unlike `from`, it includes `s3.prefix`.
+    pub backups_folder: String,
     pub to: Destinations,
+    /// The [`listing_digest`] of the binlogs that leeward checked. Empty if it checked none.
+    pub checked_digest: String,
 }
 
-/// The folders on the target that may hold a copy, each with the YAML that restores from it.
+/// The folders on the target that may hold a copy.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Destinations {
-    /// `BUCKET/PREFIX` that the script copies to.
-    pub folder: String,
-    pub manifest: String,
+    /// The folder that the script copies to.
+    pub own: Destination,
     /// The folder that earlier releases of leeward copied to, which clusters with the same name
     /// share. A copy there is reused if it equals the source.
-    pub legacy_folder: String,
-    pub legacy_manifest: String,
+    pub legacy: Destination,
 }
 
-/// The location of a copy, for the `backupSource` of a restore.
-#[derive(Debug, Clone, Serialize)]
-pub struct RestoreSource {
-    /// The context and the API server of the cluster that the data belongs to.
-    pub server: String,
-    pub verifies_tls: bool,
-    /// The `s3` settings. The bucket includes the prefix.
-    pub s3: Map<String, Value>,
+/// A folder on the target.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct Destination {
+    /// `BUCKET/PATH`.
+    pub folder: String,
+    /// The YAML that restores from the folder: a manifest for a backup, or its `pitr` section for
+    /// binlogs.
+    pub manifest: String,
+    /// The flag that passes the folder to [`CopyScript::check_command`], with its quoted value.
+    pub url_flag: String,
 }
 
 /// Returns the script.
@@ -110,66 +140,16 @@ pub fn render_copy_script(copies: &CopyScript) -> anyhow::Result<String> {
     Ok(String::from_utf8(template::render("copy.sh.j2", copies)?)?)
 }
 
-/// Returns the manifest that restores a copy of a Backup.
-///
-/// # Errors
-/// Fails if a value for a comment contains a control character.
-pub fn render_copy_restore(
-    namespace: &str,
-    cluster: &str,
-    backup: &str,
-    source: &RestoreSource,
-    object_prefix: &str,
-) -> anyhow::Result<String> {
-    #[derive(Serialize)]
-    struct RestoreContext<'a> {
-        backup: &'a str,
-        name: String,
-        namespace: &'a str,
-        cluster: &'a str,
-        destination: String,
-        #[serde(flatten)]
-        source: &'a RestoreSource,
+/// Returns the SHA-256 of the sorted object names, one on each line. The script computes the same
+/// digest of a copy.
+pub fn listing_digest<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
+    let mut hasher = Sha256::new();
+    for name in BTreeSet::from_iter(names) {
+        hasher.update(name);
+        hasher.update("\n");
     }
-
-    let destination = format!(
-        "s3://{}/{object_prefix}",
-        source
-            .s3
-            .get("bucket")
-            .and_then(Value::as_str)
-            .unwrap_or_default()
-    );
-
-    let name = restore_name("copy", cluster, &format!("{namespace}/{backup}"));
-    let context = RestoreContext {
-        backup,
-        name,
-        namespace,
-        cluster,
-        destination,
-        source,
-    };
-
-    Ok(String::from_utf8(template::render(
-        "restore-copy.yaml.j2",
-        &context,
-    )?)?)
-}
-
-/// Returns the part of a manifest that restores with the copied binlogs of a storage.
-///
-/// # Errors
-/// Fails if a value for a comment contains a control character.
-pub fn render_pitr_section(storage: &str, source: &RestoreSource) -> anyhow::Result<String> {
-    #[derive(Serialize)]
-    struct PitrContext<'a> {
-        storage: &'a str,
-        #[serde(flatten)]
-        source: &'a RestoreSource,
-    }
-    Ok(String::from_utf8(template::render(
-        "restore-binlogs.yaml.j2",
-        &PitrContext { storage, source },
-    )?)?)
+    hasher
+        .finalize()
+        .iter()
+        .fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
 }

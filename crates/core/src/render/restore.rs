@@ -8,9 +8,13 @@ use serde::Serialize;
 
 use super::template;
 
-/// Keeps a restore's name short, because the operator joins it and the cluster's name into Job
-/// names.
-const MAX_SCOPE_CHARS: usize = 10;
+/// The longest cluster name that the operator accepts.
+const MAX_CLUSTER_NAME_CHARS: usize = 22;
+
+/// The longest name of a restore. The operator names its Jobs `restore-job-RESTORE-CLUSTER` and
+/// `prepare-job-RESTORE-CLUSTER`. It creates them after it has stopped the database, and Kubernetes
+/// refuses a Job name of more than 63 characters.
+const MAX_NAME_CHARS: usize = 63 - "restore-job-".len() - "-".len() - MAX_CLUSTER_NAME_CHARS;
 
 /// A backup to restore.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -30,16 +34,18 @@ pub struct RestoreManifest {
     pub binlog_note: String,
 }
 
-/// Returns `restore-LABEL-SCOPE-CHECKSUM`. `scope` is an incident id or a cluster name. The
-/// checksum of the Backup's name keeps the names of restores distinct.
+/// Returns `restore-LABEL-SCOPE-CHECKSUM`, shortened before the checksum if necessary. `scope` is an
+/// incident id or a cluster name. The checksum of the Backup's name keeps the names of restores
+/// distinct.
 pub fn restore_name(label: &str, scope: &str, backup: &str) -> String {
-    let short_scope: String = scope.chars().take(MAX_SCOPE_CHARS).collect();
     // Keep the top 20 of the 32 bits, which are five hexadecimal digits.
-    let checksum = crc32fast::hash(backup.as_bytes()) >> 12;
-    format!(
-        "restore-{label}-{}-{checksum:05x}",
-        short_scope.trim_end_matches('-')
-    )
+    let suffix = format!("-{:05x}", crc32fast::hash(backup.as_bytes()) >> 12);
+    let start: String = format!("restore-{label}-{scope}")
+        .chars()
+        .take(MAX_NAME_CHARS - suffix.len())
+        .collect();
+
+    format!("{}{suffix}", start.trim_end_matches(['-', '.']))
 }
 
 /// Renders the restores of a cluster as one file. All but the first are commented out, so applying
@@ -140,6 +146,19 @@ spec:
 ";
 
         assert_eq!(String::from_utf8(file).unwrap(), expected);
+    }
+
+    #[test]
+    fn job_names_fit_for_the_longest_cluster_name() {
+        let cluster = "orders-production-eu-1";
+        assert_eq!(cluster.len(), MAX_CLUSTER_NAME_CHARS);
+
+        for label in ["new", "copy", "other-server-with-a-long-label"] {
+            let name = restore_name(label, cluster, "pxc/daily");
+            let job = format!("restore-job-{name}-{cluster}");
+            assert!(crate::model::name::is_dns_label(&job), "{job}");
+            assert_ne!(name, restore_name(label, cluster, "pxc/weekly"));
+        }
     }
 
     #[test]

@@ -18,7 +18,7 @@ use serde::Serialize;
 use crate::suggestion::quoted;
 
 /// Every template by name; a test compares this table with the folder.
-const TEMPLATES: [(&str, &str); 8] = [
+const TEMPLATES: [(&str, &str); 9] = [
     (
         "backup-patch.yaml.j2",
         include_str!("../../templates/backup-patch.yaml.j2"),
@@ -43,6 +43,10 @@ const TEMPLATES: [(&str, &str); 8] = [
     (
         "restore-copy.yaml.j2",
         include_str!("../../templates/restore-copy.yaml.j2"),
+    ),
+    (
+        "restore-gap.yaml.j2",
+        include_str!("../../templates/restore-gap.yaml.j2"),
     ),
     (
         "restore.yaml.j2",

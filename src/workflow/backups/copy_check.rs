@@ -1,0 +1,101 @@
+//! Checks the sources of a copy script, for `--copy-to --read-secrets`.
+//!
+//! The script cannot compare GTID sets. It gets the result from here, with a digest of the binlogs
+//! that the result is about, and writes `pitr` only if its copy has the same binlogs.
+
+use jiff::Timestamp;
+
+use crate::backups::RetainedBackup;
+use crate::integrity::{Restorability, binlog_key_prefix};
+use crate::model::backup::{BackupSpec, Storage};
+use crate::model::live::RequestError;
+use crate::render::copy::{ContinuingBinlogs, CopyScript, listing_digest};
+use crate::suggestion::Hint;
+use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
+use crate::workflow::live_cluster::LiveCluster;
+
+/// Records in `script` which backups are damaged and which binlogs continue the others. Returns a
+/// note for each damaged backup and for each one whose manifest will have no `pitr`.
+pub(super) fn check_sources(
+    script: &mut CopyScript,
+    live: &LiveCluster,
+    spec: &BackupSpec,
+    retained: &[RetainedBackup],
+    now: Timestamp,
+) -> Vec<String> {
+    let cluster = ClusterStorages {
+        client: &live.client,
+        namespace: &live.namespace,
+        spec,
+    };
+    let keys = StorageKeys::from_secrets(true, Hint::switch("--read-secrets"));
+    let mut checker = BackupChecker::new(keys, CheckOptions::quick(now));
+    let mut notes = Vec::new();
+
+    // The digests come first. If binlogs change during the check, no copy matches them.
+    let mut storages = Vec::new();
+    for copy in &mut script.binlogs {
+        match digest_binlogs(&mut checker, cluster, &spec.storages[&copy.storage]) {
+            Ok(Some(digest)) => {
+                copy.checked_digest = digest;
+                storages.push(copy.storage.as_str());
+            }
+            Ok(None) => {}
+            Err(error) => notes.push(format!(
+                "the binlogs on `{}` were not checked: {}",
+                copy.storage, error.message
+            )),
+        }
+    }
+
+    for RetainedBackup { backup, .. } in retained {
+        let name = &backup.meta.name;
+        let Some(copy) = script.backups.iter_mut().find(|copy| copy.backup == *name) else {
+            continue;
+        };
+
+        let mut result = checker.check_with_former_binlogs(cluster, backup, &storages);
+        // The binlogs that are still being collected are not copied.
+        result.binlogs.retain(|check| !check.active);
+
+        if !result.is_complete() {
+            notes.push(format!("Backup `{name}` is {}", result.data));
+            copy.damage = result.damage().unwrap_or_default();
+        } else if !storages.is_empty() {
+            match continuing_binlogs(&result) {
+                Ok(binlogs) => copy.pitr = Some(binlogs),
+                Err(reason) => notes.push(format!("Backup `{name}` gets no `pitr`: {reason}")),
+            }
+        }
+    }
+
+    notes
+}
+
+/// Returns the digest of the binlogs on a storage, or `None` if it has none.
+fn digest_binlogs(
+    checker: &mut BackupChecker,
+    cluster: ClusterStorages<'_>,
+    storage: &Storage,
+) -> Result<Option<String>, RequestError> {
+    let (bucket_name, folder) = storage.binlog_folder();
+    let bucket = checker.open(cluster, storage, &bucket_name)?;
+    let objects = bucket.list(&binlog_key_prefix(&folder))?;
+
+    // The script copies no subfolders.
+    let names: Vec<&str> = objects
+        .iter()
+        .filter_map(|object| object.key.strip_prefix(&folder))
+        .map(|name| name.trim_start_matches('/'))
+        .filter(|name| !name.contains('/'))
+        .collect();
+    Ok((!names.is_empty()).then(|| listing_digest(names)))
+}
+
+fn continuing_binlogs(result: &Restorability) -> Result<ContinuingBinlogs, String> {
+    let check = result.pitr_source()?;
+    Ok(ContinuingBinlogs {
+        storage: check.storage.clone(),
+        until: check.continuity.replay().and_then(|replay| replay.until),
+    })
+}

@@ -1,0 +1,98 @@
+//! The manifest of a copy has `pitr` only if the copied binlogs continue the copied backup.
+//!
+//! The binlogs lack the transactions 151 to 200. Each backup is named after its place in them.
+
+use serde_json::Value;
+
+use crate::copy_site::{CopySite, upload};
+use crate::support::stored_backup::{BackupFiles, Objects, binlog, chunk_key, write_manifest};
+use crate::testbed::Testbed;
+
+/// Returns the binlog that the backup `after-gap` needs last.
+fn newest_binlog() -> Objects {
+    binlog("db", "2026-11-22T10:04:00Z", "301-400")
+}
+
+fn start_site<'a>(
+    testbed: &'a Testbed,
+    namespace: &'static str,
+    servers: [&'static str; 2],
+) -> CopySite<'a> {
+    let site = CopySite::start(testbed, namespace, servers, |storages| {
+        storages["old"]["s3"]["prefix"] = "full".into();
+    });
+
+    let mut objects = newest_binlog();
+    objects.extend(binlog("db", "2026-11-22T10:00:00Z", "1-150"));
+    objects.extend(binlog("db", "2026-11-22T10:03:00Z", "201-300"));
+    for (name, last_transaction) in [("before-gap", 50), ("after-gap", 250)] {
+        let path = format!("db/full/{name}");
+        objects.extend(BackupFiles::new(last_transaction).objects(&path));
+        site.create_backup(name, &path, &Value::Null);
+    }
+
+    upload(&site.old, "old", objects);
+    site
+}
+
+fn has_pitr(site: &CopySite, backup: &str) -> bool {
+    !site.restore(backup)["spec"]["pitr"].is_null()
+}
+
+pub(crate) fn only_checked_and_continuous_binlogs_are_replayed(testbed: &Testbed) {
+    let site = start_site(testbed, "copy-pitr", ["pitr-old", "pitr-new"]);
+
+    site.write_script(&[]);
+    site.run_script(0);
+    assert!(!has_pitr(&site, "after-gap"));
+
+    site.write_script(&["--read-secrets"]);
+    let output = site.run_script(0);
+    assert!(!has_pitr(&site, "before-gap"));
+    assert!(output.contains("until 2026-11-22T10:05:00Z"), "{output}");
+
+    // The recoverer reads `bucket`, and ignores `prefix`.
+    let restore = site.restore("after-gap");
+    let folder = &restore["spec"]["pitr"]["backupSource"]["s3"]["bucket"];
+    for (key, content) in newest_binlog() {
+        let copy = format!("it/{}/{}", folder.as_str().unwrap(), &key["db/".len()..]);
+        assert_eq!(
+            site.new.mc(&["cat", &copy]).unwrap(),
+            String::from_utf8_lossy(&content)
+        );
+    }
+
+    // The operator reports a gap after the script was made.
+    site.old
+        .put("old", "db/full/after-gap.pitr-not-ready", b"")
+        .unwrap();
+    site.run_script(0);
+    assert!(!has_pitr(&site, "after-gap"));
+}
+
+pub(crate) fn a_check_counts_only_for_the_objects_that_it_saw(testbed: &Testbed) {
+    let site = start_site(testbed, "copy-stale", ["stale-old", "stale-new"]);
+
+    // xbcloud lists whatever it received, so this backup matches its manifest.
+    let mut cut_off = BackupFiles::new(250).objects("db/full/cut-off");
+    cut_off.remove(&chunk_key("db/full/cut-off", "ibdata1", 3));
+    write_manifest(&mut cut_off, "db/full/cut-off");
+    upload(&site.old, "old", cut_off);
+    site.create_backup("cut-off", "db/full/cut-off", &Value::Null);
+
+    site.write_script(&[]);
+    site.run_script(0);
+
+    site.write_script(&["--read-secrets"]);
+    upload(
+        &site.old,
+        "old",
+        binlog("db", "2026-11-22T10:09:00Z", "501-600"),
+    );
+    let output = site.run_script(1);
+
+    assert!(!has_pitr(&site, "after-gap"), "{output}");
+    assert!(output.contains("no manifest uses them"), "{output}");
+    assert!(!site.manifest_file("cut-off").exists(), "{output}");
+    assert!(output.contains("has no end-of-file chunk"), "{output}");
+}
