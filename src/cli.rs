@@ -132,7 +132,7 @@ pub enum CliCommand {
     Status(Box<StatusArgs>),
     /// Close the pull request of a proposal and remove its branch
     Withdraw(WithdrawArgs),
-    /// List backups and until when each stays; print the script that copies them
+    /// List backups, verify that they can be restored, or print a script that copies them
     Backups(Box<BackupsArgs>),
     /// Make a new key for a storage, test it, and disable the old one
     Key(Box<KeyArgs>),
@@ -248,6 +248,8 @@ impl ApiServerArgs {
 pub enum SchemaArg {
     /// leeward.yaml
     Config,
+    /// What `backups --verify --format json` prints
+    BackupVerification,
     /// What `diagnose --format json` prints
     Diagnosis,
     /// What `status --format json` prints

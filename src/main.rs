@@ -26,7 +26,7 @@ fn main() -> ExitCode {
     if cli.verbose {
         verbose::log_calls(progress::log_line);
     } else if progress::can_redraw() && !reports_own_progress {
-        verbose::report_latest_call(progress::show);
+        verbose::report_latest_call(progress::show_unless_downloading);
     }
 
     let console = Console::new(cli.color);

@@ -1,5 +1,5 @@
-//! The flags of `leeward backups`, which lists the backups of a database cluster or prints a script
-//! that copies them.
+//! The flags of `leeward backups`, which lists the backups of a database cluster, verifies them,
+//! or prints a script that copies them.
 //!
 //! A *storage* is an entry of the cluster's `spec.backup.storages`. A *target* is a destination
 //! defined in `leeward.yaml`. The doc comments of the flags are their help text.
@@ -8,6 +8,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use clap::builder::BoolishValueParser;
+use serde::Serialize;
 
 use super::ApiServerArgs;
 use super::help::describe_context;
@@ -17,20 +18,21 @@ const CONTEXT_HELP: &str =
     "Kubeconfig context of the cluster [default: from leeward.yaml, else the current one]";
 
 /// Arguments of `backups`.
-#[derive(Debug, Clone, Args)]
+#[derive(Debug, Clone, Args, Serialize)]
 #[command(mut_args = describe_context(CONTEXT_HELP))]
 pub struct BackupsArgs {
     #[command(flatten)]
+    #[serde(flatten)]
     pub api_server: ApiServerArgs,
 
-    /// Database cluster whose backups to list [default: the only one]
+    /// Database cluster [default: the only one; with --verify, all]
     ///
     /// ROOT is the folder of the kustomization that deploys the cluster.
     #[arg(long, env = "LEEWARD_CLUSTER", value_name = "[ROOT:][NAMESPACE/]NAME")]
     #[arg(help_heading = "Backups")]
     pub cluster: Option<String>,
 
-    /// Show or copy only the backups on this storage, repeatable
+    /// Show, verify or copy only the backups on this storage, repeatable
     #[arg(
         long,
         env = "LEEWARD_STORAGE",
@@ -40,12 +42,16 @@ pub struct BackupsArgs {
     #[arg(help_heading = "Backups")]
     pub storage: Vec<String>,
 
-    /// Show backup sizes, which needs the S3 keys from the storages' Secrets
+    /// Read the S3 keys from the storages' Secrets, to verify backups or show their sizes
     ///
     /// The keys are never shown.
     #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Backups")]
     pub read_secrets: bool,
+
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub verification: BackupVerificationArgs,
 
     /// Print a shell script that copies backups and binlogs to TARGET
     ///
@@ -80,4 +86,62 @@ pub struct BackupsArgs {
     /// unless `leeward.yaml` names one.
     #[arg(skip)]
     pub flag_without_context: Option<String>,
+}
+
+/// The flags of `backups --verify`.
+#[derive(Debug, Clone, Args, Serialize)]
+pub struct BackupVerificationArgs {
+    /// Check that each backup is complete and that the binlogs continue it
+    ///
+    /// Names the backup to restore, the times that can be restored, and each gap in the binlogs.
+    /// Exits with 1 on damage, and with 4 if something could not be checked.
+    #[arg(long, env = "LEEWARD_VERIFY", value_parser = BoolishValueParser::new())]
+    #[arg(help_heading = "Verify")]
+    pub verify: bool,
+
+    /// Download every chunk and verify its checksum
+    ///
+    /// Without it, only the listings and the metadata are read.
+    #[arg(long, env = "LEEWARD_DEEP", value_parser = BoolishValueParser::new())]
+    #[arg(help_heading = "Verify")]
+    pub deep: bool,
+
+    /// File with keys that can list and read the objects [default: `AWS_ACCESS_KEY_ID` and
+    /// `AWS_SECRET_ACCESS_KEY`]
+    ///
+    /// The keys go to only one server. If the backups are on several, select one with --storage.
+    #[arg(long, env = "LEEWARD_CREDENTIALS", value_name = "FILE")]
+    #[arg(help_heading = "Verify")]
+    pub credentials: Option<PathBuf>,
+
+    /// PEM file with the CA of --url, or of a storage that has a `caBundle`
+    #[arg(long, env = "LEEWARD_CA_FILE", value_name = "FILE")]
+    #[arg(help_heading = "Verify")]
+    pub ca_file: Option<PathBuf>,
+
+    /// Verify the backups at this URL, without Git and Kubernetes
+    ///
+    /// The URL names a bucket, a folder or one backup: `https://HOST/BUCKET[/PATH]`, or
+    /// `s3://BUCKET[/PATH]` with --region for Amazon S3.
+    #[arg(long, env = "LEEWARD_URL", help_heading = "Verify")]
+    pub url: Option<String>,
+
+    /// Bucket or folder with the binlogs [default: the value of --url]
+    #[arg(long, env = "LEEWARD_BINLOGS_URL", value_name = "URL")]
+    #[arg(help_heading = "Verify")]
+    pub binlogs_url: Option<String>,
+
+    /// File with the keys for --binlogs-url, required if that is on another server
+    #[arg(long, env = "LEEWARD_BINLOGS_CREDENTIALS", value_name = "FILE")]
+    #[arg(help_heading = "Verify")]
+    pub binlogs_credentials: Option<PathBuf>,
+
+    /// Region of --url [default: the one in its host name, else us-east-1]
+    #[arg(long, env = "LEEWARD_REGION", help_heading = "Verify")]
+    pub region: Option<String>,
+
+    /// Accept any certificate from --url, as `verifyTLS: false` does
+    #[arg(long, env = "LEEWARD_NO_VERIFY_TLS", value_parser = BoolishValueParser::new())]
+    #[arg(help_heading = "Verify")]
+    pub no_verify_tls: bool,
 }

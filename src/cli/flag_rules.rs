@@ -26,6 +26,14 @@ fn conflicts(command: &str) -> &'static [(&'static str, &'static str)] {
         ],
         "diagnose" => &[("ca_file", "no_verify_tls"), ("probe", "no_probe")],
         "verify" => &[("test_backup", "backup")],
+        "backups" => &[
+            ("verify", "copy_to"),
+            ("url", "context"),
+            ("url", "kubeconfig"),
+            ("url", "read_secrets"),
+            ("url", "storage"),
+            ("ca_file", "no_verify_tls"),
+        ],
         "key" => &[
             ("to", "storage"),
             ("revoke", "to"),
@@ -94,6 +102,21 @@ const REQUIREMENTS: &[FlagRequirement] = &[
         commands: &["diagnose"],
         flags: &["region", "no_verify_tls"],
         needs: &["probe"],
+    },
+    FlagRequirement {
+        commands: &["backups"],
+        flags: &["deep", "credentials", "ca_file", "url"],
+        needs: &["verify"],
+    },
+    FlagRequirement {
+        commands: &["backups"],
+        flags: &["binlogs_url", "region", "no_verify_tls"],
+        needs: &["url"],
+    },
+    FlagRequirement {
+        commands: &["backups"],
+        flags: &["binlogs_credentials"],
+        needs: &["binlogs_url"],
     },
     FlagRequirement {
         commands: &["key"],

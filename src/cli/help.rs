@@ -119,11 +119,23 @@ const SHORT_HELP: [ShortHelp; 12] = [
     },
     ShortHelp {
         command: "backups",
-        flags: &["context", "cluster", "storage", "copy_to", "read_secrets"],
+        flags: &[
+            "context",
+            "cluster",
+            "storage",
+            "read_secrets",
+            "verify",
+            "url",
+            "copy_to",
+        ],
         examples: &[
             (
                 "leeward backups --cluster pxc-a/cluster1 --context prod-a",
                 "what storages hold",
+            ),
+            (
+                "leeward backups --verify --read-secrets",
+                "which backup to restore",
             ),
             (
                 "leeward backups --copy-to minio-b --context prod-a",

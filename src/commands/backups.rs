@@ -1,13 +1,21 @@
-//! `leeward backups`: lists the backups of a cluster, or prints a script that copies them.
+//! `leeward backups`: lists the backups of a cluster, verifies them, or prints a script that copies
+//! them.
 
 use std::time::Duration;
 
 use jiff::Timestamp;
 
 use super::CommandOutput;
-use crate::cli::{BackupsArgs, Format};
+use crate::cli::{BackupsArgs, Format, repeat_flags};
+use crate::console::progress;
+use crate::integrity::Depth;
+use crate::suggestion::Subcommand;
 use crate::workflow::RepositoryOptions;
+use crate::workflow::backups::verify::{
+    self, LiveSource, UrlSource, VerificationOutcome, VerificationRequest, VerificationSource,
+};
 use crate::workflow::backups::{self, BackupsOutcome, BackupsRequest};
+use crate::workflow::integrity::CheckOptions;
 
 /// The time limit for all requests to the API server together.
 const KUBERNETES_TIMEOUT: Duration = Duration::from_mins(1);
@@ -17,6 +25,10 @@ pub(super) fn run(
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
+    if args.verification.verify {
+        return run_verification(args, format, now);
+    }
+
     // `--copy-to` must not rely on the current kubeconfig context.
     crate::workflow::forges::require_configured_context(
         args.flag_without_context.as_deref(),
@@ -30,10 +42,7 @@ pub(super) fn run(
         copy_to: args.copy_to.clone(),
         reads_secrets: args.read_secrets,
         access: args.api_server.to_kube_options(KUBERNETES_TIMEOUT),
-        repository: RepositoryOptions {
-            path: args.repo.clone(),
-            base: args.base.clone(),
-        },
+        repository: repository_options(args),
     };
 
     let BackupsOutcome {
@@ -43,4 +52,68 @@ pub(super) fn run(
     } = backups::run(&request, now)?;
 
     Ok(CommandOutput::from_outcome(&report, format, failure, notes))
+}
+
+fn run_verification(
+    args: &BackupsArgs,
+    format: Format,
+    now: Timestamp,
+) -> anyhow::Result<CommandOutput> {
+    let flags = &args.verification;
+    let source = match &flags.url {
+        Some(url) => VerificationSource::Url(UrlSource {
+            url: url.clone(),
+            binlogs_url: flags.binlogs_url.clone(),
+            binlogs_credentials_file: flags.binlogs_credentials.clone(),
+            region: flags.region.clone(),
+            verifies_tls: !flags.no_verify_tls,
+        }),
+        None => VerificationSource::Live(LiveSource {
+            storages: args.storage.clone(),
+            reads_secrets: args.read_secrets,
+            access: args.api_server.to_kube_options(KUBERNETES_TIMEOUT),
+            repository: repository_options(args),
+        }),
+    };
+    // Variables can set the flags of `--url` without it, and then they must not be repeated.
+    let unused_flags: &[&str] = match source {
+        VerificationSource::Url(_) => &[],
+        VerificationSource::Live(_) => &[
+            "--binlogs-url",
+            "--binlogs-credentials",
+            "--region",
+            "--no-verify-tls",
+        ],
+    };
+
+    let request = VerificationRequest {
+        source,
+        cluster: args.cluster.clone(),
+        credentials_file: flags.credentials.clone(),
+        ca_file: flags.ca_file.clone(),
+        options: CheckOptions {
+            depth: if flags.deep {
+                Depth::Deep
+            } else {
+                Depth::Quick
+            },
+            now,
+            on_progress: progress::show_download,
+        },
+        rerun_flags: repeat_flags(Subcommand::Backups, args).without(unused_flags),
+    };
+
+    let VerificationOutcome { report, notes } = verify::run(&request)?;
+    Ok(CommandOutput {
+        exit_code: report.verdict.exit_code(),
+        notes,
+        ..CommandOutput::from_report(&report, format)
+    })
+}
+
+fn repository_options(args: &BackupsArgs) -> RepositoryOptions {
+    RepositoryOptions {
+        path: args.repo.clone(),
+        base: args.base.clone(),
+    }
 }

@@ -27,6 +27,8 @@ struct ProgressState {
 
 struct Download {
     backup: String,
+    total: u64,
+    is_complete: bool,
     reported_tenths: Option<u64>,
 }
 
@@ -48,8 +50,19 @@ pub fn can_redraw() -> bool {
 /// Updates the progress line of a terminal. On other streams, writes a new line whenever the
 /// message changes.
 pub fn show(message: &str) {
-    let message = sanitize(message);
+    show_message(&mut lock_state(), message);
+}
+
+/// Like [`show`], but leaves the bar of an unfinished download in place.
+pub fn show_unless_downloading(message: &str) {
     let mut state = lock_state();
+    if (state.download.as_ref()).is_none_or(|download| download.is_complete) {
+        show_message(&mut state, message);
+    }
+}
+
+fn show_message(state: &mut ProgressState, message: &str) {
+    let message = sanitize(message);
     if state.is_finished || state.message == message {
         return;
     }
@@ -79,14 +92,20 @@ pub fn show_download(backup: &str, received: u64, total: u64) {
     if state
         .download
         .as_ref()
-        .is_none_or(|download| download.backup != backup)
+        .is_none_or(|download| download.backup != backup || download.total != total)
     {
         state.clear();
         state.download = Some(Download {
             backup: backup.to_owned(),
+            total,
+            is_complete: false,
             reported_tenths: None,
         });
         state.bar = can_redraw().then(|| create_download_bar(backup, total));
+    }
+
+    if let Some(download) = &mut state.download {
+        download.is_complete |= received == total;
     }
 
     let tenths = received.saturating_mul(10).checked_div(total);

@@ -23,8 +23,17 @@ const MAX_PAGE_BYTES: usize = 8 * 1024 * 1024;
 #[derive(Debug, PartialEq, Eq)]
 struct ObjectPage {
     objects: Vec<StoredObject>,
+    subfolders: Vec<String>,
     /// `None` on the last page.
     continuation_token: Option<String>,
+}
+
+/// The direct children of a folder.
+#[derive(Debug, Default)]
+pub struct FolderListing {
+    pub objects: Vec<StoredObject>,
+    /// Complete keys, without the final slash.
+    pub subfolders: Vec<String>,
 }
 
 impl Bucket {
@@ -34,17 +43,41 @@ impl Bucket {
     /// Fails if the server denies the request or does not return the complete listing. The reason
     /// is [`ErrorReason::Absent`] if the bucket does not exist.
     pub fn list(&self, prefix: &str) -> Result<Vec<StoredObject>, RequestError> {
-        let mut objects: Vec<StoredObject> = Vec::new();
+        let listing = self.list_pages(|token| self.signer.list(prefix, token))?;
+        Ok(listing.objects)
+    }
+
+    /// Lists one level of a folder, which is empty for the top of the bucket.
+    ///
+    /// # Errors
+    /// As for [`Self::list`].
+    pub fn list_folder(&self, folder: &str) -> Result<FolderListing, RequestError> {
+        let slash = if folder.is_empty() { "" } else { "/" };
+        let prefix = format!("{folder}{slash}");
+        let mut listing = self.list_pages(|token| self.signer.list_level(&prefix, token))?;
+
+        // A key with two slashes in a row would make the folder its own child.
+        (listing.subfolders).retain(|path| path.len() > prefix.len());
+        Ok(listing)
+    }
+
+    /// `page_request` returns the request for a continuation token.
+    fn list_pages(
+        &self,
+        page_request: impl Fn(Option<&str>) -> S3Request,
+    ) -> Result<FolderListing, RequestError> {
+        let mut listing = FolderListing::default();
         let mut continuation_token: Option<String> = None;
         for _ in 0..MAX_PAGES {
-            let request = self.signer.list(prefix, continuation_token.as_deref());
+            let request = page_request(continuation_token.as_deref());
             let deadline = Instant::now() + self.timeout;
             let fetch = fetch_page(&self.connection.client, request, deadline);
             let page = self.connection.block_on(fetch)?;
 
-            objects.extend(page.objects);
+            listing.objects.extend(page.objects);
+            listing.subfolders.extend(page.subfolders);
             match page.continuation_token {
-                None => return Ok(objects),
+                None => return Ok(listing),
                 // The server repeats its token, so the listing would never end.
                 Some(token) if continuation_token.as_ref() == Some(&token) => break,
                 Some(token) => continuation_token = Some(token),
@@ -109,12 +142,14 @@ fn parse_page(text: &str) -> Option<ObjectPage> {
     reader.skip_to("ListBucketResult")?;
 
     let mut objects = Vec::new();
+    let mut subfolders = Vec::new();
     let mut is_truncated = false;
     let mut token = None;
     loop {
         match reader.next_event()? {
             Event::Start(tag) => match tag.name().0 {
                 "Contents" => objects.push(parse_object(&mut reader)?),
+                "CommonPrefixes" => subfolders.extend(parse_subfolders(&mut reader)?),
                 name @ "IsTruncated" => is_truncated = reader.read_text(name)?.trim() == "true",
                 name @ "NextContinuationToken" => token = Some(reader.read_text(name)?),
                 _ => {}
@@ -134,8 +169,26 @@ fn parse_page(text: &str) -> Option<ObjectPage> {
     let continuation_token = if is_truncated { Some(token?) } else { None };
     Some(ObjectPage {
         objects,
+        subfolders,
         continuation_token,
     })
+}
+
+/// Parses the rest of a `CommonPrefixes` element after its start tag.
+fn parse_subfolders(reader: &mut XmlReader<'_>) -> Option<Vec<String>> {
+    let mut subfolders = Vec::new();
+    loop {
+        match reader.next_event()? {
+            Event::Start(tag) if tag.name().0 == "Prefix" => {
+                let prefix = reader.read_text("Prefix")?;
+                subfolders.push(prefix.strip_suffix('/').unwrap_or(&prefix).to_owned());
+            }
+            Event::End(tag) if tag.name().0 == "CommonPrefixes" => return Some(subfolders),
+            // The end tag is damaged, so later entries would be missing from the result.
+            Event::Start(_) => return None,
+            _ => {}
+        }
+    }
 }
 
 /// Parses the rest of a `Contents` element after its start tag.
@@ -200,6 +253,7 @@ mod tests {
             parse_page(&text),
             Some(ObjectPage {
                 objects: vec![stored("a&b/1", 12), stored("c<", 0)],
+                subfolders: Vec::new(),
                 continuation_token: None
             })
         );
@@ -211,6 +265,7 @@ mod tests {
             parse_page(&body(&[], extra_elements)),
             Some(ObjectPage {
                 objects: Vec::new(),
+                subfolders: Vec::new(),
                 continuation_token
             })
         );

@@ -5,12 +5,15 @@
 
 use crate::failure::{Failure, refused};
 use crate::model::backup::Storage;
-use crate::model::location::{Endpoint, EndpointError, mask_user_info};
+use crate::model::location::{Endpoint, EndpointError, mask_user_info, region_from_url};
+use crate::model::percent::percent_decode;
 use crate::model::target;
 use crate::suggestion::{Hint, placeholder};
 
 /// The region that the operator's backup scripts use if a storage sets none (docs/operator.md 1).
 const DEFAULT_REGION: &str = "us-west-2";
+/// The region for a URL that implies none. Most S3 servers accept it.
+const URL_REGION: &str = "us-east-1";
 
 /// Everything except credentials that is needed to send requests to a bucket.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -87,6 +90,57 @@ impl S3Location {
         })
     }
 
+    /// Parses the value of `flag`: `https://host[:port]/bucket[/prefix]`, or `s3://bucket[/prefix]`
+    /// for Amazon S3.
+    ///
+    /// # Errors
+    /// Fails if the URL is invalid, or if it is an `s3://` URL and there is no region.
+    pub fn from_url(
+        flag: &str,
+        url: &str,
+        region: Option<&str>,
+        trust: TlsTrust,
+    ) -> Result<Self, Failure> {
+        let invalid = |reason: &str| {
+            let url = mask_user_info(url);
+            refused(format!("`{}` {reason}", url.escape_debug()))
+                .hint(Hint::flag(flag, placeholder("https://HOST/BUCKET/PREFIX")))
+        };
+        let region = region.map(target::parse_region).transpose()?;
+        let (scheme, rest) = url
+            .split_once("://")
+            .ok_or_else(|| invalid("is not a URL"))?;
+
+        let (server, path, style) = if scheme == "s3" {
+            // The `destination` of a Backup looks the same on every server.
+            let region = region
+                .as_ref()
+                .ok_or_else(|| invalid("names no server; for Amazon S3, add `--region`"))?;
+            let server = format!("https://s3.{region}.amazonaws.com");
+            (server, rest.to_owned(), AddressingStyle::Host)
+        } else {
+            let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
+            let server = format!("{scheme}://{authority}");
+            (server, percent_decode(path), AddressingStyle::Path)
+        };
+
+        let endpoint = Endpoint::parse(&server).map_err(|error| match error {
+            EndpointError::UserInfo => invalid("contains a key, which belongs in a file"),
+            _ => invalid("does not start with a valid `https://HOST`"),
+        })?;
+        let (bucket, prefix) = path.split_once('/').unwrap_or((&path, ""));
+        Ok(Self {
+            bucket: target::parse_bucket(bucket).map_err(|_| invalid("has no valid bucket"))?,
+            prefix: prefix.trim_matches('/').to_owned(),
+            region: region
+                .or_else(|| region_from_url(&server))
+                .unwrap_or_else(|| URL_REGION.to_owned()),
+            endpoint,
+            style,
+            trust,
+        })
+    }
+
     /// Interprets the settings of a storage as the operator does.
     ///
     /// # Errors
@@ -149,6 +203,14 @@ impl S3Location {
     pub fn path(&self) -> String {
         let slash = if self.prefix.is_empty() { "" } else { "/" };
         format!("{}{slash}{}", self.bucket, self.prefix)
+    }
+
+    /// Returns the location in the form that [`Self::from_url`] parses.
+    pub fn url(&self) -> String {
+        match self.style {
+            AddressingStyle::Path => format!("{}/{}", self.endpoint.url(), self.path()),
+            AddressingStyle::Host => format!("s3://{}", self.path()),
+        }
     }
 
     /// Returns the line about this location in the log of a probe.

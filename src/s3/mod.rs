@@ -39,6 +39,7 @@ pub use bucket::Bucket;
 pub use credentials::S3Credentials;
 pub use download::{ObjectSink, object_too_large};
 use exchange::Exchange;
+pub use list::FolderListing;
 pub use location::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
 pub use permissions::{OperationTest, PermissionReport, test_permissions};
 pub use policy::backup_policy;

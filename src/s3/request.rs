@@ -185,7 +185,20 @@ impl RequestSigner {
     /// Lists the keys that start with `prefix`. `token` is the continuation token of the previous
     /// page.
     pub(super) fn list(&self, prefix: &str, token: Option<&str>) -> S3Request {
-        let mut fields = vec![("list-type", "2"), ("prefix", prefix)];
+        self.list_page(vec![("prefix", prefix)], token)
+    }
+
+    /// Like [`Self::list`], but the keys in a subfolder become one entry.
+    pub(super) fn list_level(&self, prefix: &str, token: Option<&str>) -> S3Request {
+        self.list_page(vec![("delimiter", "/"), ("prefix", prefix)], token)
+    }
+
+    fn list_page<'a>(
+        &self,
+        mut fields: Vec<(&'a str, &'a str)>,
+        token: Option<&'a str>,
+    ) -> S3Request {
+        fields.push(("list-type", "2"));
         fields.extend(token.map(|token| ("continuation-token", token)));
         self.sign(S3Request::unsigned(
             RequestKind::List,

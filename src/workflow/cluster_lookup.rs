@@ -114,7 +114,7 @@ fn cluster_hint() -> Hint {
     Hint::flag("--cluster", placeholder("NAMESPACE/NAME"))
 }
 
-fn list_clusters(client: &KubeClient) -> Result<Vec<NamespacedName>, RequestError> {
+pub(crate) fn list_clusters(client: &KubeClient) -> Result<Vec<NamespacedName>, RequestError> {
     let list_request = ListRequest {
         group: PXC_GROUP.to_owned(),
         version: "v1".to_owned(),

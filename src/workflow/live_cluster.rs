@@ -103,7 +103,7 @@ impl ClusterSelector<'_> {
         })
     }
 
-    fn load_fleet(&self) -> anyhow::Result<Fleet> {
+    pub(crate) fn load_fleet(&self) -> anyhow::Result<Fleet> {
         let repository = Repository::open(self.repo)?;
         let tree = repository.tree(&repository.base(self.base)?.commit)?;
         let timeout = self.access.time_limit.max(Duration::from_secs(1));

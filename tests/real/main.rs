@@ -13,6 +13,7 @@
 
 mod argocd_recovery;
 mod backup_retry;
+mod backups;
 mod controllers;
 mod copy_binlogs;
 mod copy_damage;
@@ -245,6 +246,14 @@ const TESTS: &[RealTest] = &[
     test!(
         storage::quorum::distinguishes_a_lost_quorum_from_a_starting_server,
         [MINIO]
+    ),
+    test!(
+        backups::finds_damage_and_raises_no_false_alarm,
+        [MINIO, VERSITYGW]
+    ),
+    test!(
+        backups::benchmark::times_verification_against_rclone,
+        [MINIO, RCLONE]
     ),
     test!(stores::minio_matches_the_documented_table, [MINIO]),
     test!(stores::versitygw_matches_the_documented_table, [VERSITYGW]),

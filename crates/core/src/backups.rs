@@ -70,8 +70,7 @@ impl RetentionReason {
 impl RetainedBackup {
     /// Returns whether a restore can use it, provided that its storage is available.
     pub fn is_restorable(&self) -> bool {
-        self.backup.state == BackupState::Succeeded
-            && self.backup.meta.deletion_requested_at.is_none()
+        self.backup.is_restorable()
     }
 }
 

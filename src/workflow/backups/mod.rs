@@ -7,6 +7,7 @@
 mod copy;
 mod copy_check;
 mod target;
+pub(crate) mod verify;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -82,7 +83,9 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
     )?;
 
     if !request.storages.is_empty() {
-        check_storage_names(&request.storages, &spec, &retained)?;
+        let of_backups = retained.iter().map(|entry| &entry.backup.storage);
+        let names = spec.storages.keys().chain(of_backups).map(String::as_str);
+        check_storage_names(&request.storages, &names.collect())?;
         retained.retain(|entry| request.storages.contains(&entry.backup.storage));
     }
 
@@ -154,13 +157,7 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
 }
 
 /// Refuses a storage that neither the cluster nor a Backup names.
-fn check_storage_names(
-    requested: &[String],
-    spec: &BackupSpec,
-    retained: &[RetainedBackup],
-) -> Result<(), Failure> {
-    let mut names: BTreeSet<&str> = spec.storages.keys().map(String::as_str).collect();
-    names.extend(retained.iter().map(|entry| entry.backup.storage.as_str()));
+fn check_storage_names(requested: &[String], names: &BTreeSet<&str>) -> Result<(), Failure> {
     let Some(unknown) = requested.iter().find(|name| !names.contains(name.as_str())) else {
         return Ok(());
     };

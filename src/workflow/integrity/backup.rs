@@ -19,6 +19,8 @@ use crate::s3::{Bucket, ObjectSink, object_too_large};
 #[derive(Debug, Clone)]
 pub(crate) struct InspectedBackup {
     pub(crate) data: Completeness,
+    /// Whether the bucket has neither its chunks nor its manifest.
+    pub(crate) is_absent: bool,
     /// `None` if there is no backup for binlogs to continue: it is damaged or still uploading.
     position: Option<Result<BackupPosition, Unchecked>>,
     started_at: Option<Timestamp>,
@@ -64,6 +66,7 @@ impl InspectedBackup {
         let started_at = start_time(path, succeeded);
         Self {
             data,
+            is_absent: stored.is_absent(),
             position,
             started_at,
             finished_at: succeeded
@@ -90,12 +93,34 @@ impl InspectedBackup {
                 _ => None,
             },
             data,
+            is_absent: false,
             started_at,
             finished_at: succeeded
                 .and_then(|backup| backup.completed_at)
                 .or(started_at),
             has_gap_marker: false,
         }
+    }
+
+    pub(crate) fn is_complete(&self) -> bool {
+        matches!(self.data, Completeness::Complete(_))
+    }
+
+    /// Returns the error if the backup was not checked because its server did not answer.
+    pub(crate) fn outage(&self) -> Option<&Unchecked> {
+        match &self.data {
+            Completeness::NotChecked(unchecked) if unchecked.reason.is_outage() => Some(unchecked),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn position(&self) -> Option<Result<&BackupPosition, &Unchecked>> {
+        self.position.as_ref().map(Result::as_ref)
+    }
+
+    /// Returns the start of the backup, or else its end.
+    pub(crate) fn started_at(&self) -> Option<Timestamp> {
+        self.started_at.or(self.finished_at)
     }
 
     /// Compares the backup with the binlogs in each folder.

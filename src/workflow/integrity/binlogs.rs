@@ -70,6 +70,21 @@ impl BinlogFolder {
         self
     }
 
+    /// Like [`Self::new`], for binlogs whose GTID sets were already read.
+    pub(crate) fn from_binlogs(
+        storage: &str,
+        is_active: bool,
+        bucket: Rc<Bucket>,
+        binlogs: Vec<Binlog>,
+    ) -> Self {
+        let mut folder = Self::new(storage, is_active, Ok(bucket), "");
+        if let Ok(reader) = &mut folder.reader {
+            reader.unread = Some(Vec::new());
+            reader.binlogs = binlogs;
+        }
+        folder
+    }
+
     pub(super) fn compare(
         &mut self,
         position: Result<&BackupPosition, &Unchecked>,
@@ -123,7 +138,8 @@ impl FolderReader {
             |binlogs: &[Binlog]| BinlogComparison { binlogs, ..empty }.has_enough_binlogs();
         while !unread.is_empty() && !has_enough(&self.binlogs) {
             let batch_size = self.binlogs.len().max(FIRST_BATCH).min(unread.len());
-            self.read_sets(unread.drain(..batch_size).collect())?;
+            let batch = unread.drain(..batch_size).collect();
+            self.binlogs.extend(read_gtid_sets(&self.bucket, batch)?);
         }
         self.unread = Some(unread);
 
@@ -140,25 +156,30 @@ impl FolderReader {
         let binlogs = &self.binlogs;
         Ok(BinlogComparison { binlogs, ..empty }.continuity(end_time))
     }
+}
 
-    fn read_sets(&mut self, batch: Vec<StoredBinlog>) -> Result<(), Unchecked> {
-        let keys: Vec<String> = batch.iter().map(StoredBinlog::gtid_set_key).collect();
-        let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
-        let contents = self.bucket.read_all(&keys, MAX_GTID_SET_BYTES);
+/// Reads the GTID set of each binlog.
+pub(crate) fn read_gtid_sets(
+    bucket: &Bucket,
+    batch: Vec<StoredBinlog>,
+) -> Result<Vec<Binlog>, Unchecked> {
+    let keys: Vec<String> = batch.iter().map(StoredBinlog::gtid_set_key).collect();
+    let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
+    let contents = bucket.read_all(&keys, MAX_GTID_SET_BYTES);
 
-        for ((stored, key), content) in batch.into_iter().zip(keys).zip(contents) {
-            let content = match content {
-                // The set was deleted since the listing, so a restore would skip the binlog too.
-                Err(error) if error.reason == ErrorReason::Absent => continue,
-                other => other?,
-            };
+    let mut binlogs = Vec::new();
+    for ((stored, key), content) in batch.into_iter().zip(keys).zip(contents) {
+        let content = match content {
+            // The set was deleted since the listing, so a restore would skip the binlog too.
+            Err(error) if error.reason == ErrorReason::Absent => continue,
+            other => other?,
+        };
 
-            let gtids = GtidSet::parse(&String::from_utf8_lossy(&content)).map_err(|error| {
-                let message = format!("`{}` {error}", key.escape_debug());
-                Unchecked::new(ErrorReason::Rejected, message)
-            })?;
-            self.binlogs.push(Binlog { stored, gtids });
-        }
-        Ok(())
+        let gtids = GtidSet::parse(&String::from_utf8_lossy(&content)).map_err(|error| {
+            let message = format!("`{}` {error}", key.escape_debug());
+            Unchecked::new(ErrorReason::Rejected, message)
+        })?;
+        binlogs.push(Binlog { stored, gtids });
     }
+    Ok(binlogs)
 }

@@ -155,12 +155,8 @@ impl BackupChecker {
 
         let inspected =
             InspectedBackup::read(&bucket, &destination.path, Some(backup), self.options);
-        if let Completeness::NotChecked(Unchecked {
-            reason, message, ..
-        }) = &inspected.data
-            && matches!(reason, ErrorReason::Unreachable | ErrorReason::TimedOut)
-        {
-            let error = RequestError::new(*reason, message);
+        if let Some(outage) = inspected.outage() {
+            let error = RequestError::new(outage.reason, &outage.message);
             self.unreachable.insert(storage.endpoint(), error);
         }
         inspected

@@ -12,9 +12,9 @@ use jiff::Timestamp;
 
 use crate::integrity::Depth;
 pub(crate) use backup::InspectedBackup;
-pub(crate) use binlogs::BinlogFolder;
+pub(crate) use binlogs::{BinlogFolder, read_gtid_sets};
 pub(crate) use checker::{BackupChecker, ClusterStorages};
-pub(crate) use keys::StorageKeys;
+pub(crate) use keys::{REQUEST_TIMEOUT, StorageKeys};
 
 /// Reports the download of a backup: its name, the bytes so far, and the bytes in total.
 pub(crate) type DownloadProgress = fn(&str, u64, u64);

@@ -93,6 +93,10 @@ fn schemas_match_their_snapshots_and_describe_every_field() {
         (&["schema"][..], "leeward.schema.json"),
         (&["schema", "diagnosis"], "diagnosis.schema.json"),
         (&["schema", "verdict"], "verdict.schema.json"),
+        (
+            &["schema", "backup-verification"],
+            "backup-verification.schema.json",
+        ),
         (&["schema", "status"], "status.schema.json"),
     ] {
         let schema = leeward(args);

@@ -27,7 +27,7 @@ use crate::support::json::merge_json;
 use crate::support::repo::{LEEWARD, Run};
 
 /// Flags that make leeward contact a cluster, a storage, a forge or a remote.
-const NETWORK_FLAGS: [&str; 12] = [
+const NETWORK_FLAGS: [&str; 13] = [
     "--context",
     "--kubeconfig",
     "--push",
@@ -40,6 +40,7 @@ const NETWORK_FLAGS: [&str; 12] = [
     "--fetch",
     "--dry-run",
     "--read-secrets",
+    "--url",
 ];
 
 /// Errors that mean that the test has no cluster or no commit, not that the suggestion is wrong.

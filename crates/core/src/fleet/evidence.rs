@@ -17,7 +17,7 @@ use crate::preview::is_different_owner;
 /// The properties in Git that can distinguish two clusters with the same name.
 #[derive(Debug, Default)]
 pub(super) struct ClusterFingerprint {
-    locations: BTreeSet<String>,
+    pub(super) locations: BTreeSet<String>,
     pub(super) owners: Vec<Owner>,
 }
 

@@ -113,6 +113,21 @@ impl Fleet {
         self.is_incomplete = true;
     }
 
+    /// Returns whether a root could not be built.
+    pub fn is_incomplete(&self) -> bool {
+        self.is_incomplete
+    }
+
+    /// Returns the servers of a cluster's storages, as `host:port`.
+    pub fn storage_endpoints(&self, id: &ClusterId) -> BTreeSet<String> {
+        let locations = self
+            .fingerprint(id)
+            .into_iter()
+            .flat_map(|own| &own.locations);
+        let endpoints = locations.filter_map(|location| location.split('/').next());
+        endpoints.map(str::to_owned).collect()
+    }
+
     pub fn config(&self) -> &Config {
         &self.config
     }

@@ -60,6 +60,27 @@ pub struct Gap {
     pub to: Timestamp,
 }
 
+impl Gap {
+    /// Returns the part of the gap that remains after a replay from another location.
+    pub(super) fn after(&self, replay: &Replay) -> Option<Self> {
+        let last_number = |gtids: &str| gtids.rsplit([':', '-']).next()?.parse::<u64>().ok();
+        let (timeline, _) = self.gtids.rsplit_once(':')?;
+        let last = last_number(&self.gtids)?;
+        let replayed = replay.last_transaction.as_deref().and_then(last_number);
+
+        match replayed.map(|replayed| (replayed + 1, last.saturating_sub(replayed))) {
+            Some((_, 0)) => None,
+            Some((first, transactions)) if transactions < self.transactions => Some(Self {
+                gtids: format!("{timeline}:{first}-{last}"),
+                transactions,
+                from: replay.until,
+                to: self.to,
+            }),
+            _ => Some(self.clone()),
+        }
+    }
+}
+
 impl Continuity {
     /// Returns what can be replayed, if the sets were compared and a binlog reaches the backup.
     pub fn replay(&self) -> Option<&Replay> {

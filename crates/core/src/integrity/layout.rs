@@ -21,7 +21,7 @@ const CHUNK_INDEX_DIGITS: usize = 20;
 /// An unfinished upload counts as abandoned once no object has arrived for this long.
 const MAX_UPLOAD_PAUSE: SignedDuration = SignedDuration::from_hours(1);
 const NAME_TIME_FORMAT: &str = "%Y-%m-%d-%H:%M:%S";
-const NAME_TIME_LENGTH: usize = "2026-11-22-10:00:00".len();
+pub(super) const NAME_TIME_LENGTH: usize = "2026-11-22-10:00:00".len();
 
 /// The objects of one backup.
 #[derive(Debug)]
@@ -77,6 +77,11 @@ impl<'a> StoredBackup<'a> {
             }
         }
         backup
+    }
+
+    /// Returns whether there are neither chunks of data nor their manifest.
+    pub fn is_absent(&self) -> bool {
+        self.data.manifest.is_none() && self.data.files.is_empty()
     }
 
     /// Returns the size of all objects in the backup's folders.

@@ -10,6 +10,7 @@
 //! The caller reads the objects. What it could not read is [`Unchecked`], which is neither damage
 //! nor success. docs/restorability.md describes the formats.
 
+mod assessment;
 mod audit;
 mod binlog;
 mod chain;
@@ -17,16 +18,19 @@ mod chunk;
 mod completeness;
 mod compression;
 mod continuity;
+mod folder;
 mod gtid;
 mod layout;
 mod manifest;
 mod metadata;
+mod pairing;
 #[cfg(test)]
 mod properties;
 mod recoverer;
 mod restorability;
 mod timeline;
 
+pub use assessment::{Assessment, IntegrityVerdict};
 pub use audit::{Audit, ChunkDownload, Depth, DownloadResult};
 pub use binlog::{
     BINLOG_TAIL_BYTES, Binlog, MAX_GTID_SET_BYTES, StoredBinlog, binlog_key_prefix,
@@ -35,9 +39,11 @@ pub use binlog::{
 pub use chunk::{ChunkVerifier, VerifiedChunk};
 pub use completeness::{BackupContents, Completeness, Damage, DamageKind};
 pub use continuity::{Continuity, Gap, Replay};
+pub use folder::{FolderContents, cluster_in_name, has_operator_name};
 pub use gtid::GtidSet;
 pub use layout::{StoredBackup, backup_start_time};
 pub use metadata::{BackupPosition, MAX_METADATA_BYTES, MetadataFile};
+pub use pairing::{FoundBackup, FoundCluster, PairedBinlogs, pair_with_binlogs};
 pub use recoverer::{BinlogComparison, Recoverer};
 pub use restorability::{BinlogCheck, Restorability, Unchecked};
 pub use timeline::{RestorableRange, Timeline, best_backup};

@@ -70,6 +70,34 @@ impl Restorability {
         matches!(self.data, Completeness::Complete(_))
     }
 
+    /// Returns the result for a Backup that is still running.
+    pub fn uploading() -> Self {
+        Self {
+            finished_at: None,
+            data: Completeness::Uploading,
+            binlogs: Vec::new(),
+            pitr_refused: false,
+        }
+    }
+
+    /// Drops the locations that the collector does not write to, and that have no transaction of
+    /// the backup's timeline from the backup on. Their binlogs may be those of another cluster.
+    #[must_use]
+    pub fn without_unused_binlogs(mut self) -> Self {
+        self.binlogs.retain(|check| match &check.continuity {
+            Continuity::Pending => check.active,
+            Continuity::Superseded { replay, .. } => check.active || replay.until.is_some(),
+            Continuity::Continuous(_) | Continuity::Gap { .. } | Continuity::NotChecked(_) => true,
+        });
+        self
+    }
+
+    /// Returns whether the backup is complete, but only a deep check can verify all its checksums.
+    pub fn has_unverified_checksums(&self) -> bool {
+        matches!(self.data, Completeness::Complete(contents)
+            if contents.checksums_verified < contents.chunks)
+    }
+
     /// Describes the damage to the backup's data, if any is known.
     pub fn damage(&self) -> Option<String> {
         match &self.data {

@@ -40,6 +40,11 @@ impl Timeline {
             gaps: collect_gaps(&backups),
         }
     }
+
+    /// Returns whether a restore can reach a time after the gap.
+    pub fn is_closed(&self, gap: &Gap) -> bool {
+        self.ranges.iter().any(|range| range.until >= gap.to)
+    }
 }
 
 fn merge_ranges(backups: &[(&str, &Restorability)]) -> Vec<RestorableRange> {
@@ -71,22 +76,27 @@ fn merge_ranges(backups: &[(&str, &Restorability)]) -> Vec<RestorableRange> {
 
 fn collect_gaps(backups: &[(&str, &Restorability)]) -> Vec<Gap> {
     // Several backups see the same gap. One that was taken during the gap sees only its end.
-    let mut by_end: BTreeMap<Timestamp, &Gap> = BTreeMap::new();
+    let mut by_end: BTreeMap<Timestamp, Gap> = BTreeMap::new();
     for (_, backup) in backups {
+        let replays = (backup.binlogs.iter()).filter_map(|check| check.continuity.replay());
+        let Some(longest) = replays.max_by_key(|replay| replay.transactions) else {
+            continue;
+        };
+
         for check in &backup.binlogs {
             let Continuity::Gap { gaps, .. } = &check.continuity else {
                 continue;
             };
             let is_open = |gap: &&Gap| backup.restorable_until() <= Some(gap.to);
-            for gap in gaps.iter().filter(is_open) {
-                let widest = by_end.entry(gap.to).or_insert(gap);
-                if gap.transactions > widest.transactions {
-                    *widest = gap;
+            for gap in (gaps.iter().filter(is_open)).filter_map(|gap| gap.after(longest)) {
+                let widest = by_end.get(&gap.to);
+                if widest.is_none_or(|widest| gap.transactions > widest.transactions) {
+                    by_end.insert(gap.to, gap);
                 }
             }
         }
     }
-    by_end.into_values().cloned().collect()
+    by_end.into_values().collect()
 }
 
 /// Returns the backup whose restore loses the least data, among those that may be restorable.

@@ -133,6 +133,11 @@ pub enum ErrorReason {
 }
 
 impl ErrorReason {
+    /// Returns whether the server did not answer, so that further requests would only wait.
+    pub fn is_outage(self) -> bool {
+        matches!(self, Self::Unreachable | Self::TimedOut)
+    }
+
     /// Returns whether a required request failed, which makes the command fail.
     pub fn is_failure(self) -> bool {
         !matches!(

@@ -3,6 +3,7 @@
 //! This module does not write to a terminal. It marks text with a [`Style`], and the caller picks
 //! the colours.
 
+mod backup_verification;
 mod backups;
 mod clock;
 mod diagnosis;
@@ -24,6 +25,9 @@ mod verdict;
 mod withdrawal;
 mod writer;
 
+pub use backup_verification::{
+    BackupVerificationReport, CheckedCluster, ClusterVerification, SkippedBackup, VerifiedBackup,
+};
 pub use backups::{BackupsReport, RetainedBackupReport, StorageSummary};
 pub use clock::{ClockReport, format_duration};
 pub use diagnosis::DiagnosisReport;

@@ -36,6 +36,12 @@ pub(super) struct Label {
     style: Style,
 }
 
+impl Label {
+    pub(super) const fn new(text: &'static str, style: Style) -> Self {
+        Self { text, style }
+    }
+}
+
 impl From<&'static str> for Label {
     fn from(text: &'static str) -> Self {
         Self {

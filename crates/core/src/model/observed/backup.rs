@@ -113,6 +113,11 @@ impl BackupObject {
         self.meta.finalizers.iter().position(deletes_data)
     }
 
+    /// Returns whether a restore can use it, provided that its storage is available.
+    pub fn is_restorable(&self) -> bool {
+        self.state == BackupState::Succeeded && self.meta.deletion_requested_at.is_none()
+    }
+
     /// Returns the canonical endpoint from `status.s3`.
     pub fn endpoint(&self) -> Option<String> {
         let url = self.s3["endpointUrl"]

@@ -1,0 +1,322 @@
+//! The text output of `leeward backups --verify`. Each cluster starts with the backup to restore,
+//! followed by its problems and one row for each backup.
+
+use jiff::Timestamp;
+
+use super::{BackupVerificationReport, ClusterVerification, VerifiedBackup};
+use crate::integrity::{
+    Completeness, Continuity, Gap, IntegrityVerdict, Restorability, Unchecked, best_backup,
+};
+use crate::model::quantity::format_size;
+use crate::report::clock::format_duration;
+use crate::report::phrases::{abbreviate_list, group_by_key, pluralize};
+use crate::report::writer::{INDENT, Label, TextWriter, WARNING};
+use crate::report::{Style, StyledText};
+
+const HEADERS: [&str; 6] = [
+    "BACKUP",
+    "STORAGE",
+    "DATA",
+    "BINLOGS",
+    "FINISHED (UTC)",
+    "RESTORES UNTIL",
+];
+const STORAGE_COLUMN: usize = 1;
+const DAMAGED: Label = Label::new("damaged", Style::Error);
+const GAP: Label = Label::new("gap", Style::Warning);
+const UNCHECKED: Label = Label::new("unchecked", Style::Warning);
+
+pub(super) fn render(report: &BackupVerificationReport, with_details: bool) -> StyledText {
+    let mut writer = TextWriter::default();
+    let style = match report.verdict {
+        IntegrityVerdict::Passed => Style::Plain,
+        IntegrityVerdict::NotChecked => Style::Warning,
+        IntegrityVerdict::Failed => Style::Error,
+    };
+    writer.styled_sentence(style, &headline(report));
+    for unchecked in &report.unchecked {
+        write_unchecked(&mut writer, "", unchecked);
+    }
+
+    for cluster in &report.clusters {
+        writer.line("");
+        write_decision(&mut writer, cluster, report.checked_at);
+        write_problems(&mut writer, cluster);
+        write_ranges(&mut writer, cluster);
+        write_all_unchecked(&mut writer, cluster);
+        write_table(&mut writer, &cluster.backups);
+        if with_details {
+            write_details(&mut writer, cluster);
+        }
+    }
+
+    if report.next.is_some() {
+        writer.line("");
+    }
+    writer.next_commands(&report.next);
+    writer.finish()
+}
+
+/// Returns, for example, `Failed: 2 of 3 backups complete, 1 damaged`.
+fn headline(report: &BackupVerificationReport) -> String {
+    let count = |state: &str| {
+        let states = (report.backups()).map(|backup| data_state(&backup.restorability));
+        states.filter(|other| *other == state).count()
+    };
+    let total = pluralize(report.backups().count(), "backup", "backups");
+    let mut parts = vec![format!("{} of {total} complete", count("complete"))];
+    for state in ["damaged", "unchecked", "uploading"] {
+        if count(state) > 0 {
+            parts.push(format!("{} {state}", count(state)));
+        }
+    }
+
+    let verdict = match report.verdict {
+        IntegrityVerdict::Passed => "Passed",
+        IntegrityVerdict::NotChecked => "Not fully checked",
+        IntegrityVerdict::Failed => "Failed",
+    };
+    let counts = format!("{verdict}: {}", parts.join(", "));
+    let in_need: Vec<&str> = (report.clusters.iter())
+        .filter(|cluster| cluster.needs_full_backup)
+        .map(|cluster| cluster.cluster.as_str())
+        .collect();
+    match in_need.as_slice() {
+        [] => counts,
+        [only] => format!("{counts}; {only} needs a new full backup"),
+        several => format!(
+            "{counts}; {} need a new full backup",
+            abbreviate_list(several)
+        ),
+    }
+}
+
+fn write_decision(writer: &mut TextWriter, cluster: &ClusterVerification, now: Timestamp) {
+    let name = &cluster.cluster;
+    let Some(best) = cluster.best() else {
+        let decision = if cluster.backups.is_empty() && !cluster.unchecked.is_empty() {
+            "not checked"
+        } else {
+            "no backup can be restored"
+        };
+        writer.styled_sentence(Style::Error, &format!("{name}: {decision}"));
+        return;
+    };
+
+    if best.restorability.is_complete() {
+        writer.sentence(&format!("{name}: restore `{}`", best.name));
+        write_restore(writer, best, now);
+        return;
+    }
+
+    let complete = (cluster.backups.iter()).filter(|backup| backup.restorability.is_complete());
+    let unchecked = format!(
+        "`{}` may be the best backup, but was not checked",
+        best.name
+    );
+    match best_backup(complete, |backup| &backup.restorability) {
+        Some(checked) => {
+            writer.sentence(&format!("{name}: restore `{}`; {unchecked}", checked.name));
+            write_restore(writer, checked, now);
+        }
+        None => writer.sentence(&format!("{name}: {unchecked}")),
+    }
+}
+
+fn write_restore(writer: &mut TextWriter, backup: &VerifiedBackup, now: Timestamp) {
+    let result = &backup.restorability;
+    if let Some(until) = result.restorable_until() {
+        let age = format_duration(now.duration_since(until).as_secs().max(0));
+        let method = match result.pitr_source() {
+            Ok(binlogs) => format!("with the binlogs on `{}`", binlogs.storage),
+            Err(_) if Some(until) > result.finished_at => {
+                "with `pitr.type: date`; `latest` is not safe".to_owned()
+            }
+            Err(_) => "without point-in-time recovery".to_owned(),
+        };
+        let time = format_time(until);
+        writer.rows("until", [format!("{time} UTC ({age} ago), {method}")]);
+    }
+    writer.unwrapped_rows("from", [&backup.destination]);
+}
+
+fn write_problems(writer: &mut TextWriter, cluster: &ClusterVerification) {
+    for backup in &cluster.backups {
+        let damage = backup.restorability.damage();
+        let text = damage.map(|damage| format!("`{}`: {damage}", backup.name));
+        writer.rows(DAMAGED, text);
+    }
+
+    let describe = |gap| describe_gap(gap, cluster);
+    writer.rows(GAP, cluster.timeline.gaps.iter().map(describe));
+
+    // The gaps are listed above. Other reasons against point-in-time recovery are not.
+    if let Some(best) = cluster.best().map(|backup| &backup.restorability) {
+        let continuity = best.active_binlogs().map(|check| &check.continuity);
+        let warning = match continuity {
+            Some(Continuity::Gap { .. }) => None,
+            Some(Continuity::Pending) => best.pitr_source().err(),
+            _ => best.binlog_break(),
+        };
+        writer.rows(WARNING, warning);
+    }
+}
+
+fn describe_gap(gap: &Gap, cluster: &ClusterVerification) -> String {
+    let transactions = pluralize(gap.transactions, "transaction is", "transactions are");
+    let from = gap.from.map_or("a backup".to_owned(), format_time);
+    let status = if cluster.timeline.is_closed(gap) {
+        "; a newer backup has them"
+    } else {
+        ""
+    };
+    let to = format_time(gap.to);
+    format!("{transactions} in no binlog, between {from} and {to} UTC{status}")
+}
+
+fn write_ranges(writer: &mut TextWriter, cluster: &ClusterVerification) {
+    let ranges = &cluster.timeline.ranges;
+    // Without binlogs, the ranges are only the times in the table.
+    if ranges.iter().all(|range| range.from == range.until) {
+        return;
+    }
+
+    for range in ranges {
+        let from = format_time(range.from);
+        let text = if range.from == range.until {
+            format!("only {from} UTC")
+        } else {
+            format!("any time from {from} to {} UTC", format_time(range.until))
+        };
+        writer.rows("ranges", [text]);
+    }
+}
+
+fn write_all_unchecked(writer: &mut TextWriter, cluster: &ClusterVerification) {
+    for unchecked in &cluster.unchecked {
+        write_unchecked(writer, "", unchecked);
+    }
+
+    let mut obstacles: Vec<(&Unchecked, String)> = Vec::new();
+    let mut without_checksums = Vec::new();
+    for backup in &cluster.backups {
+        let result = &backup.restorability;
+        if let Completeness::NotChecked(unchecked) = &result.data {
+            obstacles.push((unchecked, format!("`{}`", backup.name)));
+            continue;
+        }
+
+        for check in &result.binlogs {
+            if let Continuity::NotChecked(unchecked) = &check.continuity {
+                let obstacle = (unchecked, format!("binlogs on `{}`", check.storage));
+                if !obstacles.contains(&obstacle) {
+                    obstacles.push(obstacle);
+                }
+            }
+        }
+        if result.has_unverified_checksums() {
+            without_checksums.push(format!("`{}`", backup.name));
+        }
+    }
+
+    for (unchecked, subjects) in group_by_key(obstacles) {
+        let subjects = format!("{}: ", abbreviate_list(&subjects));
+        write_unchecked(writer, &subjects, unchecked);
+    }
+    if !without_checksums.is_empty() {
+        let names = abbreviate_list(&without_checksums);
+        let text = format!("checksums of {names}: the ETags are not MD5 sums");
+        writer.rows(UNCHECKED, [text]);
+    }
+}
+
+fn write_unchecked(writer: &mut TextWriter, prefix: &str, unchecked: &Unchecked) {
+    writer.rows(UNCHECKED, [format!("{prefix}{}", unchecked.message)]);
+    writer.hint(INDENT, unchecked.hint.as_ref());
+}
+
+fn write_table(writer: &mut TextWriter, backups: &[VerifiedBackup]) {
+    let Some(first) = backups.first() else { return };
+    let mut headers = HEADERS.to_vec();
+    let mut rows: Vec<Vec<String>> = backups.iter().map(table_row).collect();
+
+    if backups.iter().all(|backup| backup.storage == first.storage) {
+        headers.remove(STORAGE_COLUMN);
+        for row in &mut rows {
+            row.remove(STORAGE_COLUMN);
+        }
+    }
+    writer.table(&headers, rows);
+}
+
+fn table_row(backup: &VerifiedBackup) -> Vec<String> {
+    let result = &backup.restorability;
+    let or_dash = |time: Option<Timestamp>| time.map_or("-".to_owned(), format_time);
+    let data = match &result.data {
+        Completeness::Complete(contents) => format!("complete, {}", format_size(contents.bytes)),
+        _ => data_state(result).to_owned(),
+    };
+
+    vec![
+        backup.name.clone(),
+        backup.storage.clone(),
+        data,
+        binlog_state(result).to_owned(),
+        or_dash(result.finished_at),
+        or_dash(result.restorable_until()),
+    ]
+}
+
+fn data_state(result: &Restorability) -> &'static str {
+    match result.data {
+        Completeness::Complete(_) => "complete",
+        Completeness::Damaged { .. } => "damaged",
+        Completeness::Uploading => "uploading",
+        Completeness::NotChecked(_) => "unchecked",
+    }
+}
+
+fn binlog_state(result: &Restorability) -> &'static str {
+    let check = result.active_binlogs().or(result.binlogs.first());
+    match check.map(|check| &check.continuity) {
+        None => "-",
+        Some(Continuity::Gap { .. }) => "gap",
+        Some(_) if result.pitr_refused => "refused",
+        Some(Continuity::Continuous(_)) => "continuous",
+        Some(Continuity::Superseded { .. }) => "superseded",
+        Some(Continuity::Pending) => "pending",
+        Some(Continuity::NotChecked(_)) => "unchecked",
+    }
+}
+
+fn write_details(writer: &mut TextWriter, cluster: &ClusterVerification) {
+    writer.rows("source", &cluster.source);
+    let skipped =
+        (cluster.skipped.iter()).map(|backup| format!("`{}` is {}", backup.name, backup.state));
+    writer.rows("skipped", skipped);
+    writer.unwrapped_rows(
+        "missing",
+        cluster.timeline.gaps.iter().map(|gap| &gap.gtids),
+    );
+
+    for backup in &cluster.backups {
+        let result = &backup.restorability;
+        writer.line(&backup.name);
+        writer.unwrapped_rows("from", [&backup.destination]);
+        writer.rows("data", [result.data.to_string()]);
+        for check in &result.binlogs {
+            writer.rows("binlogs", [check.describe()]);
+            let last =
+                (check.continuity.replay()).and_then(|replay| replay.last_transaction.as_ref());
+            writer.rows(
+                "binlogs",
+                last.map(|gtid| format!("last transaction: {gtid}")),
+            );
+        }
+    }
+}
+
+/// Formats a time in UTC as `spec.pitr.date` of a restore takes it.
+fn format_time(time: Timestamp) -> String {
+    time.strftime("%Y-%m-%d %H:%M:%S").to_string()
+}

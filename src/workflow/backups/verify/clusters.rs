@@ -1,0 +1,220 @@
+//! Selects the live clusters to verify, and reads their Backups.
+
+use std::collections::BTreeSet;
+
+use anyhow::Context as _;
+use serde_json::Value;
+
+use super::LiveSource;
+use crate::failure::{Failure, FailureKind, external, refused};
+use crate::fleet::Fleet;
+use crate::git::Repository;
+use crate::integrity::Unchecked;
+use crate::kubernetes::{KubeClient, KubeOptions};
+use crate::model::backup::BackupSpec;
+use crate::model::cluster::ClusterId;
+use crate::model::live::ErrorReason;
+use crate::model::observed::{BackupObject, ClusterState};
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::cluster_lookup::{self, NamespacedName};
+use crate::workflow::errors::{error_messages, to_external_failure};
+use crate::workflow::live_cluster::ClusterSelector;
+use crate::workflow::sites::{self, Observation};
+
+/// A cluster with the parts of it that could be read.
+pub(super) struct SelectedCluster {
+    /// The value of `--cluster` that selects it.
+    pub(super) selector: String,
+    pub(super) namespace: String,
+    pub(super) name: String,
+    pub(super) access: KubeOptions,
+    /// Empty if the cluster object was not read. Backups record their own storage.
+    pub(super) spec: BackupSpec,
+    /// Empty if the cluster object was not read.
+    pub(super) cr_version: String,
+    /// Oldest first.
+    pub(super) backups: Vec<BackupObject>,
+    /// Whether `--storage` leaves out the newest backup.
+    pub(super) has_newer_backup: bool,
+    pub(super) unchecked: Vec<Unchecked>,
+    /// The servers of its storages according to Git, if the cluster object was not read.
+    pub(super) declared_endpoints: BTreeSet<String>,
+}
+
+/// Reads the cluster that `--cluster` names. Without it, reads every cluster in Git from its site,
+/// or else every cluster on one API server.
+pub(super) fn read(
+    source: &LiveSource,
+    cluster: Option<&String>,
+    notes: &mut Vec<String>,
+) -> anyhow::Result<Vec<SelectedCluster>> {
+    let selector = ClusterSelector {
+        repo: &source.repository.path,
+        base: source.repository.base.as_deref(),
+        names: cluster.map_or(&[], std::slice::from_ref),
+        access: source.access.clone(),
+    };
+    if cluster.is_some() {
+        return Ok(vec![read_named(&selector, notes)?]);
+    }
+
+    let fleet = selector.load_fleet().unwrap_or_else(|error| {
+        if Repository::is_inside_repository(selector.repo) {
+            let reason = error_messages(&error).join(": ");
+            notes.push(format!(
+                "only one context is verified, because Git was not read: {reason}"
+            ));
+        }
+        Fleet::default()
+    });
+    if fleet.is_incomplete() {
+        notes.push("a kustomization does not build, so clusters may be missing".to_owned());
+    }
+
+    if fleet.clusters().next().is_some() {
+        read_fleet(&fleet, &source.access, notes)
+    } else {
+        read_server(&source.access)
+    }
+}
+
+fn read_named(
+    selector: &ClusterSelector<'_>,
+    notes: &mut Vec<String>,
+) -> anyhow::Result<SelectedCluster> {
+    let live = selector.connect()?;
+    notes.extend(live.identity_note.clone());
+    let access = KubeOptions {
+        context: live.client.context().map(str::to_owned),
+        ..selector.access.clone()
+    };
+
+    let mut cluster = SelectedCluster::new(&live.namespace, &live.name, access);
+    cluster.selector = live.qualified_name().unwrap_or(cluster.selector);
+    cluster.read_from(&live.client)?;
+    Ok(cluster)
+}
+
+fn read_server(access: &KubeOptions) -> anyhow::Result<Vec<SelectedCluster>> {
+    let mut client = KubeClient::connect(access)?;
+    let names = cluster_lookup::list_clusters(&client)
+        .map_err(|error| {
+            external(error.message).hint(Hint::flag("--cluster", placeholder("NAMESPACE/NAME")))
+        })
+        .context("failed to list the clusters")?;
+    if names.is_empty() {
+        let message = format!("there is no cluster in {}", client.describe());
+        let by_url = SuggestedCommand::leeward(Subcommand::Backups)
+            .switch("--verify")
+            .flag("--url", placeholder("https://HOST/BUCKET"))
+            .flag("--credentials", placeholder("FILE"));
+        return Err(refused(message).hint(by_url).into());
+    }
+
+    let read_one = |NamespacedName { namespace, name }: &NamespacedName| {
+        let mut cluster = SelectedCluster::new(namespace, name, access.clone());
+        client.restart_time_limit();
+        if let Err(error) = cluster.read_from(&client) {
+            cluster.record(to_external_failure(&error));
+        }
+        cluster
+    };
+    Ok(names.iter().map(read_one).collect())
+}
+
+fn read_fleet(
+    fleet: &Fleet,
+    flags: &KubeOptions,
+    notes: &mut Vec<String>,
+) -> anyhow::Result<Vec<SelectedCluster>> {
+    let ids = fleet.clusters().cloned().collect();
+    let mut observations = sites::observe(fleet, &ids, flags)?;
+
+    // `--context` asks for one site, unless `leeward.yaml` says where the others are.
+    observations.clusters.retain(|id, observation| {
+        let is_left_out = flags.context.is_some()
+            && fleet.config().context(id).is_none()
+            && (observation.state.as_ref()).is_err_and(|reason| reason.is_other_site);
+        if is_left_out {
+            notes.push(format!("`{id}` is on another site, and is not verified"));
+        }
+        !is_left_out
+    });
+
+    let convert = |(id, observation): (ClusterId, Observation)| {
+        let access = sites::access_for(fleet.config(), &id, flags);
+        let namespace = id.namespace.as_deref().unwrap_or("-");
+        let mut cluster = SelectedCluster::new(namespace, &id.name, access);
+        if fleet.has_name_clash(&id) {
+            cluster.selector = id.to_string();
+        }
+
+        match observation.state {
+            Ok(state) => cluster.set_spec(&state),
+            Err(reason) => {
+                cluster.declared_endpoints = fleet.storage_endpoints(&id);
+                cluster.record(reason.failure);
+            }
+        }
+        match observation.backups {
+            Ok(backups) => cluster.set_backups(backups),
+            Err(reason) => cluster.record(reason.failure),
+        }
+        cluster
+    };
+    Ok(observations.clusters.into_iter().map(convert).collect())
+}
+
+impl SelectedCluster {
+    fn new(namespace: &str, name: &str, access: KubeOptions) -> Self {
+        Self {
+            selector: format!("{namespace}/{name}"),
+            namespace: namespace.to_owned(),
+            name: name.to_owned(),
+            access,
+            spec: BackupSpec::from_value(&Value::Null).expect("a missing block is valid"),
+            cr_version: String::new(),
+            backups: Vec::new(),
+            has_newer_backup: false,
+            unchecked: Vec::new(),
+            declared_endpoints: BTreeSet::new(),
+        }
+    }
+
+    fn read_from(&mut self, client: &KubeClient) -> anyhow::Result<()> {
+        let (state, backups) = cluster_lookup::read(client, &self.namespace, &self.name)?
+            .ok_or_else(|| cluster_lookup::not_found_error(client, &self.namespace, &self.name))?;
+        self.set_spec(&state);
+        self.set_backups(backups);
+        Ok(())
+    }
+
+    fn set_spec(&mut self, state: &ClusterState) {
+        self.cr_version.clone_from(&state.cr_version);
+        match state.backup() {
+            Ok(spec) => self.spec = spec,
+            Err(failure) => self.record(failure),
+        }
+    }
+
+    fn set_backups(&mut self, mut backups: Vec<BackupObject>) {
+        backups.retain(|backup| backup.cluster == self.name);
+        backups.sort_by_cached_key(|backup| (backup.meta.created_at, backup.meta.name.clone()));
+        self.backups = backups;
+    }
+
+    /// Records the reason why a part of the cluster was not read.
+    pub(super) fn record(&mut self, failure: Failure) {
+        let unchecked = Unchecked {
+            reason: match failure.kind {
+                FailureKind::External => ErrorReason::CannotTell,
+                FailureKind::Usage | FailureKind::Refused => ErrorReason::Rejected,
+            },
+            message: failure.message,
+            hint: failure.hint,
+        };
+        if !self.unchecked.contains(&unchecked) {
+            self.unchecked.push(unchecked);
+        }
+    }
+}

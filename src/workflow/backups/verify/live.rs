@@ -1,0 +1,247 @@
+//! Verifies the Backups of live clusters.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use serde_json::json;
+
+use super::clusters::{self, SelectedCluster};
+use super::{LiveSource, VerificationOutcome, VerificationRequest};
+use crate::backups::recorded_storage;
+use crate::failure::{Failure, refused};
+use crate::integrity::Restorability;
+use crate::kubernetes::KubeClient;
+use crate::model::backup::{BackupSpec, Storage};
+use crate::model::object::{BACKUP_KIND, PXC_GROUP};
+use crate::model::observed::{BackupObject, BackupState};
+use crate::report::{
+    BackupVerificationReport, CheckedCluster, ClusterVerification, SkippedBackup, VerifiedBackup,
+};
+use crate::suggestion::{Hint, SuggestedCommand};
+use crate::workflow::backups::check_storage_names;
+use crate::workflow::errors::to_external_failure;
+use crate::workflow::files;
+use crate::workflow::integrity::{BackupChecker, ClusterStorages, StorageKeys};
+
+pub(super) fn verify(
+    request: &VerificationRequest,
+    source: &LiveSource,
+) -> anyhow::Result<VerificationOutcome> {
+    let has_given_keys =
+        request.credentials_file.is_some() || files::keys_from_environment().is_some();
+    if !has_given_keys && !source.reads_secrets {
+        let message = "verifying needs keys that can read the storages: those in the clusters' \
+                       Secrets, or a file given with `--credentials`";
+        return Err(refused(message).hint(Hint::switch("--read-secrets")).into());
+    }
+    let keys = StorageKeys::from_secrets(source.reads_secrets, Hint::switch("--read-secrets"))
+        .with_files(
+            request.credentials_file.as_deref(),
+            request.ca_file.as_deref(),
+        )?;
+
+    let mut notes = Vec::new();
+    let mut clusters = clusters::read(source, request.cluster.as_ref(), &mut notes)?;
+    if !source.storages.is_empty() {
+        keep_storages(&mut clusters, &source.storages)?;
+    }
+
+    let keys = match find_key_owners(request, source, &clusters) {
+        Ok(storages) => keys.for_storages(&storages),
+        // Variables that happen to be set are no obstacle if the Secrets have the keys.
+        Err(_) if source.reads_secrets && request.credentials_file.is_none() => keys,
+        Err(failure) => return Err(failure.into()),
+    };
+
+    let mut next = None;
+    let mut results = Vec::new();
+    for cluster in &mut clusters {
+        let checker =
+            BackupChecker::new(keys.clone(), request.options).with_cr_version(&cluster.cr_version);
+        let result = verify_cluster(cluster, checker);
+        if result.needs_full_backup && next.is_none() {
+            next = Some(suggest_full_backup(cluster).into());
+        }
+        results.push(result);
+    }
+
+    let report = BackupVerificationReport {
+        next,
+        ..BackupVerificationReport::new(results, Vec::new(), request.options.now)
+    };
+    Ok(VerificationOutcome { report, notes })
+}
+
+/// Drops the Backups on other storages, and the clusters that have none of these storages.
+fn keep_storages(clusters: &mut Vec<SelectedCluster>, storages: &[String]) -> Result<(), Failure> {
+    // A cluster that was not read may have any storage.
+    if clusters.iter().all(|cluster| cluster.unchecked.is_empty()) {
+        let names = clusters.iter().flat_map(storage_names);
+        check_storage_names(storages, &names.collect())?;
+    }
+
+    clusters.retain(|cluster| {
+        let has_storage = storage_names(cluster).any(|name| storages.iter().any(|s| s == name));
+        has_storage || !cluster.unchecked.is_empty()
+    });
+    for cluster in clusters {
+        let is_selected = |backup: &BackupObject| storages.contains(&backup.storage);
+        let newest = cluster
+            .backups
+            .iter()
+            .rfind(|backup| backup.is_restorable());
+        cluster.has_newer_backup = newest.is_some_and(|backup| !is_selected(backup));
+        cluster.backups.retain(is_selected);
+    }
+    Ok(())
+}
+
+fn storage_names(cluster: &SelectedCluster) -> impl Iterator<Item = &str> {
+    let of_backups = cluster.backups.iter().map(|backup| &backup.storage);
+    let names = cluster.spec.storages.keys().chain(of_backups);
+    names.map(String::as_str)
+}
+
+/// Returns the storages that the keys from a file or the environment belong to.
+///
+/// # Errors
+/// Refuses storages on several servers, because the keys belong to only one of them.
+fn find_key_owners(
+    request: &VerificationRequest,
+    source: &LiveSource,
+    clusters: &[SelectedCluster],
+) -> Result<Vec<Storage>, Failure> {
+    let mut owners: Vec<(&SelectedCluster, Storage)> = Vec::new();
+    for cluster in clusters {
+        let spec = &cluster.spec;
+        let of_backups = (cluster.backups.iter().rev())
+            .filter(|backup| backup.is_restorable())
+            .map(|backup| recorded_storage(backup, spec));
+        let of_binlogs = (spec.active_pitr_storage())
+            .filter(|_| source.storages.is_empty())
+            .and_then(|name| spec.storages.get(name).cloned());
+        let on_s3 = of_backups
+            .chain(of_binlogs)
+            .filter(|storage| storage.kind() == "s3");
+        owners.extend(on_s3.map(|storage| (cluster, storage)));
+    }
+
+    let declared = (clusters.iter()).flat_map(|cluster| cluster.declared_endpoints.clone());
+    let in_use = owners.iter().map(|(_, storage)| storage.endpoint());
+    let endpoints: BTreeSet<String> = in_use.chain(declared).collect();
+    match owners.first() {
+        Some((cluster, storage)) if endpoints.len() > 1 => {
+            let message = format!(
+                "cannot tell which server the given keys belong to: `{}`",
+                Vec::from_iter(endpoints).join("`, `")
+            );
+            let command = (request.rerun(&["--cluster", "--storage"]))
+                .flag("--cluster", &cluster.selector)
+                .flag("--storage", &storage.name);
+            Err(refused(message).hint(command))
+        }
+        _ => Ok(owners.into_iter().map(|(_, storage)| storage).collect()),
+    }
+}
+
+fn verify_cluster(
+    cluster: &mut SelectedCluster,
+    mut checker: BackupChecker,
+) -> ClusterVerification {
+    let mut source = None;
+    let mut backups = Vec::new();
+    let mut skipped = Vec::new();
+    match KubeClient::connect(&cluster.access) {
+        Ok(mut client) => {
+            source = Some(client.describe());
+            for backup in &cluster.backups {
+                // The previous backup may have taken hours.
+                client.restart_time_limit();
+                match verify_backup(cluster, backup, &client, &mut checker) {
+                    Ok(verified) => backups.push(verified),
+                    Err(other) => skipped.push(other),
+                }
+            }
+        }
+        Err(error) if cluster.unchecked.is_empty() => cluster.record(to_external_failure(&error)),
+        Err(_) => {}
+    }
+
+    ClusterVerification::new(CheckedCluster {
+        cluster: cluster.selector.clone(),
+        source,
+        backups,
+        has_newer_backup: cluster.has_newer_backup,
+        skipped,
+        unchecked: cluster.unchecked.clone(),
+    })
+}
+
+fn verify_backup(
+    cluster: &SelectedCluster,
+    backup: &BackupObject,
+    client: &KubeClient,
+    checker: &mut BackupChecker,
+) -> Result<VerifiedBackup, SkippedBackup> {
+    let name = backup.meta.name.clone();
+    if backup.meta.deletion_requested_at.is_some() {
+        let state = "Deleting".to_owned();
+        return Err(SkippedBackup { name, state });
+    }
+
+    let restorability = match backup.state {
+        BackupState::Succeeded => {
+            let storages = ClusterStorages {
+                client,
+                namespace: &cluster.namespace,
+                spec: &cluster.spec,
+            };
+            let former = former_binlog_storages(&cluster.spec);
+            (checker.check_with_former_binlogs(storages, backup, &former)).without_unused_binlogs()
+        }
+        BackupState::Starting | BackupState::Running => Restorability::uploading(),
+        BackupState::New | BackupState::Suspended | BackupState::Failed | BackupState::Other => {
+            let state = backup.state.to_string();
+            return Err(SkippedBackup { name, state });
+        }
+    };
+
+    Ok(VerifiedBackup {
+        name,
+        storage: backup.storage.clone(),
+        destination: backup.destination.clone(),
+        restorability,
+    })
+}
+
+/// Returns one storage for each other folder that the collector may have written to.
+fn former_binlog_storages(spec: &BackupSpec) -> Vec<&str> {
+    let folder = |storage: &Storage| (storage.endpoint(), storage.binlog_folder());
+    let active = (spec.active_pitr_storage()).and_then(|name| spec.storages.get(name));
+    let mut seen: BTreeSet<_> = active.map(folder).into_iter().collect();
+
+    (spec.storages.values())
+        .filter(|storage| storage.kind() == "s3" && seen.insert(folder(storage)))
+        .map(|storage| storage.name.as_str())
+        .collect()
+}
+
+/// Returns the command that creates a Backup on the storage of the cluster's first schedule.
+fn suggest_full_backup(cluster: &SelectedCluster) -> SuggestedCommand {
+    let scheduled = (cluster.spec.schedules.first()).map(|schedule| &schedule.storage);
+    let storage = scheduled.or(cluster.backups.last().map(|backup| &backup.storage));
+    let backup = json!({
+        "apiVersion": format!("{PXC_GROUP}/v1"),
+        "kind": BACKUP_KIND,
+        "metadata": {"generateName": format!("{}-full-", cluster.name)},
+        "spec": {"pxcCluster": cluster.name, "storageName": storage},
+    });
+
+    let kubeconfig = cluster.access.kubeconfig.as_deref().map(Path::display);
+    SuggestedCommand::kubectl("create")
+        .flag("--namespace", &cluster.namespace)
+        .optional_flag("--context", cluster.access.context.as_ref())
+        .optional_flag("--kubeconfig", kubeconfig)
+        .flag("-f", "-")
+        .piped_from(SuggestedCommand::program("echo").operand(backup.to_string()))
+}

@@ -1,0 +1,351 @@
+//! Verifies the backups below a bucket URL, without Git and Kubernetes.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use anyhow::Context as _;
+
+use super::search::{SearchResult, search};
+use super::{VerificationOutcome, VerificationRequest};
+use crate::failure::{Failure, external, refused};
+use crate::integrity::{
+    Binlog, FoundBackup, FoundCluster, Unchecked, backup_start_time, cluster_in_name,
+    pair_with_binlogs,
+};
+use crate::model::live::{ErrorReason, RequestError};
+use crate::report::{
+    BackupVerificationReport, CheckedCluster, ClusterVerification, VerifiedBackup,
+};
+use crate::s3::{Bucket, S3Credentials, S3Location, TlsTrust};
+use crate::suggestion::{Hint, placeholder};
+use crate::workflow::files;
+use crate::workflow::integrity::{
+    BinlogFolder, CheckOptions, InspectedBackup, REQUEST_TIMEOUT, read_gtid_sets,
+};
+
+/// The backups below a URL.
+pub(crate) struct UrlSource {
+    pub(crate) url: String,
+    /// `None` searches for binlogs below `url`.
+    pub(crate) binlogs_url: Option<String>,
+    pub(crate) binlogs_credentials_file: Option<PathBuf>,
+    pub(crate) region: Option<String>,
+    pub(crate) verifies_tls: bool,
+}
+
+/// A bucket, and the path in it that a URL names.
+struct OpenUrl {
+    location: S3Location,
+    bucket: Rc<Bucket>,
+}
+
+struct ReadBackup {
+    folder: String,
+    name: String,
+    inspected: InspectedBackup,
+}
+
+struct ReadBinlogs {
+    /// `BUCKET/FOLDER`.
+    label: String,
+    binlogs: Vec<Binlog>,
+}
+
+pub(super) fn verify(
+    request: &VerificationRequest,
+    source: &UrlSource,
+) -> anyhow::Result<VerificationOutcome> {
+    let (backups_url, binlogs_url) = open_urls(request, source)?;
+    let found = (backups_url.search())
+        .map_err(|error| external(error.message).optional_hint(error.hint))
+        .with_context(|| format!("failed to list `{}`", backups_url.location.url()))?;
+    let mut unchecked = backups_url.describe_errors(&found.errors);
+
+    let paths = select_cluster(found.backups, request.cluster.as_deref())?;
+    let backups = read_backups(&backups_url, &paths, request.options);
+    if backups.is_empty() && unchecked.is_empty() {
+        let message = format!("there is no backup in `{}`", backups_url.location.url());
+        let bucket = S3Location {
+            prefix: String::new(),
+            ..backups_url.location.clone()
+        };
+        let whole_bucket = request.rerun(&["--url"]).flag("--url", bucket.url());
+        let hint = (bucket != backups_url.location).then_some(whole_bucket);
+        return Err(refused(message).optional_hint(hint).into());
+    }
+
+    let binlog_folders = match &binlogs_url {
+        None => found.binlog_folders,
+        Some(url) => {
+            let found = url.search().unwrap_or_else(|error| SearchResult {
+                errors: vec![(url.location.prefix.clone(), error)],
+                ..SearchResult::default()
+            });
+            unchecked.extend(url.describe_errors(&found.errors));
+            found.binlog_folders
+        }
+    };
+    let binlogs_url = binlogs_url.as_ref().unwrap_or(&backups_url);
+    let mut folders = Vec::new();
+    for (folder, stored) in binlog_folders {
+        let label = binlogs_url.label(&folder);
+        match read_gtid_sets(&binlogs_url.bucket, stored) {
+            Ok(binlogs) => folders.push(ReadBinlogs { label, binlogs }),
+            Err(error) => unchecked.push(Unchecked {
+                message: format!("binlogs in `{label}`: {}", error.message),
+                ..error
+            }),
+        }
+    }
+
+    let mut notes = Vec::new();
+    let mut clusters = Vec::new();
+    for found in pair(&backups, &folders) {
+        let own: Vec<&ReadBackup> = found.backups.iter().map(|index| &backups[*index]).collect();
+        let mut reasons = Vec::new();
+        if found.binlogs.is_empty()
+            && let Some(reason) = explain_missing_binlogs(&own, binlogs_url, !folders.is_empty())
+        {
+            // Many clusters collect no binlogs, so they are only required if the user named them.
+            if source.binlogs_url.is_some() || reason.reason != ErrorReason::Absent {
+                reasons.push(reason);
+            } else {
+                let name = cluster_in_name(&own[0].name);
+                notes.push(format!(
+                    "{name}: {}; `--binlogs-url` names another location",
+                    reason.message
+                ));
+            }
+        }
+
+        let binlogs = (found.binlogs.into_iter().enumerate()).map(|(rank, paired)| {
+            let bucket = Rc::clone(&binlogs_url.bucket);
+            BinlogFolder::from_binlogs(
+                &folders[paired.folder].label,
+                rank == 0,
+                bucket,
+                paired.binlogs,
+            )
+        });
+        clusters.push(verify_cluster(
+            &backups_url,
+            &own,
+            binlogs.collect(),
+            reasons,
+        ));
+    }
+
+    let mut report = BackupVerificationReport::new(clusters, unchecked, request.options.now);
+    let in_need = (report.clusters.iter()).find(|cluster| cluster.needs_full_backup);
+    report.next = in_need.map(|cluster| {
+        format!(
+            "if `{}` still runs, take a new full backup of it",
+            cluster.cluster
+        )
+        .into()
+    });
+    Ok(VerificationOutcome { report, notes })
+}
+
+/// Opens the buckets of `--url` and `--binlogs-url`. Sends no request.
+fn open_urls(
+    request: &VerificationRequest,
+    source: &UrlSource,
+) -> anyhow::Result<(OpenUrl, Option<OpenUrl>)> {
+    let trust = match files::read_ca_file(request.ca_file.as_deref())? {
+        _ if !source.verifies_tls => TlsTrust::Any,
+        Some(pem) => TlsTrust::Bundle(pem),
+        None => TlsTrust::System,
+    };
+    let parse =
+        |flag, url| S3Location::from_url(flag, url, source.region.as_deref(), trust.clone());
+    let open = |location: S3Location, keys: &S3Credentials| {
+        let bucket = Bucket::open(&location, keys, REQUEST_TIMEOUT, request.options.now)
+            .map_err(|error| refused(error.message).optional_hint(error.hint))?;
+        let bucket = Rc::new(bucket);
+        Ok::<_, Failure>(OpenUrl { location, bucket })
+    };
+
+    let location = parse("--url", &source.url)?;
+    let keys = read_keys(request.credentials_file.as_deref())?;
+    let backups = open(location, &keys)?;
+    let Some(binlogs_url) = &source.binlogs_url else {
+        return Ok((backups, None));
+    };
+
+    let location = parse("--binlogs-url", binlogs_url)?;
+    let keys = match &source.binlogs_credentials_file {
+        Some(file) => files::read_keys(file)?,
+        None if location.endpoint.authority() == backups.location.endpoint.authority() => keys,
+        None => {
+            let message = "the binlogs are on another server, which needs its own keys";
+            let hint = Hint::flag("--binlogs-credentials", placeholder("FILE"));
+            return Err(refused(message).hint(hint).into());
+        }
+    };
+    Ok((backups, Some(open(location, &keys)?)))
+}
+
+fn read_keys(file: Option<&Path>) -> anyhow::Result<S3Credentials> {
+    if let Some(file) = file {
+        return files::read_keys(file);
+    }
+
+    let message = "verifying needs keys that can read the bucket, in a file or in \
+                   `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`";
+    let no_keys = || refused(message).hint(Hint::flag("--credentials", placeholder("FILE")));
+    Ok(files::keys_from_environment().ok_or_else(no_keys)?)
+}
+
+/// Keeps the backups of the cluster that `--cluster` names. A bucket knows no namespaces.
+fn select_cluster(paths: BTreeSet<String>, selector: Option<&str>) -> Result<Vec<String>, Failure> {
+    let Some(wanted) = selector.and_then(|selector| selector.rsplit(['/', ':']).next()) else {
+        return Ok(Vec::from_iter(paths));
+    };
+
+    let cluster_of = |path: &String| cluster_in_name(split_path(path).1).to_owned();
+    let names: BTreeSet<String> = paths.iter().map(cluster_of).collect();
+    match names.first() {
+        Some(first) if !names.contains(wanted) => {
+            let hint = Hint::flag("--cluster", first);
+            let message = format!(
+                "there is no backup of `{}`, only of `{}`",
+                wanted.escape_debug(),
+                Vec::from_iter(names).join("`, `")
+            );
+            Err(refused(message).hint(hint))
+        }
+        _ => Ok(paths
+            .into_iter()
+            .filter(|path| cluster_of(path) == wanted)
+            .collect()),
+    }
+}
+
+/// Returns the backups oldest first.
+fn read_backups(url: &OpenUrl, paths: &[String], options: CheckOptions) -> Vec<ReadBackup> {
+    let mut outage: Option<Unchecked> = None;
+    let mut backups = Vec::new();
+    for path in paths {
+        let inspected = match &outage {
+            Some(reason) => InspectedBackup::unchecked(reason.clone(), path, None),
+            None => InspectedBackup::read(&url.bucket, path, None, options),
+        };
+        outage = inspected.outage().cloned();
+
+        if !inspected.is_absent {
+            let (folder, name) = split_path(path);
+            backups.push(ReadBackup {
+                folder: folder.to_owned(),
+                name: name.to_owned(),
+                inspected,
+            });
+        }
+    }
+
+    backups.sort_by_key(|backup| backup.inspected.started_at());
+    backups
+}
+
+fn pair(backups: &[ReadBackup], folders: &[ReadBinlogs]) -> Vec<FoundCluster> {
+    let backups: Vec<FoundBackup<'_>> = (backups.iter())
+        .map(|backup| FoundBackup {
+            folder: &backup.folder,
+            cluster: cluster_in_name(&backup.name),
+            started_at: backup_start_time(&backup.name),
+            position: backup.inspected.position().and_then(Result::ok),
+        })
+        .collect();
+    let folders: Vec<&[Binlog]> = folders.iter().map(|folder| &folder.binlogs[..]).collect();
+    pair_with_binlogs(&backups, &folders)
+}
+
+/// Explains why a cluster has no binlogs. Returns `None` if it has no complete backup either.
+fn explain_missing_binlogs(
+    backups: &[&ReadBackup],
+    binlogs_url: &OpenUrl,
+    has_binlogs: bool,
+) -> Option<Unchecked> {
+    let newest = (backups.iter()).rfind(|backup| backup.inspected.is_complete())?;
+    let url = binlogs_url.location.url();
+    Some(match newest.inspected.position()? {
+        _ if !has_binlogs => Unchecked::new(
+            ErrorReason::Absent,
+            format!("no binlogs were read in `{url}`"),
+        ),
+        Ok(_) => Unchecked::new(
+            ErrorReason::Absent,
+            format!("no binlog in `{url}` has the Galera UUID of these backups"),
+        ),
+        Err(reason) => Unchecked {
+            message: format!("binlogs: {}", reason.message),
+            ..reason.clone()
+        },
+    })
+}
+
+fn verify_cluster(
+    url: &OpenUrl,
+    backups: &[&ReadBackup],
+    mut binlogs: Vec<BinlogFolder>,
+    unchecked: Vec<Unchecked>,
+) -> ClusterVerification {
+    let verify_backup = |backup: &&ReadBackup| {
+        let storage = url.label(&backup.folder);
+        let path = format!("{storage}/{}", backup.name);
+        // A backup and its copy have the same name.
+        let is_unique = backups
+            .iter()
+            .filter(|other| other.name == backup.name)
+            .count()
+            == 1;
+        VerifiedBackup {
+            destination: format!("s3://{path}"),
+            name: if is_unique { backup.name.clone() } else { path },
+            storage,
+            restorability: backup
+                .inspected
+                .restorability(&mut binlogs)
+                .without_unused_binlogs(),
+        }
+    };
+    let verified: Vec<VerifiedBackup> = backups.iter().map(verify_backup).collect();
+
+    let server = url.location.endpoint.url();
+    let folders: BTreeSet<String> = (verified.iter())
+        .map(|backup| format!("{server}/{}", backup.storage))
+        .collect();
+    ClusterVerification::new(CheckedCluster {
+        cluster: cluster_in_name(&backups[0].name).to_owned(),
+        source: Some(Vec::from_iter(folders).join(", ")),
+        backups: verified,
+        unchecked,
+        ..CheckedCluster::default()
+    })
+}
+
+/// Splits a path into its folder and its name.
+fn split_path(path: &str) -> (&str, &str) {
+    path.rsplit_once('/').unwrap_or(("", path))
+}
+
+impl OpenUrl {
+    fn search(&self) -> Result<SearchResult, RequestError> {
+        search(&self.bucket, &self.location.prefix)
+    }
+
+    /// Returns `BUCKET/FOLDER`.
+    fn label(&self, folder: &str) -> String {
+        let label = format!("{}/{folder}", self.location.bucket);
+        label.trim_end_matches('/').to_owned()
+    }
+
+    fn describe_errors(&self, errors: &[(String, RequestError)]) -> Vec<Unchecked> {
+        let describe = |(folder, error): &(String, RequestError)| Unchecked {
+            message: format!("`{}`: {}", self.label(folder), error.message),
+            ..error.clone().into()
+        };
+        errors.iter().map(describe).collect()
+    }
+}

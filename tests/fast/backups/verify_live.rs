@@ -1,0 +1,362 @@
+//! `backups --verify` checks the Backups of all clusters. Both sites have a cluster `shop/db` with
+//! the same names for storages, Secrets and Backups, but each has its own S3 server.
+
+use serde_json::{Value, json};
+
+use super::verify_url::{DATA, column};
+use crate::support::exit_code::{EXTERNAL, FOUND, REFUSED, SUCCESS};
+use crate::support::http::Response;
+use crate::support::kube_api::FakeKubeApi;
+use crate::support::object_store::ObjectStore;
+use crate::support::repo::{Run, TestRepo, env_var};
+use crate::support::s3::{KEY_FILE, KEY_VARIABLES, dead_endpoint};
+use crate::support::script::write_script;
+use crate::support::stored_backup::{BackupFiles, binlog, chunk_key};
+use crate::support::two_sites::{CLUSTER, CONTEXTS, SITES, TwoSites, merge_kubeconfigs};
+
+const DAILY: &str = "full/db-2026-11-22-03:00:00-full";
+
+struct Site {
+    api: FakeKubeApi,
+    store: ObjectStore,
+    cluster: Value,
+}
+
+struct Fixture {
+    repo: TestRepo,
+    eu: Site,
+    us: Site,
+}
+
+impl Site {
+    /// Starts a site with the backup `daily` at transaction 100, and binlogs up to 150.
+    fn start(sites: &TwoSites, name: &str) -> Self {
+        let store = ObjectStore::start();
+        store.put("pxc", BackupFiles::new(100).objects(DAILY));
+        store.put("pxc", binlog("binlogs", "2026-11-22T03:05:00Z", "91-120"));
+        store.put("pxc", binlog("binlogs", "2026-11-22T09:00:00Z", "121-150"));
+
+        let manifest = CLUSTER.replace("http://127.0.0.1:1", &store.endpoint());
+        sites.unshare_base(name);
+        sites.repo.write(&format!("{name}/db.yaml"), &manifest);
+
+        let secret = json!({
+            "apiVersion": "v1",
+            "kind": "Secret",
+            "metadata": {"namespace": "shop", "name": "keys"},
+            "data": {"AWS_ACCESS_KEY_ID": "c2VzYW1l", "AWS_SECRET_ACCESS_KEY": "c2VzYW1l"},
+        });
+        let cluster: Value = serde_yaml::from_str(&manifest).unwrap();
+        let api = FakeKubeApi::start(vec![cluster.clone(), secret]);
+
+        let site = Self {
+            api,
+            store,
+            cluster,
+        };
+        site.api.put(site.backup("daily", "old", DAILY, "03"));
+        site
+    }
+
+    /// Returns a Backup that began at this hour of the day and succeeded five minutes later.
+    fn backup(&self, name: &str, storage: &str, path: &str, hour: &str) -> Value {
+        json!({
+            "apiVersion": "pxc.percona.com/v1",
+            "kind": "PerconaXtraDBClusterBackup",
+            "metadata": {
+                "name": name,
+                "namespace": "shop",
+                "creationTimestamp": format!("2026-11-22T{hour}:00:00Z"),
+            },
+            "spec": {"pxcCluster": "db", "storageName": storage},
+            "status": {
+                "state": "Succeeded",
+                "completed": format!("2026-11-22T{hour}:05:00Z"),
+                "destination": format!("s3://pxc/{path}"),
+                "s3": self.cluster["spec"]["backup"]["storages"][storage]["s3"],
+            },
+        })
+    }
+
+    /// Moves backups and binlogs to a new server. It has a backup at transaction 200, and the
+    /// binlogs from 181 on.
+    fn fail_over(&mut self) -> ObjectStore {
+        let store = ObjectStore::start();
+        let path = "full/db-2026-11-22-09:00:00-full";
+        store.put("pxc", BackupFiles::new(200).objects(path));
+        store.put("pxc", binlog("binlogs", "2026-11-22T09:30:00Z", "181-220"));
+
+        let spec = &mut self.cluster["spec"]["backup"];
+        for (old, new) in [("old", "new"), ("old-binlogs", "new-binlogs")] {
+            spec["storages"][new] = spec["storages"][old].clone();
+            spec["storages"][new]["s3"]["endpointUrl"] = store.endpoint().into();
+        }
+        spec["pitr"]["storageName"] = "new-binlogs".into();
+        spec["schedule"][0]["storageName"] = "new".into();
+        self.api.put(self.cluster.clone());
+        self.api.put(self.backup("test", "new", path, "09"));
+        store
+    }
+}
+
+impl Fixture {
+    fn new() -> Self {
+        let sites = TwoSites::new(CONTEXTS);
+        let [eu, us] = SITES.map(|name| Site::start(&sites, name));
+        let mut repo = sites.repo;
+        repo.git(&["rm", "-q", "-r", "base"]);
+        repo.commit("Give each site its own server");
+        repo.write("../keys", KEY_FILE);
+
+        let kubeconfigs = [eu.api.kubeconfig(), us.api.kubeconfig()];
+        repo.write("../kubeconfig", &merge_kubeconfigs(kubeconfigs));
+        repo.set_env("LEEWARD_KUBECONFIG", "../kubeconfig");
+        Self { repo, eu, us }
+    }
+
+    fn verify(&self, flags: &[&str]) -> Run {
+        let run = self
+            .repo
+            .leeward(&[&["backups", "--verify"], flags].concat());
+        assert!(!format!("{run:?}").contains("sesame"), "{run:?}");
+        run
+    }
+
+    /// Verifies with the keys in the Secrets.
+    #[track_caller]
+    fn report(&self, flags: &[&str], exit_code: i32) -> Value {
+        let run = self.verify(&[flags, &["--read-secrets", "--format", "json"]].concat());
+        assert_eq!(run.code, exit_code, "{}{}", run.stdout, run.stderr);
+        run.json()
+    }
+
+    fn run_hint(&self, run: &Run) -> Run {
+        let (_, hint) = run.stderr.split_once("hint: ").unwrap();
+        Run::from_command(&mut self.repo.shell_command(hint))
+    }
+}
+
+fn verdicts(report: &Value) -> Value {
+    let clusters = report["clusters"].as_array().unwrap().iter();
+    clusters
+        .map(|cluster| json!([cluster["cluster"], cluster["verdict"]]))
+        .collect()
+}
+
+#[test]
+fn each_cluster_is_checked_on_its_own_site_and_the_worst_comes_first() {
+    let fixture = Fixture::new();
+    (fixture.us.store).change("pxc", |objects| {
+        objects.remove(&chunk_key(DAILY, "ibdata1", 1));
+    });
+
+    let run = fixture.verify(&["--read-secrets"]);
+
+    assert_eq!((run.code, run.stderr.as_str()), (FOUND, ""));
+    let (report, _) = run.stdout.split_once("\nNext:").unwrap();
+    let expected = "\
+Failed: 1 of 2 backups complete, 1 damaged; us:shop/db needs a new full backup
+
+us:shop/db: no backup can be restored
+  damaged   `daily`: chunk `ibdata1.00000000000000000001` is missing
+BACKUP  DATA     BINLOGS  FINISHED (UTC)       RESTORES UNTIL
+daily   damaged  -        2026-11-22 03:05:00  -
+
+eu:shop/db: restore `daily`
+  until     2026-11-22 09:01:00 UTC (59 min ago), with the binlogs on `old-binlogs`
+  from      s3://pxc/full/db-2026-11-22-03:00:00-full
+  ranges    any time from 2026-11-22 03:05:00 to 2026-11-22 09:01:00 UTC
+BACKUP  DATA               BINLOGS     FINISHED (UTC)       RESTORES UNTIL
+daily   complete, 3.1 KiB  continuous  2026-11-22 03:05:00  2026-11-22 09:01:00
+";
+    assert_eq!(report, expected);
+    assert!(fixture.eu.api.writes().is_empty() && fixture.us.api.writes().is_empty());
+}
+
+#[test]
+fn the_step_after_a_gap_creates_a_backup_on_that_site() {
+    let fixture = Fixture::new();
+    (fixture.us.store).put("pxc", binlog("binlogs", "2026-11-22T09:30:00Z", "160-170"));
+    let stubs = fixture.repo.temp_dir().join("stubs");
+    std::fs::create_dir(&stubs).unwrap();
+    write_script(&stubs.join("kubectl"), "echo \"$*\" >&2; cat");
+    let path = format!("{}:{}", stubs.display(), env_var("PATH").unwrap().display());
+
+    let report = fixture.report(&[], FOUND);
+    let next = report["next"].as_str().unwrap();
+    let kubectl = Run::from_command(fixture.repo.shell_command(next).env("PATH", path));
+
+    assert_eq!(report["clusters"][0]["gaps"][0]["transactions"], 9);
+    assert_eq!(
+        kubectl.stderr,
+        "create --namespace shop --context us --kubeconfig ../kubeconfig -f -\n"
+    );
+    assert_eq!(
+        kubectl.json()["spec"],
+        json!({"pxcCluster": "db", "storageName": "old"})
+    );
+}
+
+#[test]
+fn an_unreachable_site_or_storage_does_not_hide_the_other() {
+    let expected = json!([["eu:shop/db", "not-checked"], ["us:shop/db", "passed"]]);
+    let fixture = Fixture::new();
+
+    fixture.eu.api.set_down(true);
+    assert_eq!(verdicts(&fixture.report(&[], EXTERNAL)), expected);
+
+    fixture.eu.api.set_down(false);
+    let mut backup = fixture.eu.backup("daily", "old", DAILY, "03");
+    backup["status"]["s3"]["endpointUrl"] = dead_endpoint().into();
+    fixture.eu.api.put(backup);
+    let report = fixture.report(&[], EXTERNAL);
+    assert_eq!(verdicts(&report), expected);
+    assert_eq!(report["clusters"][0]["restorable_until"], Value::Null);
+}
+
+#[test]
+fn running_and_failed_backups_are_no_damage() {
+    let fixture = Fixture::new();
+    for (name, state, hour) in [("failed", "Failed", "05"), ("running", "Running", "07")] {
+        let mut backup = fixture.eu.backup(name, "old", name, hour);
+        backup["status"]["state"] = state.into();
+        fixture.eu.api.put(backup);
+    }
+
+    let report = fixture.report(&["--cluster", "eu:shop/db"], SUCCESS);
+
+    let cluster = &report["clusters"][0];
+    assert_eq!(verdicts(&report), json!([["eu:shop/db", "passed"]]));
+    assert_eq!(column(cluster, DATA), json!(["complete", "uploading"]));
+    assert_eq!(
+        cluster["skipped"],
+        json!([{"name": "failed", "state": "Failed"}])
+    );
+    assert!(fixture.us.api.requests().is_empty());
+}
+
+#[test]
+fn binlogs_from_before_a_failover_extend_the_older_backup() {
+    let mut fixture = Fixture::new();
+    let _new_store = fixture.eu.fail_over();
+
+    let all = fixture.report(&["--cluster", "eu:shop/db"], SUCCESS);
+    let old = fixture.report(&["--cluster", "eu:shop/db", "--storage", "old"], SUCCESS);
+
+    let cluster = &all["clusters"][0];
+    assert_eq!(cluster["best_backup"], "test");
+    assert_eq!(cluster["gaps"][0]["transactions"], 30);
+    assert_eq!(
+        cluster["ranges"],
+        json!([
+            {"from": "2026-11-22T03:05:00Z", "until": "2026-11-22T09:01:00Z", "backup": "daily"},
+            {"from": "2026-11-22T09:05:00Z", "until": "2026-11-22T09:31:00Z", "backup": "test"},
+        ])
+    );
+    assert_eq!(column(&old["clusters"][0], "/name"), json!(["daily"]));
+    assert_eq!(old["next"], Value::Null);
+}
+
+#[test]
+fn without_a_repository_every_cluster_of_the_context_is_checked() {
+    let fixture = Fixture::new();
+    std::fs::remove_dir_all(fixture.repo.path().join(".git")).unwrap();
+    let mut other = fixture.us.cluster.clone();
+    other["metadata"]["name"] = "crm".into();
+    let list = json!({"apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterList", "metadata": {}, "items": [other, fixture.us.cluster]});
+    fixture.us.api.put(other);
+    fixture.us.api.respond_once(
+        "/apis/pxc.percona.com/v1/perconaxtradbclusters?limit=500",
+        Response::json(200, &list),
+    );
+
+    let report = fixture.report(&["--context", "us"], EXTERNAL);
+
+    assert_eq!(
+        verdicts(&report),
+        json!([["shop/crm", "not-checked"], ["shop/db", "passed"]])
+    );
+    assert_eq!(report["clusters"][0]["backups"], json!([]));
+    assert!(fixture.eu.api.requests().is_empty());
+}
+
+#[test]
+fn a_context_selects_its_site_if_no_contexts_are_configured() {
+    let fixture = Fixture::new();
+    fixture.repo.replace("leeward.yaml", CONTEXTS, "");
+    fixture.repo.commit("Remove the contexts");
+
+    let all = fixture.report(&[], EXTERNAL);
+    let one = fixture.report(&["--context", "us"], SUCCESS);
+
+    assert_eq!(
+        verdicts(&all),
+        json!([["us:shop/db", "not-checked"], ["eu:shop/db", "passed"]])
+    );
+    assert_eq!(verdicts(&one), json!([["us:shop/db", "passed"]]));
+}
+
+#[test]
+fn without_keys_nothing_is_contacted() {
+    let fixture = Fixture::new();
+
+    let run = fixture.verify(&[]);
+
+    assert_eq!(run.code, REFUSED);
+    assert!(run.stderr.ends_with("hint: --read-secrets\n"), "{run:?}");
+    assert!(fixture.eu.api.requests().is_empty());
+}
+
+#[test]
+fn a_given_key_goes_to_one_server_only() {
+    let fixture = Fixture::new();
+    let assert_refused = |run: &Run| {
+        assert_eq!(run.code, REFUSED, "{run:?}");
+        assert!(fixture.eu.store.s3.request_lines().is_empty());
+    };
+
+    assert_refused(
+        &fixture
+            .repo
+            .leeward_with_env(&["backups", "--verify"], &KEY_VARIABLES),
+    );
+    // Git still shows that the unreachable site has another server.
+    fixture.us.api.set_down(true);
+    let from_file = fixture.verify(&["--credentials", "../keys"]);
+    assert_refused(&from_file);
+
+    fixture.run_hint(&from_file).assert_clean_exit();
+    assert!(fixture.us.store.s3.request_lines().is_empty());
+    assert!(!fixture.eu.api.received("/secrets/"));
+}
+
+#[test]
+fn a_key_for_the_old_storage_does_not_go_to_the_new_binlogs() {
+    let mut fixture = Fixture::new();
+    let new_store = fixture.eu.fail_over();
+
+    let run = fixture.verify(&[
+        "--cluster",
+        "eu:shop/db",
+        "--storage",
+        "old",
+        "--credentials",
+        "../keys",
+    ]);
+
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
+    assert!(
+        run.stdout.contains("with the binlogs on `old-binlogs`"),
+        "{run:?}"
+    );
+    assert!(run.stdout.contains("hint: --read-secrets"), "{run:?}");
+    assert!(new_store.s3.request_lines().is_empty());
+}
+
+#[test]
+fn a_mistyped_storage_is_refused() {
+    let run = Fixture::new().verify(&["--read-secrets", "--storage", "olt"]);
+
+    assert_eq!(run.code, REFUSED);
+    assert!(run.stderr.ends_with("hint: --storage old\n"), "{run:?}");
+}

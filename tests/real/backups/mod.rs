@@ -1,0 +1,180 @@
+//! Runs `backups --verify --url` against real S3 servers, whose listings and `ETag`s differ.
+
+pub(crate) mod benchmark;
+
+use std::path::PathBuf;
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use crate::support::exit_code::{FOUND, SUCCESS};
+use crate::support::stored_backup::{BackupFiles, Objects, binlog, chunk_key};
+use crate::testbed::Testbed;
+use crate::testbed::certificate::{TestCa, Validity};
+use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER, S3Options, S3Server};
+use crate::testbed::s3_software::S3Software;
+
+const BUCKET: &str = "pxc";
+const OLD: &str = "prod/full/db-2020-11-21-03:00:00-full";
+const NEW: &str = "prod/full/db-2020-11-22-03:00:00-full";
+/// A static key for MinIO's built-in KMS: a name, and 32 bytes in Base64.
+const KMS_KEY: &str = "test-key:MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";
+
+struct Store<'a> {
+    testbed: &'a Testbed,
+    server: S3Server,
+    ca_file: Option<PathBuf>,
+}
+
+pub(crate) fn finds_damage_and_raises_no_false_alarm(testbed: &Testbed) {
+    let versity = S3Options {
+        software: S3Software::Versity,
+        ..S3Options::default()
+    };
+
+    Store::start(testbed, "backups-minio", S3Options::default()).check(true);
+    Store::start(testbed, "backups-versity", versity).check(true);
+    Store::start_encrypted(testbed).check(false);
+}
+
+impl<'a> Store<'a> {
+    fn start(testbed: &'a Testbed, name: &'static str, options: S3Options) -> Self {
+        let server = testbed.start_s3(name, options);
+        server.create_bucket(BUCKET).unwrap();
+        Self {
+            testbed,
+            server,
+            ca_file: None,
+        }
+    }
+
+    /// Starts MinIO with TLS, and with SSE-KMS for all objects.
+    fn start_encrypted(testbed: &'a Testbed) -> Self {
+        let folder = testbed.folder("backups-ca");
+        let authority = TestCa::new(&folder);
+        let options = S3Options {
+            certificate: Some(
+                authority.issue_server_certificate(&["127.0.0.1"], Validity::Current),
+            ),
+            environment: vec![("MINIO_KMS_SECRET_KEY", KMS_KEY.to_owned())],
+            ..S3Options::default()
+        };
+
+        let store = Self {
+            ca_file: Some(folder.join("ca.crt")),
+            ..Self::start(testbed, "backups-kms", options)
+        };
+        let bucket = format!("it/{BUCKET}");
+        (store
+            .server
+            .mc(&["encrypt", "set", "sse-kms", "test-key", &bucket]))
+        .unwrap();
+        store
+    }
+
+    /// Stores two backups with their binlogs, and then damages them step by step.
+    fn check(&self, has_md5_etags: bool) {
+        // More than one page of a listing, and names that need encoding in URLs and in XML.
+        let files = |last_transaction| {
+            BackupFiles::new(last_transaction)
+                .with_chunks("shop/large.ibd", vec![vec![7; 3 << 20]; 2])
+                .with_file("shop/orders#p#2020 a+b&ü.ibd", [8; 100])
+        };
+        let old = files(100).objects(OLD);
+        let new = (files(200).with_chunks("shop/many.ibd", vec![vec![9; 10]; 1100])).objects(NEW);
+        let lost_binlog = binlog("prod/binlogs", "2020-11-22T06:00:00Z", "211-230");
+        self.upload(&old);
+        self.upload(&new);
+        self.upload(&lost_binlog);
+        self.upload(&binlog("prod/binlogs", "2020-11-22T03:00:00Z", "91-210"));
+        self.upload(&binlog("prod/binlogs", "2020-11-22T09:00:00Z", "231-250"));
+
+        for flags in [&[][..], &["--deep"]] {
+            let cluster = self.verify(flags, SUCCESS);
+            let data = &cluster["backups"][1]["restorability"]["data"];
+            let has_all_checksums = data["checksums_verified"] == data["chunks"];
+            assert_eq!(cluster["restorable_until"], "2020-11-22T09:01:00Z");
+            assert_eq!(
+                has_all_checksums,
+                has_md5_etags || !flags.is_empty(),
+                "{data}"
+            );
+        }
+
+        for key in lost_binlog.keys() {
+            self.server.remove(BUCKET, key).unwrap();
+        }
+        let cluster = self.verify(&[], FOUND);
+        assert_eq!(cluster["gaps"][0]["transactions"], 20);
+        assert_eq!(cluster["restorable_until"], "2020-11-22T03:01:00Z");
+        self.upload(&lost_binlog);
+
+        self.server
+            .remove(BUCKET, &chunk_key(NEW, "shop/many.ibd", 1050))
+            .unwrap();
+        assert_eq!(
+            damage(&self.verify(&[], FOUND)),
+            json!([null, "missing-chunk"])
+        );
+
+        let key = chunk_key(OLD, "shop/large.ibd", 1);
+        let mut changed = old[&key].clone();
+        changed[1 << 20] ^= 1;
+        self.upload(&Objects::from([(key, changed)]));
+        let flags: &[&str] = if has_md5_etags { &[] } else { &["--deep"] };
+        let cluster = self.verify(flags, FOUND);
+        assert_eq!(damage(&cluster), json!(["corrupt-chunk", "missing-chunk"]));
+        assert_eq!(cluster["best_backup"], Value::Null);
+    }
+
+    fn upload(&self, objects: &Objects) {
+        self.server.put_all(BUCKET, objects).unwrap();
+    }
+
+    /// Returns a command that has the server's keys in the `AWS_*` variables.
+    fn command(&self, program: &str) -> Command {
+        let mut command = self.testbed.command(program);
+        command
+            .env("AWS_ACCESS_KEY_ID", ROOT_USER)
+            .env("AWS_SECRET_ACCESS_KEY", ROOT_SECRET);
+        command
+    }
+
+    fn verify_command(&self, leeward: &str, folder: &str) -> Command {
+        let url = format!("{}/{BUCKET}/{folder}", self.server.endpoint());
+        let mut command = self.command(leeward);
+        command.args(["backups", "--verify", "--url", &url]);
+        if let Some(file) = &self.ca_file {
+            command.arg("--ca-file").arg(file);
+        }
+        command
+    }
+
+    /// Verifies the whole bucket, and returns the result for its only cluster.
+    #[track_caller]
+    fn verify(&self, flags: &[&str], exit_code: i32) -> Value {
+        let mut command = self.verify_command(env!("CARGO_BIN_EXE_leeward"), "");
+        let output = command
+            .args(flags)
+            .args(["--format", "json"])
+            .output()
+            .unwrap();
+        let mut report: Value = serde_json::from_slice(&output.stdout).unwrap();
+
+        assert_eq!(output.status.code(), Some(exit_code), "{report:#}");
+        assert_eq!(
+            report["clusters"].as_array().unwrap().len(),
+            1,
+            "{report:#}"
+        );
+        report["clusters"][0].take()
+    }
+}
+
+/// Returns the first kind of damage of each backup.
+fn damage(cluster: &Value) -> Value {
+    let backups = cluster["backups"].as_array().unwrap().iter();
+    backups
+        .map(|backup| backup["restorability"]["data"]["damage"][0]["kind"].clone())
+        .collect()
+}
