@@ -175,8 +175,10 @@ fn ignore_foreign_key_variables(args: &mut RecoveryArgs, matches: &ArgMatches) {
     let is_typed = |flag| find_on_command_line(matches, &[flag]).is_some();
     let RecoveryArgs { keys, incident, .. } = args;
 
+    // The variable holds the keys of the target, and these stages read another server.
+    let reads_other_server = matches!(incident.stage, Stage::Failback | Stage::Cleanup);
     keys.credentials
-        .take_if(|file| !is_typed("credentials") && !file.exists());
+        .take_if(|file| !is_typed("credentials") && (reads_other_server || !file.exists()));
     keys.ca_file
         .take_if(|file| !is_typed("ca_file") && !file.exists());
 

@@ -152,7 +152,8 @@ fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -
     });
 
     // If the planner recorded no state for the cluster, number its stage from the plan as a whole.
-    let fallback_state = IncidentState::plain(recovery.plan.action, recovery.plan.stage);
+    let fallback_state =
+        IncidentState::without_binlog_work(recovery.plan.action, recovery.plan.stage);
     ClusterReport {
         stage_number: plan.state.unwrap_or(fallback_state).stage_number(),
         failed_storages: plan

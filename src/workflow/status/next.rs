@@ -56,7 +56,7 @@ impl CommandContext<'_> {
             }
             // Only keys show whether the original location of the binlogs is fit by now.
             NextStep::Propose(stage) => {
-                propose(stage).switch_if("--read-secrets", state.are_binlogs_away)
+                propose(stage).switch_if("--read-secrets", state.has_binlogs_to_return())
             }
             // `propose` checks the original storage and refuses until a backup has succeeded there.
             NextStep::AwaitOriginalStorage => {

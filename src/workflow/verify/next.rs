@@ -162,8 +162,9 @@ fn propose_next_stage(
 
     // With access to the cluster, `propose` checks the Backup instead of trusting its name. Only
     // the Secrets show whether binlogs that a failback has held back can return by now.
-    if verdict_file.is_none() || state.are_binlogs_away {
-        let reads_secrets = request.secrets == Some(ReadDetail::Whole) || state.are_binlogs_away;
+    if verdict_file.is_none() || state.binlogs_remain_on_target {
+        let reads_secrets =
+            request.secrets == Some(ReadDetail::Whole) || state.has_binlogs_to_return();
         command = command
             .append(&request.access_flags)
             .switch_if("--read-secrets", reads_secrets);

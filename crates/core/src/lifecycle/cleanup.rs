@@ -44,7 +44,7 @@ pub fn step_before_cleanup(state: IncidentState, facts: CleanupFacts) -> Option<
         (Protect, Move) => facts
             .uses_original_storage
             .then_some(StepBeforeCleanup::FinishMove),
-        (Failback, Failover | Buffer | Rotate | Move) if state.are_binlogs_away => {
+        (Failback, Failover | Buffer | Rotate | Move) if state.binlogs_remain_on_target => {
             Some(StepBeforeCleanup::ReturnBinlogs)
         }
         (Failback, Failover | Buffer | Rotate | Move) => state

@@ -143,7 +143,7 @@ fn step_after_backup(state: IncidentState) -> NextStep {
         (Protect | Resume, Rotate) | (Resume, Move) => NextStep::Propose(Cleanup),
         // A second failback returns the binlogs.
         (Failback, Failover | Buffer | Rotate | Move)
-            if state.is_pitr_paused || state.are_binlogs_away =>
+            if state.is_pitr_paused || state.binlogs_remain_on_target =>
         {
             NextStep::Propose(Failback)
         }

@@ -15,19 +15,19 @@ pub struct IncidentState {
     /// Whether point-in-time recovery (PITR) was on before the incident and is off at this stage.
     pub is_pitr_paused: bool,
     /// Whether a failback has returned the schedules, but the binlogs still go to the target.
-    pub are_binlogs_away: bool,
+    pub binlogs_remain_on_target: bool,
     /// Whether this stage may leave a gap in the binlogs, which only a new full backup closes.
     pub needs_full_backup: bool,
 }
 
 impl IncidentState {
     /// Returns the state of a stage that leaves nothing to do for the binlogs.
-    pub const fn plain(action: Action, stage: Stage) -> Self {
+    pub const fn without_binlog_work(action: Action, stage: Stage) -> Self {
         Self {
             action,
             stage,
             is_pitr_paused: false,
-            are_binlogs_away: false,
+            binlogs_remain_on_target: false,
             needs_full_backup: false,
         }
     }
@@ -63,9 +63,15 @@ impl IncidentState {
             action: incident.action,
             stage,
             is_pitr_paused,
-            are_binlogs_away: stage == Failback && incident.binlogs_remain_on.is_some(),
+            binlogs_remain_on_target: stage == Failback && incident.binlogs_remain_on.is_some(),
             needs_full_backup: stage == incident.stage && incident.needs_full_backup,
         }
+    }
+
+    /// Returns whether a failback has returned the schedules, and a second one has to return the
+    /// binlogs.
+    pub fn has_binlogs_to_return(self) -> bool {
+        self.stage == Failback && (self.is_pitr_paused || self.binlogs_remain_on_target)
     }
 
     /// Returns which step this stage is. A recovery and its failback are counted separately.

@@ -31,19 +31,19 @@ pub(crate) fn reachable_states() -> Vec<IncidentState> {
             };
             states.extend(pitr_cases.iter().map(|&is_pitr_paused| IncidentState {
                 is_pitr_paused,
-                ..IncidentState::plain(action, stage)
+                ..IncidentState::without_binlog_work(action, stage)
             }));
         }
     }
 
     // These flags have the same effect for every action.
     states.push(IncidentState {
-        are_binlogs_away: true,
-        ..IncidentState::plain(Failover, Failback)
+        binlogs_remain_on_target: true,
+        ..IncidentState::without_binlog_work(Failover, Failback)
     });
     states.extend([Resume, Failback].map(|stage| IncidentState {
         needs_full_backup: true,
-        ..IncidentState::plain(Failover, stage)
+        ..IncidentState::without_binlog_work(Failover, stage)
     }));
 
     states
@@ -52,7 +52,7 @@ pub(crate) fn reachable_states() -> Vec<IncidentState> {
 pub(crate) fn describe_state(state: IncidentState) -> String {
     let pitr = if state.is_pitr_paused {
         ", point-in-time recovery paused"
-    } else if state.are_binlogs_away {
+    } else if state.binlogs_remain_on_target {
         ", binlogs still on the target"
     } else if state.needs_full_backup {
         ", binlogs expired"
@@ -135,7 +135,7 @@ fn no_stage_is_proposed_without_a_successful_backup() {
 fn cleanup_waits_for_point_in_time_recovery() {
     for state in reachable_states()
         .into_iter()
-        .filter(|state| state.is_pitr_paused || state.are_binlogs_away)
+        .filter(|state| state.is_pitr_paused || state.binlogs_remain_on_target)
     {
         for rollout in ROLLOUTS {
             assert_ne!(

@@ -41,7 +41,7 @@ pub use guard::shared_root::{ClusterInstance, check_instances, describe_instance
 pub use hints::{new_incident_command, protect_command, repair_command};
 pub use incident_id::{find_open_incident, generate_incident_id};
 pub use request::{
-    BackupProof, ForeignSecret, InspectedBackup, PlanSubject, PriorStorageFailure, RenamedSecret,
+    BackupProof, BackupResult, ForeignSecret, PlanSubject, PriorStorageFailure, RenamedSecret,
     StageRequest, StorageRecovery, StorageScope,
 };
 pub use stage::cleanup::keep_storages;

@@ -88,7 +88,7 @@ pub struct PlanSubject {
     pub binlogs: BinlogEvidence,
     /// The backups whose objects were checked, newest first: the proof of stage `resume` or
     /// `failback`, or for stage `cleanup` the successful ones up to the first that is not defective.
-    pub inspected_backups: Vec<InspectedBackup>,
+    pub inspected_backups: Vec<BackupResult>,
     /// The storages that failed in other open incidents.
     pub failed_storages: Vec<PriorStorageFailure>,
     /// For stage `cleanup`: the number of Backups on each storage, or `None` if they were not read.
@@ -101,7 +101,7 @@ pub struct PlanSubject {
 
 /// A Backup with the result of checking its data and its binlogs.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct InspectedBackup {
+pub struct BackupResult {
     pub name: String,
     pub restorability: Restorability,
 }

@@ -64,7 +64,10 @@ impl LocationReader<'_> {
             Ok(_) => true,
             Err(error) => match error.reason {
                 ErrorReason::Absent => return LocationState::SecretMissing,
-                ErrorReason::Rejected => return LocationState::SecretIncomplete(error.message),
+                // The Secret of an Azure storage has other entries.
+                ErrorReason::Rejected if storage.kind() == "s3" => {
+                    return LocationState::SecretIncomplete(error.message);
+                }
                 _ => false,
             },
         };
@@ -86,7 +89,8 @@ impl LocationReader<'_> {
         let key = cache_key(storage);
         match bucket.read(&key, MAX_CACHE_BYTES) {
             Ok(bytes) => read(CacheFile::parse(&bytes)),
-            Err(error) if error.reason == ErrorReason::Forbidden && used_own_secret => {
+            // Any other 403 may be due to this machine: its address, its clock or a proxy.
+            Err(error) if error.reason == ErrorReason::Unauthorized && used_own_secret => {
                 LocationState::KeyRefused(error.message)
             }
             // A listing tells a missing bucket from a missing object.

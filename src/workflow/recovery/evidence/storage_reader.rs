@@ -3,8 +3,8 @@
 //!
 //! A read that fails is recorded as not checked, and does not end the run.
 
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
@@ -15,7 +15,7 @@ use crate::kubernetes::KubeClient;
 use crate::model::backup::Storage;
 use crate::model::incident::Stage;
 use crate::model::observed::{BackupObject, BackupState};
-use crate::plan::{BackupProof, InspectedBackup, PlanSubject, find_next_binlog_storage};
+use crate::plan::{BackupProof, BackupResult, PlanSubject, find_next_binlog_storage};
 use crate::suggestion::Hint;
 use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
 use crate::workflow::recovery::base::BaseState;
@@ -40,10 +40,16 @@ pub(crate) fn attach_storage_evidence(
     let options = &state.request.keys;
     let keys = StorageKeys::from_secrets(options.reads_secrets, Hint::switch("--read-secrets"))
         .with_files(options.credentials.as_deref(), options.ca_file.as_deref())?;
+    // One file holds the keys of one server.
+    let storages = subjects
+        .iter()
+        .flat_map(|subject| storages_after(stage, subject));
+    let endpoints: BTreeSet<String> = storages.map(Storage::endpoint).collect();
     let reader = StorageReader {
         state,
         stage,
         keys,
+        uses_key_file: options.credentials.is_some() && endpoints.len() == 1,
         now,
     };
     // A verdict replaces the API server at stage resume, unless there is more to check.
@@ -80,6 +86,7 @@ struct StorageReader<'a> {
     stage: Stage,
     /// The keys from `--credentials` are not yet assigned to a server.
     keys: StorageKeys,
+    uses_key_file: bool,
     now: Timestamp,
 }
 
@@ -120,7 +127,8 @@ impl StorageReader<'_> {
             namespace: &namespace,
             spec: &spec,
         });
-        let mut checker = BackupChecker::new(keys, CheckOptions::quick(self.now));
+        let mut checker = BackupChecker::new(keys, CheckOptions::quick(self.now))
+            .with_cr_version(&subject.rules.cr_version.to_string());
         if self.stage != Stage::Cleanup {
             self.inspect_proof(subject, backups, |backup| {
                 Some(checker.check(cluster?, backup))
@@ -133,31 +141,13 @@ impl StorageReader<'_> {
     /// Assigns the keys from `--credentials` to the server that backups use after the stage.
     fn keys_for(&self, subject: &PlanSubject) -> StorageKeys {
         // Without a file, this would also release the keys of the environment.
-        if self.state.request.keys.credentials.is_none() {
+        if !self.uses_key_file {
             return self.keys.clone();
         }
 
-        let spec = &subject.current.backup;
-        let names = match (&subject.incident_in_base, self.stage) {
-            (Some(merged), Stage::Failback) => merged.original_storages(),
-            (Some(merged), _) => merged.destination_storages(),
-            (None, _) => spec
-                .schedules
-                .iter()
-                .map(|schedule| schedule.storage.clone())
-                .collect(),
-        };
-        let storages: Vec<&Storage> = names
-            .iter()
-            .filter_map(|name| spec.storages.get(name))
-            .collect();
-
-        // An incident that moved only the binlogs has no other storage.
-        let binlog_storage = find_next_binlog_storage(self.stage, subject);
-        let fallback = binlog_storage.filter(|_| storages.is_empty());
         self.keys
             .clone()
-            .for_storages(storages.into_iter().chain(fallback))
+            .for_storages(storages_after(self.stage, subject))
     }
 
     /// Records the age and the restorability of the backup that is the proof of the stage.
@@ -183,10 +173,10 @@ impl StorageReader<'_> {
         // A defect counts wherever it was found: `verify --deep` sees more than a quick check.
         let recorded = verdict.and_then(|verdict| verdict.restorability.clone());
         let results = live_backup.and_then(check).into_iter().chain(recorded);
-        let most_telling = results
+        let worst_result = results
             .min_by_key(|result| (!result.needs_replacement(), result.unchecked().is_some()));
-        subject.inspected_backups = most_telling
-            .map(|restorability| InspectedBackup {
+        subject.inspected_backups = worst_result
+            .map(|restorability| BackupResult {
                 name,
                 restorability,
             })
@@ -195,13 +185,36 @@ impl StorageReader<'_> {
     }
 }
 
+/// Returns the storages that backups use after the stage.
+fn storages_after(stage: Stage, subject: &PlanSubject) -> Vec<&Storage> {
+    let spec = &subject.current.backup;
+    let names = match (&subject.incident_in_base, stage) {
+        (Some(merged), Stage::Failback) => merged.original_storages(),
+        (Some(merged), _) => merged.destination_storages(),
+        (None, _) => spec
+            .schedules
+            .iter()
+            .map(|schedule| schedule.storage.clone())
+            .collect(),
+    };
+    let storages: Vec<&Storage> = names
+        .iter()
+        .filter_map(|name| spec.storages.get(name))
+        .collect();
+
+    // An incident that moved only the binlogs has no other storage.
+    let binlog_storage = find_next_binlog_storage(stage, subject);
+    let fallback = binlog_storage.filter(|_| storages.is_empty());
+    storages.into_iter().chain(fallback).collect()
+}
+
 /// Checks the successful Backups, newest first, until one is not known to be defective.
 fn inspect_newest(
     subject: &PlanSubject,
     backups: &[BackupObject],
     checker: &mut BackupChecker,
     cluster: ClusterStorages<'_>,
-) -> Vec<InspectedBackup> {
+) -> Vec<BackupResult> {
     let mut successful: Vec<&BackupObject> = backups
         .iter()
         .filter(|backup| {
@@ -228,7 +241,7 @@ fn inspect_newest(
             restorability = checker.check_with_former_binlogs(cluster, backup, &unused);
         }
 
-        inspected.push(InspectedBackup {
+        inspected.push(BackupResult {
             name: backup.meta.name.clone(),
             restorability,
         });

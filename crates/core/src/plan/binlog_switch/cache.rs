@@ -55,7 +55,7 @@ impl CacheFile {
 }
 
 impl BinlogCache {
-    /// Returns when the collector last wrote the cache. It does so at each upload.
+    /// Returns when the collector last wrote the cache. It does so whenever it sees a new binlog.
     pub(super) fn updated_at(&self) -> Option<Timestamp> {
         self.last_updated_at
     }

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::cache::BinlogCache;
-use crate::model::live::RequestError;
+use crate::model::live::{ErrorReason, RequestError};
 use crate::model::observed::Meta;
 
 /// The default value means that nothing was read.
@@ -47,6 +47,15 @@ pub enum LocationState {
 }
 
 impl LocationState {
+    /// Returns whether the user allowed a read, whatever its result.
+    pub(super) fn was_attempted(&self) -> bool {
+        match self {
+            Self::NotRequested => false,
+            Self::Unread(error) => error.reason != ErrorReason::NotRequested,
+            _ => true,
+        }
+    }
+
     /// Returns the cache, if there is a valid one.
     pub fn cache(&self) -> Option<&BinlogCache> {
         match self {

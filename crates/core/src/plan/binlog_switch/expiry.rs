@@ -64,14 +64,15 @@ impl BinlogSwitch<'_> {
         let evidence = &self.subject.binlogs;
         // A new location only has to continue the backup that was taken there.
         if self.stage == Stage::Resume {
-            return evidence.backup_taken_at;
+            return evidence.backup_taken_at.or(evidence.merged_at);
         }
 
         // The original location has to continue the binlogs that it already has.
         let last_upload = evidence.location.cache().and_then(BinlogCache::updated_at);
         last_upload.or(match self.merged.action {
-            // The binlogs kept their location until the first failback paused them.
+            // The binlogs kept their location until a failback paused them, or the move resumed.
             Action::Rotate => evidence.merged_at,
+            Action::Move if self.merged.stage == Stage::Resume => evidence.merged_at,
             Action::Failover | Action::Buffer | Action::Move => self.merged.opened_at.parse().ok(),
         })
     }

@@ -16,7 +16,7 @@ use cache::Freshness;
 
 use super::guard::find_different_setting;
 use super::request::PlanSubject;
-use super::stage::failback::must_pause_pitr;
+use super::stage::failback::{must_pause_pitr, proof_command};
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Incident, Stage};
@@ -70,7 +70,7 @@ impl<'a> BinlogSwitch<'a> {
     /// Reports the obstacle, or else the risks of the switch and the checks that were not possible.
     pub(super) fn check(&self) -> Vec<Finding> {
         if let Some(obstacle) = self.find_obstacle() {
-            return vec![self.add_consequence(obstacle)];
+            return vec![self.downgrade_on_first_failback(obstacle)];
         }
 
         let mut findings: Vec<Finding> = self.check_expiry().into_iter().collect();
@@ -88,7 +88,7 @@ impl<'a> BinlogSwitch<'a> {
     }
 
     /// Turns an obstacle into a warning if the stage can go ahead without the binlogs.
-    fn add_consequence(&self, obstacle: Finding) -> Finding {
+    fn downgrade_on_first_failback(&self, obstacle: Finding) -> Finding {
         if !self.is_first_failback() {
             return obstacle;
         }
@@ -111,6 +111,19 @@ impl<'a> BinlogSwitch<'a> {
         self.find_access_problem()
             .or_else(|| self.find_stale_cache())
             .or_else(|| self.find_proof_on_volume())
+            .or_else(|| self.find_unchecked_repair())
+    }
+
+    /// An earlier failback found the location unfit, so leeward has to try to read it again.
+    fn find_unchecked_repair(&self) -> Option<Finding> {
+        self.merged.binlogs_remain_on.as_ref()?;
+        let message = format!(
+            "the first failback found that `{}` cannot take binlogs, and it was not checked again",
+            self.storage.name
+        );
+        (!self.subject.binlogs.location.was_attempted()).then(|| {
+            Finding::refuse("binlog-location-unfit", message).hint(Hint::switch("--read-secrets"))
+        })
     }
 
     fn find_access_problem(&self) -> Option<Finding> {
@@ -156,8 +169,13 @@ impl<'a> BinlogSwitch<'a> {
             return None;
         };
 
+        let recheck = if self.is_first_failback() || self.subject.binlogs.location.was_attempted() {
+            ""
+        } else {
+            ". With `--read-secrets`, leeward sees that it is gone"
+        };
         let message = format!(
-            "the collector's GTID cache on `{}` is stale, because {evidence}. Remove it, or restores can skip transactions",
+            "the collector's GTID cache on `{}` is stale, because {evidence}. Remove it, or restores can skip transactions{recheck}",
             self.storage.name
         );
         Some(Finding::refuse("binlog-cache-stale", message).hint(self.remove_cache_command()))
@@ -172,7 +190,10 @@ impl<'a> BinlogSwitch<'a> {
             "a backup on the volumes of `{}` does not prove that `{}` can store binlogs",
             proven.name, self.storage.name
         );
-        Some(Finding::refuse("binlogs-unproven", message))
+        Some(
+            Finding::refuse("binlogs-unproven", message)
+                .hint(proof_command(self.subject, self.merged)),
+        )
     }
 
     /// Returns the storage of the backup that is the proof of the stage. If the user only named the
@@ -207,13 +228,16 @@ impl<'a> BinlogSwitch<'a> {
     }
 
     /// Judges a cache that could not be read. No binlog has reached a failed storage since its
-    /// outage, so a later restore has made the cache there stale. By the second failback, the user
-    /// was asked to remove it.
+    /// outage, so a later restore has made the cache there stale.
     fn unread_cache_freshness(&self) -> Freshness {
         if self.stage == Stage::Resume {
             return Freshness::Current;
         }
-        if !self.is_first_failback() || !self.merged.action.is_outage() {
+        // The second failback is refused for a stale cache. If this machine cannot read the storage,
+        // the user could never show that the cache is gone.
+        let cannot_be_shown =
+            !self.is_first_failback() && self.subject.binlogs.location.was_attempted();
+        if cannot_be_shown || !self.merged.action.is_outage() {
             return Freshness::Unknown;
         }
 
@@ -233,12 +257,12 @@ impl<'a> BinlogSwitch<'a> {
             return None;
         }
 
-        let finding = match &self.subject.binlogs.location {
+        let state = match &self.subject.binlogs.location {
             LocationState::Read { .. } => "may be stale",
             _ => "was not read",
         };
         let message = format!(
-            "the collector's GTID cache on `{}` {finding}: after a restore or a rebuilt node, it makes restores skip \
+            "the collector's GTID cache on `{}` {state}: after a restore or a rebuilt node, it makes restores skip \
              transactions. Remove it before the merge; the collector writes a new one",
             self.storage.name
         );

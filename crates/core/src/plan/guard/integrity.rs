@@ -8,15 +8,19 @@ use crate::integrity::Restorability;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Stage};
 use crate::plan::hints::test_backup_command;
-use crate::plan::request::{BackupProof, InspectedBackup};
+use crate::plan::request::{BackupProof, BackupResult};
 use crate::plan::stage::failback::proof_command;
-use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Arguments, Hint, placeholder};
 
 pub(in crate::plan) fn check(context: &GuardContext) -> Vec<Finding> {
     match context.request.stage {
         Stage::Protect => Vec::new(),
         Stage::Resume | Stage::Failback => check_proof(context).into_iter().collect(),
-        Stage::Cleanup => check_remaining_backups(context),
+        Stage::Cleanup => {
+            let mut findings = check_remaining_backups(context);
+            findings.extend(warn_unclosed_gap(context));
+            findings
+        }
     }
 }
 
@@ -73,7 +77,7 @@ fn check_remaining_backups(context: &GuardContext) -> Vec<Finding> {
     if let Some(defect) = find_defect(newest) {
         let defect = defect.hint(new_backup_hint(context));
         // An older backup takes the place of the newest one only if it has passed every check.
-        let is_verified = |backup: &&InspectedBackup| has_passed(&backup.restorability);
+        let is_verified = |backup: &&BackupResult| has_passed(&backup.restorability);
         let Some(older) = backups.iter().find(is_verified) else {
             return vec![defect];
         };
@@ -97,6 +101,19 @@ fn check_remaining_backups(context: &GuardContext) -> Vec<Finding> {
     findings
 }
 
+/// The incident's record of a possible gap goes away with the cleanup, so it is shown once more.
+fn warn_unclosed_gap(context: &GuardContext) -> Option<Finding> {
+    let subject = context.subject;
+    let merged = subject.incident_in_base.as_ref()?;
+    let mut inspected = subject.inspected_backups.iter();
+    if !merged.needs_full_backup || inspected.any(|backup| has_passed(&backup.restorability)) {
+        return None;
+    }
+
+    let message = "binlogs may have expired during the incident, and no backup is known to have closed that gap";
+    Some(Finding::warn("binlogs-expired", message).hint(new_backup_hint(context)))
+}
+
 fn has_passed(restorability: &Restorability) -> bool {
     restorability.is_complete()
         && !restorability.needs_replacement()
@@ -104,7 +121,7 @@ fn has_passed(restorability: &Restorability) -> bool {
 }
 
 /// Refuses to remove the storage whose binlogs take a backup further than any others.
-fn refuse_removing_binlogs(backup: &InspectedBackup, removed: &[&str]) -> Option<Finding> {
+fn refuse_removing_binlogs(backup: &BackupResult, removed: &[&str]) -> Option<Finding> {
     let storage = &backup.restorability.pitr_source().ok()?.storage;
     let message = format!(
         "storage `{storage}` would be removed, but a point-in-time recovery of Backup `{}` needs its binlogs",
@@ -116,7 +133,7 @@ fn refuse_removing_binlogs(backup: &InspectedBackup, removed: &[&str]) -> Option
 }
 
 /// Warns if point-in-time recovery is on, but no binlogs are known to continue the backup yet.
-fn warn_missing_binlogs(backup: &InspectedBackup) -> Option<Finding> {
+fn warn_missing_binlogs(backup: &BackupResult) -> Option<Finding> {
     backup.restorability.active_binlogs()?;
     let reason = backup.restorability.pitr_source().err()?;
     let message = format!(
@@ -126,7 +143,7 @@ fn warn_missing_binlogs(backup: &InspectedBackup) -> Option<Finding> {
     Some(Finding::warn("integrity-not-checked", message))
 }
 
-fn find_defect(backup: &InspectedBackup) -> Option<Finding> {
+fn find_defect(backup: &BackupResult) -> Option<Finding> {
     let name = &backup.name;
     if let Some(damage) = backup.restorability.damage() {
         let message = format!("Backup `{name}` cannot be restored: {damage}");
@@ -138,7 +155,7 @@ fn find_defect(backup: &InspectedBackup) -> Option<Finding> {
     Some(Finding::refuse("binlog-gap", message))
 }
 
-fn warn_unchecked(backup: &InspectedBackup) -> Option<Finding> {
+fn warn_unchecked(backup: &BackupResult) -> Option<Finding> {
     let restorability = &backup.restorability;
     let name = &backup.name;
     let Some(unchecked) = restorability.unchecked() else {
@@ -172,8 +189,8 @@ fn new_backup_hint(context: &GuardContext) -> Hint {
         (Some(merged), Stage::Failback) => proof_command(subject, merged).into(),
         (Some(merged), _) => test_backup_command(&merged.id, &merged.cluster).into(),
         // `verify` takes a backup only for an incident.
-        (None, _) => SuggestedCommand::leeward(Subcommand::Backups)
-            .flag("--cluster", &subject.current.id)
-            .into(),
+        (None, _) => {
+            "create a PerconaXtraDBClusterBackup, or wait for the next scheduled one".into()
+        }
     }
 }

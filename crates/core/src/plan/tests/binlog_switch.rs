@@ -11,6 +11,7 @@ use super::fixture::PlanCase;
 use crate::lifecycle::{BackupEvidence, NextStep, Rollout, next_step};
 use crate::model::binlog::BinlogExpiry;
 use crate::model::incident::{Action, Stage};
+use crate::model::live::{ErrorReason, RequestError};
 use crate::plan::{BackupProof, CacheFile, FinishedRestore, LocationState, check_binlogs_away};
 
 const NODE: &str = "cluster1-pxc-0.cluster1-pxc.pxc-a.svc.cluster.local";
@@ -120,6 +121,10 @@ fn only_the_schedules_return_to_an_unfit_location() {
             let refusal = second.findings("binlog-location-unfit");
             assert!(refusal.starts_with(&format!("refuse: {problem}\n")));
 
+            let unchecked = with_location(second.clone(), LocationState::NotRequested);
+            let refusal = unchecked.findings("binlog-location-unfit");
+            assert!(refusal.starts_with("refuse: ") && refusal.ends_with("--read-secrets"));
+
             let repaired = with_location(second, read(CacheFile::Absent));
             assert_eq!(binlog_storage(&repaired).unwrap(), "minio-a");
             assert_eq!(
@@ -216,6 +221,28 @@ fn a_cache_is_stale_after_a_restore_a_new_volume_or_a_contradiction() {
                 "warn: binlogs stay on `minio-b-binlogs` until a second failback: the collector's GTID cache on `minio-a` \
                  is stale, because {evidence}. Remove it, or restores can skip transactions\n  hint: {REMOVE_CACHE}"
             ),
+        );
+    }
+}
+
+#[test]
+fn a_restore_during_a_buffer_refuses_the_second_failback_until_a_read_was_attempted() {
+    let second = with_restore(
+        failback(failback(PlanCase::buffer())),
+        "2026-11-23T10:00:00Z",
+    );
+    assert!(
+        second
+            .findings("binlog-cache-stale")
+            .starts_with("refuse: ")
+    );
+
+    let unreachable =
+        LocationState::Unread(RequestError::new(ErrorReason::Unreachable, "no route"));
+    for location in [read(CacheFile::Absent), unreachable] {
+        assert_eq!(
+            binlog_storage(&with_location(second.clone(), location)).unwrap(),
+            "minio-a"
         );
     }
 }
@@ -360,7 +387,8 @@ fn a_backup_on_a_volume_returns_the_schedules_but_not_the_binlogs() {
     let second = failback(first);
     seen_on(second.clone(), "disk").assert_findings(
         "binlogs-unproven",
-        "refuse: a backup on the volumes of `disk` does not prove that `minio-a` can store binlogs",
+        "refuse: a backup on the volumes of `disk` does not prove that `minio-a` can store binlogs\n  \
+         hint: leeward verify --incident inc1 --cluster prod:pxc-a/cluster1 --test-backup --storage minio-a",
     );
     let unproven = second
         .clone()

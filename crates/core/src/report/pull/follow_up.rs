@@ -57,7 +57,7 @@ impl FollowUp {
             .partition(|cluster| cluster.state.is_pitr_paused);
         let (with_binlogs_away, others): (Vec<_>, Vec<_>) = others
             .into_iter()
-            .partition(|cluster| cluster.state.are_binlogs_away);
+            .partition(|cluster| cluster.state.binlogs_remain_on_target);
         blocks.push("### How to verify".to_owned());
         blocks.extend(describe_verification(&with_paused_pitr));
         blocks.extend(describe_verification(&with_binlogs_away));

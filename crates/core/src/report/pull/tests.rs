@@ -83,7 +83,7 @@ fn follow_up_at(state: IncidentState) -> FollowUp {
 fn follow_up() -> FollowUp {
     follow_up_at(IncidentState {
         is_pitr_paused: true,
-        ..IncidentState::plain(Action::Failover, Stage::Protect)
+        ..IncidentState::without_binlog_work(Action::Failover, Stage::Protect)
     })
 }
 
