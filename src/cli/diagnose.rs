@@ -67,7 +67,7 @@ pub struct AccessArgs {
     #[serde(flatten)]
     pub api_server: ApiServerArgs,
 
-    /// Probe with the keys and CAs of the storages' Secrets in the cluster
+    /// Probe, and check the newest backups, with the keys and CAs of the storages' Secrets
     ///
     /// Each Secret is read by its name. Values are never shown.
     #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]

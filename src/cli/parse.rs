@@ -147,6 +147,12 @@ fn resolve_flags(command: &mut CliCommand, matches: &ArgMatches) -> Result<(), c
             args.flag_without_context =
                 find_flag_without_context(matches, &["revoke", "read_secrets"]);
         }
+        CliCommand::Status(args) => {
+            // Pipelines set the variables for other commands, and may create the files later.
+            let is_typed = |flag| is_on_command_line(matches, flag);
+            let keys = &mut args.keys;
+            keys.ignores_missing_files = !is_typed("credentials") && !is_typed("ca_file");
+        }
         CliCommand::Diagnose(args) => {
             resolve_evidence(args, matches);
             if let Some(flag) = find_unused_probe_flag(args, matches) {

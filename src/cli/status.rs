@@ -25,6 +25,9 @@ pub struct StatusArgs {
     pub api_server: ApiServerArgs,
 
     #[command(flatten)]
+    pub keys: StatusKeyArgs,
+
+    #[command(flatten)]
     pub forge: StatusForgeArgs,
 
     #[command(flatten)]
@@ -64,6 +67,32 @@ pub struct IncidentFilterArgs {
     /// root-only]
     #[arg(long, env = "LEEWARD_LOAD_RESTRICTOR")]
     pub load_restrictor: Option<LoadRestrictor>,
+}
+
+/// The keys with which the newest backups and their binlogs are checked.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Checks in the bucket (with --context or --kubeconfig)")]
+pub struct StatusKeyArgs {
+    /// Check the newest backups with the keys and CAs of the storages' Secrets in the cluster
+    ///
+    /// Each Secret is read by its name. Values are never shown.
+    #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
+    pub read_secrets: bool,
+
+    /// File with the keys of a storage, repeatable
+    ///
+    /// Without `STORAGE=`, the keys are for the storage that the incident has moved backups to.
+    #[arg(long, env = "LEEWARD_CREDENTIALS", value_delimiter = ',')]
+    #[arg(value_name = "[STORAGE=]FILE")]
+    pub credentials: Vec<String>,
+
+    /// PEM file with the CA of the storages, if their Secrets are not read
+    #[arg(long, env = "LEEWARD_CA_FILE", value_name = "FILE")]
+    pub ca_file: Option<PathBuf>,
+
+    /// Whether the files come only from variables.
+    #[arg(skip)]
+    pub ignores_missing_files: bool,
 }
 
 /// Controls the lookup of pull requests. The forge is contacted only with `--pr`.

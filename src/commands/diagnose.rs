@@ -1,7 +1,6 @@
 //! `leeward diagnose`: finds out why backups fail.
 
 use std::os::unix::fs::FileTypeExt as _;
-use std::path::Path;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -99,7 +98,7 @@ fn to_probe_options(args: &ProbeArgs) -> ProbeOptions {
         credentials: args
             .credentials
             .iter()
-            .map(|value| parse_credentials(value))
+            .map(|value| CredentialsFile::parse(value))
             .collect(),
         region: args.region.clone(),
         ca_file: args.ca_file.clone(),
@@ -107,23 +106,6 @@ fn to_probe_options(args: &ProbeArgs) -> ProbeOptions {
         writes: args.write_probe,
         as_target: args.as_target,
         timeout: args.time_limit(),
-    }
-}
-
-/// Parses `[STORAGE=]FILE`. The whole value is a path if that file exists, or if the part before
-/// `=` looks like a path.
-fn parse_credentials(value: &str) -> CredentialsFile {
-    match value.split_once('=') {
-        Some((storage, path)) if !storage.contains(['/', '.']) && !Path::new(value).exists() => {
-            CredentialsFile {
-                storage: Some(storage.to_owned()),
-                path: path.into(),
-            }
-        }
-        _ => CredentialsFile {
-            storage: None,
-            path: value.into(),
-        },
     }
 }
 

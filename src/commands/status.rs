@@ -1,6 +1,7 @@
 //! `leeward status`, which lists the open incidents, and the overview that `leeward` prints without
 //! a subcommand.
 
+use std::path::Path;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -11,8 +12,10 @@ use crate::diagnose::clock::BucketRules;
 use crate::model::binlog::BinlogExpiry;
 use crate::report;
 use crate::workflow::RepositoryOptions;
+use crate::workflow::diagnose::CredentialsFile;
 use crate::workflow::status::{
-    OverviewOutcome, PullRequestLookup, StatusOutcome, StatusRequest, read_overview, read_status,
+    KeyOptions, OverviewOutcome, PullRequestLookup, StatusOutcome, StatusRequest, read_overview,
+    read_status,
 };
 
 pub(super) fn run(
@@ -20,11 +23,15 @@ pub(super) fn run(
     format: Format,
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
+    let request = to_request(args);
     let StatusOutcome {
         report,
         failure,
-        notes,
-    } = read_status(&to_request(args), now)?;
+        mut notes,
+    } = read_status(&request, now)?;
+    if request.keys.has_keys() && request.access.is_none() {
+        notes.push("no backup was checked: that also needs `--context NAME`".to_owned());
+    }
     Ok(CommandOutput::from_outcome(&report, format, failure, notes))
 }
 
@@ -65,6 +72,7 @@ fn to_request(args: &StatusArgs) -> StatusRequest {
             .api_server
             .is_explicit()
             .then(|| args.api_server.to_kube_options(timeout)),
+        keys: to_key_options(args),
         pull_requests: PullRequestLookup {
             is_enabled: args.forge.pr,
             remote: args.forge.remote.clone(),
@@ -79,5 +87,20 @@ fn to_request(args: &StatusArgs) -> StatusRequest {
             .clock
             .binlog_expire_seconds
             .map(BinlogExpiry::from_user),
+    }
+}
+
+fn to_key_options(args: &StatusArgs) -> KeyOptions {
+    let keys = &args.keys;
+    let is_wanted = |path: &Path| !keys.ignores_missing_files || path.exists();
+    let files = keys
+        .credentials
+        .iter()
+        .map(|value| CredentialsFile::parse(value));
+
+    KeyOptions {
+        reads_secrets: keys.read_secrets,
+        credentials: files.filter(|file| is_wanted(&file.path)).collect(),
+        ca_file: keys.ca_file.clone().filter(|path| is_wanted(path)),
     }
 }

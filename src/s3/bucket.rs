@@ -1,6 +1,6 @@
 //! Read-only access to one bucket, for any number of requests.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 use reqwest::Client;
@@ -19,8 +19,19 @@ pub struct Bucket {
     pub(super) location: S3Location,
     pub(super) signer: RequestSigner,
     /// How long the server may take for a page of a listing, or pause during a download.
-    pub(super) timeout: Duration,
+    timeout: Duration,
+    /// The time after which every request fails.
+    deadline: Option<Instant>,
     pub(super) connection: Connection,
+}
+
+/// The limits for a caller that prefers a timely answer to a complete one.
+#[derive(Debug, Clone, Copy)]
+pub struct TimeLimits {
+    /// How long the server may take for one response.
+    pub response: Duration,
+    /// The end of all requests.
+    pub deadline: Instant,
 }
 
 /// An HTTP client and the runtime that drives its connections. Each thread needs its own.
@@ -56,7 +67,20 @@ impl Bucket {
             location: location.clone(),
             signer: signer.for_long_series(),
             timeout,
+            deadline: None,
             connection: Connection::new(location)?,
+        })
+    }
+
+    pub fn set_time_limits(&mut self, limits: TimeLimits) {
+        self.timeout = limits.response;
+        self.deadline = Some(limits.deadline);
+    }
+
+    /// Returns how long to wait for the next response or part of one.
+    pub(super) fn timeout(&self) -> Duration {
+        self.deadline.map_or(self.timeout, |deadline| {
+            (self.timeout).min(deadline.saturating_duration_since(Instant::now()))
         })
     }
 }

@@ -190,7 +190,7 @@ impl Bucket {
         &self,
         step: impl Future<Output = reqwest::Result<T>>,
     ) -> Result<T, AttemptError> {
-        match tokio::time::timeout(self.timeout, step).await {
+        match tokio::time::timeout(self.timeout(), step).await {
             Ok(Ok(output)) => Ok(output),
             Ok(Err(error)) => Err(AttemptError::Transient(RequestError::new(
                 ErrorReason::Unreachable,

@@ -70,7 +70,7 @@ impl Bucket {
         let mut continuation_token: Option<String> = None;
         for _ in 0..MAX_PAGES {
             let request = page_request(continuation_token.as_deref());
-            let deadline = Instant::now() + self.timeout;
+            let deadline = Instant::now() + self.timeout();
             let fetch = fetch_page(&self.connection.client, request, deadline);
             let page = self.connection.block_on(fetch)?;
 

@@ -35,7 +35,7 @@ use jiff::Timestamp;
 use crate::failure::{Failure, external};
 use crate::model::probe::{ProbeFinding, ProbeLog};
 pub use admin::{Account, MinioAdmin, is_access_key_rejected};
-pub use bucket::Bucket;
+pub use bucket::{Bucket, TimeLimits};
 pub use credentials::S3Credentials;
 pub use download::{ObjectSink, object_too_large};
 use exchange::Exchange;

@@ -26,6 +26,7 @@ pub(crate) mod s3;
 pub(crate) mod schema_diff;
 pub(crate) mod script;
 pub(crate) mod stored_backup;
+pub(crate) mod stored_sites;
 pub(crate) mod suggestions;
 pub(crate) mod text;
 pub(crate) mod two_sites;

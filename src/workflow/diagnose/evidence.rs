@@ -1,6 +1,7 @@
 //! Collects the evidence for a diagnosis: bundles (folders that earlier runs saved), log files, the
-//! live cluster and S3 probes, in that order.
+//! live cluster and S3 probes, in that order. The newest backups are checked while the probes run.
 
+use std::thread;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
@@ -9,8 +10,9 @@ use super::bundle::{self, BundleWriter};
 use super::input::LogInput;
 use super::next_command::{URL_PLACEHOLDER, diagnose_log_file};
 use super::probe::{self, StorageSecrets};
+use super::stored_backups::StoredBackupCheck;
 use super::{DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope, live};
-use crate::diagnose::{ClusterSnapshot, Evidence, Log, Observed};
+use crate::diagnose::{ClusterSnapshot, Evidence, Log, Observed, failing_storage};
 use crate::failure::{Failure, refused, usage};
 use crate::model::name::closest_name;
 use crate::suggestion::{ArgumentValue, Hint, placeholder};
@@ -26,6 +28,8 @@ pub(super) struct CollectedEvidence {
     pub(super) target_region: Option<String>,
     /// A note for the user, if the live cluster may be a namesake of the one in Git.
     pub(super) identity_note: Option<String>,
+    /// The kubeconfig context from which the live cluster was read.
+    pub(super) context: Option<String>,
 }
 
 /// Reads all sources of the request. Adds the names of the cluster and the failing storage to
@@ -51,11 +55,13 @@ pub(super) fn collect(
 
     let mut secrets = StorageSecrets::new();
     let mut identity_note = None;
+    let mut cluster_access = None;
     if let Some(access) = &request.live {
         let live = live::collect(request, access, subject, now, bundle.as_mut())?;
         logs.extend(live.logs);
         secrets = live.secrets;
         identity_note = live.identity_note;
+        cluster_access = Some(live.access);
         observed = Some(Observed::from_snapshot(&live.snapshot));
         snapshot = Some(live.snapshot);
     }
@@ -64,31 +70,33 @@ pub(super) fn collect(
         check_storage_exists(observed, subject)?;
     }
 
-    let probes = match (&request.probe.scope, &observed) {
-        (ProbeScope::Off, _) => Vec::new(),
-        (ProbeScope::Url(url), _) => vec![probe::probe_url(url, &request.probe, now)?],
-        // `observed` can also come from a bundle, whose storages are not probed.
-        (_, Some(observed)) if request.live.is_some() => {
-            // Reading the cluster and probing share one time limit.
-            let seconds_left = request
-                .probe
-                .timeout
-                .saturating_sub(started.elapsed())
-                .as_secs()
-                .max(1);
-            let options = ProbeOptions {
-                timeout: Duration::from_secs(seconds_left),
-                ..request.probe.clone()
-            };
+    let mut context = None;
+    let mut check = None;
+    if let Some(access) = cluster_access {
+        context = access.client.context().map(str::to_owned);
+        let failing = (subject.storage.clone()).or_else(|| failing_storage(&access.unmasked));
+        check = StoredBackupCheck::prepare(request, access, &secrets, failing.as_deref(), started)?;
+    }
 
-            probe::probe_live_cluster(observed, git, &secrets, &logs, &options, subject, now)?
-        }
-        // Logs and bundles are evidence enough, unless the user asks for a probe.
-        (ProbeScope::Auto, _) if request.has_files() => Vec::new(),
-        (ProbeScope::Auto | ProbeScope::Storages, _) => {
-            probe::probe_declared_cluster(git, &logs, &request.probe, subject, now)?
-        }
-    };
+    // A storage that hangs can take all the time of the probes, so the check cannot follow them.
+    let (probes, checked_backups) = thread::scope(|scope| {
+        let check = check.map(|check| scope.spawn(move || check.run(now)));
+        let inputs = ProbeInputs {
+            observed: observed.as_ref(),
+            secrets: &secrets,
+            logs: &logs,
+            started,
+        };
+        let probes = run_probes(request, git, &inputs, subject, now);
+        let results = check.map(|check| check.join().expect("a check never panics"));
+        (probes, results)
+    });
+    let probes = probes?;
+    if let (Some(snapshot), Some(results)) = (&mut snapshot, checked_backups) {
+        snapshot.checked_backups = results;
+        snapshot.mask();
+        observed = Some(Observed::from_snapshot(snapshot));
+    }
 
     let target_region = probes.iter().find_map(LogInput::target_region);
     logs.extend(scan_logs(&probes, None, bundle.as_mut())?);
@@ -110,6 +118,58 @@ pub(super) fn collect(
         bundle,
         target_region,
         identity_note,
+        context,
+    })
+}
+
+/// The evidence that was collected before the probes.
+struct ProbeInputs<'a> {
+    observed: Option<&'a Observed>,
+    secrets: &'a StorageSecrets,
+    logs: &'a [Log],
+    /// The start of the time limit.
+    started: Instant,
+}
+
+fn run_probes(
+    request: &DiagnoseRequest,
+    git: &LazyRepository<'_>,
+    inputs: &ProbeInputs<'_>,
+    subject: &mut DiagnosisSubject,
+    now: Timestamp,
+) -> anyhow::Result<Vec<LogInput>> {
+    Ok(match (&request.probe.scope, inputs.observed) {
+        (ProbeScope::Off, _) => Vec::new(),
+        (ProbeScope::Url(url), _) => vec![probe::probe_url(url, &request.probe, now)?],
+        // `observed` can also come from a bundle, whose storages are not probed.
+        (_, Some(observed)) if request.live.is_some() => {
+            // Reading the cluster and probing share one time limit.
+            let seconds_left = request
+                .probe
+                .timeout
+                .saturating_sub(inputs.started.elapsed())
+                .as_secs()
+                .max(1);
+            let options = ProbeOptions {
+                timeout: Duration::from_secs(seconds_left),
+                ..request.probe.clone()
+            };
+
+            probe::probe_live_cluster(
+                observed,
+                git,
+                inputs.secrets,
+                inputs.logs,
+                &options,
+                subject,
+                now,
+            )?
+        }
+        // Logs and bundles are evidence enough, unless the user asks for a probe.
+        (ProbeScope::Auto, _) if request.has_files() => Vec::new(),
+        (ProbeScope::Auto | ProbeScope::Storages, _) => {
+            probe::probe_declared_cluster(git, inputs.logs, &request.probe, subject, now)?
+        }
     })
 }
 

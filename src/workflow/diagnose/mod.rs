@@ -15,9 +15,11 @@ mod input;
 mod known_hosts;
 mod live;
 mod log_sink;
+mod new_backup;
 mod next_command;
 mod probe;
 mod request;
+mod stored_backups;
 mod subject_checks;
 
 use jiff::Timestamp;
@@ -33,7 +35,7 @@ use defaults::TargetAdvice;
 use evidence::CollectedEvidence;
 use next_command::FollowUps;
 pub(crate) use request::{
-    CredentialsFile, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope,
+    CredentialsFile, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope, key_file_flags,
 };
 use subject_checks::CLUSTER_PLACEHOLDER;
 
@@ -54,6 +56,7 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
         bundle,
         target_region,
         identity_note,
+        context,
     } = evidence::collect(request, &git, &mut subject, now)?;
 
     let mut notes = if request.live.is_some() {
@@ -106,7 +109,17 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
 
     let mut report = DiagnosisReport::new(&diagnosis, &evidence, None);
     report.set_subject(&cluster_names, subject.storage.as_ref());
-    report.next = next_command::choose(&diagnosis, &subject, &follow_ups).map(Into::into);
+    let next = match (diagnosis.leading_suspect.cause, &evidence.observed) {
+        (Cause::NotRestorable, Some(observed)) => new_backup::suggest(
+            request,
+            &git,
+            &subject.clusters,
+            observed,
+            context.as_deref(),
+        ),
+        _ => next_command::choose(&diagnosis, &subject, &follow_ups),
+    };
+    report.next = next.map(Into::into);
     // The risk clock is the time left until backups or binlogs are lost. A run that saves a bundle
     // does not fall back to Git for it.
     report.clock = live_risk_clock(&evidence, &diagnosis);

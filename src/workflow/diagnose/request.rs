@@ -1,6 +1,6 @@
 //! The input of a diagnosis: its subject and its sources of evidence.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -21,7 +21,7 @@ pub(crate) struct DiagnoseRequest {
     pub(crate) save_to: Option<PathBuf>,
     /// The API server to read objects and logs from.
     pub(crate) live: Option<KubeOptions>,
-    /// Whether probes may use the keys and CAs in the cluster's Secrets.
+    /// Whether probes and the check of the backups may use the keys and CAs in the cluster's Secrets.
     pub(crate) reads_secrets: bool,
     pub(crate) probe: ProbeOptions,
     pub(crate) repository: RepositoryOptions,
@@ -111,4 +111,41 @@ pub(crate) struct CredentialsFile {
     /// The storage to which the keys belong. `None` means the one that fails.
     pub(crate) storage: Option<String>,
     pub(crate) path: PathBuf,
+}
+
+impl CredentialsFile {
+    /// Parses `[STORAGE=]FILE`. The whole value is a path if that file exists, or if the part before
+    /// `=` looks like a path.
+    pub(crate) fn parse(value: &str) -> Self {
+        match value.split_once('=') {
+            Some((storage, path))
+                if !storage.contains(['/', '.']) && !Path::new(value).exists() =>
+            {
+                Self {
+                    storage: Some(storage.to_owned()),
+                    path: path.into(),
+                }
+            }
+            _ => Self {
+                storage: None,
+                path: value.into(),
+            },
+        }
+    }
+}
+
+/// Returns `--credentials` and `--ca-file` for a command that takes one file with keys: the
+/// first file that names one of `storages`, or no storage.
+pub(crate) fn key_file_flags(
+    credentials: &[CredentialsFile],
+    ca_file: Option<&Path>,
+    storages: &[String],
+) -> Arguments {
+    let key_file = credentials
+        .iter()
+        .find(|file| (file.storage.as_ref()).is_none_or(|storage| storages.contains(storage)));
+
+    Arguments::new()
+        .optional_flag("--credentials", key_file.map(|file| file.path.display()))
+        .optional_flag("--ca-file", ca_file.map(Path::display))
 }

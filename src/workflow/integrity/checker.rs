@@ -11,7 +11,7 @@ use crate::kubernetes::KubeClient;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::observed::BackupObject;
-use crate::s3::Bucket;
+use crate::s3::{Bucket, TimeLimits};
 use crate::verify::BackupDestination;
 
 /// The storages of a cluster, and the API server that has their Secrets.
@@ -29,6 +29,7 @@ pub(crate) struct BackupChecker {
     options: CheckOptions,
     recoverer: Recoverer,
     created: Instant,
+    time_limits: Option<TimeLimits>,
     /// By the name of the bucket and the settings of the storage.
     buckets: BTreeMap<(String, String), Rc<Bucket>>,
     /// The endpoints that did not answer. They are not waited for again.
@@ -46,6 +47,7 @@ impl BackupChecker {
             options,
             recoverer: Recoverer::Unknown,
             created: Instant::now(),
+            time_limits: None,
             buckets: BTreeMap::new(),
             unreachable: BTreeMap::new(),
             backups: BTreeMap::new(),
@@ -57,6 +59,14 @@ impl BackupChecker {
     pub(crate) fn with_cr_version(self, cr_version: &str) -> Self {
         Self {
             recoverer: Recoverer::from_cr_version(cr_version),
+            ..self
+        }
+    }
+
+    /// Reports whatever cannot be read within `limits` as not checked.
+    pub(crate) fn with_time_limits(self, limits: TimeLimits) -> Self {
+        Self {
+            time_limits: Some(limits),
             ..self
         }
     }
@@ -181,7 +191,12 @@ impl BackupChecker {
         // Signatures need the current time, and the checker may be hours old.
         let start = self.options.now;
         let now = start.checked_add(self.created.elapsed()).unwrap_or(start);
-        let bucket = Rc::new(self.keys.open(cluster, storage, bucket_name, now)?);
+        let mut bucket = self.keys.open(cluster, storage, bucket_name, now)?;
+        if let Some(limits) = self.time_limits {
+            bucket.set_time_limits(limits);
+        }
+
+        let bucket = Rc::new(bucket);
         self.buckets.insert(id, Rc::clone(&bucket));
         Ok(bucket)
     }

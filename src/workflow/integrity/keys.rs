@@ -2,7 +2,7 @@
 //!
 //! The keys come from a file, the storage's own Secret or the environment, in that order.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
@@ -27,6 +27,8 @@ pub(crate) struct StorageKeys {
     reads_secrets: bool,
     /// The flag that allows reading Secrets. It is suggested if there are no keys.
     hint: Hint,
+    /// By the name and the endpoint of a storage.
+    by_storage: BTreeMap<(String, String), S3Credentials>,
     file_keys: Option<S3Credentials>,
     environment_keys: Option<S3Credentials>,
     /// The only endpoints that get the keys from the file or the environment.
@@ -40,6 +42,7 @@ impl StorageKeys {
         Self {
             reads_secrets,
             hint,
+            by_storage: BTreeMap::new(),
             file_keys: None,
             environment_keys: None,
             endpoints: BTreeSet::new(),
@@ -63,6 +66,17 @@ impl StorageKeys {
             ca_pem: files::read_ca_file(ca_file)?,
             ..self
         })
+    }
+
+    /// Sets the keys of single storages. They take precedence over all others. A Backup gets them
+    /// only if it is on the server that its storage has now.
+    pub(crate) fn with_storage_keys(self, keys: Vec<(&Storage, S3Credentials)>) -> Self {
+        let by_id =
+            |(storage, keys): (&Storage, _)| ((storage.name.clone(), storage.endpoint()), keys);
+        Self {
+            by_storage: keys.into_iter().map(by_id).collect(),
+            ..self
+        }
     }
 
     /// Declares that the keys from the file or the environment belong to the servers of these
@@ -116,7 +130,8 @@ impl StorageKeys {
         storage: &Storage,
     ) -> Result<S3Credentials, RequestError> {
         let may_use_given_keys = self.endpoints.contains(&storage.endpoint());
-        if let Some(keys) = self.file_keys.as_ref().filter(|_| may_use_given_keys) {
+        let own_keys = (self.by_storage).get(&(storage.name.clone(), storage.endpoint()));
+        if let Some(keys) = own_keys.or(self.file_keys.as_ref().filter(|_| may_use_given_keys)) {
             return Ok(keys.clone());
         }
 

@@ -7,6 +7,7 @@ mod backup;
 mod binlogs;
 mod checker;
 mod keys;
+mod newest;
 
 use jiff::Timestamp;
 

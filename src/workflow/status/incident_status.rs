@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use super::StatusRequest;
 use super::built_roots::BuiltRoots;
 use super::live::LiveClusters;
-use super::next::CommandContext;
+use super::next::{CommandContext, StageEvidence};
 use super::pull_requests::PullRequests;
 use crate::diagnose::clock::{self, ClockFacts, ReplacedSchedule};
 use crate::git::{Base, Repository};
@@ -63,16 +63,18 @@ impl StatusSources<'_> {
             access_flags: incident
                 .map(|incident| self.live.access_flags(incident, &self.roots))
                 .unwrap_or_default(),
+            keys: &self.request.keys,
             cluster: selector.as_deref(),
             merged_incidents,
         };
 
-        let live = self.live_status(record, &commands)?;
-        let confirmed_backup = live
-            .as_ref()
-            .and_then(|live| live.confirmed_backup.as_deref());
+        let (live, evidence) = self.live_status(record, &commands)?.unzip();
+        let mut evidence = evidence.unwrap_or_default();
+        let clock = self.risk_clock(record);
+        evidence.has_unusable_backup |=
+            (clock.as_ref()).is_some_and(|report| report.clock.unusable_backup.is_some());
         let state = incident.map(|incident| self.lifecycle_state(incident));
-        let next = commands.suggest_next(record, state, confirmed_backup);
+        let next = commands.suggest_next(record, state, &evidence);
 
         Ok(IncidentStatus {
             incident: record.id.clone(),
@@ -109,7 +111,7 @@ impl StatusSources<'_> {
                 .transpose()?,
             pull_request: self.pull_requests.to_report(&record.branch()),
             superseded_by: record.superseded_by.clone(),
-            clock: self.risk_clock(record),
+            clock,
             next: next.map(Into::into),
             live,
         })
@@ -147,7 +149,7 @@ impl StatusSources<'_> {
         &self,
         record: &IncidentRecord,
         commands: &CommandContext<'_>,
-    ) -> anyhow::Result<Option<LiveStatus>> {
+    ) -> anyhow::Result<Option<(LiveStatus, StageEvidence)>> {
         let Some(incident) = &record.incident else {
             return Ok(None);
         };
@@ -161,7 +163,8 @@ impl StatusSources<'_> {
             &record.folder,
             incident,
         )?;
-        let Some(mut status) = self.live.to_report(incident, &self.roots, &bounds) else {
+        let Some((mut status, evidence)) = self.live.to_report(incident, &self.roots, &bounds)
+        else {
             return Ok(None);
         };
 
@@ -170,7 +173,7 @@ impl StatusSources<'_> {
             status.list_old_backups_command = Some(commands.list_backups(&cluster).to_string());
         }
 
-        Ok(Some(status))
+        Ok(Some((status, evidence)))
     }
 
     fn proposal_status(&self, branch: &ProposedBranch) -> anyhow::Result<ProposalStatus> {
@@ -222,6 +225,7 @@ impl StatusSources<'_> {
                 .unwrap_or_default(),
             is_paused: cluster.is_paused,
             live: live_backups,
+            checked_backups: self.live.checked_backups(&cluster.id),
             ..ClockFacts::from_git(self.now, &spec, binlog_expiry)
         };
 

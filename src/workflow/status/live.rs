@@ -10,22 +10,25 @@ use jiff::Timestamp;
 
 use super::StatusRequest;
 use super::built_roots::BuiltRoots;
+use super::next::StageEvidence;
+use super::stored_backups::{ClusterToCheck, KeyOptions, check_clusters};
 use crate::diagnose::clock::LiveBackupState;
 use crate::failure::Failure;
 use crate::fleet::Fleet;
 use crate::git::Tree;
+use crate::integrity::CheckedBackups;
 use crate::kubernetes::KubeOptions;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident};
-use crate::model::observed::{BackupObject, ClusterState};
+use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::report::{LiveBackup, LiveStatus};
 use crate::suggestion::{Arguments, placeholder};
 use crate::verify::{self, ProofCriteria};
 use crate::workflow::incidents::IncidentRecord;
 use crate::workflow::recovery::{BackupBounds, config_or_warning, load_fleet};
-use crate::workflow::sites::{Observation, Observations, Unobserved, observe};
+use crate::workflow::sites::{Observation, Observations, Unobserved, access_for, observe};
 
 const MAX_LISTED_BACKUPS: usize = 3;
 
@@ -38,6 +41,7 @@ pub(super) struct LiveClusters {
     access: KubeOptions,
     fleet: Fleet,
     clusters: BTreeMap<ClusterId, Observation>,
+    checked_backups: BTreeMap<ClusterId, CheckedBackups>,
 }
 
 impl LiveClusters {
@@ -70,7 +74,44 @@ impl LiveClusters {
             access,
             fleet,
             clusters,
+            checked_backups: BTreeMap::new(),
         })
+    }
+
+    /// Checks the newest backups of each cluster that could be read.
+    ///
+    /// # Errors
+    /// Fails if a file with keys or a CA cannot be read.
+    pub(super) fn check_backups(
+        &mut self,
+        records: &[IncidentRecord],
+        roots: &BuiltRoots,
+        keys: &KeyOptions,
+        now: Timestamp,
+    ) -> anyhow::Result<()> {
+        let clusters: Vec<ClusterToCheck<'_>> = (self.clusters.iter())
+            .filter_map(|(id, observation)| {
+                let incidents = records.iter().filter_map(|record| record.incident.as_ref());
+                let state = observation.state.as_ref().ok()?;
+                Some(ClusterToCheck {
+                    id,
+                    access: access_for(self.fleet.config(), id, &self.access),
+                    cr_version: &state.cr_version,
+                    spec: state.backup().ok()?,
+                    backups: observation.backups.as_ref().ok()?,
+                    incidents: incidents
+                        .filter(|incident| roots.cluster_id(incident) == *id)
+                        .collect(),
+                })
+            })
+            .collect();
+
+        self.checked_backups = check_clusters(&clusters, keys, now)?;
+        Ok(())
+    }
+
+    pub(super) fn checked_backups(&self, id: &ClusterId) -> CheckedBackups {
+        self.checked_backups.get(id).cloned().unwrap_or_default()
     }
 
     /// Returns the first read error that should fail the command.
@@ -110,14 +151,16 @@ impl LiveClusters {
             )
     }
 
-    /// Describes the live state of an incident's cluster. Returns `None` if no read was attempted.
+    /// Describes the live state of an incident's cluster, and what its Backups show. Returns
+    /// `None` if no read was attempted.
     pub(super) fn to_report(
         &self,
         incident: &Incident,
         roots: &BuiltRoots,
         bounds: &BackupBounds,
-    ) -> Option<LiveStatus> {
-        let observation = self.clusters.get(&roots.cluster_id(incident))?;
+    ) -> Option<(LiveStatus, StageEvidence)> {
+        let id = roots.cluster_id(incident);
+        let observation = self.clusters.get(&id)?;
         let declared = roots.cluster(incident);
         let live = observation.state.as_ref().ok();
         let live_spec = live.and_then(|live| live.backup().ok());
@@ -141,7 +184,27 @@ impl LiveClusters {
             .collect();
         errors.dedup();
 
-        Some(LiveStatus {
+        // An older backup would only hide what is wrong with the newest one.
+        let proof = declared
+            .and_then(|cluster| find_confirming_backup(&backups, incident, cluster, bounds));
+        let checked = self.checked_backups(&id);
+        let is_proof_unusable = (proof.zip(live_spec.as_ref()))
+            .is_some_and(|(backup, spec)| checked.replacement_reason(backup, spec).is_some());
+        let newest_on_original = backups.iter().find(|backup| {
+            backup.state == BackupState::Succeeded
+                && incident.affected.storages.contains(&backup.storage)
+        });
+        let evidence = StageEvidence {
+            confirmed_backup: proof
+                .filter(|_| !is_proof_unusable)
+                .map(|backup| backup.meta.name.clone()),
+            has_unusable_backup: is_proof_unusable,
+            damaged_original_storage: newest_on_original
+                .filter(|backup| checked.is_damaged(&backup.meta.name))
+                .map(|backup| backup.storage.clone()),
+        };
+
+        let status = LiveStatus {
             old_backups: old_backups.map(|backup| backup.meta.name.clone()).collect(),
             list_old_backups_command: None,
             state: live.map(|live| {
@@ -153,8 +216,7 @@ impl LiveClusters {
             }),
             is_ahead_of_git,
             is_observed: live.is_some_and(ClusterState::is_observed),
-            confirmed_backup: declared
-                .and_then(|cluster| find_confirming_backup(&backups, incident, cluster, bounds)),
+            confirmed_backup: evidence.confirmed_backup.clone(),
             backups: backups
                 .iter()
                 .copied()
@@ -162,7 +224,8 @@ impl LiveClusters {
                 .map(describe_backup)
                 .collect(),
             read_errors: errors,
-        })
+        };
+        Some((status, evidence))
     }
 
     /// Returns the live inputs of the risk clock, which estimates the time until data is lost.
@@ -207,14 +270,14 @@ fn read_errors(observation: &Observation) -> impl Iterator<Item = &Unobserved> {
     cluster_error.into_iter().chain(backups_error)
 }
 
-/// Returns the name of the first Backup that succeeded on the incident's new storage, within
+/// Returns the first Backup that succeeded on the incident's new storage, within
 /// `bounds`. It confirms that this storage works.
-fn find_confirming_backup(
-    backups: &[&BackupObject],
+fn find_confirming_backup<'a>(
+    backups: &[&'a BackupObject],
     incident: &Incident,
     cluster: &Cluster,
     bounds: &BackupBounds,
-) -> Option<String> {
+) -> Option<&'a BackupObject> {
     let storages = incident.destination_storages();
     let criteria = ProofCriteria {
         incident: &incident.id,
@@ -231,7 +294,7 @@ fn find_confirming_backup(
         .find(|backup| {
             criteria.is_met_by(backup) || (is_on_buffer && criteria.is_met_on_volume(backup))
         })
-        .map(|backup| backup.meta.name.clone())
+        .copied()
 }
 
 fn describe_backup(backup: &BackupObject) -> LiveBackup {

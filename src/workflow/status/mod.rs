@@ -18,6 +18,7 @@ mod live;
 mod next;
 mod overview;
 mod pull_requests;
+mod stored_backups;
 
 use jiff::Timestamp;
 
@@ -38,6 +39,7 @@ use live::LiveClusters;
 pub(crate) use overview::{OverviewOutcome, read_overview};
 pub(crate) use pull_requests::PullRequestLookup;
 use pull_requests::PullRequests;
+pub(crate) use stored_backups::KeyOptions;
 
 pub(crate) struct StatusRequest {
     pub(crate) repository: RepositoryOptions,
@@ -50,6 +52,8 @@ pub(crate) struct StatusRequest {
     pub(crate) restrictor: Option<Restrictor>,
     /// `None` leaves out the live state of the clusters.
     pub(crate) access: Option<KubeOptions>,
+    /// The keys for checking backups in their buckets. They are used only with `access`.
+    pub(crate) keys: KeyOptions,
     pub(crate) pull_requests: PullRequestLookup,
     pub(crate) bucket_rules: BucketRules,
     /// Overrides the binlog expiry in the clusters' configuration.
@@ -110,7 +114,10 @@ pub(crate) fn read_status(
     let pull_requests = PullRequests::read(&repository, &base, &records, &request.pull_requests);
     pull_requests.mark_closed(&mut records);
 
-    let live = LiveClusters::read(&repository.tree(&base.commit)?, &records, &roots, request)?;
+    let mut live = LiveClusters::read(&repository.tree(&base.commit)?, &records, &roots, request)?;
+    if request.access.is_some() && request.keys.has_keys() {
+        live.check_backups(&records, &roots, &request.keys, now)?;
+    }
     findings.extend(live.config_warning.clone());
 
     let failure = most_severe([

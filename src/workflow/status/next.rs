@@ -1,5 +1,6 @@
 //! Turns the next step of an incident into a command, filled in with what Git and the cluster show.
 
+use super::KeyOptions;
 use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
 use crate::model::incident::{Incident, Stage};
 use crate::plan::repair_command;
@@ -14,24 +15,47 @@ pub(super) struct CommandContext<'a> {
     pub(super) repository: &'a RepositoryOptions,
     /// `--context` and `--kubeconfig`.
     pub(super) access_flags: Arguments,
+    pub(super) keys: &'a KeyOptions,
     /// The name of the cluster, if the incident has several.
     pub(super) cluster: Option<&'a str>,
     /// The cluster's incidents on the base branch.
     pub(super) merged_incidents: Vec<&'a Incident>,
 }
 
+/// What the Backups of the live cluster show about an incident.
+#[derive(Default)]
+pub(super) struct StageEvidence {
+    /// A usable Backup that has succeeded since the current stage was merged.
+    pub(super) confirmed_backup: Option<String>,
+    /// Whether a backup is damaged or followed by a gap, where a usable one is needed.
+    pub(super) has_unusable_backup: bool,
+    /// The storage that the incident left, if its newest backup is damaged.
+    pub(super) damaged_original_storage: Option<String>,
+}
+
+impl StageEvidence {
+    fn summarize(&self) -> BackupEvidence {
+        match self.confirmed_backup {
+            Some(_) => BackupEvidence::OnCurrentStorage,
+            None if self.has_unusable_backup => BackupEvidence::Unusable,
+            None => BackupEvidence::Unknown,
+        }
+    }
+}
+
 impl CommandContext<'_> {
-    /// Returns the next command, if there is something to do. `confirmed_backup` names a Backup
-    /// that has succeeded since the incident's current stage was merged.
+    /// Returns the next command, if there is something to do.
     pub(super) fn suggest_next(
         &self,
         record: &IncidentRecord,
         state: Option<IncidentState>,
-        confirmed_backup: Option<&str>,
+        evidence: &StageEvidence,
     ) -> Option<SuggestedCommand> {
-        let (Some(incident), Some(state), Some(rollout)) =
-            (&record.incident, state, rollout(record, confirmed_backup))
-        else {
+        let (Some(incident), Some(state), Some(rollout)) = (
+            &record.incident,
+            state,
+            rollout(record, evidence.summarize()),
+        ) else {
             // The incident file is unreadable.
             return Some(
                 self.repository
@@ -44,19 +68,40 @@ impl CommandContext<'_> {
                 .flag("--incident", &incident.id)
                 .optional_flag("--cluster", self.cluster)
         };
-        let propose = |stage: Stage| for_incident(Propose).flag("--stage", stage.as_str());
+        // Without the keys, `verify` would not see damage, and would reuse a damaged test backup.
+        let reads_secrets = self.keys.reads_secrets;
+        let current_storages = incident.destination_storages();
+        let verify = || {
+            for_incident(Verify)
+                .optional_flag("--secrets", reads_secrets.then_some("values"))
+                .append(&self.keys.file_flags(&current_storages))
+        };
+        // Only keys show whether the original location of the binlogs is fit by now.
+        let propose = |stage: Stage| {
+            for_incident(Propose)
+                .flag("--stage", stage.as_str())
+                .switch_if(
+                    "--read-secrets",
+                    reads_secrets || state.has_binlogs_to_return(),
+                )
+                .append(&self.keys.file_flags(&current_storages))
+        };
 
         let command = match lifecycle::next_step(state, rollout) {
             NextStep::Review => SuggestedCommand::leeward(Preview)
                 .flag("--head", &record.proposed.as_ref()?.revision),
-            NextStep::TakeTestBackup => for_incident(Verify).switch("--test-backup"),
-            NextStep::Verify => for_incident(Verify),
-            NextStep::Propose(Stage::Resume) => {
-                propose(Stage::Resume).optional_flag("--confirmed-backup", confirmed_backup)
-            }
-            // Only keys show whether the original location of the binlogs is fit by now.
-            NextStep::Propose(stage) => {
-                propose(stage).switch_if("--read-secrets", state.has_binlogs_to_return())
+            NextStep::TakeTestBackup => verify().switch("--test-backup"),
+            NextStep::Verify => verify(),
+            NextStep::Propose(Stage::Resume) => propose(Stage::Resume)
+                .optional_flag("--confirmed-backup", evidence.confirmed_backup.as_ref()),
+            NextStep::Propose(stage) => propose(stage),
+            NextStep::AwaitOriginalStorage if evidence.damaged_original_storage.is_some() => {
+                // A file that names no storage has the keys of another server.
+                for_incident(Verify)
+                    .optional_flag("--secrets", reads_secrets.then_some("values"))
+                    .append(&self.keys.named_file_flags(&incident.affected.storages))
+                    .switch("--test-backup")
+                    .optional_flag("--storage", evidence.damaged_original_storage.as_ref())
             }
             // `propose` checks the original storage and refuses until a backup has succeeded there.
             NextStep::AwaitOriginalStorage => {
@@ -65,6 +110,7 @@ impl CommandContext<'_> {
                     .flag("--incident", &first.id)
                     .optional_flag("--cluster", self.cluster)
                     .flag("--stage", Stage::Failback.as_str())
+                    .switch_if("--read-secrets", reads_secrets)
             }
             NextStep::Repair => return Some(self.repository.apply_to(repair_command(incident))),
             NextStep::FixBuild => {
@@ -105,7 +151,7 @@ impl CommandContext<'_> {
 }
 
 /// Returns how far the incident's change is deployed, or `None` if the incident file is unreadable.
-fn rollout(record: &IncidentRecord, confirmed_backup: Option<&str>) -> Option<Rollout> {
+fn rollout(record: &IncidentRecord, evidence: BackupEvidence) -> Option<Rollout> {
     // A branch for the stage that is already merged repairs that stage.
     let stage = record.incident.as_ref()?.stage;
     let is_repair_proposed = record
@@ -116,10 +162,7 @@ fn rollout(record: &IncidentRecord, confirmed_backup: Option<&str>) -> Option<Ro
     Some(match record.state {
         IncidentGitState::Proposed | IncidentGitState::Abandoned => Rollout::Proposed,
         IncidentGitState::InBase if record.proposed.is_some() => Rollout::Proposed,
-        IncidentGitState::InBase if confirmed_backup.is_some() => {
-            Rollout::Merged(BackupEvidence::OnCurrentStorage)
-        }
-        IncidentGitState::InBase => Rollout::Merged(BackupEvidence::Unknown),
+        IncidentGitState::InBase => Rollout::Merged(evidence),
         IncidentGitState::Edited | IncidentGitState::WithoutEffect if is_repair_proposed => {
             Rollout::Proposed
         }

@@ -16,7 +16,8 @@ fn may_import(importer: &str, imported: &str) -> bool {
     let allowed: &[&str] = match importer {
         "lib" | "main" | "commands" | "kustomize" => return true,
         "workflow" => return !["cli", "commands", "console"].contains(&imported),
-        "process" | "http_client" | "verbose" | "diagnose" | "backups" | "integrity" => &[],
+        "process" | "http_client" | "verbose" | "backups" | "integrity" => &[],
+        "diagnose" => &["integrity"],
         "verify" => &["diagnose", "discovery", "integrity", "preview", "render"],
         "discovery" => &["kustomize"],
         "plan" => &["discovery", "integrity"],

@@ -5,4 +5,5 @@ mod fixture;
 mod from_git;
 mod live;
 mod reverted;
+mod stored_backups;
 mod unreadable;

@@ -147,6 +147,9 @@ causes! {
     /// The database could not produce a backup. The storage is not at fault.
     DatabaseSide: Database, LookAtDatabase, "the database failed to produce a backup; nothing points to the storage",
         "repair the database cluster first: another storage does not help";
+    /// Backups succeed, but the newest one is damaged or the binlogs after it have a gap.
+    NotRestorable: Storage, TakeBackup, "backups succeed, but the newest one cannot be restored up to the present",
+        "only a new full backup makes the current data restorable; you need no other storage";
     /// Backups succeed.
     Healthy: None, Nothing, "the evidence shows no reason why the next backup should fail",
         "nothing to repair in what was checked";
@@ -209,6 +212,8 @@ pub enum Remedy {
     FreeSpace,
     /// Repair the database first.
     LookAtDatabase,
+    /// Take a new full backup.
+    TakeBackup,
     /// Collect more evidence.
     LookFurther,
     /// No fix is needed.
@@ -230,7 +235,7 @@ impl Remedy {
 impl_as_str! { Remedy:
     Wait "wait", Failover "failover", Buffer "buffer", Rotate "rotate", FixPolicy "fix policy",
     FixWiring "fix wiring", FreeSpace "free space", LookAtDatabase "look at the database", LookFurther "look further",
-    Nothing "nothing"
+    TakeBackup "take a backup", Nothing "nothing"
 }
 
 /// How strongly the evidence supports a cause.

@@ -21,6 +21,7 @@ use super::probe_comparison::{
     Contradiction, Mismatch, ProbeSummary, find_contradiction, summarize_probes,
 };
 use super::suspect::Suspect;
+use super::unrestorable::find_unrestorable;
 
 /// The result of [`diagnose`].
 #[derive(Debug, Clone, PartialEq)]
@@ -153,6 +154,9 @@ fn build_diagnosis(
     }
     if let Some(observed) = &evidence.observed {
         downgrade_if_no_backup_is_due(&mut leading, observed);
+        if leading.cause == Cause::Healthy {
+            leading = find_unrestorable(observed).unwrap_or(leading);
+        }
     }
     other_failures.retain(|other| other.suspect.cause != Cause::Healthy);
     other_failures.sort_by_key(|other| Reverse(other.suspect.confidence));

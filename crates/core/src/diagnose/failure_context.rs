@@ -152,10 +152,12 @@ fn failure_period(observed: &Observed, history: &LocationHistory<'_>) -> Option<
     })
 }
 
-/// Returns the last successful backup at `location` that is not being deleted.
+/// Returns the last successful backup at `location` that is neither damaged nor being deleted.
 fn last_good(observed: &Observed, location: &str) -> Option<LastGoodBackup> {
     let is_good = |backup: &&BackupObject| {
-        backup.state == BackupState::Succeeded && backup.meta.deletion_requested_at.is_none()
+        backup.state == BackupState::Succeeded
+            && backup.meta.deletion_requested_at.is_none()
+            && !observed.checked_backups.is_damaged(&backup.meta.name)
     };
     let newest = observed
         .backups_at(location)

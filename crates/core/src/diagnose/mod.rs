@@ -41,6 +41,7 @@ mod signature_table;
 mod suspect;
 #[cfg(test)]
 mod tests;
+mod unrestorable;
 mod uploads;
 
 pub use cause::{Cause, Confidence, Remedy, Side};

@@ -12,6 +12,7 @@ use serde_json::Value;
 
 use super::clock::{self, ClockFacts, LiveBackupState, RiskClock, ScheduleClock};
 use super::redact_object::redact_object;
+use crate::integrity::CheckedBackups;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::binlog::BinlogExpiry;
 use crate::model::live::RequestError;
@@ -58,6 +59,9 @@ pub struct ClusterSnapshot {
     pub claims: Vec<Value>,
     /// The Lease that keeps backups from running in parallel.
     pub lease: Option<Value>,
+    /// The results for the Backups that were checked in their buckets.
+    #[serde(default, skip_serializing_if = "CheckedBackups::is_empty")]
+    pub checked_backups: CheckedBackups,
     /// The reads that failed.
     #[serde(rename = "unseen")]
     pub failed_reads: Vec<FailedRead>,
@@ -90,6 +94,8 @@ pub struct Observed {
     pub backup_spec: Option<BackupSpec>,
     /// The cluster's Backups, oldest first.
     pub backups: Vec<BackupObject>,
+    /// The results for the Backups that were checked in their buckets.
+    pub checked_backups: CheckedBackups,
     /// The backup Jobs.
     pub jobs: Vec<JobState>,
     /// The pods of the backup Jobs, oldest first.
@@ -134,6 +140,9 @@ impl ClusterSnapshot {
         for failed_read in &mut self.failed_reads {
             failed_read.error.message = redact_lines(&failed_read.error.message);
         }
+        for text in self.checked_backups.texts_mut() {
+            *text = redact_lines(text);
+        }
     }
 }
 
@@ -171,6 +180,7 @@ impl Observed {
             backup_spec: cluster.as_ref().and_then(|cluster| cluster.backup().ok()),
             cluster,
             backups,
+            checked_backups: snapshot.checked_backups.clone(),
             jobs: snapshot.jobs.iter().map(JobState::from_value).collect(),
             pods: parse_pods(&snapshot.pods),
             collectors: parse_pods(&snapshot.collectors),
@@ -205,6 +215,7 @@ impl Observed {
         Some(clock::compute(&ClockFacts {
             failed_storages,
             live: (!backups_unreadable).then_some(live),
+            checked_backups: self.checked_backups.clone(),
             read_failed: backups_unreadable,
             is_paused: cluster.is_paused,
             ..ClockFacts::from_git(self.read_at, backup_spec, binlog_expiry)

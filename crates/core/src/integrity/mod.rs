@@ -14,6 +14,7 @@ mod assessment;
 mod audit;
 mod binlog;
 mod chain;
+mod checked_backups;
 mod chunk;
 mod completeness;
 mod compression;
@@ -36,6 +37,7 @@ pub use binlog::{
     BINLOG_TAIL_BYTES, Binlog, MAX_GTID_SET_BYTES, StoredBinlog, binlog_key_prefix,
     last_event_time, list_binlogs,
 };
+pub use checked_backups::{CheckedBackup, CheckedBackups, LocatedGap};
 pub use chunk::{ChunkVerifier, VerifiedChunk};
 pub use completeness::{BackupContents, Completeness, Damage, DamageKind};
 pub use continuity::{Continuity, Gap, Replay};

@@ -198,7 +198,7 @@ impl Restorability {
     }
 }
 
-const PITR_REFUSED: &str =
+pub(super) const PITR_REFUSED: &str =
     "the operator has seen a gap in the binlogs and marked the backup as `pitr-not-ready`";
 
 impl BinlogCheck {

@@ -52,6 +52,8 @@ pub enum BackupEvidence {
     OnCurrentStorage,
     /// On a storage that the backups were moved away from.
     OnOriginalStorage,
+    /// The newest backup is damaged, or the binlogs do not continue it.
+    Unusable,
 }
 
 /// The step that takes an incident forward.
@@ -127,6 +129,7 @@ fn step_after_merge(state: IncidentState, evidence: BackupEvidence) -> NextStep 
         BackupEvidence::Unknown => NextStep::Verify,
         BackupEvidence::OnCurrentStorage => after_backup,
         BackupEvidence::OnOriginalStorage => NextStep::Propose(Failback),
+        BackupEvidence::Unusable => NextStep::TakeTestBackup,
     }
 }
 

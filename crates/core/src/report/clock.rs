@@ -2,6 +2,8 @@
 //!
 //! [`crate::diagnose::clock`] computes the values.
 
+mod restorability;
+
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
@@ -43,9 +45,16 @@ pub(super) fn format_time(time: Timestamp) -> String {
 pub(super) fn detail_lines(report: &ClockReport) -> Vec<String> {
     let clock = &report.clock;
     let mut entries: Vec<(&str, String)> = Vec::new();
+    entries.extend(restorability::describe_defects(clock));
     entries.extend(describe_deadline(clock).map(|text| ("act before", text)));
     entries.extend(describe_risk(clock).map(|text| ("at risk now", text)));
+    if let Some((text, hint)) = restorability::describe_unchecked(clock) {
+        let hint = hint.map(|hint| format!(" ({hint})")).unwrap_or_default();
+        entries.push(("not checked", text + &hint));
+    }
     entries.extend(describe_newest_backup(clock).map(|text| ("newest backup", text)));
+    let results = restorability::describe_results(clock);
+    entries.extend(results.into_iter().map(|text| ("in the bucket", text)));
     entries.push(("point in time", describe_pitr(clock)));
     entries.extend(
         clock
@@ -108,13 +117,19 @@ pub(super) fn detail_lines(report: &ClockReport) -> Vec<String> {
         .collect()
 }
 
-/// Writes the clusters without a backup, the risk and deadline of the cluster with the least time,
-/// and every warning.
+/// Writes damage and gaps, the clusters without a backup, the risk and deadline of the cluster with
+/// the least time, and every warning.
 pub(super) fn write_summary<'a>(
     writer: &mut TextWriter,
     clocks: impl IntoIterator<Item = &'a ClockReport>,
 ) {
     let clocks: Vec<&ClockReport> = clocks.into_iter().collect();
+    // A cluster with several incidents has a clock for each.
+    let mut seen = BTreeSet::new();
+    let mut distinct_clocks = clocks.clone();
+    distinct_clocks.retain(|report| seen.insert(&report.cluster));
+    restorability::write_defects(writer, &distinct_clocks);
+
     // A clock that was computed from Git alone knows no backups, which does not mean there are
     // none.
     let lacks_backup = |report: &&ClockReport| {
@@ -159,6 +174,8 @@ pub(super) fn write_summary<'a>(
             describe_deadline(&most_urgent.clock).map(|text| format!("{prefix}{text}")),
         );
     }
+
+    restorability::write_unchecked(writer, &distinct_clocks);
 
     let warnings: BTreeSet<&String> = clocks
         .iter()
@@ -212,8 +229,13 @@ fn describe_risk(clock: &RiskClock) -> Option<String> {
         format!("{} ({source} `{}`)", format_time(point.at), point.backup)
     };
 
+    let claim = if point.is_checked {
+        "You can restore to"
+    } else {
+        "The operator reports a restore point at"
+    };
     let risk = format!(
-        "the changes of the last {}. You can restore to {}",
+        "the changes of the last {}. {claim} {}",
         format_duration(seconds),
         describe_point(point)
     );
@@ -224,10 +246,17 @@ fn describe_risk(clock: &RiskClock) -> Option<String> {
     let fallback = clock.restore_point_on_working_storage.as_ref();
     let otherwise = fallback.map_or_else(
         || "nothing can be restored".to_owned(),
-        |point| format!("only to {}", describe_point(point)),
+        |fallback| {
+            let claim = if fallback.is_checked {
+                "you can restore only to"
+            } else {
+                "the operator reports only"
+            };
+            format!("{claim} {}", describe_point(fallback))
+        },
     );
     Some(format!(
-        "{risk} once `{failed_storage}` is back. Until then {otherwise}"
+        "{risk}, which needs `{failed_storage}`. Until that is back, {otherwise}"
     ))
 }
 
@@ -271,8 +300,11 @@ fn describe_pitr(clock: &RiskClock) -> String {
         .unwrap_or_default();
     let reach = match (pitr.state, pitr.restorable_until, &pitr.backup_before_gap) {
         (PitrState::Off, ..) => "off".to_owned(),
-        (PitrState::RestorableUntil, Some(until), _) => {
+        (PitrState::RestorableUntil, Some(until), _) if pitr.is_checked => {
             format!("reaches to {}", format_time(until))
+        }
+        (PitrState::RestorableUntil, Some(until), _) => {
+            format!("the operator reports binlogs until {}", format_time(until))
         }
         (PitrState::Gap, _, Some(backup)) => {
             format!(

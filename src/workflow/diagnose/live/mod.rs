@@ -12,6 +12,7 @@ use jiff::Timestamp;
 
 use super::bundle::BundleWriter;
 use super::probe::StorageSecrets;
+use super::stored_backups::ClusterAccess;
 use super::{DiagnoseRequest, DiagnosisSubject};
 use crate::diagnose::{ClusterSnapshot, Log, Observed};
 use crate::kubernetes::KubeOptions;
@@ -19,6 +20,7 @@ use crate::workflow::live_cluster::{ClusterSelector, LiveCluster};
 
 pub(super) struct LiveEvidence {
     pub(super) snapshot: ClusterSnapshot,
+    pub(super) access: ClusterAccess,
     /// The logs, oldest first.
     pub(super) logs: Vec<Log>,
     /// Empty unless the request allows reading Secrets.
@@ -62,6 +64,7 @@ pub(super) fn collect(
     };
 
     let mut snapshot = objects::read(&client, empty_snapshot)?;
+    let unmasked = Observed::from_snapshot(&snapshot);
     snapshot.mask();
 
     // The objects determine which logs and Secrets are relevant.
@@ -80,6 +83,7 @@ pub(super) fn collect(
     snapshot.mask();
     Ok(LiveEvidence {
         snapshot,
+        access: ClusterAccess { client, unmasked },
         logs,
         secrets,
         identity_note,

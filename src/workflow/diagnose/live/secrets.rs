@@ -1,4 +1,4 @@
-//! Reads the Secrets with the keys and CAs of a cluster's storages, for use in probes only.
+//! Reads the Secrets with the keys and CAs of a cluster's storages, for requests to these storages.
 //!
 //! Each Secret is fetched by its name, so leeward needs no permission to list Secrets.
 

@@ -13,11 +13,12 @@ use jiff::Timestamp;
 use super::input::LogInput;
 use super::{DiagnosisSubject, ProbeOptions};
 use crate::diagnose::{self, Log, Observed, PROBE_LOG_NAME};
-use crate::s3::{S3Location, StorageProbe, TlsTrust, probe};
+use crate::model::backup::{BackupSpec, Storage};
+use crate::s3::{S3Credentials, S3Location, StorageProbe, TlsTrust, probe};
 use crate::workflow::declared_clusters::LazyRepository;
 use crate::workflow::files::read_ca_file;
 pub(super) use credentials::StorageSecrets;
-use credentials::{DefaultKeys, NO_KEY};
+use credentials::{DefaultKeys, KeyChoice, KeySources, NO_KEY};
 use storages::probe_storages;
 
 pub(super) fn probe_url(
@@ -120,6 +121,32 @@ pub(super) fn probe_live_cluster(
     }
 
     probe_storages(spec, secrets, logs, options, subject, now)
+}
+
+/// Returns the S3 storages that have keys, each with the keys that its probe uses.
+pub(super) fn keys_by_storage<'a>(
+    spec: &'a BackupSpec,
+    secrets: &StorageSecrets,
+    options: &ProbeOptions,
+    failing_storage: Option<&str>,
+) -> anyhow::Result<Vec<(&'a Storage, S3Credentials)>> {
+    let sources = KeySources {
+        options,
+        secrets,
+        defaults: DefaultKeys::read(options)?,
+        spec,
+        failing_storage,
+    };
+
+    let mut keys = Vec::new();
+    for storage in spec.storages.values() {
+        if let Ok(location) = S3Location::from_storage(storage)
+            && let KeyChoice::Found(found) = sources.choose(storage, &location)?
+        {
+            keys.push((storage, found));
+        }
+    }
+    Ok(keys)
 }
 
 /// Returns a random name for the object that a probe writes, or `None` if the probe only reads.

@@ -7,3 +7,4 @@ mod helpers;
 mod partial_evidence;
 mod probes;
 mod saved_evidence;
+mod stored_backups;

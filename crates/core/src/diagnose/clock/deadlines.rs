@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::facts::ClockFacts;
 use super::restore_points::{RestorePoint, SuccessfulBackup};
+use crate::integrity::Restorability;
 use crate::model::binlog::BinlogExpiry;
 
 /// When the bucket's lifecycle rule deletes backups.
@@ -102,7 +103,13 @@ pub(super) fn binlog_clock(
         .seconds
         .and_then(|seconds| i64::try_from(seconds).ok())
         .map(SignedDuration::from_secs);
+    // After a break, the binlogs that the restore point needs are already lost.
+    let is_before_break = |point: &RestorePoint| {
+        let result = facts.checked_backups.get(&point.backup);
+        point.is_checked && result.and_then(Restorability::binlog_break).is_some()
+    };
     let safe_until = match (restore_point, retention) {
+        (Some(point), _) if is_before_break(point) => None,
         // A binlog with changes after the restore point was closed after it, so it cannot expire
         // sooner than this.
         (Some(point), Some(retention)) => point.at.checked_add(retention).ok(),

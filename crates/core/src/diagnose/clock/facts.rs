@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
+use crate::integrity::CheckedBackups;
 use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::binlog::BinlogExpiry;
 use crate::model::observed::BackupObject;
@@ -30,6 +31,8 @@ pub struct ClockFacts<'a> {
     pub is_paused: bool,
     /// The live state, or `None` if the cluster was not read.
     pub live: Option<LiveBackupState<'a>>,
+    /// The results for the Backups that were checked in their buckets.
+    pub checked_backups: CheckedBackups,
     /// Whether reading the cluster was attempted and failed.
     pub read_failed: bool,
 }
@@ -79,6 +82,7 @@ impl<'a> ClockFacts<'a> {
             replaced_schedules: Vec::new(),
             is_paused: false,
             live: None,
+            checked_backups: CheckedBackups::default(),
             read_failed: false,
         }
     }

@@ -13,12 +13,13 @@ pub use caveats::{assumptions, unknowns, warnings};
 pub use deadlines::{ActBefore, BinlogClock, Expiries, FirstLoss};
 pub use facts::{BucketRules, ClockFacts, LiveBackupState, ReplacedSchedule};
 pub use missed::MissedRuns;
-pub use restore_points::{PitrCoverage, PitrState, RestorePoint, SuccessfulBackup};
+pub use restore_points::{PitrCoverage, PitrState, RestorePoint, SuccessfulBackup, UnusableBackup};
 
 use jiff::{SignedDuration, Timestamp};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::integrity::CheckedBackups;
 use crate::model::backup::Schedule;
 use crate::model::cron::Cron;
 
@@ -32,14 +33,21 @@ pub struct RiskClock {
     /// The source of the data.
     #[serde(rename = "from")]
     pub data_source: ClockFrom,
-    /// The newest successful backup that is not being deleted. Null if there is none or the cluster
-    /// was not read.
+    /// The newest successful backup that is neither known to be damaged nor being deleted. Null if
+    /// there is none or the cluster was not read.
     pub newest_backup: Option<SuccessfulBackup>,
     /// The oldest such backup.
     pub oldest_backup: Option<SuccessfulBackup>,
     /// If the newest backup is on a failed storage, the newest one that is not.
     #[serde(rename = "newest_elsewhere")]
     pub newest_on_working_storage: Option<SuccessfulBackup>,
+    /// The newest successful backup, if a new full backup is needed in its place.
+    #[serde(default)]
+    pub unusable_backup: Option<UnusableBackup>,
+    /// The results for the backups that were checked in their buckets, newest first. Empty without
+    /// keys.
+    #[serde(default)]
+    pub checked_backups: CheckedBackups,
     /// Point-in-time recovery.
     pub point_in_time: PitrCoverage,
     /// The newest point that a restore could reach.
@@ -112,10 +120,13 @@ pub struct ScheduleClock {
 
 /// Computes the risk clock.
 pub fn compute(facts: &ClockFacts<'_>) -> RiskClock {
+    // Retention and schedules count a damaged backup like any other.
     let backups = restore_points::successful_backups(facts);
+    let mut good_backups = backups.clone();
+    good_backups.retain(|backup| !facts.checked_backups.is_damaged(&backup.name));
     let (restore_point, restore_point_on_working_storage) =
         restore_points::newest_restore_points(facts);
-    let lifecycle = deadlines::backup_expiries(facts, &backups);
+    let lifecycle = deadlines::backup_expiries(facts, &good_backups);
     let binlogs = deadlines::binlog_clock(facts, restore_point.as_ref());
     let schedules = facts
         .backup
@@ -141,9 +152,11 @@ pub fn compute(facts: &ClockFacts<'_>) -> RiskClock {
         } else {
             ClockFrom::Git
         },
-        newest_backup: backups.last().cloned(),
-        oldest_backup: backups.first().cloned(),
-        newest_on_working_storage: restore_points::newest_on_working_storage(facts, &backups),
+        newest_backup: good_backups.last().cloned(),
+        oldest_backup: good_backups.first().cloned(),
+        newest_on_working_storage: restore_points::newest_on_working_storage(facts, &good_backups),
+        unusable_backup: restore_points::unusable_backup(facts),
+        checked_backups: facts.checked_backups.clone(),
         point_in_time: restore_points::pitr_coverage(facts),
         at_risk_seconds: restore_point.as_ref().map(age_in_seconds),
         restore_point,

@@ -1,13 +1,14 @@
 //! Finds the points in time that a cluster can be restored to.
 //!
-//! A restore point is the end of a successful full backup, or a later time if the operator reports
-//! that binlogs follow the backup without a gap.
+//! A restore point is the end of a successful full backup, or a later time if binlogs follow the
+//! backup without a gap. It comes from the check of the bucket, or else from the operator's report.
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::facts::ClockFacts;
+use crate::integrity::Restorability;
 use crate::model::observed::{BackupObject, BackupState};
 
 /// A backup that succeeded.
@@ -42,6 +43,20 @@ pub struct RestorePoint {
     /// A failed storage that must be available again for this restore.
     #[serde(rename = "needs")]
     pub required_failed_storage: Option<String>,
+    /// Whether the backup and the binlogs were checked in their buckets. If not, the time is only
+    /// the operator's report.
+    #[serde(default, rename = "checked")]
+    pub is_checked: bool,
+}
+
+/// A backup that is damaged, or that the binlogs do not continue.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct UnusableBackup {
+    /// The name of the Backup.
+    pub name: String,
+    /// What is wrong.
+    #[serde(rename = "fact")]
+    pub reason: String,
 }
 
 /// The status of point-in-time recovery.
@@ -53,6 +68,9 @@ pub struct PitrCoverage {
     /// The latest restorable time.
     #[serde(rename = "until")]
     pub restorable_until: Option<Timestamp>,
+    /// Whether that time was checked in the buckets. If not, it is only the operator's report.
+    #[serde(default, rename = "checked")]
+    pub is_checked: bool,
     /// The Backup after which the binlogs have a gap.
     #[serde(rename = "backup")]
     pub backup_before_gap: Option<String>,
@@ -89,7 +107,7 @@ pub(super) fn successful_backups(facts: &ClockFacts<'_>) -> Vec<SuccessfulBackup
         storage: backup.storage.clone(),
     };
 
-    let mut backups: Vec<SuccessfulBackup> = usable_backups(facts).map(summarize).collect();
+    let mut backups: Vec<SuccessfulBackup> = succeeded_backups(facts).map(summarize).collect();
     backups.sort_by(|a, b| (a.completed_at, &a.name).cmp(&(b.completed_at, &b.name)));
     backups
 }
@@ -116,10 +134,11 @@ pub(super) fn newest_restore_points(
     facts: &ClockFacts<'_>,
 ) -> (Option<RestorePoint>, Option<RestorePoint>) {
     let points = all_restore_points(facts);
-    // On a tie, prefer the point that needs no failed storage.
+    // On a tie, prefer a checked point, then one that needs no failed storage.
     let sort_key = |point: &&RestorePoint| {
         (
             point.at,
+            point.is_checked,
             point.required_failed_storage.is_none(),
             point.replays_binlogs,
             point.backup.clone(),
@@ -147,48 +166,68 @@ fn all_restore_points(facts: &ClockFacts<'_>) -> Vec<RestorePoint> {
     let failed_binlog_storage = facts.backup.pitr.storage.as_deref().and_then(find_failed);
 
     let mut points = Vec::new();
-    for (completed, backup) in usable_backups(facts) {
-        let failed_storage = find_failed(&backup.storage);
-        points.push(RestorePoint {
+    for (completed, backup) in undamaged_backups(facts) {
+        let result = facts.checked_backups.get(&backup.meta.name);
+        let checked_until = result.and_then(Restorability::restorable_until);
+        let is_complete = result.is_some_and(Restorability::is_complete);
+        // A storage that has just returned the backup is good enough for a restore.
+        let failed_storage = find_failed(&backup.storage).filter(|_| !is_complete);
+
+        let end = RestorePoint {
             at: completed,
             backup: backup.meta.name.clone(),
             replays_binlogs: false,
             required_failed_storage: failed_storage.cloned(),
-        });
-
-        if let Some(time) = backup.latest_restorable_time
-            && !has_binlog_gap(backup)
-        {
+            is_checked: is_complete,
+        };
+        if let Some(time) = checked_until.filter(|time| *time > completed) {
             points.push(RestorePoint {
                 at: time,
-                backup: backup.meta.name.clone(),
                 replays_binlogs: true,
-                required_failed_storage: failed_storage.or(failed_binlog_storage).cloned(),
+                ..end.clone()
             });
         }
+        if let Some(time) = facts.checked_backups.unchecked_restorable_time(backup) {
+            points.push(RestorePoint {
+                at: time,
+                replays_binlogs: true,
+                required_failed_storage: failed_storage.or(failed_binlog_storage).cloned(),
+                is_checked: false,
+                ..end.clone()
+            });
+        }
+        points.push(end);
     }
 
     points
 }
 
-/// Returns whether the operator has reported a gap in the binlogs after `backup`.
-fn has_binlog_gap(backup: &BackupObject) -> bool {
-    backup.pitr_ready == Some(false)
+/// Returns the newest successful backup if a new full backup is needed in its place.
+pub(super) fn unusable_backup(facts: &ClockFacts<'_>) -> Option<UnusableBackup> {
+    let backup = newest(succeeded_backups(facts))?;
+    Some(UnusableBackup {
+        name: backup.meta.name.clone(),
+        reason: (facts.checked_backups).replacement_reason(backup, facts.backup)?,
+    })
 }
 
 /// Returns how far point-in-time recovery reaches.
 pub(super) fn pitr_coverage(facts: &ClockFacts<'_>) -> PitrCoverage {
-    let newest = usable_backups(facts)
-        .max_by_key(|(time, backup)| (*time, &backup.meta.name))
-        .map(|(_, newest)| newest);
-    let backup_with_gap = newest
-        .filter(|newest| has_binlog_gap(newest))
+    let has_gap = |backup: &&BackupObject| {
+        let reason = facts
+            .checked_backups
+            .replacement_reason(backup, facts.backup);
+        reason.is_some()
+    };
+    let backup_with_gap = newest(undamaged_backups(facts))
+        .filter(has_gap)
         .map(|newest| newest.meta.name.clone());
-    let gapless_backups = usable_backups(facts)
-        .map(|(_, backup)| backup)
-        .filter(|backup| !has_binlog_gap(backup));
-    let restorable_times = gapless_backups.filter_map(|backup| backup.latest_restorable_time);
+    let latest = all_restore_points(facts)
+        .into_iter()
+        .filter(|point| point.replays_binlogs)
+        .max_by_key(|point| (point.at, point.is_checked));
 
+    let mut is_checked = false;
     let mut restorable_until = None;
     let mut backup_before_gap = None;
     let state = if !facts.backup.pitr.enabled {
@@ -198,8 +237,9 @@ pub(super) fn pitr_coverage(facts: &ClockFacts<'_>) -> PitrCoverage {
     } else if backup_with_gap.is_some() {
         backup_before_gap = backup_with_gap;
         PitrState::Gap
-    } else if let Some(latest) = restorable_times.max() {
-        restorable_until = Some(latest);
+    } else if let Some(latest) = latest {
+        restorable_until = Some(latest.at);
+        is_checked = latest.is_checked;
         PitrState::RestorableUntil
     } else {
         PitrState::Unknown
@@ -212,14 +252,29 @@ pub(super) fn pitr_coverage(facts: &ClockFacts<'_>) -> PitrCoverage {
     PitrCoverage {
         state,
         restorable_until,
+        is_checked,
         backup_before_gap,
         failed_storage: failed_storage.cloned(),
     }
 }
 
+fn newest<'a>(
+    backups: impl Iterator<Item = (Timestamp, &'a BackupObject)>,
+) -> Option<&'a BackupObject> {
+    let (_, backup) = backups.max_by_key(|(time, backup)| (*time, &backup.meta.name))?;
+    Some(backup)
+}
+
+fn undamaged_backups<'a>(
+    facts: &ClockFacts<'a>,
+) -> impl Iterator<Item = (Timestamp, &'a BackupObject)> {
+    succeeded_backups(facts)
+        .filter(|(_, backup)| !facts.checked_backups.is_damaged(&backup.meta.name))
+}
+
 /// Returns the successful Backups that are not being deleted, each with its completion time.
 /// The fallback is the creation time, which never makes a backup look newer than it is.
-fn usable_backups<'a>(
+fn succeeded_backups<'a>(
     facts: &ClockFacts<'a>,
 ) -> impl Iterator<Item = (Timestamp, &'a BackupObject)> + use<'a> {
     let backups = facts.backups().into_iter().flatten();

@@ -58,9 +58,10 @@ fn details_start_with_the_deadline_and_end_with_assumptions() {
         detail_lines(&clock()),
         [
             "act before: 2026-11-29 03:01 UTC: after that, nodes may purge binlogs that no storage has; their changes are then lost until the next full backup",
-            "at risk now: the changes of the last 7 h 12 min. You can restore to 2026-11-22 03:01 UTC (binlogs after `cron-a`)",
+            "at risk now: the changes of the last 7 h 12 min. The operator reports a restore point at 2026-11-22 03:01 UTC (binlogs after `cron-a`)",
+            "not checked: whether that restore works: `status` and `diagnose` check it with `--read-secrets`",
             "newest backup: 2026-11-21 03:07 UTC (`daily` on `minio-a`); the newest on another storage 2026-11-19 03:07 UTC (on `minio-b`)",
-            "point in time: reaches to 2026-11-22 03:01 UTC",
+            "point in time: the operator reports binlogs until 2026-11-22 03:01 UTC",
             "missed: `daily`: 1 backup failed (first 2026-11-22 03:00 UTC), 2 runs did not start (first 2026-11-22 06:00 UTC)",
             "due next: `daily` 2026-11-22 12:00 UTC",
             "being deleted: `cron-b`: the data is lost once the storage answers",
@@ -116,7 +117,7 @@ fn all_data_is_at_risk_without_a_backup_unless_only_git_was_read() {
 
     assert_eq!(
         detail_lines(&report(git))[0],
-        "point in time: reaches to 2026-11-22 03:01 UTC"
+        "point in time: the operator reports binlogs until 2026-11-22 03:01 UTC"
     );
 }
 
@@ -142,6 +143,7 @@ fn describes_passed_deadlines_gaps_and_disabled_expiry() {
     clock.clock.point_in_time = PitrCoverage {
         state,
         restorable_until: None,
+        is_checked: false,
         backup_before_gap: backup,
         failed_storage: None,
     };
@@ -168,19 +170,20 @@ fn a_backup_on_a_failed_storage_is_restorable_only_once_it_is_back() {
         backup: "cron-a".to_owned(),
         replays_binlogs: false,
         required_failed_storage: needs.map(str::to_owned),
+        is_checked: false,
     };
     clock.clock.restore_point = Some(point("2026-11-22T03:01:00Z", Some("minio-a")));
     clock.clock.restore_point_on_working_storage = Some(point("2026-11-19T03:07:00Z", None));
     clock.clock.point_in_time.failed_storage = Some("minio-a-binlogs".to_owned());
-    let risk = "at risk now: the changes of the last 7 h 12 min. You can restore to 2026-11-22 03:01 UTC (end of `cron-a`) once `minio-a` is back. Until then ";
+    let risk = "at risk now: the changes of the last 7 h 12 min. The operator reports a restore point at 2026-11-22 03:01 UTC (end of `cron-a`), which needs `minio-a`. Until that is back, ";
 
     assert_eq!(
         detail_lines(&clock)[1],
-        format!("{risk}only to 2026-11-19 03:07 UTC (end of `cron-a`)")
+        format!("{risk}the operator reports only 2026-11-19 03:07 UTC (end of `cron-a`)")
     );
     assert_eq!(
-        detail_lines(&clock)[3],
-        "point in time: reaches to 2026-11-22 03:01 UTC, into `minio-a-binlogs`, which failed"
+        detail_lines(&clock)[4],
+        "point in time: the operator reports binlogs until 2026-11-22 03:01 UTC, into `minio-a-binlogs`, which failed"
     );
 
     // No other storage has a backup.
@@ -193,5 +196,5 @@ fn a_backup_on_a_failed_storage_is_restorable_only_once_it_is_back() {
 
     let newest =
         "newest backup: 2026-11-21 03:07 UTC (`daily` on `minio-a`); none on another storage";
-    assert_eq!(detail_lines(&clock)[2], newest);
+    assert_eq!(detail_lines(&clock)[3], newest);
 }

@@ -22,12 +22,15 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
     }
 
     writer.sentence(&headline(leading));
-    writer.rows("since", site.and_then(describe_failure_start));
-    writer.rows("place", describe_location(report));
-    writer.rows(
-        "evidence",
-        evidence_lines(leading, if with_details { usize::MAX } else { 1 }),
-    );
+    // For this cause nothing fails, and the risk clock names the damage or the gap.
+    if leading.cause != Cause::NotRestorable {
+        writer.rows("since", site.and_then(describe_failure_start));
+        writer.rows("place", describe_location(report));
+        writer.rows(
+            "evidence",
+            evidence_lines(leading, if with_details { usize::MAX } else { 1 }),
+        );
+    }
     writer.rows("target", report.target.as_ref().map(describe_target));
     writer.rows(
         "but",

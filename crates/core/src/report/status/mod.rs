@@ -165,8 +165,9 @@ pub struct LiveStatus {
     pub is_observed: bool,
     /// Its newest Backups, the newest first.
     pub backups: Vec<LiveBackup>,
-    /// The newest Backup that proves the new storage: complete, in the location that Git names, and
-    /// made for the change in the base.
+    /// The newest Backup that proves the new storage: succeeded, in the location that Git names, and
+    /// made for the change in the base. Null if that Backup is known to be damaged, or to be
+    /// followed by a gap in the binlogs.
     pub confirmed_backup: Option<String>,
     /// Whether the cluster has the change and the base does not: the controller undoes it, unless
     /// the change is merged first.

@@ -2,6 +2,7 @@
 //! and binlogs are on the storage `minio-a`.
 
 mod caveats;
+mod checked_backups;
 mod deadlines;
 mod missed_runs;
 mod restore_points;

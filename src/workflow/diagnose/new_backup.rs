@@ -1,0 +1,84 @@
+//! Builds the command that takes a new full backup, after damage or a gap in the binlogs.
+
+use serde_json::json;
+
+use super::{DiagnoseRequest, ProbeOptions, key_file_flags};
+use crate::diagnose::Observed;
+use crate::model::incident::{Incident, Stage};
+use crate::model::object::{BACKUP_KIND, PXC_GROUP};
+use crate::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::declared_clusters::LazyRepository;
+
+/// Suggests `verify --test-backup` during an incident, and `kubectl create` otherwise.
+/// `context` is the kubeconfig context from which this run read the cluster.
+pub(super) fn suggest(
+    request: &DiagnoseRequest,
+    git: &LazyRepository<'_>,
+    clusters: &[String],
+    observed: &Observed,
+    context: Option<&str>,
+) -> Option<SuggestedCommand> {
+    // Another site can have a cluster with the same name, so never rely on the current context.
+    let access_flags = match &request.live {
+        Some(_) => (request.access_flags.clone().without(&["--context"]))
+            .optional_flag("--context", context),
+        None => Arguments::new().flag("--context", placeholder("NAME")),
+    };
+
+    let command = take_test_backup(request, git, clusters).or_else(|| create_backup(observed))?;
+    Some(command.append(&access_flags))
+}
+
+fn take_test_backup(
+    request: &DiagnoseRequest,
+    git: &LazyRepository<'_>,
+    clusters: &[String],
+) -> Option<SuggestedCommand> {
+    // A bundle can be read on a machine with an unrelated repository.
+    request.live.as_ref()?;
+    let declared = git.declared().ok()?;
+    let cluster = declared.select_one(clusters).ok()?;
+    let is_open = |incident: &&Incident| {
+        incident.cluster.id() == cluster.id && incident.stage != Stage::Cleanup
+    };
+    let incidents = declared.incidents.iter().filter(is_open);
+    let incident = incidents.max_by_key(|incident| &incident.opened_at)?;
+
+    // Without keys, `verify` would not see the damage, and would reuse the backup.
+    let storages = incident.destination_storages();
+    let ProbeOptions {
+        credentials,
+        ca_file,
+        ..
+    } = &request.probe;
+    let command = SuggestedCommand::leeward(Subcommand::Verify)
+        .flag("--incident", &incident.id)
+        .flag("--cluster", declared.display_name(&cluster.id))
+        .switch("--test-backup")
+        .optional_flag("--secrets", request.reads_secrets.then_some("values"))
+        .append(&key_file_flags(credentials, ca_file.as_deref(), &storages));
+    Some(request.repository.apply_to(command))
+}
+
+/// Creates a Backup on the storage of the newest Backup that a schedule still writes to.
+fn create_backup(observed: &Observed) -> Option<SuggestedCommand> {
+    let spec = observed.backup_spec.as_ref()?;
+    let used = || observed.backups.iter().rev().map(|backup| &backup.storage);
+    let storage = used()
+        .find(|storage| spec.schedules_on(storage).next().is_some())
+        .or(spec.schedules.first().map(|schedule| &schedule.storage))
+        .or_else(|| used().find(|storage| spec.storages.contains_key(*storage)))?;
+
+    let manifest = json!({
+        "apiVersion": format!("{PXC_GROUP}/v1"),
+        "kind": BACKUP_KIND,
+        "metadata": {"generateName": "manual-", "namespace": observed.namespace},
+        "spec": {"pxcCluster": observed.name, "storageName": storage},
+    });
+    let print = SuggestedCommand::program("echo").operand(manifest.to_string());
+    Some(
+        SuggestedCommand::kubectl("create")
+            .flag("-f", "-")
+            .piped_from(print),
+    )
+}

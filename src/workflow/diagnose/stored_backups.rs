@@ -1,0 +1,83 @@
+//! Checks the newest backups of the live cluster in their buckets, with the keys that the probes
+//! use.
+
+use std::time::Instant;
+
+use jiff::Timestamp;
+
+use super::probe::{self, StorageSecrets};
+use super::{DiagnoseRequest, ProbeScope};
+use crate::diagnose::Observed;
+use crate::integrity::CheckedBackups;
+use crate::kubernetes::KubeClient;
+use crate::s3::TimeLimits;
+use crate::suggestion::Hint;
+use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
+
+/// The access to a live cluster that the check needs.
+pub(super) struct ClusterAccess {
+    pub(super) client: KubeClient,
+    /// The objects before masking, which could change the location of a backup.
+    pub(super) unmasked: Observed,
+}
+
+pub(super) struct StoredBackupCheck {
+    access: ClusterAccess,
+    keys: StorageKeys,
+    limits: TimeLimits,
+}
+
+impl StoredBackupCheck {
+    /// Returns `None` if there are no keys, or if the request does not allow requests to the
+    /// cluster's storages. `started` is the start of the time limit.
+    pub(super) fn prepare(
+        request: &DiagnoseRequest,
+        access: ClusterAccess,
+        secrets: &StorageSecrets,
+        failing_storage: Option<&str>,
+        started: Instant,
+    ) -> anyhow::Result<Option<Self>> {
+        let options = &request.probe;
+        let (ProbeScope::Auto | ProbeScope::Storages, Some(spec)) =
+            (&options.scope, &access.unmasked.backup_spec)
+        else {
+            return Ok(None);
+        };
+
+        let storage_keys = probe::keys_by_storage(spec, secrets, options, failing_storage)?;
+        if storage_keys.is_empty() && !request.reads_secrets {
+            return Ok(None);
+        }
+
+        let keys = StorageKeys::from_secrets(request.reads_secrets, Hint::switch("--read-secrets"))
+            .with_files(None, options.ca_file.as_deref())?
+            .with_storage_keys(storage_keys);
+        let limits = TimeLimits {
+            // A storage that hangs has to leave time for the others.
+            response: options.timeout * 2 / 5,
+            deadline: started + options.timeout,
+        };
+        Ok(Some(Self {
+            access,
+            keys,
+            limits,
+        }))
+    }
+
+    pub(super) fn run(self, now: Timestamp) -> CheckedBackups {
+        let ClusterAccess { client, unmasked } = &self.access;
+        let (Some(state), Some(spec)) = (&unmasked.cluster, &unmasked.backup_spec) else {
+            return CheckedBackups::default();
+        };
+
+        let cluster = ClusterStorages {
+            client,
+            namespace: &unmasked.namespace,
+            spec,
+        };
+        BackupChecker::new(self.keys, CheckOptions::quick(now))
+            .with_cr_version(&state.cr_version)
+            .with_time_limits(self.limits)
+            .check_newest(cluster, &unmasked.backups, &[])
+    }
+}

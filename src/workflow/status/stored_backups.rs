@@ -1,0 +1,151 @@
+//! Checks the newest backups of each incident's cluster in their buckets, if the request has keys.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use jiff::Timestamp;
+
+use crate::integrity::CheckedBackups;
+use crate::kubernetes::{KubeClient, KubeOptions};
+use crate::model::backup::{BackupSpec, Storage};
+use crate::model::cluster::ClusterId;
+use crate::model::incident::Incident;
+use crate::model::observed::BackupObject;
+use crate::s3::{S3Credentials, TimeLimits};
+use crate::suggestion::{Arguments, Hint};
+use crate::workflow::diagnose::{CredentialsFile, key_file_flags};
+use crate::workflow::files;
+use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
+
+/// During an incident, a storage that hangs is the normal case.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
+const PARALLEL_CLUSTERS: usize = 8;
+
+/// The sources of access keys that the user has allowed.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct KeyOptions {
+    pub(crate) reads_secrets: bool,
+    /// A file that names no storage is for the storages that the incident has moved backups to.
+    pub(crate) credentials: Vec<CredentialsFile>,
+    pub(crate) ca_file: Option<PathBuf>,
+}
+
+impl KeyOptions {
+    pub(crate) fn has_keys(&self) -> bool {
+        self.reads_secrets || !self.credentials.is_empty()
+    }
+
+    /// Returns `--credentials` and `--ca-file` for a command that reads one of `storages`.
+    pub(super) fn file_flags(&self, storages: &[String]) -> Arguments {
+        key_file_flags(&self.credentials, self.ca_file.as_deref(), storages)
+    }
+
+    /// Like [`Self::file_flags`], but only with a file that names one of `storages`.
+    pub(super) fn named_file_flags(&self, storages: &[String]) -> Arguments {
+        let mut named = self.credentials.clone();
+        named.retain(|file| file.storage.is_some());
+        key_file_flags(&named, self.ca_file.as_deref(), storages)
+    }
+}
+
+/// A cluster that was read and identified on its API server.
+pub(super) struct ClusterToCheck<'a> {
+    pub(super) id: &'a ClusterId,
+    pub(super) access: KubeOptions,
+    pub(super) cr_version: &'a str,
+    pub(super) spec: BackupSpec,
+    pub(super) backups: &'a [BackupObject],
+    /// Its incidents, oldest first.
+    pub(super) incidents: Vec<&'a Incident>,
+}
+
+/// Checks the clusters in parallel, each within the time limit of its API server.
+///
+/// # Errors
+/// Fails if a file with keys or a CA cannot be read.
+pub(super) fn check_clusters(
+    clusters: &[ClusterToCheck<'_>],
+    options: &KeyOptions,
+    now: Timestamp,
+) -> anyhow::Result<BTreeMap<ClusterId, CheckedBackups>> {
+    let secret_keys =
+        StorageKeys::from_secrets(options.reads_secrets, Hint::switch("--read-secrets"))
+            .with_files(None, options.ca_file.as_deref())?;
+    let mut file_keys = Vec::new();
+    for file in &options.credentials {
+        file_keys.push((file.storage.as_deref(), files::read_keys(&file.path)?));
+    }
+
+    let mut results = BTreeMap::new();
+    for batch in clusters.chunks(PARALLEL_CLUSTERS) {
+        thread::scope(|scope| {
+            let mut checks = Vec::new();
+            for cluster in batch {
+                let keys = (secret_keys.clone()).with_storage_keys(cluster.assign_keys(&file_keys));
+                checks.push((cluster.id, scope.spawn(move || cluster.check(keys, now))));
+            }
+            for (id, check) in checks {
+                results.insert(id.clone(), check.join().expect("a check never panics")?);
+            }
+            anyhow::Ok(())
+        })?;
+    }
+    Ok(results)
+}
+
+impl ClusterToCheck<'_> {
+    fn check(&self, keys: StorageKeys, now: Timestamp) -> anyhow::Result<CheckedBackups> {
+        let limits = TimeLimits {
+            response: RESPONSE_TIMEOUT,
+            deadline: Instant::now() + self.access.time_limit,
+        };
+        let cluster = ClusterStorages {
+            client: &KubeClient::connect(&self.access)?,
+            namespace: self.id.namespace.as_deref().unwrap_or_default(),
+            spec: &self.spec,
+        };
+        let binlog_storages: Vec<&str> = (self.incidents.iter())
+            .flat_map(|incident| {
+                [
+                    incident.pitr.original_storage.as_str(),
+                    incident.destination.binlog_storage.as_str(),
+                ]
+            })
+            .collect();
+
+        Ok(BackupChecker::new(keys, CheckOptions::quick(now))
+            .with_cr_version(self.cr_version)
+            .with_time_limits(limits)
+            .check_newest(cluster, self.backups, &binlog_storages))
+    }
+
+    /// Gives each storage the keys of the file that names it. Otherwise it gets those of a storage
+    /// with the same server and Secret.
+    fn assign_keys(
+        &self,
+        file_keys: &[(Option<&str>, S3Credentials)],
+    ) -> Vec<(&Storage, S3Credentials)> {
+        let current = self.incidents.last();
+        let current = current.map_or_else(Vec::new, |incident| incident.destination_storages());
+        let shares_keys = |storage: &Storage, other: &str| {
+            self.spec.storages.get(other).is_some_and(|other| {
+                other.endpoint() == storage.endpoint()
+                    && other.credentials_secret() == storage.credentials_secret()
+            })
+        };
+
+        let keys_of = |storage: &Storage| {
+            let own = (file_keys.iter()).find(|(name, _)| *name == Some(storage.name.as_str()));
+            let shared = file_keys.iter().find(|(name, _)| match name {
+                Some(name) => shares_keys(storage, name),
+                None => current.iter().any(|name| shares_keys(storage, name)),
+            });
+            own.or(shared).map(|(_, keys)| keys.clone())
+        };
+        (self.spec.storages.values())
+            .filter_map(|storage| Some((storage, keys_of(storage)?)))
+            .collect()
+    }
+}
