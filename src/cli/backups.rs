@@ -144,4 +144,18 @@ pub struct BackupVerificationArgs {
     #[arg(long, env = "LEEWARD_NO_VERIFY_TLS", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Verify")]
     pub no_verify_tls: bool,
+
+    /// Write restore manifests for the complete backups at --url to this file
+    ///
+    /// The best backup comes first, and the others are commented out. A restore has `pitr` only if
+    /// the binlogs continue its backup. Unless --copy-to made the backups, name the cluster with
+    /// --cluster NAMESPACE/NAME.
+    #[arg(long, env = "LEEWARD_RESTORE_MANIFEST", value_name = "FILE")]
+    #[arg(help_heading = "Verify")]
+    pub restore_manifest: Option<PathBuf>,
+
+    /// Secret with which a restore reads --url [default: the one stored with a copy]
+    #[arg(long, env = "LEEWARD_CREDENTIALS_SECRET", value_name = "NAME")]
+    #[arg(help_heading = "Verify")]
+    pub credentials_secret: Option<String>,
 }

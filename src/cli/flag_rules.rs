@@ -110,8 +110,13 @@ const REQUIREMENTS: &[FlagRequirement] = &[
     },
     FlagRequirement {
         commands: &["backups"],
-        flags: &["binlogs_url", "region", "no_verify_tls"],
+        flags: &["binlogs_url", "region", "no_verify_tls", "restore_manifest"],
         needs: &["url"],
+    },
+    FlagRequirement {
+        commands: &["backups"],
+        flags: &["credentials_secret"],
+        needs: &["restore_manifest"],
     },
     FlagRequirement {
         commands: &["backups"],

@@ -12,7 +12,8 @@ use crate::integrity::Depth;
 use crate::suggestion::Subcommand;
 use crate::workflow::RepositoryOptions;
 use crate::workflow::backups::verify::{
-    self, LiveSource, UrlSource, VerificationOutcome, VerificationRequest, VerificationSource,
+    self, LiveSource, RestoreRequest, UrlSource, VerificationOutcome, VerificationRequest,
+    VerificationSource,
 };
 use crate::workflow::backups::{self, BackupsOutcome, BackupsRequest};
 use crate::workflow::integrity::CheckOptions;
@@ -67,6 +68,10 @@ fn run_verification(
             binlogs_credentials_file: flags.binlogs_credentials.clone(),
             region: flags.region.clone(),
             verifies_tls: !flags.no_verify_tls,
+            restore: flags.restore_manifest.clone().map(|file| RestoreRequest {
+                file,
+                credentials_secret: flags.credentials_secret.clone(),
+            }),
         }),
         None => VerificationSource::Live(LiveSource {
             storages: args.storage.clone(),
@@ -83,6 +88,8 @@ fn run_verification(
             "--binlogs-credentials",
             "--region",
             "--no-verify-tls",
+            "--restore-manifest",
+            "--credentials-secret",
         ],
     };
 

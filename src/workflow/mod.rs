@@ -17,6 +17,7 @@ pub(crate) mod integrity;
 pub(crate) mod keys;
 pub(crate) mod live_cluster;
 mod options;
+mod output_files;
 pub mod plan;
 pub mod preview;
 pub mod propose;

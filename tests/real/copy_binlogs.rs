@@ -2,15 +2,26 @@
 //!
 //! The binlogs lack the transactions 151 to 200. Each backup is named after its place in them.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use crate::copy_site::{CopySite, upload};
+use crate::copy_site::{CLUSTER, CopySite, upload};
 use crate::support::stored_backup::{BackupFiles, Objects, binlog, chunk_key, write_manifest};
 use crate::testbed::Testbed;
+use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER};
 
 /// Returns the binlog that the backup `after-gap` needs last.
 fn newest_binlog() -> Objects {
     binlog("db", "2026-11-22T10:04:00Z", "301-400")
+}
+
+/// Returns the path of a backup, which has the cluster and a time in its name.
+fn backup_path(name: &str) -> String {
+    let time = if name == "before-gap" {
+        "10:00:20"
+    } else {
+        "10:03:20"
+    };
+    format!("db/full/{CLUSTER}-2026-11-22-{time}-full")
 }
 
 fn start_site<'a>(
@@ -20,13 +31,14 @@ fn start_site<'a>(
 ) -> CopySite<'a> {
     let site = CopySite::start(testbed, namespace, servers, |storages| {
         storages["old"]["s3"]["prefix"] = "full".into();
+        storages["old"]["containerOptions"] = json!({"args": {"xbstream": ["--parallel=2"]}});
     });
 
     let mut objects = newest_binlog();
     objects.extend(binlog("db", "2026-11-22T10:00:00Z", "1-150"));
     objects.extend(binlog("db", "2026-11-22T10:03:00Z", "201-300"));
     for (name, last_transaction) in [("before-gap", 50), ("after-gap", 250)] {
-        let path = format!("db/full/{name}");
+        let path = backup_path(name);
         objects.extend(BackupFiles::new(last_transaction).objects(&path));
         site.create_backup(name, &path, &Value::Null);
     }
@@ -64,7 +76,11 @@ pub(crate) fn only_checked_and_continuous_binlogs_are_replayed(testbed: &Testbed
 
     // The operator reports a gap after the script was made.
     site.old
-        .put("old", "db/full/after-gap.pitr-not-ready", b"")
+        .put(
+            "old",
+            &format!("{}.pitr-not-ready", backup_path("after-gap")),
+            b"",
+        )
         .unwrap();
     site.run_script(0);
     assert!(!has_pitr(&site, "after-gap"));
@@ -95,4 +111,31 @@ pub(crate) fn a_check_counts_only_for_the_objects_that_it_saw(testbed: &Testbed)
     assert!(output.contains("no manifest uses them"), "{output}");
     assert!(!site.manifest_file("cut-off").exists(), "{output}");
     assert!(output.contains("has no end-of-file chunk"), "{output}");
+}
+
+pub(crate) fn the_printed_command_writes_a_restore_from_the_copy_alone(testbed: &Testbed) {
+    let mut site = start_site(testbed, "copy-alone", ["alone-old", "alone-new"]);
+    site.write_script(&[]);
+    let output = site.run_script(0);
+    site.old.stop();
+
+    let keys = format!("AWS_ACCESS_KEY_ID={ROOT_USER}\nAWS_SECRET_ACCESS_KEY={ROOT_SECRET}\n");
+    std::fs::write(site.folder.join("FILE"), keys).unwrap();
+    let command = output
+        .lines()
+        .find_map(|line| line.strip_prefix("  leeward "))
+        .unwrap();
+    let checked = testbed
+        .leeward(&site.folder)
+        .env_remove("KUBECONFIG")
+        .args(command.split(' '))
+        .output()
+        .unwrap();
+    assert!(checked.status.success(), "{checked:?}");
+
+    let manifest = std::fs::read_to_string(site.folder.join("restore.yaml")).unwrap();
+    let mut spec = site.submit(&manifest).unwrap()["spec"].take();
+    let pitr = spec.as_object_mut().unwrap().remove("pitr").unwrap();
+    assert_eq!(spec, site.restore("after-gap")["spec"]);
+    assert_eq!(pitr["backupSource"]["s3"], spec["backupSource"]["s3"]);
 }

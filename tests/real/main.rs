@@ -146,6 +146,10 @@ const TESTS: &[RealTest] = &[
         [KUBERNETES, MINIO, RCLONE, OPERATOR_FILES]
     ),
     test!(
+        copy_binlogs::the_printed_command_writes_a_restore_from_the_copy_alone,
+        [KUBERNETES, MINIO, RCLONE, OPERATOR_FILES]
+    ),
+    test!(
         copy_two_sites::each_restore_reads_the_data_of_its_own_cluster,
         [KUBERNETES, MINIO, VERSITYGW, RCLONE, OPERATOR_FILES]
     ),

@@ -80,6 +80,7 @@ pub(super) fn plan_copies(
         .map(std::path::absolute)
         .transpose()?;
 
+    let check_command = check_command(&remote, &format!("{namespace}/{cluster_name}"));
     let script = CopyScript {
         cluster: format!("{namespace}/{cluster_name}"),
         target: target_name.to_owned(),
@@ -94,7 +95,7 @@ pub(super) fn plan_copies(
         backups: Vec::new(),
         binlogs: Vec::new(),
         gap_condition: render_gap_condition(now)?,
-        check_command: check_command(&target, namespace, cluster_name).to_string(),
+        check_command: check_command.to_string(),
     };
 
     let mut planner = CopyPlanner {
@@ -155,13 +156,21 @@ fn collects_below(spec: &BackupSpec, endpoint: &str, folder: &str) -> bool {
 
 /// Returns the command that checks a copy on `target` and writes a manifest with `pitr`. The script
 /// adds the URLs.
-fn check_command(target: &Storage, namespace: &str, cluster_name: &str) -> SuggestedCommand {
+fn check_command(target: &RcloneRemote, cluster: &str) -> SuggestedCommand {
+    let secret = Some(target.secret.as_str()).filter(|name| !name.is_empty());
+
     SuggestedCommand::leeward(Subcommand::Backups)
         .switch("--verify")
         .flag("--credentials", placeholder("FILE"))
+        .flag("--region", target.region.as_str())
+        .optional_flag(
+            "--ca-file",
+            target.ca.as_ref().map(|_| placeholder("CA_FILE")),
+        )
+        .switch_if("--no-verify-tls", target.skips_tls_verification)
         .flag("--restore-manifest", "restore.yaml")
-        .flag("--cluster", format!("{namespace}/{cluster_name}"))
-        .optional_flag("--credentials-secret", target.credentials_secret())
+        .flag("--cluster", cluster)
+        .optional_flag("--credentials-secret", secret)
 }
 
 /// Returns a folder name that distinguishes a cluster from those with the same name on other API

@@ -19,6 +19,7 @@ use crate::workflow::live_cluster::LiveCluster;
 pub(super) fn check_sources(
     script: &mut CopyScript,
     live: &LiveCluster,
+    cr_version: &str,
     spec: &BackupSpec,
     retained: &[RetainedBackup],
     now: Timestamp,
@@ -29,7 +30,8 @@ pub(super) fn check_sources(
         spec,
     };
     let keys = StorageKeys::from_secrets(true, Hint::switch("--read-secrets"));
-    let mut checker = BackupChecker::new(keys, CheckOptions::quick(now));
+    let mut checker =
+        BackupChecker::new(keys, CheckOptions::quick(now)).with_cr_version(cr_version);
     let mut notes = Vec::new();
 
     // The digests come first. If binlogs change during the check, no copy matches them.

@@ -98,6 +98,7 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
             notes.extend(copy_check::check_sources(
                 &mut copies,
                 &live,
+                &state.cr_version,
                 &spec,
                 &retained,
                 now,

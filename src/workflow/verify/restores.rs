@@ -4,13 +4,13 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::output_files::{self, OutputKind};
 use crate::backups::recorded_storage;
 use crate::kubernetes::KubeClient;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::render::restore::render_restores;
 use crate::verify::{ExpectedChange, RestoreCandidate, select_restores};
 use crate::workflow::integrity::{BackupChecker, ClusterStorages};
+use crate::workflow::output_files::{self, OutputKind};
 
 /// Writes restores of the best among `backups`, if there are any. Returns notes for the user.
 pub(super) fn write(

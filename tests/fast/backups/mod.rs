@@ -1,5 +1,6 @@
 //! Tests of `leeward backups`.
 
 mod inventory;
+mod restore_manifest;
 mod verify_live;
 mod verify_url;

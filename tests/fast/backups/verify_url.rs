@@ -12,13 +12,13 @@ use crate::support::stored_backup::{
 use crate::support::text::one_line;
 
 const OTHER_UUID: &str = "99999999-71ca-11e1-9e33-c80aa9429562";
-const OLD: &str = "full/db-2026-11-21-03:00:00-full";
-const NEW: &str = "full/db-2026-11-22-03:00:00-full";
+pub(super) const OLD: &str = "full/db-2026-11-21-03:00:00-full";
+pub(super) const NEW: &str = "full/db-2026-11-22-03:00:00-full";
 
 /// A bucket `pxc`, and a folder with a key file but no repository.
-struct Fixture {
-    store: ObjectStore,
-    home: TestRepo,
+pub(super) struct Fixture {
+    pub(super) store: ObjectStore,
+    pub(super) home: TestRepo,
 }
 
 impl Fixture {
@@ -33,7 +33,7 @@ impl Fixture {
     }
 
     /// Stores two backups, at the transactions 100 and 200, and the binlogs from 91 to 250.
-    fn healthy() -> Self {
+    pub(super) fn healthy() -> Self {
         let fixture = Self::empty(FakeS3::start());
         fixture.put(BackupFiles::new(100).objects(OLD));
         fixture.put(BackupFiles::new(200).objects(NEW));
@@ -49,7 +49,7 @@ impl Fixture {
         fixture
     }
 
-    fn put(&self, objects: Objects) {
+    pub(super) fn put(&self, objects: Objects) {
         self.store.put("pxc", objects);
     }
 
@@ -62,22 +62,22 @@ impl Fixture {
     }
 
     /// Deletes the objects whose keys start with `prefix`.
-    fn delete(&self, prefix: &str) {
+    pub(super) fn delete(&self, prefix: &str) {
         self.store.change("pxc", |objects| {
             objects.retain(|key, _| !key.starts_with(prefix));
         });
     }
 
-    fn delete_binlog(&self, start: &str) {
+    pub(super) fn delete_binlog(&self, start: &str) {
         let second = start.parse::<jiff::Timestamp>().unwrap().as_second();
         self.delete(&format!("binlogs/binlog_{second}_"));
     }
 
-    fn url(&self, path: &str) -> String {
+    pub(super) fn url(&self, path: &str) -> String {
         format!("{}/{path}", self.store.endpoint())
     }
 
-    fn verify(&self, path: &str, flags: &[&str]) -> Run {
+    pub(super) fn verify(&self, path: &str, flags: &[&str]) -> Run {
         let url = self.url(path);
         let command = [
             "backups",

@@ -7,6 +7,7 @@
 
 mod options;
 mod restore;
+mod settings;
 
 use std::collections::BTreeSet;
 
@@ -17,10 +18,11 @@ use sha2::{Digest as _, Sha256};
 use super::template;
 use crate::model::target::SecretKeyRef;
 
-pub use options::RestoreOptions;
+pub use options::{RestoreOptions, fill_in};
 pub use restore::{
     CopyRestore, RestoreSource, render_copy_restore, render_gap_condition, render_pitr_section,
 };
+pub use settings::{STORED_MANIFEST_SUFFIX, StoredSettings};
 
 /// The input of the script's template.
 #[derive(Debug, Clone, PartialEq, Serialize)]

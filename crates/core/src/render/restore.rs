@@ -73,6 +73,11 @@ pub fn render_restores(
         },
     )?)?;
 
+    Ok(comment_out_later_documents(&file).into_bytes())
+}
+
+/// Comments out all documents but the first. Each has to start with a `---` line.
+pub fn comment_out_later_documents(file: &str) -> String {
     let mut output = String::new();
     let mut document_count = 0;
     for line in file.lines() {
@@ -82,7 +87,7 @@ pub fn render_restores(
         let prefix = if document_count > 1 { "# " } else { "" };
         output.extend([prefix, line, "\n"]);
     }
-    Ok(output.into_bytes())
+    output
 }
 
 #[cfg(test)]

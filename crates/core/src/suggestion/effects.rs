@@ -83,8 +83,8 @@ pub fn writing_flags(subcommand: Subcommand) -> &'static [(&'static str, &'stati
             ("--dotenv", &[Files]),
             ("--annotations", &[Files]),
         ],
-        Subcommand::Backups
-        | Subcommand::Build
+        Subcommand::Backups => &[("--restore-manifest", &[Files])],
+        Subcommand::Build
         | Subcommand::Demo
         | Subcommand::Key
         | Subcommand::Status

@@ -4,6 +4,7 @@
 
 mod clusters;
 mod live;
+mod restores;
 mod search;
 mod url;
 
@@ -15,6 +16,7 @@ use crate::report::BackupVerificationReport;
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::integrity::CheckOptions;
+pub(crate) use restores::RestoreRequest;
 pub(crate) use url::UrlSource;
 
 pub(crate) struct VerificationRequest {

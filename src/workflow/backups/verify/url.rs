@@ -6,6 +6,7 @@ use std::rc::Rc;
 
 use anyhow::Context as _;
 
+use super::restores::{RestoreRequest, RestoreWriter};
 use super::search::{SearchResult, search};
 use super::{VerificationOutcome, VerificationRequest};
 use crate::failure::{Failure, external, refused};
@@ -32,6 +33,7 @@ pub(crate) struct UrlSource {
     pub(crate) binlogs_credentials_file: Option<PathBuf>,
     pub(crate) region: Option<String>,
     pub(crate) verifies_tls: bool,
+    pub(crate) restore: Option<RestoreRequest>,
 }
 
 /// A bucket, and the path in it that a URL names.
@@ -56,6 +58,10 @@ pub(super) fn verify(
     request: &VerificationRequest,
     source: &UrlSource,
 ) -> anyhow::Result<VerificationOutcome> {
+    if let Some(restore) = &source.restore {
+        restore.validate()?;
+    }
+
     let (backups_url, binlogs_url) = open_urls(request, source)?;
     let found = (backups_url.search())
         .map_err(|error| external(error.message).optional_hint(error.hint))
@@ -145,6 +151,17 @@ pub(super) fn verify(
         )
         .into()
     });
+
+    if let Some(restore) = &source.restore {
+        let writer = RestoreWriter {
+            request: restore,
+            selector: request.cluster.as_deref(),
+            bucket: &backups_url.bucket,
+            backups: &backups_url.location,
+            binlogs: &binlogs_url.location,
+        };
+        notes.push(writer.write(&report)?);
+    }
     Ok(VerificationOutcome { report, notes })
 }
 

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::model::backup::Storage;
 use crate::redact::Redactor;
 
-/// The key of the mapping that replaces a string with a secret. The API server refuses a mapping
+/// The key of the mapping that replaces a secret or unknown string. The API server refuses a mapping
 /// there, so an incomplete manifest cannot start a restore, which would erase the database first.
 const FILL_IN: &str = "FILL-IN";
 
@@ -81,7 +81,7 @@ impl RestoreOptions {
             .iter()
             .map(|variable| &variable["value"])
             .chain(self.args.values().flatten())
-            .any(Value::is_object)
+            .any(is_fill_in)
     }
 
     fn from_storage(storage: &Storage) -> Self {
@@ -134,10 +134,21 @@ impl RestoreOptions {
         for value in values.chain(self.args.values_mut().flatten()) {
             let redacted = redactor.redact_json(value);
             if redacted != *value {
-                *value = json!({FILL_IN: redacted});
+                *value = fill_in(redacted.as_str().unwrap_or_default());
             }
         }
     }
+}
+
+/// Returns the stand-in for a string that the user has to fill in.
+pub fn fill_in(description: &str) -> Value {
+    json!({FILL_IN: description})
+}
+
+/// Returns whether a value is the result of [`fill_in`], or a mapping that contains one.
+pub(super) fn is_fill_in(value: &Value) -> bool {
+    let mut fields = value.as_object().into_iter().flatten();
+    fields.any(|(key, field)| key == FILL_IN || is_fill_in(field))
 }
 
 fn variable_name(variable: &Value) -> &str {

@@ -8,6 +8,7 @@ use serde::Serialize;
 use serde_json::{Map, Value};
 
 use super::RestoreOptions;
+use super::options::is_fill_in;
 use crate::model::backup::Storage;
 use crate::render::restore::restore_name;
 use crate::render::template;
@@ -67,7 +68,7 @@ pub fn render_copy_restore(restore: &CopyRestore) -> anyhow::Result<String> {
     struct Context<'a> {
         name: String,
         destination: String,
-        needs_secrets: bool,
+        has_fill_ins: bool,
         #[serde(flatten)]
         restore: &'a CopyRestore<'a>,
     }
@@ -77,7 +78,7 @@ pub fn render_copy_restore(restore: &CopyRestore) -> anyhow::Result<String> {
     let context = Context {
         name: restore_name("copy", restore.cluster, &backup),
         destination: format!("s3://{folder}/{}", restore.object_prefix),
-        needs_secrets: restore.options.needs_secrets(),
+        has_fill_ins: restore.options.needs_secrets() || restore.source.s3.values().any(is_fill_in),
         restore,
     };
 

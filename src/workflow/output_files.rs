@@ -1,4 +1,4 @@
-//! Writes the verdict and the restore manifests of `verify` to files, atomically.
+//! Writes verdicts and restore manifests to files, atomically.
 //! Only an empty file or the output of an earlier run is replaced, and never a symbolic link.
 
 use std::fs::{self, File, Permissions};
@@ -45,7 +45,7 @@ impl OutputKind {
             }
             Self::Restores => {
                 let header = text.lines().next().unwrap_or_default();
-                header.starts_with("# Restores of ") && header.contains("made by `leeward verify`")
+                header.starts_with("# Restores of ") && header.contains("made by `leeward ")
             }
         }
     }

@@ -1,0 +1,249 @@
+//! Writes the manifests of `--restore-manifest` for the backups below a URL.
+//!
+//! The locations in a manifest are those that were checked. The other settings come from the flags
+//! and from the manifest that the copy script stores beside each copy.
+
+use std::path::PathBuf;
+
+use serde_json::{Value, json};
+
+use crate::failure::{Failure, external, refused};
+use crate::model::backup::Storage;
+use crate::model::live::ErrorReason;
+use crate::model::name::{parse_dns_label, parse_object_name};
+use crate::render::copy::{
+    CopyRestore, RestoreOptions, RestoreSource, STORED_MANIFEST_SUFFIX, StoredSettings, fill_in,
+    render_copy_restore, render_gap_condition, render_pitr_section,
+};
+use crate::render::restore::comment_out_later_documents;
+use crate::report::{BackupVerificationReport, VerifiedBackup};
+use crate::s3::{AddressingStyle, Bucket, S3Location, TlsTrust};
+use crate::suggestion::{Hint, placeholder};
+use crate::workflow::output_files::{self, OutputKind};
+
+const MAX_STORED_MANIFEST_BYTES: usize = 1 << 20;
+
+pub(crate) struct RestoreRequest {
+    pub(crate) file: PathBuf,
+    pub(crate) credentials_secret: Option<String>,
+}
+
+pub(super) struct RestoreWriter<'a> {
+    pub(super) request: &'a RestoreRequest,
+    /// The value of `--cluster`.
+    pub(super) selector: Option<&'a str>,
+    /// The bucket with the backups.
+    pub(super) bucket: &'a Bucket,
+    pub(super) backups: &'a S3Location,
+    pub(super) binlogs: &'a S3Location,
+}
+
+impl RestoreRequest {
+    /// Refuses wrong flags before a long check.
+    pub(super) fn validate(&self) -> anyhow::Result<()> {
+        if let Some(name) = &self.credentials_secret {
+            parse_object_name("Secret", name)?;
+        }
+        output_files::ensure_writable(None, Some(&self.file))
+    }
+}
+
+impl RestoreWriter<'_> {
+    /// Writes a restore for each complete backup, the best one first. Returns a note for the user.
+    ///
+    /// # Errors
+    /// Refuses backups of several clusters, and a cluster whose namespace is unknown.
+    pub(super) fn write(&self, report: &BackupVerificationReport) -> anyhow::Result<String> {
+        if report.clusters.len() > 1 {
+            return Err(several_clusters_error(report, self.backups).into());
+        }
+
+        let best = report.clusters.first().and_then(|cluster| cluster.best());
+        let mut backups: Vec<&VerifiedBackup> = report
+            .backups()
+            .filter(|backup| backup.restorability.is_complete())
+            .collect();
+        backups.reverse();
+        backups.sort_by_key(|backup| Some(&backup.name) != best.map(|best| &best.name));
+
+        // Even without a restore the file is written, so that no earlier one stays in it.
+        let mut text =
+            "# Restores of the complete backups in a bucket, made by `leeward backups`.\n\
+                        # Apply only one restore. The others are commented out.\n"
+                .to_owned();
+        for backup in &backups {
+            text += "---\n";
+            text += &self.render(backup, report)?;
+        }
+
+        let file = &self.request.file;
+        output_files::write(
+            file,
+            OutputKind::Restores,
+            comment_out_later_documents(&text),
+        )?;
+
+        let file = file.display();
+        Ok(match backups.first() {
+            Some(backup) => format!(
+                "`{file}` restores `{}`: read it before you apply it",
+                backup.name
+            ),
+            None => format!("`{file}` has no restore, because no backup is known to be complete"),
+        })
+    }
+
+    fn render(
+        &self,
+        backup: &VerifiedBackup,
+        report: &BackupVerificationReport,
+    ) -> anyhow::Result<String> {
+        let result = &backup.restorability;
+        let (_, object_prefix) = backup.destination.rsplit_once('/').unwrap_or_default();
+        let stored = self.read_stored_settings(backup)?;
+        let (namespace, cluster) =
+            self.identify_cluster(stored.as_ref(), &report.clusters[0].cluster)?;
+        let stored_storage = stored.as_ref().map(|stored| &stored.storage);
+
+        let mut storage = storage_at(self.backups, stored_storage);
+        if let Some(name) = &self.request.credentials_secret {
+            storage.value["s3"]["credentialsSecret"] = name.as_str().into();
+        }
+
+        let mut comments = vec![
+            format!("Data: {}", result.data),
+            format!("Binlogs: {}", result.describe_pitr()),
+        ];
+        match stored_storage {
+            None => comments.push(
+                "If the backup's storage had `containerOptions`, add them to `spec`.".to_owned(),
+            ),
+            Some(earlier) if earlier.endpoint() != storage.endpoint() => comments.push(format!(
+                "The cluster reached this copy at {}. Check that it can reach `endpointUrl`.",
+                earlier.endpoint().escape_debug()
+            )),
+            Some(_) => {}
+        }
+
+        let ending = match result.pitr_source() {
+            Ok(binlogs) if self.binlogs.endpoint == self.backups.endpoint => {
+                render_pitr_section(&RestoreSource::new(&storage, &binlogs.storage))?
+            }
+            Ok(binlogs) => {
+                comments.push(
+                    "The binlogs are on another server. Fill in its Secret below `pitr`."
+                        .to_owned(),
+                );
+                let other_server = storage_at(self.binlogs, None);
+                render_pitr_section(&RestoreSource::new(&other_server, &binlogs.storage))?
+            }
+            Err(_) if result.pitr_refused => render_gap_condition(report.checked_at)?,
+            Err(_) => String::new(),
+        };
+
+        let manifest = render_copy_restore(&CopyRestore {
+            description: &backup.destination.escape_debug().to_string(),
+            comments: &comments,
+            namespace: &namespace,
+            cluster: &cluster,
+            backup: &backup.destination,
+            object_prefix,
+            source: &RestoreSource::new(&storage, &backup.storage),
+            options: &stored.map_or_else(RestoreOptions::default, |stored| stored.options),
+        })?;
+        Ok(manifest + &ending)
+    }
+
+    /// Returns `None` if the backup is not a copy, or if an earlier release copied it.
+    fn read_stored_settings(
+        &self,
+        backup: &VerifiedBackup,
+    ) -> Result<Option<StoredSettings>, Failure> {
+        let bucket_url = format!("s3://{}/", self.backups.bucket);
+        let path = backup
+            .destination
+            .strip_prefix(&bucket_url)
+            .unwrap_or_default();
+        let key = format!("{path}{STORED_MANIFEST_SUFFIX}");
+
+        match self.bucket.read(&key, MAX_STORED_MANIFEST_BYTES) {
+            Ok(manifest) => StoredSettings::parse(&manifest).map(Some).ok_or_else(|| {
+                refused(format!(
+                    "`{}` is not a restore manifest",
+                    key.escape_debug()
+                ))
+            }),
+            Err(error) if error.reason == ErrorReason::Absent => Ok(None),
+            Err(error) => Err(external(format!(
+                "failed to read `{}`: {}",
+                key.escape_debug(),
+                error.message
+            ))),
+        }
+    }
+
+    /// Returns the namespace and the name of the cluster to restore.
+    fn identify_cluster(
+        &self,
+        stored: Option<&StoredSettings>,
+        name_in_bucket: &str,
+    ) -> Result<(String, String), Failure> {
+        let named = self
+            .selector
+            .and_then(|selector| selector.rsplit(':').next()?.split_once('/'));
+        let recorded = stored.map(|stored| (stored.namespace.as_str(), stored.cluster.as_str()));
+        let (namespace, name) = named.or(recorded).ok_or_else(|| {
+            refused("a restore manifest needs the namespace of the cluster, which the bucket does not show")
+                .hint(Hint::flag("--cluster", placeholder(format!("NAMESPACE/{name_in_bucket}"))))
+        })?;
+
+        Ok((
+            parse_dns_label("namespace", namespace)?,
+            parse_object_name("cluster", name)?,
+        ))
+    }
+}
+
+fn several_clusters_error(report: &BackupVerificationReport, location: &S3Location) -> Failure {
+    let names: Vec<&str> = report
+        .clusters
+        .iter()
+        .map(|cluster| cluster.cluster.as_str())
+        .collect();
+    let hint = if names.iter().all(|name| *name == names[0]) {
+        Hint::flag("--url", placeholder(format!("{}/FOLDER", location.url())))
+    } else {
+        Hint::flag("--cluster", names[0])
+    };
+
+    refused(format!(
+        "a restore manifest is for one cluster, but the backups belong to {}: `{}`",
+        names.len(),
+        names.join("`, `")
+    ))
+    .hint(hint)
+}
+
+/// Returns a storage on the server of `location`. Settings that a URL lacks come from `stored`, or
+/// are left for the user to fill in.
+fn storage_at(location: &S3Location, stored: Option<&Storage>) -> Storage {
+    let mut s3 = match stored {
+        Some(storage) => storage.value["s3"].clone(),
+        None => json!({"credentialsSecret": fill_in("the Secret with the keys of this bucket")}),
+    };
+
+    s3["region"] = location.region.as_str().into();
+    s3["endpointUrl"] = match location.style {
+        AddressingStyle::Path => location.endpoint.url().into(),
+        AddressingStyle::Host => Value::Null,
+    };
+    let verifies_tls = location.trust != TlsTrust::Any && stored.is_none_or(Storage::verifies_tls);
+    if verifies_tls && matches!(location.trust, TlsTrust::Bundle(_)) && stored.is_none() {
+        s3["caBundle"] = json!({"name": fill_in("the Secret with the CA"), "key": "ca.crt"});
+    }
+
+    Storage {
+        name: String::new(),
+        value: json!({"type": "s3", "verifyTLS": verifies_tls, "s3": s3}),
+    }
+}
