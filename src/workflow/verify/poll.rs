@@ -23,8 +23,8 @@ use crate::model::object::BACKUP_KIND;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::CheckedBackup;
 use crate::verify::{
-    self, ApplyStatus, BackupCreation, Check, CollectorDeployment, CollectorPod, ExpectedCollector,
-    FollowedBackup, ObservedCheckInput, Outcome, SpecComparison, Verdict,
+    self, ApplyStatus, BackupCreation, BackupPods, Check, CollectorDeployment, CollectorPod,
+    ExpectedCollector, FollowedBackup, ObservedCheckInput, Outcome, SpecComparison, Verdict,
 };
 use crate::workflow::integrity::BackupChecker;
 use crate::workflow::sites::check_identity;
@@ -301,8 +301,25 @@ impl Poll<'_> {
 
         let change = self.git.expected_change();
         let check = self.stored_backup_check(reader.client);
+
+        // A good test backup must not hide that a later scheduled one is damaged.
+        let criteria = change.proof_criteria();
+        let proving = history
+            .backups
+            .iter()
+            .flatten()
+            .filter(|backup| criteria.is_met_by(backup));
+        if let FollowedBackup::Found(backup, _) = &followed
+            && let Some(newest) = proving.max_by_key(|backup| backup.meta.created_at)
+            && criteria.is_met_by(backup)
+            && newest.meta.created_at > backup.meta.created_at
+            && check.restorability(newest, checker).needs_replacement()
+        {
+            followed = FollowedBackup::Found(Box::new(newest.clone()), BackupPods::default());
+        }
+
         while let FollowedBackup::Found(backup, _) = &followed
-            && change.proof_criteria().is_met_by(backup)
+            && criteria.is_met_by(backup)
             && check.restorability(backup, checker).needs_replacement()
             && let Some(replacement) = tracker.replace(reader, backup, creation)
         {

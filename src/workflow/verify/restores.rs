@@ -1,12 +1,10 @@
 //! Writes the manifests of `--restore-manifest`, for the backups that a check shows to be the best.
 
-use std::cmp::Reverse;
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use crate::backups::recorded_storage;
 use crate::kubernetes::KubeClient;
-use crate::model::observed::{BackupObject, BackupState};
+use crate::model::observed::BackupObject;
 use crate::render::restore::render_restores;
 use crate::verify::{ExpectedChange, RestoreCandidate, select_restores};
 use crate::workflow::integrity::{BackupChecker, ClusterStorages};
@@ -64,8 +62,7 @@ pub(super) fn write(
     Ok(notes)
 }
 
-/// Checks the backups on each server from the newest one backwards, until an older one cannot be
-/// better.
+/// Returns the newest backups of the cluster on each server, with the results of their checks.
 fn check_newest_backups<'a>(
     change: &ExpectedChange<'_>,
     backups: &'a [BackupObject],
@@ -82,34 +79,16 @@ fn check_newest_backups<'a>(
         change.incident.destination.binlog_storage.as_str(),
     ];
 
-    let mut succeeded: Vec<&BackupObject> = backups
-        .iter()
-        .filter(|backup| {
-            backup.cluster == change.desired.name()
-                && backup.state == BackupState::Succeeded
-                && backup.meta.deletion_requested_at.is_none()
-        })
-        .collect();
-    succeeded.sort_by_key(|backup| Reverse(backup.completed_at));
+    let mut own_backups = backups.to_vec();
+    own_backups.retain(|backup| backup.cluster == change.desired.name());
+    let checked = checker.check_newest(cluster, &own_backups, &former_binlog_storages);
 
-    let mut finished_endpoints = BTreeSet::new();
-    let mut candidates = Vec::new();
-    for backup in succeeded {
-        let endpoint = recorded_storage(backup, cluster.spec).endpoint();
-        if finished_endpoints.contains(&endpoint) {
-            continue;
-        }
-
-        let restorability =
-            checker.check_with_former_binlogs(cluster, backup, &former_binlog_storages);
-        if !restorability.may_be_worse_than_older_backups() {
-            finished_endpoints.insert(endpoint.clone());
-        }
-        candidates.push(RestoreCandidate {
+    let to_candidate = |backup: &'a BackupObject| {
+        Some(RestoreCandidate {
             backup,
-            endpoint,
-            restorability,
-        });
-    }
-    candidates
+            endpoint: recorded_storage(backup, cluster.spec).endpoint(),
+            restorability: checked.get(&backup.meta.name)?.clone(),
+        })
+    };
+    backups.iter().filter_map(to_candidate).collect()
 }

@@ -120,6 +120,22 @@ fn damage_fails_and_the_next_step_is_a_new_backup() {
 }
 
 #[test]
+fn a_good_test_backup_does_not_hide_a_damaged_later_one() {
+    let incident = StoredIncident::protected();
+    incident.add_test_backup("10:20");
+    let path = incident.add_backup("nightly", "10:40", &BackupFiles::new(200));
+    incident.check("objects", &[]).assert_exit_code(0);
+
+    incident.new.change(NEW_BUCKET, |objects| {
+        objects.remove(&chunk_key(&path, "ibdata1", 0));
+    });
+
+    incident.check("objects", &[]).assert_exit_code(FOUND);
+    let run = incident.verify(&["--test-backup"]);
+    assert_eq!(run.json()["backup"]["name"], "leeward-minio-a-1122-2");
+}
+
+#[test]
 fn a_deleted_bucket_is_damage() {
     let missing = FakeS3::always(s3_error(404, "NoSuchBucket"));
     let incident = StoredIncident::protected_on(ObjectStore::behind(missing));

@@ -7,7 +7,6 @@ use serde_json::json;
 use super::helpers::{BACKUP_RESOURCE, find_check};
 use super::stored_incident::{BINLOG_FOLDER, NEW_BUCKET, StoredIncident};
 use crate::support::exit_code::{EXTERNAL, FOUND};
-use crate::support::merged_incident::TEST_BACKUP_PATH;
 use crate::support::s3::url_contains;
 use crate::support::stored_backup::{BackupFiles, CLUSTER_UUID, binlog_with_set};
 
@@ -221,12 +220,7 @@ fn binlogs_from_long_before_the_backup_are_not_read() {
 fn a_test_backup_with_a_gap_is_replaced_once() {
     let incident = StoredIncident::resumed();
     let api = &incident.fixture.api;
-    incident.verify(&["--test-backup"]);
-    let labels = api.objects(BACKUP_RESOURCE)[0]["metadata"]["labels"].clone();
-    incident.add_backup("leeward-minio-a-1122-1", "10:20", &BackupFiles::new(100));
-    api.change(TEST_BACKUP_PATH, |backup| {
-        backup["metadata"]["labels"] = labels;
-    });
+    incident.add_test_backup("10:20");
     incident.add_binlog("10:40", "408-500");
 
     // Without the flag, nothing is created.

@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::helpers::{ReportedCheck, find_check};
+use super::helpers::{BACKUP_RESOURCE, ReportedCheck, find_check};
 use crate::support::merged_incident::{
-    IncidentFixture, collector_deployment, collector_pod, running_since,
+    IncidentFixture, TEST_BACKUP_PATH, collector_deployment, collector_pod, running_since,
 };
 use crate::support::object_store::ObjectStore;
 use crate::support::repo::Run;
@@ -97,6 +97,18 @@ impl StoredIncident {
         let destination = format!("s3://{NEW_BUCKET}/{path}");
         self.put_backup_object(name, "minio-b-daily", time, &destination, &s3);
         path
+    }
+
+    /// Lets `verify` create the first test backup, and completes it with the transactions 1 to 100.
+    pub(super) fn add_test_backup(&self, time: &str) {
+        self.verify(&["--test-backup"]);
+        let api = &self.fixture.api;
+        let labels = api.objects(BACKUP_RESOURCE)[0]["metadata"]["labels"].clone();
+
+        self.add_backup("leeward-minio-a-1122-1", time, &BackupFiles::new(100));
+        api.change(TEST_BACKUP_PATH, |backup| {
+            backup["metadata"]["labels"] = labels;
+        });
     }
 
     /// Like [`Self::add_backup`], on the storage that failed.
