@@ -1,5 +1,5 @@
 //! Tests leeward against real components that run as plain processes: Kubernetes, Flux, Argo CD,
-//! Gitea, S3 servers and the PXC operator.
+//! Gitea, S3 servers, MySQL and the PXC operator.
 //!
 //! Run them with `tests/real/run`, which installs the programs and isolates the network. A plain
 //! `cargo test` ignores them. To add a test, write a function that takes a `&Testbed` and list it
@@ -34,6 +34,7 @@ mod parallel;
 mod preview;
 mod pull_request;
 mod requirement;
+mod restore;
 mod sites;
 mod smoke;
 mod storage;
@@ -70,6 +71,8 @@ const GARAGE: Requirement = Requirement::Programs(&["garage", "mc"]);
 const RCLONE: Requirement = Requirement::Programs(&["rclone"]);
 const SOPS: Requirement = Requirement::Programs(&["sops", "age-keygen"]);
 const SEALED_SECRETS: Requirement = Requirement::Programs(&["kubeseal", "sealed-secrets"]);
+const MYSQL: Requirement =
+    Requirement::IsolatedPrograms(&["mysqld", "mysql", "binlog_utils_udf.so", "mbstream", "pitr"]);
 const SCHEMA_VERSION: Requirement =
     Requirement::KubernetesVersion(preview::schemas::KUBERNETES_VERSION);
 const OPERATOR_FILES: Requirement = Requirement::OperatorFiles;
@@ -157,6 +160,46 @@ const TESTS: &[RealTest] = &[
     test!(
         incident::retention::retention_deletes_only_expired_backups_at_every_stage,
         [OPERATOR, FLUX, MINIO]
+    ),
+    test!(
+        restore::failover::restores_every_row_after_failover_and_failback,
+        [OPERATOR, FLUX, MINIO, MYSQL]
+    ),
+    test!(
+        restore::expired_binlogs::counts_the_gap_of_a_late_resume,
+        [OPERATOR, FLUX, MINIO, MYSQL]
+    ),
+    test!(
+        restore::long::expired_binlogs::counts_the_gap_of_a_late_move,
+        [OPERATOR, FLUX, MINIO, MYSQL, FULL_RUN]
+    ),
+    test!(
+        restore::long::expired_binlogs::counts_the_gap_of_a_late_failback,
+        [OPERATOR, FLUX, MINIO, MYSQL, FULL_RUN]
+    ),
+    test!(
+        restore::long::planned_move::restores_every_row_from_the_new_storage_and_from_copies,
+        [OPERATOR, FLUX, MINIO, MYSQL, RCLONE, FULL_RUN]
+    ),
+    test!(
+        restore::long::planned_move::copies_the_binlogs_of_a_storage_with_a_prefix,
+        [OPERATOR, FLUX, MINIO, MYSQL, RCLONE, FULL_RUN]
+    ),
+    test!(
+        restore::long::damage::finds_each_damage_that_breaks_a_restore,
+        [OPERATOR, FLUX, MINIO, MYSQL, FULL_RUN]
+    ),
+    test!(
+        restore::long::damage::writes_no_manifest_for_the_copy_of_a_damaged_backup,
+        [OPERATOR, FLUX, MINIO, MYSQL, RCLONE, FULL_RUN]
+    ),
+    test!(
+        restore::long::stale_cache::counts_the_gap_that_a_stale_cache_causes,
+        [OPERATOR, FLUX, MINIO, MYSQL, FULL_RUN]
+    ),
+    test!(
+        restore::long::stale_cache::binlogs_return_only_after_the_stale_cache_is_deleted,
+        [OPERATOR, FLUX, MINIO, MYSQL, RCLONE, FULL_RUN]
     ),
     test!(
         keys::replaces_a_key_and_revokes_it_once_no_secret_has_it,

@@ -168,6 +168,13 @@ impl S3Server {
             .map(drop)
     }
 
+    /// Downloads the objects below `source`, which is a bucket with a prefix.
+    pub(crate) fn get_folder(&self, source: &str, folder: &Path) -> Result<(), String> {
+        let target = format!("{}/", folder.display());
+        self.mc(&["cp", "--recursive", &format!("it/{source}/"), &target])
+            .map(drop)
+    }
+
     pub(crate) fn remove(&self, bucket: &str, key: &str) -> Result<(), String> {
         self.mc(&["rm", &format!("it/{bucket}/{key}")]).map(drop)
     }

@@ -29,7 +29,7 @@ pub(crate) use simulate::PodExit;
 /// How long the operator may take to start, or to bring a cluster to `ready`.
 pub(crate) const START_TIMEOUT: Duration = Duration::from_mins(5);
 /// The number of namespaces whose database host names resolve to the fake MySQL server.
-const MAX_NAMESPACES: u16 = 64;
+const MAX_NAMESPACES: u16 = 96;
 const OPERATOR_NAMESPACE: &str = "pxc-operator";
 /// The operator also listens on all interfaces on other ports, so it runs only in a private network
 /// namespace.

@@ -4,7 +4,9 @@
 //! The real operator and the real Job controller react to these changes.
 //! `kwok` stands in for the kubelet. Its `Logs` and `Exec` objects say how to respond for a pod.
 
-use std::fmt::Write as _;
+use std::fs::File;
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
@@ -93,15 +95,10 @@ impl RunningOperator {
     /// Sets the output of `kubectl logs` for a pod.
     pub(crate) fn set_pod_log(&self, pod: &Value, lines: &str) -> Result<(), String> {
         let (namespace, name) = namespace_and_name(pod);
-        let file = self.folder("logs").join(format!("{namespace}-{name}.log"));
+        let file = self.pod_log_file(pod);
+        File::create(&file).map_err(|error| error.to_string())?;
+        self.append_pod_log(pod, lines)?;
 
-        // The CRI log format: time, stream, `F` for a full line, text.
-        let mut text = String::new();
-        for line in lines.lines() {
-            writeln!(text, "2026-11-22T00:00:00.000000000Z stdout F {line}").unwrap();
-        }
-
-        std::fs::write(&file, text).map_err(|error| error.to_string())?;
         let logs = json!({
             "apiVersion": "kwok.x-k8s.io/v1alpha1", "kind": "Logs",
             "metadata": {"name": name, "namespace": namespace},
@@ -109,6 +106,27 @@ impl RunningOperator {
         });
 
         self.kubernetes.apply(&logs.to_string()).map(drop)
+    }
+
+    /// Adds lines to a log that [`Self::set_pod_log`] has set.
+    pub(crate) fn append_pod_log(&self, pod: &Value, lines: &str) -> Result<(), String> {
+        let mut file = File::options()
+            .append(true)
+            .open(self.pod_log_file(pod))
+            .map_err(|error| error.to_string())?;
+
+        for line in lines.lines() {
+            // The CRI log format: time, stream, `F` for a full line, text.
+            let entry = format!("2026-11-22T00:00:00.000000000Z stdout F {line}\n");
+            file.write_all(entry.as_bytes())
+                .map_err(|error| error.to_string())?;
+        }
+        Ok(())
+    }
+
+    fn pod_log_file(&self, pod: &Value) -> PathBuf {
+        let (namespace, name) = namespace_and_name(pod);
+        self.folder("logs").join(format!("{namespace}-{name}.log"))
     }
 
     /// Puts a collector pod into `CrashLoopBackOff`, in which `exec` fails.
@@ -154,7 +172,7 @@ impl RunningOperator {
 
     /// Makes a collector pod report a gap in the binlogs.
     pub(crate) fn report_binlog_gap(&self, pod: &Value) -> Result<(), String> {
-        let (namespace, name) = namespace_and_name(pod);
+        let (namespace, _) = namespace_and_name(pod);
         // The operator reads the collector's gap file with `cat`. This `cat` prints a GTID range
         // for it.
         let programs = self.folder(&format!("gap-{namespace}"));
@@ -162,6 +180,16 @@ impl RunningOperator {
         let text =
             "case $1 in *gap*) echo 00000000-0000-0000-0000-000000000000:1-9 ;; *) exit 1 ;; esac";
         write_script(&program, text);
+        self.set_collector_programs(pod, &programs)
+    }
+
+    /// Makes an `exec` in a collector pod find its programs in this folder.
+    pub(crate) fn set_collector_programs(
+        &self,
+        pod: &Value,
+        programs: &Path,
+    ) -> Result<(), String> {
+        let (namespace, name) = namespace_and_name(pod);
         let local = json!({"envs": [{"name": "PATH", "value": programs}]});
         let exec = json!({
             "apiVersion": "kwok.x-k8s.io/v1alpha1",

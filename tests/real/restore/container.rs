@@ -1,0 +1,111 @@
+//! Runs the operator's program `pitr` in a mount namespace that has the fixed paths of its image.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use tempfile::TempDir;
+
+use crate::support::script::write_script;
+use crate::testbed::process::clean_command;
+use crate::testbed::program;
+use crate::testbed::sandbox::Sandbox;
+
+/// Replaces `/etc`, `/opt` and `/tmp` with the folders in `$ROOT`. `/tmp` is last, because it hides
+/// the sandbox.
+const MOUNT_WRAPPER: &str = r#"
+set -e
+mount --bind "$PITR" "$ROOT/opt/percona/pitr"
+mount --bind "$MBSTREAM" "$ROOT/opt/percona/mbstream"
+mount --bind "$MYSQL_CLIENT" "$ROOT/opt/mysql"
+cd "$ROOT"
+for folder in opt etc tmp; do mount --no-canonicalize --rbind "$folder" "/$folder"; done
+PATH=/opt/percona:/opt/mysql/bin:$PATH
+exec pitr "$@""#;
+/// The state that `peer-list` reports for a healthy node.
+const SYNCED: &str = "wsrep_ready:ON:wsrep_connected:ON:wsrep_local_state_comment:Synced:\
+                      wsrep_cluster_status:Primary";
+
+/// The environment variables of a container.
+pub(super) type Variables = BTreeMap<String, String>;
+
+/// The filesystem and the environment of one pod.
+pub(super) struct PitrContainer {
+    root: TempDir,
+    variables: Variables,
+}
+
+impl PitrContainer {
+    /// Prepares a container whose cluster has one node, at `database_address`.
+    pub(super) fn new(sandbox: &Sandbox, database_address: &str, variables: Variables) -> Self {
+        let root = tempfile::tempdir_in(sandbox.path()).unwrap();
+        let path = |name: &str| root.path().join(name);
+        for folder in [
+            "etc/mysql/mysql-users-secret",
+            "opt/mysql",
+            "opt/percona",
+            "tmp",
+        ] {
+            std::fs::create_dir_all(path(folder)).unwrap();
+        }
+        for mount_point in ["opt/percona/pitr", "opt/percona/mbstream"] {
+            std::fs::write(path(mount_point), "").unwrap();
+        }
+
+        let password_file = path("etc/mysql/mysql-users-secret/xtrabackup");
+        std::fs::write(password_file, &variables["PXC_PASS"]).unwrap();
+        write_script(
+            &path("opt/percona/peer-list"),
+            &format!("echo node:{database_address}:{SYNCED}"),
+        );
+        // The recoverer passes `--decompress`, which `mbstream` lacks. No backup is compressed.
+        write_script(&path("opt/percona/xbstream"), "exec mbstream --extract");
+
+        Self { root, variables }
+    }
+
+    /// Returns the folder that the container sees as `/tmp`.
+    pub(super) fn tmp_folder(&self) -> PathBuf {
+        self.root.path().join("tmp")
+    }
+
+    /// Returns the command `pitr collect`.
+    pub(super) fn collector(&self, sandbox: &Sandbox) -> Command {
+        self.command(sandbox, "collect", &["ENDPOINT"])
+    }
+
+    /// Returns the command `pitr recover`.
+    pub(super) fn recoverer(&self, sandbox: &Sandbox) -> Command {
+        self.command(sandbox, "recover", &["ENDPOINT", "BINLOG_S3_ENDPOINT"])
+    }
+
+    fn command(&self, sandbox: &Sandbox, subcommand: &str, endpoints: &[&str]) -> Command {
+        // Without an endpoint, `pitr` would connect to AWS.
+        for name in endpoints {
+            let endpoint = self.variables.get(*name);
+            assert!(
+                endpoint.is_some_and(|url| url.starts_with("http://127.0.0.1:")),
+                "{name} is {endpoint:?}"
+            );
+        }
+
+        let client = program::path("mysql").unwrap();
+        let mut command = clean_command(sandbox, "unshare");
+        command
+            .args(["-m", "sh", "-c", MOUNT_WRAPPER, "sh", subcommand])
+            .envs(&self.variables)
+            .env_remove("TMPDIR")
+            .env("TZ", "UTC")
+            // The collector allocates half a gigabyte for each upload and hardly touches it. Only
+            // the reuse of these buffers would cost memory and time.
+            .env("GOGC", "off")
+            .env("ROOT", self.root.path())
+            .env("PITR", program::path("pitr").unwrap())
+            .env("MBSTREAM", program::path("mbstream").unwrap())
+            .env(
+                "MYSQL_CLIENT",
+                client.parent().and_then(Path::parent).unwrap(),
+            );
+        command
+    }
+}

@@ -1,0 +1,21 @@
+//! Restores backups and binlogs into a real MySQL server, and compares the rows that come back with
+//! leeward's reports.
+//!
+//! MySQL, the binlog collector, the recoverer, the operator, Kubernetes, Flux, Gitea and both
+//! storages are real. `xtrabackup`, `xbcloud`, the kubelet and Percona's additions to MySQL are
+//! stand-ins. A is the original storage, and B is the one that the backups move to.
+
+mod collector;
+mod commands;
+mod container;
+mod environment;
+pub(crate) mod expired_binlogs;
+pub(crate) mod failover;
+mod jobs;
+mod kubelet;
+pub(crate) mod long;
+mod mysql;
+mod report;
+mod workload;
+mod xbcloud;
+mod xtrabackup;
