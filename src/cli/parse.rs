@@ -151,7 +151,7 @@ fn resolve_flags(command: &mut CliCommand, matches: &ArgMatches) -> Result<(), c
             // Pipelines set the variables for other commands, and may create the files later.
             let is_typed = |flag| is_on_command_line(matches, flag);
             let keys = &mut args.keys;
-            keys.ignores_missing_files = !is_typed("credentials") && !is_typed("ca_file");
+            keys.are_files_from_variables = !is_typed("credentials") && !is_typed("ca_file");
         }
         CliCommand::Diagnose(args) => {
             resolve_evidence(args, matches);

@@ -82,6 +82,7 @@ pub struct StatusKeyArgs {
     /// File with the keys of a storage, repeatable
     ///
     /// Without `STORAGE=`, the keys are for the storage that the incident has moved backups to.
+    /// The variable has to name the storage.
     #[arg(long, env = "LEEWARD_CREDENTIALS", value_delimiter = ',')]
     #[arg(value_name = "[STORAGE=]FILE")]
     pub credentials: Vec<String>,
@@ -92,7 +93,7 @@ pub struct StatusKeyArgs {
 
     /// Whether the files come only from variables.
     #[arg(skip)]
-    pub ignores_missing_files: bool,
+    pub are_files_from_variables: bool,
 }
 
 /// Controls the lookup of pull requests. The forge is contacted only with `--pr`.

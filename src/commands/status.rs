@@ -92,15 +92,20 @@ fn to_request(args: &StatusArgs) -> StatusRequest {
 
 fn to_key_options(args: &StatusArgs) -> KeyOptions {
     let keys = &args.keys;
-    let is_wanted = |path: &Path| !keys.ignores_missing_files || path.exists();
+    let is_wanted = |path: &Path| !keys.are_files_from_variables || path.exists();
     let files = keys
         .credentials
         .iter()
         .map(|value| CredentialsFile::parse(value));
 
+    // For `diagnose`, a file in the variable that names no storage has the keys of the failed one.
+    let is_for_status = |file: &CredentialsFile| {
+        is_wanted(&file.path) && (file.storage.is_some() || !keys.are_files_from_variables)
+    };
+
     KeyOptions {
         reads_secrets: keys.read_secrets,
-        credentials: files.filter(|file| is_wanted(&file.path)).collect(),
+        credentials: files.filter(is_for_status).collect(),
         ca_file: keys.ca_file.clone().filter(|path| is_wanted(path)),
     }
 }

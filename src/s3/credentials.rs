@@ -26,6 +26,12 @@ pub struct S3Credentials {
 }
 
 impl S3Credentials {
+    /// Returns whether a request would send the environment's session token over plain HTTP. It could
+    /// be intercepted, and the user has not chosen it for this endpoint.
+    pub fn would_expose_token(&self, location: &super::S3Location) -> bool {
+        self.is_from_environment && self.token.is_some() && !location.uses_tls()
+    }
+
     /// Gets each `AWS_*` variable from `lookup`. Returns `None` if the access key or the secret key
     /// is missing.
     pub fn from_variables(

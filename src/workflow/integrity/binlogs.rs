@@ -10,8 +10,8 @@ use jiff::Timestamp;
 
 use crate::integrity::{
     BINLOG_TAIL_BYTES, BackupPosition, Binlog, BinlogCheck, BinlogComparison, Continuity, GtidSet,
-    MAX_GTID_SET_BYTES, Recoverer, StoredBinlog, Unchecked, binlog_key_prefix, last_event_time,
-    list_binlogs,
+    MAX_GTID_SET_BYTES, PairedBinlogs, Recoverer, StoredBinlog, Unchecked, binlog_key_prefix,
+    last_event_time, list_binlogs,
 };
 use crate::model::live::{ErrorReason, RequestError};
 use crate::s3::Bucket;
@@ -31,6 +31,7 @@ struct FolderReader {
     bucket: Rc<Bucket>,
     folder: String,
     recoverer: Recoverer,
+    shared_until: Option<Timestamp>,
     /// The binlogs whose sets were not read yet, newest first. `None` before the listing.
     unread: Option<Vec<StoredBinlog>>,
     binlogs: Vec<Binlog>,
@@ -50,6 +51,7 @@ impl BinlogFolder {
             bucket,
             folder: folder.to_owned(),
             recoverer: Recoverer::Unknown,
+            shared_until: None,
             unread: None,
             binlogs: Vec::new(),
             end_times: BTreeMap::new(),
@@ -75,12 +77,13 @@ impl BinlogFolder {
         storage: &str,
         is_active: bool,
         bucket: Rc<Bucket>,
-        binlogs: Vec<Binlog>,
+        paired: PairedBinlogs,
     ) -> Self {
         let mut folder = Self::new(storage, is_active, Ok(bucket), "");
         if let Ok(reader) = &mut folder.reader {
             reader.unread = Some(Vec::new());
-            reader.binlogs = binlogs;
+            reader.binlogs = paired.binlogs;
+            reader.shared_until = paired.shared_until;
         }
         folder
     }
@@ -132,6 +135,7 @@ impl FolderReader {
             position,
             backup_started_at,
             binlogs: &[],
+            shared_until: self.shared_until,
             recoverer: self.recoverer,
         };
         let has_enough =

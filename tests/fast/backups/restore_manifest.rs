@@ -102,6 +102,31 @@ fn a_stored_manifest_supplies_settings_but_no_location() {
 }
 
 #[test]
+fn a_stored_manifest_cannot_redirect_the_restore_or_be_used_for_another_cluster() {
+    let fixture = Fixture::healthy();
+    let stored = json!({
+        "metadata": {"namespace": "staging"},
+        "spec": {
+            "pxcCluster": "db",
+            "containerOptions": {"env": [{"name": "S3_BUCKET_URL", "value": "elsewhere"}]},
+            "backupSource": {"s3": {"credentialsSecret": "copies"}},
+        },
+    });
+    let key = format!("{NEW}.restore.yaml");
+    fixture.put(Objects::from([(key, stored.to_string().into_bytes())]));
+
+    // The older backup has no stored manifest, so its cluster is unknown and it is left out.
+    let (text, restore) = write_manifest(&fixture, &[], SUCCESS);
+    assert_eq!(restore["spec"]["containerOptions"], Value::Null, "{text}");
+    assert!(!text.contains("elsewhere") && !text.contains(OLD), "{text}");
+
+    let flags = ["--restore-manifest", "restore.yaml", "--cluster", "prod/db"];
+    let run = fixture.verify("pxc", &flags);
+    assert_eq!(run.code, REFUSED, "{run:?}");
+    assert!(run.stderr.contains("hint: --cluster staging/db"), "{run:?}");
+}
+
+#[test]
 fn the_secret_of_the_backups_is_not_used_for_another_server() {
     let fixture = Fixture::healthy();
     let other = ObjectStore::start();

@@ -322,12 +322,19 @@ fn clusters_with_the_same_name_get_their_own_binlogs() {
         fixture.put_other_binlog(binlogs, "2026-11-22T04:00:00Z", "5-20");
         fixture.put_other_binlog(binlogs, "2026-11-22T09:55:00Z", "21-30");
 
-        let report = fixture.report("pxc", &[], SUCCESS);
+        let is_shared = binlogs == "binlogs";
+        let report = fixture.report("pxc", &[], if is_shared { EXTERNAL } else { SUCCESS });
 
         let clusters = report["clusters"].as_array().unwrap();
         let replayed = |cluster| column(cluster, "/restorability/binlogs/0/transactions");
         let replayed: Vec<Value> = clusters.iter().map(replayed).collect();
-        assert_eq!(replayed, [json!([150, 50]), json!([20])], "{path}");
+        // An operator before 1.20 would replay the other cluster's binlogs too.
+        let expected = if is_shared {
+            [json!([null, null]), json!([null])]
+        } else {
+            [json!([150, 50]), json!([20])]
+        };
+        assert_eq!(replayed, expected, "{path}");
         assert!(clusters.iter().all(|cluster| cluster["gaps"] == json!([])));
     }
 }
@@ -340,16 +347,16 @@ fn a_later_timeline_supersedes_a_backup_unless_another_cluster_has_it() {
 
     let path = "full/crm-2026-11-22-09:56:00-full";
     fixture.put(BackupFiles::on_timeline(OTHER_UUID, 5).objects(path));
-    let shared = fixture.report("pxc", &[], SUCCESS);
+    let shared = fixture.report("pxc", &[], EXTERNAL);
 
     assert_eq!(
         column(&restored["clusters"][0], BINLOGS),
         json!(["superseded", "superseded"])
     );
-    assert_eq!(shared["clusters"][1]["cluster"], "db");
+    assert_eq!(shared["clusters"][0]["cluster"], "db");
     assert_eq!(
-        column(&shared["clusters"][1], BINLOGS),
-        json!(["continuous", "continuous"])
+        column(&shared["clusters"][0], BINLOGS),
+        json!(["not-checked", "not-checked"])
     );
 }
 

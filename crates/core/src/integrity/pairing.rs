@@ -28,6 +28,8 @@ pub struct FoundCluster {
     pub backups: Vec<usize>,
     /// The folders with its binlogs. The one with the newest binlog comes first.
     pub binlogs: Vec<PairedBinlogs>,
+    /// More than one means that the cluster was restored, or that two clusters were mistaken for one.
+    pub timeline_count: usize,
 }
 
 /// The binlogs of one folder, without those that are known to belong to other clusters.
@@ -36,6 +38,8 @@ pub struct PairedBinlogs {
     /// The index of the folder.
     pub folder: usize,
     pub binlogs: Vec<Binlog>,
+    /// When the newest binlog of another cluster in the folder begins.
+    pub shared_until: Option<Timestamp>,
 }
 
 struct Group<'a> {
@@ -70,6 +74,9 @@ pub fn pair_with_binlogs(backups: &[FoundBackup<'_>], folders: &[&[Binlog]]) -> 
             .map(|(folder, binlogs)| PairedBinlogs {
                 folder,
                 binlogs: binlogs.iter().filter(may_be_own).cloned().collect(),
+                shared_until: (binlogs.iter().filter(|binlog| !may_be_own(binlog)))
+                    .map(|binlog| binlog.stored.first_event_at)
+                    .max(),
             })
             .collect();
         binlogs.sort_by_cached_key(|paired| {
@@ -79,7 +86,11 @@ pub fn pair_with_binlogs(backups: &[FoundBackup<'_>], folders: &[&[Binlog]]) -> 
 
         let mut backups = group.backups.clone();
         backups.sort_unstable();
-        FoundCluster { backups, binlogs }
+        FoundCluster {
+            backups,
+            binlogs,
+            timeline_count: group.timelines.len(),
+        }
     };
     groups.iter().map(pair).collect()
 }

@@ -90,6 +90,7 @@ fn comparison<'a>(position: &'a BackupPosition, binlogs: &'a [Binlog]) -> Binlog
         position,
         backup_started_at: None,
         binlogs,
+        shared_until: None,
         recoverer: Recoverer::ByGtid,
     }
 }

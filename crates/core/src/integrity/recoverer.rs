@@ -19,6 +19,8 @@ const SKIPPED_BINLOGS: &str = "some binlogs have only transactions of another so
     is a replica, another cluster writes to the folder, or the collector's GTID cache is stale";
 const REPEATED_SET: &str =
     "two binlogs have the same GTID set: the collector's GTID cache is stale";
+const SHARED_FOLDER: &str = "another cluster writes to the same folder, and a cluster with a \
+    crVersion below 1.20 replays its binlogs too";
 const OTHER_SOURCE_GAP: &str = "transactions of another source than the cluster are missing";
 const DEPENDS_ON_VERSION: &str = "the collector has changed nodes, and only a cluster with \
     crVersion 1.20 or later replays these binlogs without a gap";
@@ -54,6 +56,8 @@ pub struct BinlogComparison<'a> {
     pub backup_started_at: Option<Timestamp>,
     /// The newest binlogs of the folder, or all of them.
     pub binlogs: &'a [Binlog],
+    /// The start of the newest binlog that was left out of `binlogs` as that of another cluster.
+    pub shared_until: Option<Timestamp>,
     pub recoverer: Recoverer,
 }
 
@@ -153,6 +157,10 @@ impl<'a> BinlogComparison<'a> {
     fn doubt_until(&self, chain_end: Option<Timestamp>) -> Option<&'static str> {
         if self.has_repeated_set() {
             return Some(REPEATED_SET);
+        }
+
+        if self.recoverer != Recoverer::ByGtid && self.shared_until > self.backup_started_at {
+            return Some(SHARED_FOLDER);
         }
 
         let is_replayed = |binlog: &&Binlog| Some(binlog.stored.first_event_at) <= chain_end;
@@ -255,6 +263,7 @@ mod tests {
             position: &position,
             backup_started_at: Timestamp::from_second(100).ok(),
             binlogs: &binlogs.iter().map(to_binlog).collect::<Vec<_>>(),
+            shared_until: None,
             recoverer,
         };
         comparison.continuity(|binlog| binlog.first_event_at)

@@ -145,6 +145,18 @@ impl Restorability {
         }
     }
 
+    /// Explains that the collected binlogs do not reach the backup, which is normal only until the
+    /// next upload.
+    pub fn pending_binlogs(&self) -> Option<Unchecked> {
+        let active = self.active_binlogs()?;
+        let message = format!(
+            "{}; if that lasts, the collector is not uploading",
+            active.describe()
+        );
+        (active.continuity == Continuity::Pending)
+            .then(|| Unchecked::new(ErrorReason::Undecided, message))
+    }
+
     /// Returns the binlogs that a restore can replay to their end.
     ///
     /// # Errors

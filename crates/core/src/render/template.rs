@@ -104,9 +104,15 @@ pub(super) fn render(name: &str, context: &impl Serialize) -> anyhow::Result<Vec
         )
     });
 
-    Ok(text
-        .with_context(|| format!("failed to render template `{name}`"))?
-        .into_bytes())
+    let mut text = text.with_context(|| format!("failed to render template `{name}`"))?;
+
+    // JSON leaves these unescaped in a string, but go-yaml ends the line there.
+    if name.ends_with(".yaml.j2") {
+        for separator in ['\u{85}', '\u{2028}', '\u{2029}'] {
+            text = text.replace(separator, &format!("\\u{:04x}", u32::from(separator)));
+        }
+    }
+    Ok(text.into_bytes())
 }
 
 /// Describes an error without the values of the context.
@@ -134,6 +140,15 @@ fn comment_filter(text: &str) -> Result<Value, Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn unicode_line_separators_in_a_value_are_escaped() {
+        let context = serde_json::json!({"now": "a\u{85}b\u{2028}c"});
+
+        let text = String::from_utf8(render("restore-gap.yaml.j2", &context).unwrap()).unwrap();
+
+        assert!(text.contains(r#""a\u0085b\u2028c""#), "{text}");
+    }
 
     #[test]
     fn every_template_file_is_embedded() {

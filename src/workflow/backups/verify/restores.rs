@@ -36,6 +36,8 @@ pub(super) struct RestoreWriter<'a> {
     pub(super) bucket: &'a Bucket,
     pub(super) backups: &'a S3Location,
     pub(super) binlogs: &'a S3Location,
+    /// Whether the binlogs were read with other keys than the backups, as on another server.
+    pub(super) binlogs_have_own_keys: bool,
 }
 
 impl RestoreRequest {
@@ -49,11 +51,11 @@ impl RestoreRequest {
 }
 
 impl RestoreWriter<'_> {
-    /// Writes a restore for each complete backup, the best one first. Returns a note for the user.
+    /// Writes a restore for each complete backup, the best one first. Returns notes for the user.
     ///
     /// # Errors
     /// Refuses backups of several clusters, and a cluster whose namespace is unknown.
-    pub(super) fn write(&self, report: &BackupVerificationReport) -> anyhow::Result<String> {
+    pub(super) fn write(&self, report: &BackupVerificationReport) -> anyhow::Result<Vec<String>> {
         if report.clusters.len() > 1 {
             return Err(several_clusters_error(report, self.backups).into());
         }
@@ -71,9 +73,16 @@ impl RestoreWriter<'_> {
             "# Restores of the complete backups in a bucket, made by `leeward backups`.\n\
                         # Apply only one restore. The others are commented out.\n"
                 .to_owned();
-        for backup in &backups {
-            text += "---\n";
-            text += &self.render(backup, report)?;
+        let mut notes = Vec::new();
+        for (index, backup) in backups.iter().enumerate() {
+            match self.render(backup, report) {
+                Ok(restore) => text.extend(["---\n", &restore]),
+                // Only the first restore is applied, so a problem with another one does not block it.
+                Err(error) if index > 0 => {
+                    notes.push(format!("`{}` has no restore: {error}", backup.name))
+                }
+                Err(error) => return Err(error),
+            }
         }
 
         let file = &self.request.file;
@@ -84,13 +93,14 @@ impl RestoreWriter<'_> {
         )?;
 
         let file = file.display();
-        Ok(match backups.first() {
+        notes.push(match backups.first() {
             Some(backup) => format!(
                 "`{file}` restores `{}`: read it before you apply it",
                 backup.name
             ),
             None => format!("`{file}` has no restore, because no backup is known to be complete"),
-        })
+        });
+        Ok(notes)
     }
 
     fn render(
@@ -125,16 +135,28 @@ impl RestoreWriter<'_> {
             Some(_) => {}
         }
 
+        if let Some(stored) = stored.as_ref().filter(|stored| !stored.omitted.is_empty()) {
+            comments.push(format!(
+                "Left out of `containerOptions`, because they select a server or its keys: {}",
+                stored.omitted.join(", ").escape_debug()
+            ));
+        }
+
         let ending = match result.pitr_source() {
-            Ok(binlogs) if self.binlogs.endpoint == self.backups.endpoint => {
+            Ok(binlogs) if !self.binlogs_have_own_keys => {
                 render_pitr_section(&RestoreSource::new(&storage, &binlogs.storage))?
             }
             Ok(binlogs) => {
                 comments.push(
-                    "The binlogs are on another server. Fill in its Secret below `pitr`."
+                    "The binlogs need other keys. Fill in their Secret below `pitr`. The backup's CA has to cover them too."
                         .to_owned(),
                 );
-                let other_server = storage_at(self.binlogs, None);
+                // The Job that replays binlogs has one TLS setting, and only the CA of the backup.
+                let mut other_server = storage_at(self.binlogs, None);
+                other_server.value["verifyTLS"] = storage.verifies_tls().into();
+                if let Some(s3) = other_server.value["s3"].as_object_mut() {
+                    s3.remove("caBundle");
+                }
                 render_pitr_section(&RestoreSource::new(&other_server, &binlogs.storage))?
             }
             Err(_) if result.pitr_refused => render_gap_condition(report.checked_at)?,
@@ -192,6 +214,16 @@ impl RestoreWriter<'_> {
             .selector
             .and_then(|selector| selector.rsplit(':').next()?.split_once('/'));
         let recorded = stored.map(|stored| (stored.namespace.as_str(), stored.cluster.as_str()));
+        if let (Some(named), Some((namespace, name))) = (named, recorded)
+            && named != (namespace, name)
+        {
+            let recorded = format!("{}/{}", namespace.escape_debug(), name.escape_debug());
+            let message = format!(
+                "this is a copy of a backup of `{recorded}`, not of the cluster that `--cluster` names"
+            );
+            return Err(refused(message).hint(Hint::flag("--cluster", recorded)));
+        }
+
         let (namespace, name) = named.or(recorded).ok_or_else(|| {
             refused("a restore manifest needs the namespace of the cluster, which the bucket does not show")
                 .hint(Hint::flag("--cluster", placeholder(format!("NAMESPACE/{name_in_bucket}"))))

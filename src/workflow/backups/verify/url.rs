@@ -109,6 +109,15 @@ pub(super) fn verify(
     let mut clusters = Vec::new();
     for found in pair(&backups, &folders) {
         let own: Vec<&ReadBackup> = found.backups.iter().map(|index| &backups[*index]).collect();
+        if found.timeline_count > 1 {
+            notes.push(format!(
+                "{}: the backups have {} Galera UUIDs. Either the cluster was restored, or several clusters with this name \
+                 wrote here: make sure that the backup you restore is yours",
+                cluster_in_name(&own[0].name),
+                found.timeline_count
+            ));
+        }
+
         let mut reasons = Vec::new();
         if found.binlogs.is_empty()
             && let Some(reason) = explain_missing_binlogs(&own, binlogs_url, !folders.is_empty())
@@ -127,12 +136,7 @@ pub(super) fn verify(
 
         let binlogs = (found.binlogs.into_iter().enumerate()).map(|(rank, paired)| {
             let bucket = Rc::clone(&binlogs_url.bucket);
-            BinlogFolder::from_binlogs(
-                &folders[paired.folder].label,
-                rank == 0,
-                bucket,
-                paired.binlogs,
-            )
+            BinlogFolder::from_binlogs(&folders[paired.folder].label, rank == 0, bucket, paired)
         });
         clusters.push(verify_cluster(
             &backups_url,
@@ -159,8 +163,9 @@ pub(super) fn verify(
             bucket: &backups_url.bucket,
             backups: &backups_url.location,
             binlogs: &binlogs_url.location,
+            binlogs_have_own_keys: source.binlogs_credentials_file.is_some(),
         };
-        notes.push(writer.write(&report)?);
+        notes.extend(writer.write(&report)?);
     }
     Ok(VerificationOutcome { report, notes })
 }

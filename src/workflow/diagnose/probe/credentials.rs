@@ -96,8 +96,7 @@ impl KeySources<'_> {
             return Ok(KeyChoice::Anonymous(NO_KEY));
         }
         Ok(match &self.defaults.environment {
-            // The token could be intercepted, and the user has not chosen this endpoint.
-            Some(keys) if keys.token.is_some() && !location.uses_tls() => {
+            Some(keys) if keys.would_expose_token(location) => {
                 KeyChoice::Anonymous(TOKEN_NEEDS_TLS)
             }
             Some(keys) => KeyChoice::Found(keys.clone()),

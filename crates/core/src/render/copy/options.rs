@@ -20,7 +20,9 @@ const FILL_IN: &str = "FILL-IN";
 const DATA_VARIABLES: [&str; 2] = ["XB_EXTRA_ARGS", "XBSTREAM_EXTRA_ARGS"];
 
 /// The prefixes of the variables that select a server or its keys.
-const CONNECTION_VARIABLES: [&str; 7] = [
+const CONNECTION_VARIABLES: [&str; 9] = [
+    "BINLOG_",
+    "PITR_",
     "ACCESS_KEY_ID",
     "AWS_",
     "DEFAULT_REGION",
@@ -90,7 +92,7 @@ impl RestoreOptions {
     }
 
     /// Removes the settings that select a server or its keys, and returns their names.
-    fn remove_connection_settings(&mut self) -> Vec<String> {
+    pub(super) fn remove_connection_settings(&mut self) -> Vec<String> {
         let mut removed = Vec::new();
         self.env.retain(|variable| {
             let name = variable_name(variable);
@@ -119,7 +121,9 @@ impl RestoreOptions {
                 arguments.next();
             }
         }
-        self.args.insert("xbcloud".to_owned(), kept);
+        if !kept.is_empty() {
+            self.args.insert("xbcloud".to_owned(), kept);
+        }
 
         removed
     }

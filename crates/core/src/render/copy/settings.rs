@@ -20,6 +20,8 @@ pub struct StoredSettings {
     /// The storage that held the copy when it was made.
     pub storage: Storage,
     pub options: RestoreOptions,
+    /// The names of the options that were dropped, because they could redirect the restore.
+    pub omitted: Vec<String>,
 }
 
 impl StoredSettings {
@@ -28,10 +30,12 @@ impl StoredSettings {
         let restore: Value = serde_yaml::from_slice(manifest).ok()?;
         let spec = &restore["spec"];
         let source = &spec["backupSource"];
-        let options = match spec.get("containerOptions") {
+        let mut options = match spec.get("containerOptions") {
             Some(options) => RestoreOptions::deserialize(options).ok()?,
             None => RestoreOptions::default(),
         };
+
+        let omitted = options.remove_connection_settings();
 
         Some(Self {
             namespace: restore["metadata"]["namespace"].as_str()?.to_owned(),
@@ -45,6 +49,7 @@ impl StoredSettings {
                 }),
             },
             options,
+            omitted,
         })
     }
 }

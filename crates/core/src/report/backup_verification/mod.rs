@@ -119,11 +119,14 @@ impl ClusterVerification {
             backups,
             has_newer_backup,
             skipped,
-            unchecked,
+            mut unchecked,
         } = checked;
         let results: Vec<_> = backups.iter().map(|backup| &backup.restorability).collect();
         let assessment = Assessment::from_backups(&results, has_newer_backup);
         let best = assessment.best.map(|index| &backups[index]);
+        if !has_newer_backup {
+            unchecked.extend(best.and_then(|backup| backup.restorability.pending_binlogs()));
+        }
         let names = backups.iter().map(|backup| backup.name.as_str());
 
         Self {
