@@ -282,6 +282,22 @@ mod tests {
     }
 
     #[test]
+    fn amazon_urls_get_their_region_from_the_flag_or_the_host() {
+        let parse = |url, region| S3Location::from_url("--url", url, region, TlsTrust::System);
+
+        let short = parse("s3://pxc/a/b/", Some("eu-west-1")).unwrap();
+        assert_eq!(short.endpoint.url(), "https://s3.eu-west-1.amazonaws.com");
+        assert_eq!(
+            (short.style, short.url().as_str()),
+            (AddressingStyle::Host, "s3://pxc/a/b")
+        );
+        assert!(parse("s3://pxc/a/b", None).is_err());
+
+        let long = parse("https://s3.eu-west-2.amazonaws.com/pxc", None).unwrap();
+        assert_eq!(long.region, "eu-west-2");
+    }
+
+    #[test]
     fn parses_a_url() {
         let location = S3Location::parse(
             "https://minio.a.example:9000/pxc-a/c1/daily/",

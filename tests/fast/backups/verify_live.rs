@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::verify_url::{DATA, column};
 use crate::support::exit_code::{EXTERNAL, FOUND, REFUSED, SUCCESS};
 use crate::support::http::Response;
-use crate::support::kube_api::FakeKubeApi;
+use crate::support::kube_api::{FakeKubeApi, object_path};
 use crate::support::object_store::ObjectStore;
 use crate::support::repo::{Run, TestRepo, env_var};
 use crate::support::s3::{KEY_FILE, KEY_VARIABLES, dead_endpoint};
@@ -233,6 +233,22 @@ fn running_and_failed_backups_are_no_damage() {
         json!([{"name": "failed", "state": "Failed"}])
     );
     assert!(fixture.us.api.requests().is_empty());
+}
+
+#[test]
+fn a_backup_that_retention_deletes_during_the_check_is_no_damage() {
+    let fixture = Fixture::new();
+    let mut expired = fixture.eu.backup("expired", "old", "full/gone", "01");
+    fixture.eu.api.put(expired.clone());
+    expired["metadata"]["deletionTimestamp"] = "2026-11-22T10:00:00Z".into();
+    (fixture.eu.api).respond_once(&object_path(&expired), Response::json(200, &expired));
+
+    let report = fixture.report(&[], SUCCESS);
+
+    assert_eq!(
+        report["clusters"][0]["skipped"],
+        json!([{"name": "expired", "state": "Deleting"}])
+    );
 }
 
 #[test]

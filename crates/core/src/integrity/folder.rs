@@ -35,7 +35,7 @@ impl FolderContents {
             .collect();
 
         Self {
-            is_backup: keys().any(|key| split_chunk_name(key).is_some()),
+            is_backup: backups.is_empty() && keys().any(|key| split_chunk_name(key).is_some()),
             other_folders: folders()
                 .filter(|path| !backups.contains(*path) && !path.ends_with(SST_INFO_SUFFIX))
                 .map(str::to_owned)
@@ -46,8 +46,15 @@ impl FolderContents {
 }
 
 /// Returns whether a path ends in `CLUSTER-2026-11-22-10:00:00-full`.
-pub fn has_operator_name(path: &str) -> bool {
+fn has_operator_name(path: &str) -> bool {
     backup_start_time(path).is_some()
+}
+
+/// Returns the backup that `path` names or is a part of, if the operator chose its name.
+pub fn enclosing_backup(path: &str) -> Option<&str> {
+    let ends = path.match_indices(['/', '.']).map(|(index, _)| index);
+    let mut starts = ends.chain([path.len()]).map(|end| &path[..end]);
+    starts.find(|start| has_operator_name(start))
 }
 
 /// Returns the cluster in the name of a backup, or the whole name if the operator did not choose it.
@@ -106,6 +113,15 @@ mod tests {
         );
 
         assert_eq!(found, FolderContents::default());
+    }
+
+    #[test]
+    fn a_part_of_a_backup_stands_for_the_backup() {
+        let backup = "a.b/db-2026-11-20-03:00:00-full";
+        for suffix in ["", ".md5", ".sst_info", "/shop"] {
+            assert_eq!(enclosing_backup(&format!("{backup}{suffix}")), Some(backup));
+        }
+        assert_eq!(enclosing_backup("a.b/db"), None);
     }
 
     #[test]

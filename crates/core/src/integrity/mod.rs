@@ -41,7 +41,7 @@ pub use checked_backups::{CheckedBackup, CheckedBackups, LocatedGap};
 pub use chunk::{ChunkVerifier, VerifiedChunk};
 pub use completeness::{BackupContents, Completeness, Damage, DamageKind};
 pub use continuity::{Continuity, Gap, Replay};
-pub use folder::{FolderContents, cluster_in_name, has_operator_name};
+pub use folder::{FolderContents, cluster_in_name, enclosing_backup};
 pub use gtid::GtidSet;
 pub use layout::{StoredBackup, backup_start_time};
 pub use metadata::{BackupPosition, MAX_METADATA_BYTES, MetadataFile};

@@ -10,9 +10,10 @@ use super::{LiveSource, VerificationOutcome, VerificationRequest};
 use crate::backups::recorded_storage;
 use crate::failure::{Failure, refused};
 use crate::integrity::Restorability;
-use crate::kubernetes::KubeClient;
+use crate::kubernetes::{KubeClient, ReadDetail, ReadRequest};
 use crate::model::backup::{BackupSpec, Storage};
-use crate::model::object::{BACKUP_KIND, PXC_GROUP};
+use crate::model::live::ReadResult;
+use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
 use crate::model::observed::{BackupObject, BackupState};
 use crate::report::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, SkippedBackup, VerifiedBackup,
@@ -22,6 +23,9 @@ use crate::workflow::backups::check_storage_names;
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::files;
 use crate::workflow::integrity::{BackupChecker, ClusterStorages, StorageKeys};
+
+/// The state of a skipped Backup that is being deleted.
+const DELETING: &str = "Deleting";
 
 pub(super) fn verify(
     request: &VerificationRequest,
@@ -155,9 +159,7 @@ fn verify_cluster(
         Ok(mut client) => {
             source = Some(client.describe());
             for backup in &cluster.backups {
-                // The previous backup may have taken hours.
-                client.restart_time_limit();
-                match verify_backup(cluster, backup, &client, &mut checker) {
+                match verify_backup(cluster, backup, &mut client, &mut checker) {
                     Ok(verified) => backups.push(verified),
                     Err(other) => skipped.push(other),
                 }
@@ -180,13 +182,15 @@ fn verify_cluster(
 fn verify_backup(
     cluster: &SelectedCluster,
     backup: &BackupObject,
-    client: &KubeClient,
+    client: &mut KubeClient,
     checker: &mut BackupChecker,
 ) -> Result<VerifiedBackup, SkippedBackup> {
-    let name = backup.meta.name.clone();
+    let skipped = |state: &str| SkippedBackup {
+        name: backup.meta.name.clone(),
+        state: state.to_owned(),
+    };
     if backup.meta.deletion_requested_at.is_some() {
-        let state = "Deleting".to_owned();
-        return Err(SkippedBackup { name, state });
+        return Err(skipped(DELETING));
     }
 
     let restorability = match backup.state {
@@ -201,17 +205,45 @@ fn verify_backup(
         }
         BackupState::Starting | BackupState::Running => Restorability::uploading(),
         BackupState::New | BackupState::Suspended | BackupState::Failed | BackupState::Other => {
-            let state = backup.state.to_string();
-            return Err(SkippedBackup { name, state });
+            return Err(skipped(&backup.state.to_string()));
         }
     };
 
+    // A deep check can take hours, in which retention may also delete the backup.
+    client.restart_time_limit();
+    if restorability.damage().is_some() && is_deleted(client, cluster, backup) {
+        return Err(skipped(DELETING));
+    }
+
     Ok(VerifiedBackup {
-        name,
+        name: backup.meta.name.clone(),
         storage: backup.storage.clone(),
         destination: backup.destination.clone(),
         restorability,
     })
+}
+
+/// Reads a Backup again, and returns whether it is gone or being deleted.
+fn is_deleted(client: &KubeClient, cluster: &SelectedCluster, backup: &BackupObject) -> bool {
+    let id = ObjectId::namespaced(
+        PXC_GROUP,
+        "v1",
+        BACKUP_KIND,
+        &cluster.namespace,
+        &backup.meta.name,
+    );
+    let detail = ReadDetail::Whole;
+    match client
+        .read(&[ReadRequest { id, detail }])
+        .into_values()
+        .next()
+    {
+        Some(ReadResult::Found(object)) => {
+            (BackupObject::from_value(&object).meta.deletion_requested_at).is_some()
+        }
+        Some(ReadResult::Absent(_)) => true,
+        Some(ReadResult::Unread(_)) | None => false,
+    }
 }
 
 /// Returns one storage for each other folder that the collector may have written to.

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use crate::integrity::{FolderContents, StoredBinlog, has_operator_name, list_binlogs};
+use crate::integrity::{FolderContents, StoredBinlog, enclosing_backup, list_binlogs};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::s3::Bucket;
 
@@ -27,8 +27,8 @@ pub(super) struct SearchResult {
 /// Fails if `root` itself cannot be listed.
 pub(super) fn search(bucket: &Bucket, root: &str) -> Result<SearchResult, RequestError> {
     let mut result = SearchResult::default();
-    if has_operator_name(root) {
-        result.backups.insert(root.to_owned());
+    if let Some(backup) = enclosing_backup(root) {
+        result.backups.insert(backup.to_owned());
         return Ok(result);
     }
 

@@ -33,8 +33,8 @@ pub struct BackupVerificationReport {
 pub struct ClusterVerification {
     /// `[ROOT:]NAMESPACE/NAME`; with `--url`, the cluster in the names of the backups.
     pub cluster: String,
-    /// The kubeconfig context and API server; with `--url`, the folders of the backups. Null if no
-    /// API server answered.
+    /// The kubeconfig context and API server; with `--url`, the folders of the backups. Null if
+    /// the context cannot be used.
     pub source: Option<String>,
     /// The result for this cluster.
     pub verdict: IntegrityVerdict,

@@ -41,6 +41,11 @@ pub(super) fn render(report: &BackupVerificationReport, with_details: bool) -> S
     for cluster in &report.clusters {
         writer.line("");
         write_decision(&mut writer, cluster, report.checked_at);
+        // In a bucket, only their folders tell clusters with the same name apart.
+        let with_name = (report.clusters.iter()).filter(|other| other.cluster == cluster.cluster);
+        if with_details || with_name.count() > 1 {
+            writer.rows("source", &cluster.source);
+        }
         write_problems(&mut writer, cluster);
         write_ranges(&mut writer, cluster);
         write_all_unchecked(&mut writer, cluster);
@@ -290,7 +295,6 @@ fn binlog_state(result: &Restorability) -> &'static str {
 }
 
 fn write_details(writer: &mut TextWriter, cluster: &ClusterVerification) {
-    writer.rows("source", &cluster.source);
     let skipped =
         (cluster.skipped.iter()).map(|backup| format!("`{}` is {}", backup.name, backup.state));
     writer.rows("skipped", skipped);
