@@ -3,11 +3,14 @@
 
 use std::io::Write as _;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use crate::model::quantity::format_size;
 use crate::{redact, report};
+
+const DOWNLOAD_LINE_INTERVAL: Duration = Duration::from_secs(10);
 
 static STATE: Mutex<ProgressState> = Mutex::new(ProgressState {
     bar: None,
@@ -28,8 +31,8 @@ struct ProgressState {
 struct Download {
     backup: String,
     total: u64,
+    reported_at: Instant,
     is_complete: bool,
-    reported_tenths: Option<u64>,
 }
 
 impl ProgressState {
@@ -82,7 +85,7 @@ fn show_message(state: &mut ProgressState, message: &str) {
 }
 
 /// Shows a progress bar for the download of a backup. On other streams than a terminal, writes a
-/// line for each tenth.
+/// line every few seconds, and one at the end.
 pub fn show_download(backup: &str, received: u64, total: u64) {
     let mut state = lock_state();
     if state.is_finished {
@@ -98,24 +101,25 @@ pub fn show_download(backup: &str, received: u64, total: u64) {
         state.download = Some(Download {
             backup: backup.to_owned(),
             total,
+            reported_at: Instant::now(),
             is_complete: false,
-            reported_tenths: None,
         });
         state.bar = can_redraw().then(|| create_download_bar(backup, total));
     }
 
-    if let Some(download) = &mut state.download {
-        download.is_complete |= received == total;
-    }
+    let ProgressState { bar, download, .. } = &mut *state;
+    let Some(download) = download else { return };
+    let has_just_ended = received == total && !download.is_complete;
+    download.is_complete |= has_just_ended;
 
-    let tenths = received.saturating_mul(10).checked_div(total);
-    if let Some(bar) = &state.bar {
+    if let Some(bar) = bar {
         bar.set_position(received);
-    } else if let Some(download) = &mut state.download
-        && tenths > download.reported_tenths
-    {
-        download.reported_tenths = tenths;
-        let percent = tenths.unwrap_or_default() * 10;
+    } else if has_just_ended || download.reported_at.elapsed() >= DOWNLOAD_LINE_INTERVAL {
+        download.reported_at = Instant::now();
+        let percent = received
+            .saturating_mul(100)
+            .checked_div(total)
+            .unwrap_or(100);
         let size = format_size(total);
         write_line(&sanitize(&format!(
             "reading `{backup}`: {percent}% of {size}"

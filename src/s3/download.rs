@@ -12,6 +12,7 @@ use reqwest::{Client, Response};
 
 use super::bucket::{Bucket, Connection};
 use super::exchange::describe_transport_error;
+use super::refusal::{ReadKind, refusal_error};
 use super::request::S3Request;
 use super::response::S3Response;
 use super::send::without_query;
@@ -22,14 +23,6 @@ const MAX_THREADS: usize = 4;
 const REQUESTS_PER_THREAD: usize = 8;
 /// The pauses before the second and third attempt after a server error or a broken connection.
 const RETRY_PAUSES: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)];
-/// The codes that blame the keys themselves, whoever sends them (docs/s3.md 2).
-const KEY_ERROR_CODES: [&str; 5] = [
-    "InvalidAccessKeyId",
-    "SignatureDoesNotMatch",
-    "ExpiredToken",
-    "InvalidTokenId",
-    "XAdminUserNotFound",
-];
 
 /// Consumes the content of one object.
 pub trait ObjectSink {
@@ -219,21 +212,10 @@ impl Bucket {
             &request.redactor,
         );
 
-        let code = parsed.code.as_deref().unwrap_or("no code");
-        let message = format!("the storage does not return an object ({status} {code})");
+        let error = refusal_error(ReadKind::Get, status, parsed.code.as_deref());
         match status {
-            _ if KEY_ERROR_CODES.contains(&code) => {
-                AttemptError::Permanent(RequestError::new(ErrorReason::Unauthorized, message))
-            }
-            403 => AttemptError::Permanent(
-                RequestError::new(ErrorReason::Forbidden, message)
-                    .hint("allow `s3:GetObject` on the bucket and its prefix"),
-            ),
-            404 => AttemptError::Permanent(RequestError::new(ErrorReason::Absent, message)),
-            429 | 500.. => {
-                AttemptError::Transient(RequestError::new(ErrorReason::CannotTell, message))
-            }
-            _ => AttemptError::Permanent(RequestError::new(ErrorReason::CannotTell, message)),
+            429 | 500.. => AttemptError::Transient(error),
+            _ => AttemptError::Permanent(error),
         }
     }
 }

@@ -9,6 +9,7 @@ use quick_xml::events::Event;
 use reqwest::Client;
 
 use super::bucket::Bucket;
+use super::refusal::{ReadKind, refusal_error};
 use super::request::S3Request;
 use super::response::S3Response;
 use super::send::send_and_read;
@@ -124,16 +125,7 @@ async fn fetch_page(
         return parse_page(&String::from_utf8_lossy(&body)).ok_or_else(not_a_list);
     }
 
-    let code = code.unwrap_or_else(|| "no code".to_owned());
-    let message = format!("the storage refuses to list the objects ({status} {code})");
-    Err(if status == 403 {
-        RequestError::new(ErrorReason::Forbidden, message)
-            .hint("allow `s3:ListBucket` on the bucket and its prefix")
-    } else if code == "NoSuchBucket" {
-        RequestError::new(ErrorReason::Absent, message)
-    } else {
-        RequestError::new(ErrorReason::CannotTell, message)
-    })
+    Err(refusal_error(ReadKind::List, status, code.as_deref()))
 }
 
 /// Parses a `ListBucketResult`. Returns `None` for any other document and for an incomplete one.

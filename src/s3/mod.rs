@@ -19,6 +19,7 @@ mod location;
 mod multipart;
 mod permissions;
 mod policy;
+mod refusal;
 mod request;
 mod request_kind;
 mod response;

@@ -110,6 +110,17 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
         refusal: None,
     };
 
+    for (cluster, plan) in report.clusters.iter_mut().zip(&recovery.plan.clusters) {
+        let context = recovery.config.context(&plan.cluster.id);
+        for hint in cluster
+            .findings
+            .iter_mut()
+            .filter_map(|finding| finding.hint.as_mut())
+        {
+            request.pass_keys_to_verify(hint, context);
+        }
+    }
+
     // Make every suggested command point at the repository of this run.
     let cluster_findings = report
         .clusters

@@ -65,6 +65,27 @@ impl RecoveryRequest {
             .append(&selection)
     }
 
+    /// Gives a suggested `verify` the keys and the API server of this run. Without keys, it would not
+    /// see that a backup is damaged, and would reuse it instead of taking a new one.
+    pub(super) fn pass_keys_to_verify(&self, hint: &mut Hint, configured_context: Option<&str>) {
+        let Hint::Command(command) = hint else { return };
+        if !command.is_leeward(Subcommand::Verify) || !self.keys.has_keys() {
+            return;
+        }
+
+        let access = self.access.as_ref();
+        let access_flags = access.map(|access| access.to_flags_for(configured_context));
+        **command = command
+            .clone()
+            .append(&access_flags.unwrap_or_default())
+            .optional_flag("--secrets", self.keys.reads_secrets.then_some("values"))
+            .optional_flag(
+                "--credentials",
+                self.keys.credentials.as_deref().map(Path::display),
+            )
+            .optional_flag("--ca-file", self.keys.ca_file.as_deref().map(Path::display));
+    }
+
     fn start_command(
         &self,
         subcommand: Subcommand,

@@ -157,7 +157,7 @@ fn each_cluster_is_checked_on_its_own_site_and_the_worst_comes_first() {
     let expected = "\
 Failed: 1 of 2 backups complete, 1 damaged; us:shop/db needs a new full backup
 
-us:shop/db: no backup can be restored
+us:shop/db: none of these backups can be restored
   damaged   `daily`: chunk `ibdata1.00000000000000000001` is missing
 BACKUP  DATA     BINLOGS  FINISHED (UTC)       RESTORES UNTIL
 daily   damaged  -        2026-11-22 03:05:00  -

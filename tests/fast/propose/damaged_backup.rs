@@ -19,9 +19,10 @@ fn resume_refuses_a_damaged_backup_and_warns_without_keys() {
         for flags in ["", "--confirmed-backup test"] {
             let findings = incident.findings("resume", &format!("{WITH_KEYS} {flags}"));
             let hint = findings.assert_has("refuse", "backup-damaged", "Backup `test`");
-            assert_eq!(
-                hint,
-                "leeward verify --incident down --cluster eu:shop/db --test-backup"
+            let verify = "leeward verify --incident down --cluster eu:shop/db --test-backup ";
+            assert!(
+                hint.starts_with(verify) && hint.ends_with(" --secrets values"),
+                "{hint}"
             );
         }
 
@@ -45,7 +46,7 @@ fn failback_refuses_a_gap_after_its_backup_and_damage() {
     incident.add_binlog("new-binlogs", "131-140");
     let findings = incident.findings("failback", WITH_KEYS);
     let hint = findings.assert_has("refuse", "binlog-gap", "`new-binlogs`");
-    assert!(hint.ends_with("--test-backup --storage old"), "{hint}");
+    assert!(hint.contains("--test-backup --storage old "), "{hint}");
 
     incident.damage("at-home", "old");
     let run = incident.merge("failback", WITH_KEYS);

@@ -60,7 +60,7 @@ const DAMAGE: [(Change, &str); 11] = [
     ),
     (
         |objects, path| drop(objects.remove(&format!("{path}.md5"))),
-        "`.md5` is missing, which an upload writes last",
+        "the `.md5` manifest is missing: the upload did not finish, or a deletion has begun",
     ),
     (
         |objects, path| {

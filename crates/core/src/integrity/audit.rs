@@ -90,7 +90,7 @@ impl<'a> Audit<'a> {
         audit.check_required_files(&backup.data);
         if backup.data.manifest.is_none() {
             audit.record(DamageKind::NoManifest, || {
-                "`.md5` is missing, which an upload writes last".to_owned()
+                "the `.md5` manifest is missing: the upload did not finish, or a deletion has begun".to_owned()
             });
         }
 

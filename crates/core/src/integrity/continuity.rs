@@ -102,6 +102,9 @@ impl Continuity {
 impl fmt::Display for Continuity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Continuous(replay) if replay.transactions == 0 => {
+                f.write_str("reach the backup, and have no later transaction yet")
+            }
             Self::Continuous(replay) => {
                 write!(f, "continue the backup by {}", count(replay.transactions))?;
                 (replay.until).map_or(Ok(()), |time| write!(f, ", until {time}"))

@@ -1,7 +1,7 @@
 //! Combines the results for all backups of a cluster: which one to restore, and which times can be
 //! restored at all.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -96,7 +96,11 @@ fn collect_gaps(backups: &[(&str, &Restorability)]) -> Vec<Gap> {
             }
         }
     }
-    by_end.into_values().collect()
+
+    // Two locations can lack the same transactions.
+    let mut seen = BTreeSet::new();
+    let gaps = by_end.into_values();
+    gaps.filter(|gap| seen.insert(gap.gtids.clone())).collect()
 }
 
 /// Returns the backup whose restore loses the least data, among those that may be restorable.

@@ -173,6 +173,10 @@ impl SuggestedCommand {
         self
     }
 
+    pub fn is_leeward(&self, subcommand: Subcommand) -> bool {
+        self.program == Program::Leeward(subcommand)
+    }
+
     /// Returns whether the command cannot work without the user's repository.
     pub(super) fn requires_repository(&self) -> bool {
         use Subcommand::{Key, Plan, Preview, Propose, Status, Verify, Withdraw};

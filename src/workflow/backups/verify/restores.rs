@@ -79,7 +79,7 @@ impl RestoreWriter<'_> {
                 Ok(restore) => text.extend(["---\n", &restore]),
                 // Only the first restore is applied, so a problem with another one does not block it.
                 Err(error) if index > 0 => {
-                    notes.push(format!("`{}` has no restore: {error}", backup.name))
+                    notes.push(format!("`{}` has no restore: {error}", backup.name));
                 }
                 Err(error) => return Err(error),
             }

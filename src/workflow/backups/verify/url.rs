@@ -11,7 +11,7 @@ use super::search::{SearchResult, search};
 use super::{VerificationOutcome, VerificationRequest};
 use crate::failure::{Failure, external, refused};
 use crate::integrity::{
-    Binlog, FoundBackup, FoundCluster, Unchecked, backup_start_time, cluster_in_name,
+    Binlog, FoundBackup, FoundCluster, StoredBinlog, Unchecked, backup_start_time, cluster_in_name,
     pair_with_binlogs,
 };
 use crate::model::live::{ErrorReason, RequestError};
@@ -93,27 +93,21 @@ pub(super) fn verify(
         }
     };
     let binlogs_url = binlogs_url.as_ref().unwrap_or(&backups_url);
-    let mut folders = Vec::new();
-    for (folder, stored) in binlog_folders {
-        let label = binlogs_url.label(&folder);
-        match read_gtid_sets(&binlogs_url.bucket, stored) {
-            Ok(binlogs) => folders.push(ReadBinlogs { label, binlogs }),
-            Err(error) => unchecked.push(Unchecked {
-                message: format!("binlogs in `{label}`: {}", error.message),
-                ..error
-            }),
-        }
-    }
+    let folders = read_binlogs(binlogs_url, binlog_folders, &mut unchecked);
 
     let mut notes = Vec::new();
     let mut clusters = Vec::new();
     for found in pair(&backups, &folders) {
         let own: Vec<&ReadBackup> = found.backups.iter().map(|index| &backups[*index]).collect();
+        let name = format!(
+            "{} in `{}`",
+            cluster_in_name(&own[0].name),
+            backups_url.label(&own[0].folder)
+        );
         if found.timeline_count > 1 {
             notes.push(format!(
-                "{}: the backups have {} Galera UUIDs. Either the cluster was restored, or several clusters with this name \
+                "{name}: the backups have {} Galera UUIDs. Either the cluster was restored, or several clusters with this name \
                  wrote here: make sure that the backup you restore is yours",
-                cluster_in_name(&own[0].name),
                 found.timeline_count
             ));
         }
@@ -126,7 +120,6 @@ pub(super) fn verify(
             if source.binlogs_url.is_some() || reason.reason != ErrorReason::Absent {
                 reasons.push(reason);
             } else {
-                let name = cluster_in_name(&own[0].name);
                 notes.push(format!(
                     "{name}: {}; `--binlogs-url` names another location",
                     reason.message
@@ -148,13 +141,17 @@ pub(super) fn verify(
 
     let mut report = BackupVerificationReport::new(clusters, unchecked, request.options.now);
     let in_need = (report.clusters.iter()).find(|cluster| cluster.needs_full_backup);
-    report.next = in_need.map(|cluster| {
-        format!(
-            "if `{}` still runs, take a new full backup of it",
-            cluster.cluster
-        )
-        .into()
-    });
+    let label = in_need.map(|cluster| report.label(cluster));
+    report.next =
+        label.map(|name| format!("if `{name}` still runs, take a new full backup of it").into());
+
+    let has_namespace = request
+        .cluster
+        .as_ref()
+        .is_some_and(|name| name.contains('/'));
+    if has_namespace && report.clusters.len() > 1 {
+        notes.push("a bucket shows no namespaces, so `--cluster` selects by name; a folder in `--url` narrows it".to_owned());
+    }
 
     if let Some(restore) = &source.restore {
         let writer = RestoreWriter {
@@ -268,6 +265,26 @@ fn read_backups(url: &OpenUrl, paths: &[String], options: CheckOptions) -> Vec<R
 
     backups.sort_by_key(|backup| backup.inspected.started_at());
     backups
+}
+
+/// Reads the GTID sets in each folder. A folder that cannot be read is added to `unchecked`.
+fn read_binlogs(
+    binlogs_url: &OpenUrl,
+    binlog_folders: Vec<(String, Vec<StoredBinlog>)>,
+    unchecked: &mut Vec<Unchecked>,
+) -> Vec<ReadBinlogs> {
+    let mut folders = Vec::new();
+    for (folder, stored) in binlog_folders {
+        let label = binlogs_url.label(&folder);
+        match read_gtid_sets(&binlogs_url.bucket, stored) {
+            Ok(binlogs) => folders.push(ReadBinlogs { label, binlogs }),
+            Err(error) => unchecked.push(Unchecked {
+                message: format!("binlogs in `{label}`: {}", error.message),
+                ..error
+            }),
+        }
+    }
+    folders
 }
 
 fn pair(backups: &[ReadBackup], folders: &[ReadBinlogs]) -> Vec<FoundCluster> {

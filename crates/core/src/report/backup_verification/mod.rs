@@ -90,6 +90,20 @@ pub struct CheckedCluster {
 }
 
 impl BackupVerificationReport {
+    /// Returns the name of a cluster, with its source if another cluster has the same name.
+    pub fn label(&self, cluster: &ClusterVerification) -> String {
+        let mut namesakes = self
+            .clusters
+            .iter()
+            .filter(|other| other.cluster == cluster.cluster);
+        match &cluster.source {
+            Some(source) if namesakes.nth(1).is_some() => {
+                format!("{} in {source}", cluster.cluster)
+            }
+            _ => cluster.cluster.clone(),
+        }
+    }
+
     pub fn new(
         mut clusters: Vec<ClusterVerification>,
         unchecked: Vec<Unchecked>,

@@ -40,10 +40,13 @@ pub(super) fn render(report: &BackupVerificationReport, with_details: bool) -> S
 
     for cluster in &report.clusters {
         writer.line("");
-        write_decision(&mut writer, cluster, report.checked_at);
-        // In a bucket, only their folders tell clusters with the same name apart.
-        let with_name = (report.clusters.iter()).filter(|other| other.cluster == cluster.cluster);
-        if with_details || with_name.count() > 1 {
+        write_decision(
+            &mut writer,
+            &report.label(cluster),
+            cluster,
+            report.checked_at,
+        );
+        if with_details {
             writer.rows("source", &cluster.source);
         }
         write_problems(&mut writer, cluster);
@@ -76,15 +79,19 @@ fn headline(report: &BackupVerificationReport) -> String {
         }
     }
 
+    if report.verdict == IntegrityVerdict::Failed && count("damaged") == 0 {
+        parts.push("but the binlogs do not continue the best one".to_owned());
+    }
+
     let verdict = match report.verdict {
         IntegrityVerdict::Passed => "Passed",
         IntegrityVerdict::NotChecked => "Not fully checked",
         IntegrityVerdict::Failed => "Failed",
     };
     let counts = format!("{verdict}: {}", parts.join(", "));
-    let in_need: Vec<&str> = (report.clusters.iter())
+    let in_need: Vec<String> = (report.clusters.iter())
         .filter(|cluster| cluster.needs_full_backup)
-        .map(|cluster| cluster.cluster.as_str())
+        .map(|cluster| report.label(cluster))
         .collect();
     match in_need.as_slice() {
         [] => counts,
@@ -96,13 +103,19 @@ fn headline(report: &BackupVerificationReport) -> String {
     }
 }
 
-fn write_decision(writer: &mut TextWriter, cluster: &ClusterVerification, now: Timestamp) {
-    let name = &cluster.cluster;
+fn write_decision(
+    writer: &mut TextWriter,
+    name: &str,
+    cluster: &ClusterVerification,
+    now: Timestamp,
+) {
     let Some(best) = cluster.best() else {
-        let decision = if cluster.backups.is_empty() && !cluster.unchecked.is_empty() {
-            "not checked"
+        let decision = if !cluster.backups.is_empty() {
+            "none of these backups can be restored"
+        } else if cluster.unchecked.is_empty() {
+            "there is no backup to check"
         } else {
-            "no backup can be restored"
+            "not checked"
         };
         writer.styled_sentence(Style::Error, &format!("{name}: {decision}"));
         return;
@@ -160,7 +173,6 @@ fn write_problems(writer: &mut TextWriter, cluster: &ClusterVerification) {
         let continuity = best.active_binlogs().map(|check| &check.continuity);
         let warning = match continuity {
             Some(Continuity::Gap { .. }) => None,
-            Some(Continuity::Pending) => best.pitr_source().err(),
             _ => best.binlog_break(),
         };
         writer.rows(WARNING, warning);
@@ -169,14 +181,23 @@ fn write_problems(writer: &mut TextWriter, cluster: &ClusterVerification) {
 
 fn describe_gap(gap: &Gap, cluster: &ClusterVerification) -> String {
     let transactions = pluralize(gap.transactions, "transaction is", "transactions are");
-    let from = gap.from.map_or("a backup".to_owned(), format_time);
+    let mut checks = cluster
+        .backups
+        .iter()
+        .flat_map(|backup| &backup.restorability.binlogs);
+    let has_unread = checks.any(|check| matches!(check.continuity, Continuity::NotChecked(_)));
+    let scope = if has_unread { " that was checked" } else { "" };
     let status = if cluster.timeline.is_closed(gap) {
         "; a newer backup has them"
     } else {
         ""
     };
     let to = format_time(gap.to);
-    format!("{transactions} in no binlog, between {from} and {to} UTC{status}")
+    let period = match gap.from {
+        Some(from) => format!("between {} and {to}", format_time(from)),
+        None => format!("before {to}"),
+    };
+    format!("{transactions} in no binlog{scope}, {period} UTC{status}")
 }
 
 fn write_ranges(writer: &mut TextWriter, cluster: &ClusterVerification) {
@@ -289,6 +310,7 @@ fn binlog_state(result: &Restorability) -> &'static str {
         Some(_) if result.pitr_refused => "refused",
         Some(Continuity::Continuous(_)) => "continuous",
         Some(Continuity::Superseded { .. }) => "superseded",
+        Some(Continuity::Pending) if result.pitr_source().is_ok() => "continuous",
         Some(Continuity::Pending) => "pending",
         Some(Continuity::NotChecked(_)) => "unchecked",
     }
