@@ -98,6 +98,10 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
         )?;
     }
 
+    notes.extend(subject_checks::describe_refused_key_file(
+        request, &diagnosis, &subject,
+    ));
+
     let cluster = find_declared_cluster(request, &git, &subject);
     let follow_ups = FollowUps::new(request, cluster, &subject);
     let cluster_names: Vec<String> = subject

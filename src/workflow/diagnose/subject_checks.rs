@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::{DiagnoseRequest, DiagnosisSubject, ProbeScope};
-use crate::diagnose::{Diagnosis, Evidence};
+use crate::diagnose::{Diagnosis, Evidence, Remedy, is_probe};
 use crate::model::backup::Storage;
 use crate::workflow::declared_clusters::{DeclaredClusters, LazyRepository};
 
@@ -180,4 +180,28 @@ pub(super) fn describe_probe_fallback(
         )),
         Err(_) => None,
     }
+}
+
+/// Returns a note if the only evidence for a rotation is a probe with the key of a local file.
+pub(super) fn describe_refused_key_file(
+    request: &DiagnoseRequest,
+    diagnosis: &Diagnosis,
+    subject: &DiagnosisSubject,
+) -> Option<String> {
+    let leading = &diagnosis.leading_suspect;
+    let is_from_probe = (leading.citations.iter()).all(|citation| is_probe(&citation.source));
+    if leading.cause.remedy() != Remedy::Rotate || !is_from_probe {
+        return None;
+    }
+
+    let storage = subject.storage.as_deref()?;
+    let files = &request.probe.credentials;
+    let find = |name: Option<&str>| files.iter().find(|file| file.storage.as_deref() == name);
+    // Otherwise the probe may have used the Secret in place of a file that names no storage.
+    let uses_default = !request.reads_secrets || request.subject.storage.is_some();
+    let file = find(Some(storage)).or_else(|| find(None).filter(|_| uses_default))?;
+    Some(format!(
+        "the refused key is from the file `{}`, not from the Secret of storage `{storage}`: check the file before you rotate keys",
+        file.path.display()
+    ))
 }

@@ -135,8 +135,8 @@ fn details_show_the_cluster_state_its_backups_and_missed_runs() {
                 has; their changes are then lost until the next full backup
                 at risk now: the changes of the last 3 d 8 h. The operator reports a restore point at
                 2026-11-23 00:04 UTC (end of `cron-1`)
-                not checked: whether that restore works: `status` and `diagnose` check it with
-                `--read-secrets`
+                not checked: whether that restore works: `leeward backups --verify --read-secrets`
+                checks it
                 newest backup: 2026-11-23 00:04 UTC (`daily-minio-a-1122` on `minio-b-daily`)
                 point in time: off
                 missed: `daily-minio-a-1122`: 1 backup failed (first 2026-11-24 00:00 UTC), 2 runs did

@@ -87,7 +87,7 @@ fn without_keys_the_time_is_only_the_report_of_the_operator() {
     let text = unwrapped(&run);
     assert!(
         text.contains("The operator reports a restore point at 2026-11-22 11:41 UTC")
-            && text.contains("check it with `--read-secrets`")
+            && text.contains("`leeward backups --verify --read-secrets` checks it")
             && !text.contains("You can restore"),
         "{run:?}"
     );
@@ -210,6 +210,23 @@ fn a_storage_that_hangs_is_reported_as_not_checked_in_time() {
         run.code == 0
             && text.contains("unchecked backup `first`: the storage did not")
             && !text.contains("You can restore"),
+        "{run:?}"
+    );
+}
+
+#[test]
+fn binlogs_that_do_not_reach_an_old_backup_are_named() {
+    let stored = StoredSites::resumed();
+    stored.site("eu").add_backup("first", "10:30", 100);
+    stored.site("us").add_backup("first", "11:58", 100);
+
+    let run = status(&stored, &["--read-secrets"]);
+
+    let text = unwrapped(&run);
+    assert!(
+        run.code == 0
+            && text.contains("eu:shop/db: no binlog on `new-binlogs` reaches backup `first`")
+            && !text.contains("us:shop/db: no binlog"),
         "{run:?}"
     );
 }

@@ -21,7 +21,8 @@ use super::probe_comparison::{
     Contradiction, Mismatch, ProbeSummary, find_contradiction, summarize_probes,
 };
 use super::suspect::Suspect;
-use super::unrestorable::find_unrestorable;
+use super::unrestorable::apply_restorability;
+use super::unused_storages::{is_failed_unused_probe, retired_locations, unused_storage_notes};
 
 /// The result of [`diagnose`].
 #[derive(Debug, Clone, PartialEq)]
@@ -67,7 +68,9 @@ fn diagnose_logs(evidence: &Evidence) -> Diagnosis {
     let is_ambiguous = is_failed_storage_ambiguous(&evidence.logs, failed_storage);
     // If it is unclear which storage the errors are about, no storage's probe can be used.
     let is_unrelated = |log: &Log| {
-        is_probe_of_other_storage(log, failed_storage) || (is_ambiguous && is_storage_probe(log))
+        is_probe_of_other_storage(log, failed_storage)
+            || (is_ambiguous && is_storage_probe(log))
+            || (failed_storage.is_none() && is_failed_unused_probe(log))
     };
 
     let logs: Vec<_> = evidence
@@ -155,11 +158,21 @@ fn build_diagnosis(
     if let Some(observed) = &evidence.observed {
         downgrade_if_no_backup_is_due(&mut leading, observed);
         if leading.cause == Cause::Healthy {
-            leading = find_unrestorable(observed).unwrap_or(leading);
+            apply_restorability(&mut leading, observed);
         }
     }
     other_failures.retain(|other| other.suspect.cause != Cause::Healthy);
     other_failures.sort_by_key(|other| Reverse(other.suspect.confidence));
+
+    let diagnosed: Vec<&String> = (evidence.storage.iter())
+        .chain(
+            context
+                .iter()
+                .filter_map(|context| context.storages.first()),
+        )
+        .chain(other_failures.iter().flat_map(|other| &other.storages))
+        .collect();
+    notes.extend(unused_storage_notes(evidence, &diagnosed));
 
     let probes = summarize_probes(&evidence.logs);
     Diagnosis {
@@ -281,7 +294,7 @@ fn location_to_diagnose(observed: &Observed, requested_storage: Option<&str>) ->
 }
 
 /// Returns the locations with a failing Backup, a missed run or a failing binlog collector, most
-/// recent failure first.
+/// recent failure first. Locations that backups have left do not count.
 pub(super) fn failing_locations(observed: &Observed) -> Vec<String> {
     let collector_location = observed
         .backup_spec
@@ -300,7 +313,12 @@ pub(super) fn failing_locations(observed: &Observed) -> Vec<String> {
     };
 
     let mut failing = Vec::new();
+    let retired = retired_locations(observed);
     for location in all_locations(observed) {
+        if retired.contains(&location) {
+            continue;
+        }
+
         let history = LocationHistory::new(observed, &location);
         let last_failed_backup = history
             .failing_backups

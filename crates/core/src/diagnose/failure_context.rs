@@ -10,6 +10,7 @@ use super::history::{LocationHistory, all_locations, is_collector_failing};
 use super::observed::{FailedRead, Observed};
 use super::obstacle::find_obstacles;
 use super::suspect::Suspect;
+use super::unused_storages::retired_locations;
 use crate::model::finding::Finding;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 
@@ -172,7 +173,8 @@ fn last_good(observed: &Observed, location: &str) -> Option<LastGoodBackup> {
     })
 }
 
-/// Returns the Backups at `location` whose data will be deleted as soon as the storage works again.
+/// Returns the Backups whose data will be deleted as soon as the storage works again: those at
+/// `location`, and those at the locations that backups have left.
 fn pending_deletions(
     observed: &Observed,
     location: &str,
@@ -198,8 +200,11 @@ fn pending_deletions(
         })
     };
 
+    let mut retired = retired_locations(observed);
+    retired.retain(|other| other != location);
     let overdue = observed
         .backups_at(location)
+        .chain(retired.iter().flat_map(|other| observed.backups_at(other)))
         .filter(is_overdue)
         .filter(|backup| !backup.destination.is_empty());
     overdue.filter_map(to_pending_deletion).collect()

@@ -42,6 +42,7 @@ mod suspect;
 #[cfg(test)]
 mod tests;
 mod unrestorable;
+mod unused_storages;
 mod uploads;
 
 pub use cause::{Cause, Confidence, Remedy, Side};

@@ -1,12 +1,25 @@
-//! Replaces `Healthy` if backups succeed but the newest one cannot be restored up to the present.
+//! Replaces or weakens `Healthy` if backups succeed but the newest one cannot be restored up to the
+//! present.
 
 use super::cause::{Cause, Confidence};
+use super::clock::UnusableBackup;
 use super::observed::Observed;
 use super::suspect::{Citation, Suspect};
 
-/// Returns the cause `NotRestorable` if the newest backup is damaged or a gap follows it.
-pub(super) fn find_unrestorable(observed: &Observed) -> Option<Suspect> {
-    let backup = observed.risk_clock(&[])?.unusable_backup?;
+/// Changes `healthy` to `NotRestorable` if the newest backup is damaged or a gap follows it.
+/// Overdue binlogs only lower the confidence, because an idle database uploads none.
+pub(super) fn apply_restorability(healthy: &mut Suspect, observed: &Observed) {
+    let Some(clock) = observed.risk_clock(&[]) else {
+        return;
+    };
+    if let Some(backup) = clock.unusable_backup {
+        *healthy = not_restorable(backup);
+    } else if clock.overdue_binlogs.is_some() {
+        healthy.confidence = healthy.confidence.min(Confidence::Likely);
+    }
+}
+
+fn not_restorable(backup: UnusableBackup) -> Suspect {
     let citation = Citation {
         source: format!("Backup {}", backup.name),
         line: None,
@@ -15,7 +28,7 @@ pub(super) fn find_unrestorable(observed: &Observed) -> Option<Suspect> {
         documented_in: "restorability.md".to_owned(),
     };
 
-    Some(Suspect {
+    Suspect {
         cause: Cause::NotRestorable,
         confidence: Confidence::Certain,
         operations: Vec::new(),
@@ -23,5 +36,5 @@ pub(super) fn find_unrestorable(observed: &Observed) -> Option<Suspect> {
         citations: vec![citation],
         line_count: 1,
         is_from_outside: false,
-    })
+    }
 }

@@ -5,11 +5,17 @@
 
 use std::collections::BTreeMap;
 
+use jiff::{SignedDuration, Timestamp};
 use serde::Serialize;
 use serde_json::Value;
 
 use super::location::{canonical_endpoint, canonical_endpoint_in_region};
 use crate::failure::{Failure, refused};
+
+/// How long a binlog collector may take to start.
+pub(crate) const COLLECTOR_GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(5);
+/// The operator's default for `pitr.timeBetweenUploads`.
+const DEFAULT_UPLOAD_INTERVAL: SignedDuration = SignedDuration::from_mins(1);
 
 /// A parsed `spec.backup`.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -132,6 +138,15 @@ impl Schedule {
 }
 
 impl PitrSpec {
+    /// Returns the time by which a working collector has uploaded the binlog that was open at `time`.
+    pub fn upload_deadline(&self, time: Timestamp) -> Timestamp {
+        let seconds = self.value["timeBetweenUploads"].as_f64();
+        let interval = seconds.and_then(|seconds| SignedDuration::try_from_secs_f64(seconds).ok());
+        let wait =
+            COLLECTOR_GRACE_PERIOD.saturating_add(interval.unwrap_or(DEFAULT_UPLOAD_INTERVAL));
+        time.saturating_add(wait).unwrap_or(time)
+    }
+
     /// Returns whether PITR is enabled with `resources` that set neither a memory request nor a
     /// memory limit. This makes the operator panic, unless `resources` is empty (docs/operator.md
     /// 1).

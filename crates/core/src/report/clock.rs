@@ -234,9 +234,12 @@ fn describe_risk(clock: &RiskClock) -> Option<String> {
     } else {
         "The operator reports a restore point at"
     };
+    let period = match seconds {
+        ..60 => "minute".to_owned(),
+        _ => format_duration(seconds),
+    };
     let risk = format!(
-        "the changes of the last {}. {claim} {}",
-        format_duration(seconds),
+        "the changes of the last {period}. {claim} {}",
         describe_point(point)
     );
     let Some(failed_storage) = &point.required_failed_storage else {

@@ -4,18 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 
 use super::{DesiredCluster, ProofCriteria, REQUIRED_SECRET_KEYS, TestBackup};
-use crate::model::backup::BackupSpec;
+use crate::model::backup::{BackupSpec, COLLECTOR_GRACE_PERIOD};
 use crate::model::incident::{Incident, Stage};
 use crate::model::observed::BackupObject;
-
-/// For this long after the change was applied, errors may come from a binlog collector that is
-/// still starting.
-const COLLECTOR_GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(5);
-/// The operator's default for `pitr.timeBetweenUploads`.
-const DEFAULT_UPLOAD_INTERVAL: SignedDuration = SignedDuration::from_mins(1);
 
 /// One stage of an incident for one cluster, according to Git.
 #[derive(Debug)]
@@ -89,15 +83,10 @@ impl ExpectedChange<'_> {
         applied_at: Timestamp,
         backup: &BackupObject,
     ) -> Timestamp {
-        let seconds = self.backup_spec().pitr.value["timeBetweenUploads"].as_f64();
-        let interval = seconds.and_then(|seconds| SignedDuration::try_from_secs_f64(seconds).ok());
-        let wait =
-            COLLECTOR_GRACE_PERIOD.saturating_add(interval.unwrap_or(DEFAULT_UPLOAD_INTERVAL));
-
         let start = backup
             .completed_at
             .map_or(applied_at, |time| time.max(applied_at));
-        start.saturating_add(wait).unwrap_or(start)
+        self.backup_spec().pitr.upload_deadline(start)
     }
 
     pub fn is_on_failed_storage(&self, backup: &BackupObject) -> bool {

@@ -51,7 +51,8 @@ pub(super) fn from_probes(spec: &BackupSpec, probes: &[(&str, ProbeLog)]) -> Opt
         .map(|(name, _)| (*name).to_owned())
 }
 
-/// Returns whether a diagnosis of this log alone blames anything.
+/// Returns whether a diagnosis of this log alone blames anything. It never blames a storage that
+/// nothing writes to.
 fn shows_failure(log: &ProbeLog) -> bool {
     let diagnosis = diagnose(&Evidence {
         logs: vec![scan_probe(PROBE_LOG_NAME, log)],

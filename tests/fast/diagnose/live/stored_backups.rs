@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::helpers::{cause_and_confidence, cause_name, field};
 use crate::support::http::Response;
 use crate::support::repo::Run;
-use crate::support::s3::KEY_FILE;
+use crate::support::s3::{KEY_FILE, s3_error};
 use crate::support::stored_sites::{StoredSites, unwrapped};
 
 const JSON_WITH_SECRETS: [&str; 3] = ["--read-secrets", "--format", "json"];
@@ -101,6 +101,8 @@ fn a_damaged_newest_backup_is_named_and_an_older_one_is_restored() {
         text.starts_with("NotRestorable: ")
             && text.contains("damaged do not restore `manual`: ")
             && text.contains("You can restore to 2026-11-22 09:01 UTC (binlogs after `nightly`)")
+            && text.contains("a restore has to start from an older backup")
+            && !text.contains("only a new full backup")
             && !text.contains("failover"),
         "{run:?}"
     );
@@ -116,7 +118,7 @@ fn without_keys_or_probes_the_time_is_only_the_report_of_the_operator() {
         let text = unwrapped(&run);
         assert!(
             text.contains("The operator reports a restore point at 2026-11-22 09:41 UTC")
-                && text.contains("check it with `--read-secrets`")
+                && text.contains("`leeward backups --verify --read-secrets` checks it")
                 && !text.contains("You can restore"),
             "{run:?}"
         );
@@ -185,4 +187,76 @@ fn a_storage_that_hangs_does_not_extend_the_time_limit() {
     let data = field(&run, "/clock/0/checked_backups/0/restorability/data");
     assert_eq!(data["reason"], "timed-out", "{run:?}");
     assert_eq!(field(&run, "/clock/0/restorable/checked"), false);
+}
+
+#[test]
+fn overdue_binlogs_make_healthy_uncertain() {
+    let stored = StoredSites::start();
+    let eu = stored.site("eu");
+    eu.add_backup("nightly", "08:00", 100);
+    eu.set_backup_status("nightly", "latestRestorableTime", "2026-11-22T09:58:00Z");
+    stored.site("us").add_backup("nightly", "09:59", 100);
+
+    let run = diagnose(&stored, "eu", &JSON_WITH_SECRETS);
+    assert_eq!(cause_and_confidence(&run), "Healthy (likely)", "{run:?}");
+    let text = unwrapped(&diagnose(&stored, "eu", &["--read-secrets"]));
+    assert!(
+        text.contains("no binlog on `old-binlogs` reaches backup `nightly`")
+            && !text.contains("nothing to repair"),
+        "{text}"
+    );
+
+    // The first upload after the backup is not due yet.
+    let run = diagnose(&stored, "us", &JSON_WITH_SECRETS);
+    assert_eq!(cause_and_confidence(&run), "Healthy (certain)", "{run:?}");
+    let text = unwrapped(&diagnose(&stored, "us", &["--read-secrets"]));
+    assert!(text.contains("the changes of the last minute."), "{text}");
+}
+
+#[test]
+fn a_storage_that_backups_have_left_decides_the_cause_only_if_it_is_named() {
+    let stored = StoredSites::start();
+    let (eu, us) = (stored.site("eu"), stored.site("us"));
+    eu.add_backup("before", "01:00", 50);
+    eu.add_backup("failed", "02:00", 60);
+    eu.set_backup_status("failed", "state", "Failed");
+    us.add_backup("before", "01:00", 50);
+    stored.fail_over();
+    stored.resume();
+    add_gap(&stored);
+    eu.old.s3.set_response(s3_error(404, "NoSuchBucket"));
+
+    for (site, cause) in [("eu", "NotRestorable"), ("us", "Healthy")] {
+        let run = diagnose(&stored, site, &JSON_WITH_SECRETS);
+        assert_eq!(cause_name(&run), cause, "{run:?}");
+        assert_eq!(run.json()["site"]["last_good"]["name"], "nightly");
+        assert!(
+            run.stdout
+                .contains("storage `old` has failed, but no schedule"),
+            "{run:?}"
+        );
+        assert_eq!(run.stdout.contains("--test-backup"), site == "eu");
+    }
+
+    let flags = [&JSON_WITH_SECRETS[..], &["--storage", "old"]].concat();
+    let run = diagnose(&stored, "us", &flags);
+    assert_eq!(cause_name(&run), "BucketMissing", "{run:?}");
+}
+
+#[test]
+fn a_refused_key_from_a_file_is_attributed_to_the_file() {
+    let stored = StoredSites::start();
+    let s3 = &stored.site("eu").old.s3;
+    s3.set_response(s3_error(403, "SignatureDoesNotMatch"));
+    std::fs::write(stored.sites.repo.temp_dir().join("keys.env"), KEY_FILE).unwrap();
+
+    let run = diagnose(&stored, "eu", &["--credentials", "../keys.env"]);
+    assert!(run.stdout.starts_with("SecretKeyWrong"), "{run:?}");
+    assert!(
+        run.stderr.contains("from the file `../keys.env`"),
+        "{run:?}"
+    );
+
+    let run = diagnose(&stored, "eu", &["--read-secrets"]);
+    assert!(!run.stderr.contains("from the file"), "{run:?}");
 }

@@ -13,7 +13,9 @@ pub use caveats::{assumptions, unknowns, warnings};
 pub use deadlines::{ActBefore, BinlogClock, Expiries, FirstLoss};
 pub use facts::{BucketRules, ClockFacts, LiveBackupState, ReplacedSchedule};
 pub use missed::MissedRuns;
-pub use restore_points::{PitrCoverage, PitrState, RestorePoint, SuccessfulBackup, UnusableBackup};
+pub use restore_points::{
+    OverdueBinlogs, PitrCoverage, PitrState, RestorePoint, SuccessfulBackup, UnusableBackup,
+};
 
 use jiff::{SignedDuration, Timestamp};
 use schemars::JsonSchema;
@@ -44,6 +46,9 @@ pub struct RiskClock {
     /// The newest successful backup, if a new full backup is needed in its place.
     #[serde(default)]
     pub unusable_backup: Option<UnusableBackup>,
+    /// Set if no binlog in the bucket reaches the newest backup although an upload was due.
+    #[serde(default)]
+    pub overdue_binlogs: Option<OverdueBinlogs>,
     /// The results for the backups that were checked in their buckets, newest first. Empty without
     /// keys.
     #[serde(default)]
@@ -156,6 +161,9 @@ pub fn compute(facts: &ClockFacts<'_>) -> RiskClock {
         oldest_backup: good_backups.first().cloned(),
         newest_on_working_storage: restore_points::newest_on_working_storage(facts, &good_backups),
         unusable_backup: restore_points::unusable_backup(facts),
+        overdue_binlogs: good_backups
+            .last()
+            .and_then(|newest| restore_points::overdue_binlogs(facts, newest)),
         checked_backups: facts.checked_backups.clone(),
         point_in_time: restore_points::pitr_coverage(facts),
         at_risk_seconds: restore_point.as_ref().map(age_in_seconds),

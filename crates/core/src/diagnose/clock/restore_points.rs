@@ -59,6 +59,18 @@ pub struct UnusableBackup {
     pub reason: String,
 }
 
+/// Binlogs that do not reach the newest backup although an upload was due. Either the collector is
+/// not uploading, or the database has had no writes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct OverdueBinlogs {
+    /// The name of the Backup.
+    pub backup: String,
+    /// The storage that the collector writes to.
+    pub storage: String,
+    /// When the upload was due.
+    pub due_at: Timestamp,
+}
+
 /// The status of point-in-time recovery.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Pitr")]
@@ -208,6 +220,22 @@ pub(super) fn unusable_backup(facts: &ClockFacts<'_>) -> Option<UnusableBackup> 
     Some(UnusableBackup {
         name: backup.meta.name.clone(),
         reason: (facts.checked_backups).replacement_reason(backup, facts.backup)?,
+    })
+}
+
+/// Returns the overdue upload, if no binlog in the bucket reaches `newest`.
+pub(super) fn overdue_binlogs(
+    facts: &ClockFacts<'_>,
+    newest: &SuccessfulBackup,
+) -> Option<OverdueBinlogs> {
+    let result = facts.checked_backups.get(&newest.name)?;
+    let storage = &result.active_binlogs()?.storage;
+    let due_at = facts.backup.pitr.upload_deadline(newest.completed_at);
+
+    (result.pending_binlogs().is_some() && facts.now > due_at).then(|| OverdueBinlogs {
+        backup: newest.name.clone(),
+        storage: storage.clone(),
+        due_at,
     })
 }
 

@@ -9,7 +9,7 @@ use crate::report::writer::{INDENT, TextWriter};
 use crate::suggestion::Hint;
 
 const NEEDS_KEYS: &str =
-    "whether that restore works: `status` and `diagnose` check it with `--read-secrets`";
+    "whether that restore works: `leeward backups --verify --read-secrets` checks it";
 const TAKE_BACKUP: &str = "; take a new full backup";
 
 /// Writes the damage and the gaps of every cluster.
@@ -42,7 +42,7 @@ pub(super) fn write_unchecked(writer: &mut TextWriter, clocks: &[&ClockReport]) 
     }
 }
 
-/// Returns a label and a sentence for each damaged backup and each gap.
+/// Returns a label and a sentence for each damaged backup, each gap and overdue binlogs.
 pub(super) fn describe_defects(clock: &RiskClock) -> Vec<(&'static str, String)> {
     let checked = &clock.checked_backups;
     let unusable = clock.unusable_backup.as_ref();
@@ -73,6 +73,16 @@ pub(super) fn describe_defects(clock: &RiskClock) -> Vec<(&'static str, String)>
     if let Some(backup) = broken.filter(|_| !is_break_described) {
         let text = format!("after `{}`, {}{TAKE_BACKUP}", backup.name, backup.reason);
         rows.push(("gap", text));
+    }
+
+    if let Some(overdue) = &clock.overdue_binlogs {
+        let text = format!(
+            "no binlog on `{}` reaches backup `{}`, although an upload was due by {}: the collector is not uploading, or the database has had no writes",
+            overdue.storage,
+            overdue.backup,
+            format_time(overdue.due_at)
+        );
+        rows.push(("binlogs", text));
     }
     rows
 }

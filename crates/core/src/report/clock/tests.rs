@@ -59,7 +59,7 @@ fn details_start_with_the_deadline_and_end_with_assumptions() {
         [
             "act before: 2026-11-29 03:01 UTC: after that, nodes may purge binlogs that no storage has; their changes are then lost until the next full backup",
             "at risk now: the changes of the last 7 h 12 min. The operator reports a restore point at 2026-11-22 03:01 UTC (binlogs after `cron-a`)",
-            "not checked: whether that restore works: `status` and `diagnose` check it with `--read-secrets`",
+            "not checked: whether that restore works: `leeward backups --verify --read-secrets` checks it",
             "newest backup: 2026-11-21 03:07 UTC (`daily` on `minio-a`); the newest on another storage 2026-11-19 03:07 UTC (on `minio-b`)",
             "point in time: the operator reports binlogs until 2026-11-22 03:01 UTC",
             "missed: `daily`: 1 backup failed (first 2026-11-22 03:00 UTC), 2 runs did not start (first 2026-11-22 06:00 UTC)",

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::clock::ClockReport;
 use super::finding::FindingReport;
 use super::{Report, StyledText, next_step};
+use crate::diagnose::clock::PitrState;
 use crate::diagnose::{
     Cause, Citation, Confidence, Contradiction, Diagnosis, Evidence, FailureContext, FailurePeriod,
     LastGoodBackup, Mismatch, Observed, PendingDeletion, ProbeSummary, Remedy, Side, Suspect,
@@ -20,6 +21,8 @@ use crate::diagnose::{
 use crate::model::live::ErrorReason;
 use crate::suggestion::Hint;
 
+const ADVICE_OVERDUE_BINLOGS: &str = "if the database has had writes since the backup, find out from the log of the binlog collector why it does not upload";
+const ADVICE_OLDER_BACKUP: &str = "a new full backup replaces the damaged one; until then, a restore has to start from an older backup and replay its binlogs";
 /// For a buffer, which keeps backups on persistent volumes until an S3 storage is available.
 const ADVICE_BUFFER: &str = "move backups to volumes, because no other S3 storage is known; point-in-time recovery stays off until \
                         backups are on S3 again";
@@ -225,6 +228,7 @@ impl DiagnosisReport {
         let leading = &diagnosis.leading_suspect;
         let cause = leading.cause;
         let (remedy, advice) = choose_remedy(diagnosis);
+        let advice = advice_from_backups(cause, evidence).unwrap_or(advice);
 
         let report_all = |suspects: &[Suspect]| suspects.iter().map(SuspectReport::new).collect();
         let mut leading_suspect = SuspectReport::new(leading);
@@ -351,6 +355,18 @@ fn choose_remedy(diagnosis: &Diagnosis) -> (Remedy, &'static str) {
         }
         remedy if is_write_untested => (remedy, ADVICE_WRITE_UNTESTED),
         remedy => (remedy, leading.cause.advice()),
+    }
+}
+
+/// Returns the advice that replaces the usual one, given the state of the backups in their buckets.
+fn advice_from_backups(cause: Cause, evidence: &Evidence) -> Option<&'static str> {
+    let clock = evidence.observed.as_ref()?.risk_clock(&[])?;
+    match cause {
+        Cause::Healthy if clock.overdue_binlogs.is_some() => Some(ADVICE_OVERDUE_BINLOGS),
+        Cause::NotRestorable if clock.point_in_time.state == PitrState::RestorableUntil => {
+            Some(ADVICE_OLDER_BACKUP)
+        }
+        _ => None,
     }
 }
 
