@@ -35,8 +35,11 @@ pub(crate) fn restores_every_row_from_the_new_storage_and_from_copies(testbed: &
 
 /// The collector ignores `s3.prefix` and writes to the top of the bucket.
 pub(crate) fn copies_the_binlogs_of_a_storage_with_a_prefix(testbed: &Testbed) {
-    let s3 = json!({"bucket": BUCKET, "prefix": "binlogs"});
-    let spec = json!({"backup": {"storages": {BINLOGS_ON_A: {"s3": s3}}}});
+    let storages = json!({
+        "minio-a": {"s3": {"bucket": format!("{BUCKET}/full")}},
+        BINLOGS_ON_A: {"s3": {"bucket": BUCKET, "prefix": "binlogs"}},
+    });
+    let spec = json!({"backup": {"storages": storages}});
     let mut env = RestoreEnv::start(testbed, ["prefix-a", "prefix-b"], &spec);
     env.start_move();
     env.resume();
