@@ -15,7 +15,7 @@ use crate::model::observed::BackupObject;
 use crate::model::stored_object::StoredObject;
 use crate::s3::{Bucket, ObjectSink, object_too_large};
 
-/// What the objects of one backup show.
+/// The result of reading one backup, before it is compared with binlogs.
 #[derive(Debug, Clone)]
 pub(crate) struct InspectedBackup {
     pub(crate) data: Completeness,

@@ -26,7 +26,7 @@ pub enum Completeness {
     NotChecked(Unchecked),
 }
 
-/// What a complete backup consists of, and how much of it was verified.
+/// The size of a complete backup, and the number of its checksums that were verified.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BackupContents {
     /// The number of chunks.
@@ -42,7 +42,7 @@ pub struct BackupContents {
 /// All damage of one kind.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Damage {
-    /// What is wrong.
+    /// The kind of damage.
     pub kind: DamageKind,
     /// The number of chunks or files with this damage.
     pub count: u64,
@@ -50,7 +50,7 @@ pub struct Damage {
     pub example: String,
 }
 
-/// What is wrong with a backup.
+/// A kind of damage to a backup.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]

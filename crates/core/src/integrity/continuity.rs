@@ -16,7 +16,7 @@ pub enum Continuity {
     Continuous(Replay),
     /// Transactions are missing. A restore to a later time silently lacks them.
     Gap {
-        /// What can be replayed before the first gap.
+        /// The transactions before the first gap.
         #[serde(flatten)]
         replay: Replay,
         /// The gaps, oldest first.
@@ -24,7 +24,7 @@ pub enum Continuity {
     },
     /// The newest binlogs belong to another timeline, so they do not apply to this backup.
     Superseded {
-        /// What can be replayed on the backup's timeline.
+        /// The later transactions of the backup's own timeline.
         #[serde(flatten)]
         replay: Replay,
         /// When the first binlog of the other timeline begins.
@@ -82,7 +82,8 @@ impl Gap {
 }
 
 impl Continuity {
-    /// Returns what can be replayed, if the sets were compared and a binlog reaches the backup.
+    /// Returns the transactions that follow the backup without a gap. Returns `None` if the binlogs
+    /// were not checked or do not reach the backup yet.
     pub fn replay(&self) -> Option<&Replay> {
         match self {
             Self::Continuous(replay)

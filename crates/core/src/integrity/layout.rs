@@ -32,7 +32,7 @@ pub struct StoredBackup<'a> {
     has_gap_marker: bool,
 }
 
-/// What one run of xbcloud has uploaded.
+/// The objects of one `xbcloud put`.
 #[derive(Debug, Default)]
 pub(super) struct Upload<'a> {
     pub(super) manifest: Option<&'a StoredObject>,

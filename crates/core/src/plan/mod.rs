@@ -41,8 +41,8 @@ pub use guard::shared_root::{ClusterInstance, check_instances, describe_instance
 pub use hints::{new_incident_command, protect_command, repair_command};
 pub use incident_id::{find_open_incident, generate_incident_id};
 pub use request::{
-    BackupProof, BackupResult, ForeignSecret, PlanSubject, PriorStorageFailure, RenamedSecret,
-    StageRequest, StorageRecovery, StorageScope,
+    BackupProof, ForeignSecret, PlanSubject, PriorStorageFailure, RenamedSecret, StageRequest,
+    StorageRecovery, StorageScope,
 };
 pub use stage::cleanup::keep_storages;
 pub use stage::failback::failback_proof_storages;

@@ -12,7 +12,7 @@ use jiff::civil::Date;
 use super::BinlogEvidence;
 use crate::discovery::Owner;
 use crate::failure::Failure;
-use crate::integrity::Restorability;
+use crate::integrity::CheckedBackup;
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, Incident, IncidentCause, Stage};
@@ -88,7 +88,7 @@ pub struct PlanSubject {
     pub binlogs: BinlogEvidence,
     /// The backups whose objects were checked, newest first: the proof of stage `resume` or
     /// `failback`, or for stage `cleanup` the successful ones up to the first that is not defective.
-    pub inspected_backups: Vec<BackupResult>,
+    pub inspected_backups: Vec<CheckedBackup>,
     /// The storages that failed in other open incidents.
     pub failed_storages: Vec<PriorStorageFailure>,
     /// For stage `cleanup`: the number of Backups on each storage, or `None` if they were not read.
@@ -97,13 +97,6 @@ pub struct PlanSubject {
     pub backup_count_error: Option<Failure>,
     /// For stage `failback`: the Backups on the failed storages that are being deleted.
     pub terminating_backups: Vec<String>,
-}
-
-/// A Backup with the result of checking its data and its binlogs.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BackupResult {
-    pub name: String,
-    pub restorability: Restorability,
 }
 
 /// A Secret whose name gets a prefix or suffix in the build.

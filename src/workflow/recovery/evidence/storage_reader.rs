@@ -10,12 +10,12 @@ use jiff::Timestamp;
 
 use super::binlog_location::LocationReader;
 use super::live_backups::{BackupLookup, LiveBackups};
-use crate::integrity::Restorability;
+use crate::integrity::{CheckedBackup, Restorability};
 use crate::kubernetes::KubeClient;
 use crate::model::backup::Storage;
 use crate::model::incident::Stage;
 use crate::model::observed::{BackupObject, BackupState};
-use crate::plan::{BackupProof, BackupResult, PlanSubject, find_next_binlog_storage};
+use crate::plan::{BackupProof, PlanSubject, find_next_binlog_storage};
 use crate::suggestion::Hint;
 use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
 use crate::workflow::recovery::base::BaseState;
@@ -176,7 +176,7 @@ impl StorageReader<'_> {
         let worst_result = results
             .min_by_key(|result| (!result.needs_replacement(), result.unchecked().is_some()));
         subject.inspected_backups = worst_result
-            .map(|restorability| BackupResult {
+            .map(|restorability| CheckedBackup {
                 name,
                 restorability,
             })
@@ -214,7 +214,7 @@ fn inspect_newest(
     backups: &[BackupObject],
     checker: &mut BackupChecker,
     cluster: ClusterStorages<'_>,
-) -> Vec<BackupResult> {
+) -> Vec<CheckedBackup> {
     let mut successful: Vec<&BackupObject> = backups
         .iter()
         .filter(|backup| {
@@ -241,7 +241,7 @@ fn inspect_newest(
             restorability = checker.check_with_former_binlogs(cluster, backup, &unused);
         }
 
-        inspected.push(BackupResult {
+        inspected.push(CheckedBackup {
             name: backup.meta.name.clone(),
             restorability,
         });

@@ -4,11 +4,11 @@
 //! not possible is a warning.
 
 use super::GuardContext;
-use crate::integrity::Restorability;
+use crate::integrity::{CheckedBackup, Restorability};
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Stage};
 use crate::plan::hints::test_backup_command;
-use crate::plan::request::{BackupProof, BackupResult};
+use crate::plan::request::BackupProof;
 use crate::plan::stage::failback::proof_command;
 use crate::suggestion::{Arguments, Hint, placeholder};
 
@@ -77,7 +77,7 @@ fn check_remaining_backups(context: &GuardContext) -> Vec<Finding> {
     if let Some(defect) = find_defect(newest) {
         let defect = defect.hint(new_backup_hint(context));
         // An older backup takes the place of the newest one only if it has passed every check.
-        let is_verified = |backup: &&BackupResult| has_passed(&backup.restorability);
+        let is_verified = |backup: &&CheckedBackup| has_passed(&backup.restorability);
         let Some(older) = backups.iter().find(is_verified) else {
             return vec![defect];
         };
@@ -121,7 +121,7 @@ fn has_passed(restorability: &Restorability) -> bool {
 }
 
 /// Refuses to remove the storage whose binlogs take a backup further than any others.
-fn refuse_removing_binlogs(backup: &BackupResult, removed: &[&str]) -> Option<Finding> {
+fn refuse_removing_binlogs(backup: &CheckedBackup, removed: &[&str]) -> Option<Finding> {
     let storage = &backup.restorability.pitr_source().ok()?.storage;
     let message = format!(
         "storage `{storage}` would be removed, but a point-in-time recovery of Backup `{}` needs its binlogs",
@@ -133,7 +133,7 @@ fn refuse_removing_binlogs(backup: &BackupResult, removed: &[&str]) -> Option<Fi
 }
 
 /// Warns if point-in-time recovery is on, but no binlogs are known to continue the backup yet.
-fn warn_missing_binlogs(backup: &BackupResult) -> Option<Finding> {
+fn warn_missing_binlogs(backup: &CheckedBackup) -> Option<Finding> {
     backup.restorability.active_binlogs()?;
     let reason = backup.restorability.pitr_source().err()?;
     let message = format!(
@@ -143,7 +143,7 @@ fn warn_missing_binlogs(backup: &BackupResult) -> Option<Finding> {
     Some(Finding::warn("integrity-not-checked", message))
 }
 
-fn find_defect(backup: &BackupResult) -> Option<Finding> {
+fn find_defect(backup: &CheckedBackup) -> Option<Finding> {
     let name = &backup.name;
     if let Some(damage) = backup.restorability.damage() {
         let message = format!("Backup `{name}` cannot be restored: {damage}");
@@ -155,7 +155,7 @@ fn find_defect(backup: &BackupResult) -> Option<Finding> {
     Some(Finding::refuse("binlog-gap", message))
 }
 
-fn warn_unchecked(backup: &BackupResult) -> Option<Finding> {
+fn warn_unchecked(backup: &CheckedBackup) -> Option<Finding> {
     let restorability = &backup.restorability;
     let name = &backup.name;
     let Some(unchecked) = restorability.unchecked() else {

@@ -4,32 +4,32 @@ use serde_json::{Value, json};
 
 use super::failback::failback;
 use super::fixture::PlanCase;
+use crate::integrity::CheckedBackup;
 use crate::model::incident::{Action, Stage};
-use crate::plan::BackupResult;
 
-fn backup(name: &str, data: &Value, binlogs: &Value) -> BackupResult {
+fn backup(name: &str, data: &Value, binlogs: &Value) -> CheckedBackup {
     let result =
         json!({"finished_at": null, "data": data, "binlogs": binlogs, "pitr_refused": false});
-    BackupResult {
+    CheckedBackup {
         name: name.to_owned(),
         restorability: serde_json::from_value(result).unwrap(),
     }
 }
 
-fn damaged(name: &str) -> BackupResult {
+fn damaged(name: &str) -> CheckedBackup {
     let damage = json!({"kind": "no-data", "count": 1, "example": "its folder is empty"});
     let data = json!({"state": "damaged", "damage": [damage]});
     backup(name, &data, &json!([]))
 }
 
-fn unchecked(name: &str) -> BackupResult {
+fn unchecked(name: &str) -> CheckedBackup {
     let data = json!({"state": "not-checked", "reason": "not-asked", "fact": "no keys"});
     backup(name, &data, &json!([]))
 }
 
 /// Returns a complete backup, with the state of the binlogs on each storage. The first storage is
 /// the one in use.
-fn complete(name: &str, binlogs: &[(&str, &str)]) -> BackupResult {
+fn complete(name: &str, binlogs: &[(&str, &str)]) -> CheckedBackup {
     let data = json!({"state": "complete", "chunks": 9, "bytes": 99, "checksums_verified": 9, "deep": false});
     let gap = json!({"gtids": "u:7", "transactions": 1, "to": "2026-11-22T11:00:00Z"});
     let checks = binlogs.iter().enumerate().map(|(index, (storage, state))| {
@@ -38,12 +38,12 @@ fn complete(name: &str, binlogs: &[(&str, &str)]) -> BackupResult {
     backup(name, &data, &checks.collect())
 }
 
-fn with_backups(case: PlanCase, backups: &[BackupResult]) -> PlanCase {
+fn with_backups(case: PlanCase, backups: &[CheckedBackup]) -> PlanCase {
     case.with_subject(|subject| subject.inspected_backups = backups.to_vec())
 }
 
 /// Returns a cleanup after a failback, which removes `minio-b` and `minio-b-binlogs`.
-fn cleanup(backups: &[BackupResult]) -> PlanCase {
+fn cleanup(backups: &[CheckedBackup]) -> PlanCase {
     let case = failback(PlanCase::resume())
         .merged()
         .with_request(|request| request.stage = Stage::Cleanup)
