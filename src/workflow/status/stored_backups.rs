@@ -1,12 +1,13 @@
 //! Checks the newest backups of each incident's cluster in their buckets, if the request has keys.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 
+use crate::failure::{Failure, refused};
 use crate::integrity::CheckedBackups;
 use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::backup::{BackupSpec, Storage};
@@ -64,7 +65,7 @@ pub(super) struct ClusterToCheck<'a> {
 /// Checks the clusters in parallel, each within the time limit of its API server.
 ///
 /// # Errors
-/// Fails if a file with keys or a CA cannot be read.
+/// Fails if a file with keys or a CA cannot be read, or if it is unclear which server a key is for.
 pub(super) fn check_clusters(
     clusters: &[ClusterToCheck<'_>],
     options: &KeyOptions,
@@ -73,6 +74,13 @@ pub(super) fn check_clusters(
     let secret_keys =
         StorageKeys::from_secrets(options.reads_secrets, Hint::switch("--read-secrets"))
             .with_files(None, options.ca_file.as_deref())?;
+    if options
+        .credentials
+        .iter()
+        .any(|file| file.storage.is_none())
+    {
+        ensure_one_destination(clusters)?;
+    }
     let mut file_keys = Vec::new();
     for file in &options.credentials {
         file_keys.push((file.storage.as_deref(), files::read_keys(&file.path)?));
@@ -95,7 +103,38 @@ pub(super) fn check_clusters(
     Ok(results)
 }
 
+/// Refuses to send the keys of one file to several servers.
+fn ensure_one_destination(clusters: &[ClusterToCheck<'_>]) -> Result<(), Failure> {
+    let mut endpoints = BTreeSet::new();
+    for cluster in clusters {
+        let names = cluster.destination_storages();
+        let storages = names
+            .iter()
+            .filter_map(|name| cluster.spec.storages.get(name));
+        endpoints.extend(
+            storages
+                .filter(|storage| !storage.is_volume())
+                .map(Storage::endpoint),
+        );
+    }
+    if endpoints.len() <= 1 {
+        return Ok(());
+    }
+
+    let message = format!(
+        "cannot tell which server the given keys belong to: `{}`",
+        Vec::from_iter(endpoints).join("`, `")
+    );
+    Err(refused(message).hint(Hint::flag("--cluster", clusters[0].id)))
+}
+
 impl ClusterToCheck<'_> {
+    /// Returns the storages that the latest incident has moved backups to.
+    fn destination_storages(&self) -> Vec<String> {
+        let latest = self.incidents.last();
+        latest.map_or_else(Vec::new, |incident| incident.destination_storages())
+    }
+
     fn check(&self, keys: StorageKeys, now: Timestamp) -> anyhow::Result<CheckedBackups> {
         let limits = TimeLimits {
             response: RESPONSE_TIMEOUT,
@@ -127,8 +166,7 @@ impl ClusterToCheck<'_> {
         &self,
         file_keys: &[(Option<&str>, S3Credentials)],
     ) -> Vec<(&Storage, S3Credentials)> {
-        let current = self.incidents.last();
-        let current = current.map_or_else(Vec::new, |incident| incident.destination_storages());
+        let current = self.destination_storages();
         let shares_keys = |storage: &Storage, other: &str| {
             self.spec.storages.get(other).is_some_and(|other| {
                 other.endpoint() == storage.endpoint()

@@ -8,8 +8,9 @@ use serde_json::{Value, json};
 
 use crate::support::exit_code::REFUSED;
 use crate::support::http::{Request, Response};
+use crate::support::kube_api::pxc_path;
 use crate::support::repo::Run;
-use crate::support::s3::KEY_FILE;
+use crate::support::s3::{KEY_FILE, dead_endpoint};
 use crate::support::stored_sites::{StoredSites, unwrapped};
 use crate::support::two_sites::SITES;
 
@@ -183,6 +184,49 @@ fn a_key_file_goes_only_to_the_storage_that_backups_have_moved_to() {
         eu["clock"]["checked_backups"][1]["restorability"]["data"]["state"],
         "complete"
     );
+}
+
+#[test]
+fn a_key_file_is_refused_if_the_sites_use_different_servers() {
+    let stored = StoredSites::failed_over();
+    stored.site("eu").add_backup("first", "10:30", 100);
+    std::fs::write(stored.sites.repo.temp_dir().join("keys.env"), KEY_FILE).unwrap();
+    let cluster = pxc_path("shop", "perconaxtradbclusters", "db");
+    stored.site("us").api.change(&cluster, |object| {
+        object["spec"]["backup"]["storages"]["new"]["s3"]["endpointUrl"] = dead_endpoint().into();
+    });
+
+    let run = status(&stored, &["--credentials", "../keys.env"]);
+
+    assert_eq!(run.code, REFUSED, "{run:?}");
+    assert!(
+        run.stderr.ends_with("hint: --cluster eu:shop/db\n"),
+        "{run:?}"
+    );
+    assert_eq!(stored.new.s3.request_lines(), Vec::<String>::new());
+    status(
+        &stored,
+        &["--credentials", "../keys.env", "--cluster", "eu:shop/db"],
+    )
+    .success();
+    assert!(!stored.new.s3.request_lines().is_empty());
+}
+
+#[test]
+fn a_key_file_in_the_variable_is_used_only_if_it_names_its_storage() {
+    let stored = StoredSites::failed_over();
+    stored.site("eu").add_backup("first", "10:30", 100);
+    std::fs::write(stored.sites.repo.temp_dir().join("keys.env"), KEY_FILE).unwrap();
+    let sends_requests = |value| {
+        let args = ["status", "--kubeconfig", "../kubeconfig"];
+        let repo = &stored.sites.repo;
+        repo.leeward_with_env(&args, &[("LEEWARD_CREDENTIALS", value)])
+            .success();
+        !stored.new.s3.request_lines().is_empty()
+    };
+
+    assert!(!sends_requests("../keys.env"));
+    assert!(sends_requests("new=../keys.env"));
 }
 
 #[test]
