@@ -13,7 +13,8 @@ const SST_INFO_CHUNK: &str = "sst_info.00000000000000000000";
 
 /// Each backup is named after its condition.
 const INTACT: [&str; 3] = ["with-sst-info", "with-meta-json", "with-neither"];
-const DAMAGED: [&str; 5] = [
+const DAMAGED: [&str; 6] = [
+    "lacks-last-file",
     "lacks-chunk",
     "changed-chunk",
     "lacks-sst-info",
@@ -35,6 +36,10 @@ fn backup_objects(name: &str) -> Objects {
         "lacks-chunk" => objects.retain(|key, _| !key.ends_with(TABLE_CHUNK)),
         "changed-chunk" => objects.extend([(format!("{name}/{FIRST_CHUNK}"), b"paces".to_vec())]),
         "lacks-sst-info" => objects.retain(|key, _| !key.ends_with(SST_INFO_CHUNK)),
+        // The manifest matches, but a backup of MySQL 8 has to end with `xtrabackup_tablespaces`.
+        "lacks-last-file" => {
+            objects = with_manifest(name, &[("mysql.ibd.00000000000000000000", "pages")])
+        }
         "lacks-manifest" => objects.retain(|key, _| *key != format!("{name}.md5")),
         "lacks-all-data" => objects.retain(|key, _| !key.contains('/')),
         _ => {}
@@ -70,7 +75,7 @@ fn assert_only_intact_backups_are_complete(site: &CopySite) {
             "{name}"
         );
     }
-    assert!(output.contains("5 damaged at the source"), "{output}");
+    assert!(output.contains("6 damaged at the source"), "{output}");
     assert!(
         !output.contains("ERROR") && !output.contains("run this again"),
         "{output}"

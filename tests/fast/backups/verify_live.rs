@@ -215,6 +215,48 @@ fn an_unreachable_site_or_storage_does_not_hide_the_other() {
 }
 
 #[test]
+fn a_cluster_whose_binlogs_are_gone_does_not_pass() {
+    let fixture = Fixture::new();
+    (fixture.us.store).change("pxc", |objects| {
+        objects.retain(|key, _| !key.starts_with("binlogs/"));
+    });
+
+    let report = fixture.report(&[], EXTERNAL);
+
+    let expected = json!([["us:shop/db", "not-checked"], ["eu:shop/db", "passed"]]);
+    assert_eq!(verdicts(&report), expected);
+}
+
+#[test]
+fn a_session_token_of_the_environment_is_not_sent_over_plain_http() {
+    let fixture = Fixture::new();
+    let variables = [&KEY_VARIABLES[..], &[("AWS_SESSION_TOKEN", "token")]].concat();
+
+    let args = ["backups", "--verify", "--cluster", "eu:shop/db"];
+    let run = fixture.repo.leeward_with_env(&args, &variables);
+
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
+    assert_eq!(fixture.eu.store.s3.request_lines(), Vec::<String>::new());
+}
+
+#[test]
+fn variables_of_other_commands_do_not_change_the_plain_listing() {
+    let fixture = Fixture::new();
+    let args = ["backups", "--cluster", "eu:shop/db"];
+    let variables = [
+        ("LEEWARD_CREDENTIALS", "old=missing.env"),
+        ("LEEWARD_CREDENTIALS_SECRET", "keys"),
+        ("LEEWARD_CA_FILE", "missing.pem"),
+        ("LEEWARD_REGION", "eu-west-1"),
+        ("LEEWARD_RESTORE_MANIFEST", "restores.yaml"),
+    ];
+
+    let run = fixture.repo.leeward_with_env(&args, &variables).success();
+
+    assert_eq!(run.stdout, fixture.repo.leeward(&args).stdout);
+}
+
+#[test]
 fn running_and_failed_backups_are_no_damage() {
     let fixture = Fixture::new();
     for (name, state, hour) in [("failed", "Failed", "05"), ("running", "Running", "07")] {

@@ -340,6 +340,21 @@ fn clusters_with_the_same_name_get_their_own_binlogs() {
 }
 
 #[test]
+fn a_note_warns_that_two_timelines_may_be_two_clusters() {
+    let fixture = Fixture::empty(FakeS3::start());
+    fixture.put(BackupFiles::new(100).objects(OLD));
+    assert!(!fixture.verify("pxc", &[]).stderr.contains("Galera UUIDs"));
+
+    fixture.put(BackupFiles::on_timeline(OTHER_UUID, 5).objects(NEW));
+
+    let run = fixture.verify("pxc", &[]);
+    assert!(
+        one_line(&run.stderr).contains("the backups have 2 Galera UUIDs"),
+        "{run:?}"
+    );
+}
+
+#[test]
 fn a_later_timeline_supersedes_a_backup_unless_another_cluster_has_it() {
     let fixture = Fixture::healthy();
     fixture.put_other_binlog("binlogs", "2026-11-22T09:55:00Z", "1-9");

@@ -137,6 +137,12 @@ fn only_the_collectors_own_keys_count_as_refused() {
         "binlog-location-unfit",
         "refuses the keys of Secret `log-keys`",
     );
+
+    // A policy or a proxy can deny this machine what it allows the collector.
+    incident.home.s3.set_response(s3_error(403, "AccessDenied"));
+    let denied = incident.findings("failback", WITH_KEYS);
+    denied.assert_lacks("binlog-location-unfit");
+    denied.assert_has("warn", "binlogs-unproven", "AccessDenied");
 }
 
 #[test]

@@ -104,6 +104,19 @@ fn only_a_verified_backup_replaces_a_damaged_one_at_cleanup() {
 }
 
 #[test]
+fn cleanup_repeats_a_recorded_gap_until_a_backup_has_passed() {
+    let after_expiry = |backup: CheckedBackup| {
+        cleanup(&[backup]).with_subject(|subject| {
+            subject.incident_in_base.as_mut().unwrap().needs_full_backup = true;
+        })
+    };
+
+    assert_level(&after_expiry(unchecked("new")), "binlogs-expired", "warn");
+    after_expiry(complete("new", &[("minio-a", "continuous")]))
+        .assert_findings("binlogs-expired", "");
+}
+
+#[test]
 fn cleanup_does_not_remove_binlogs_that_a_backup_needs() {
     let with_binlogs = |binlogs: &[(&str, &str)]| cleanup(&[complete("new", binlogs)]);
 
