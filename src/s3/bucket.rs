@@ -62,6 +62,12 @@ impl Bucket {
                 .hint(Hint::flag("--ca-file", placeholder("FILE"))));
         }
 
+        if credentials.would_expose_token(location) {
+            let message = "leeward does not send the environment's session token over plain http";
+            return Err(RequestError::new(ErrorReason::NotRequested, message)
+                .hint(Hint::flag("--credentials", placeholder("FILE"))));
+        }
+
         let signer = RequestSigner::new(location, Some(credentials), now).map_err(setup_error)?;
         Ok(Self {
             location: location.clone(),

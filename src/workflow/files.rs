@@ -89,7 +89,12 @@ fn aws_profile() -> Option<String> {
     reason = "secrets come from the environment or files, never from arguments"
 )]
 pub(crate) fn keys_from_environment() -> Option<S3Credentials> {
-    S3Credentials::from_variables(|name| std::env::var(name).ok(), "of the environment")
+    let keys =
+        S3Credentials::from_variables(|name| std::env::var(name).ok(), "of the environment")?;
+    Some(S3Credentials {
+        is_from_environment: true,
+        ..keys
+    })
 }
 
 /// Reads the administrator's keys from the variables that configure a MinIO server.

@@ -116,10 +116,6 @@ impl StorageKeys {
         }
 
         let credentials = self.credentials(cluster, storage)?;
-        if credentials.would_expose_token(&location) {
-            let message = "leeward does not send the environment's session token over plain http";
-            return Err(RequestError::new(ErrorReason::NotRequested, message).hint(&self.hint));
-        }
         Bucket::open(&location, &credentials, REQUEST_TIMEOUT, now)
     }
 

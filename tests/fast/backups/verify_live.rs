@@ -235,7 +235,12 @@ fn a_session_token_of_the_environment_is_not_sent_over_plain_http() {
     let args = ["backups", "--verify", "--cluster", "eu:shop/db"];
     let run = fixture.repo.leeward_with_env(&args, &variables);
 
-    assert_eq!(run.code, EXTERNAL, "{run:?}");
+    let url = format!("{}/pxc", fixture.eu.store.endpoint());
+    let by_url = fixture
+        .repo
+        .leeward_with_env(&["backups", "--verify", "--url", &url], &variables);
+
+    assert_eq!((run.code, by_url.code), (EXTERNAL, REFUSED), "{run:?}");
     assert_eq!(fixture.eu.store.s3.request_lines(), Vec::<String>::new());
 }
 

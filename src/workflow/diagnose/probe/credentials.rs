@@ -27,13 +27,9 @@ pub(super) struct DefaultKeys {
 
 impl DefaultKeys {
     pub(super) fn read(options: &ProbeOptions) -> anyhow::Result<Self> {
-        let environment = files::keys_from_environment().map(|keys| S3Credentials {
-            is_from_environment: true,
-            ..keys
-        });
         Ok(Self {
             file: read_credentials_file(options, None)?,
-            environment,
+            environment: files::keys_from_environment(),
         })
     }
 }
