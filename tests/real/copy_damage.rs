@@ -38,7 +38,7 @@ fn backup_objects(name: &str) -> Objects {
         "lacks-sst-info" => objects.retain(|key, _| !key.ends_with(SST_INFO_CHUNK)),
         // The manifest matches, but a backup of MySQL 8 has to end with `xtrabackup_tablespaces`.
         "lacks-last-file" => {
-            objects = with_manifest(name, &[("mysql.ibd.00000000000000000000", "pages")])
+            objects = with_manifest(name, &[("mysql.ibd.00000000000000000000", "pages")]);
         }
         "lacks-manifest" => objects.retain(|key, _| *key != format!("{name}.md5")),
         "lacks-all-data" => objects.retain(|key, _| !key.contains('/')),

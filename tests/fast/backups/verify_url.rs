@@ -499,7 +499,12 @@ fn mistakes_get_an_error_that_names_them() {
         (&fixture.url("none"), &[], EXTERNAL, "NoSuchBucket"),
         (&fixture.url(""), &[], REFUSED, "has no valid bucket"),
         (&with_user, &[], REFUSED, "contains a key"),
-        (&dead, &[], EXTERNAL, "did not answer"),
+        (
+            &dead,
+            &[],
+            EXTERNAL,
+            "hint: check the scheme, host and port",
+        ),
         ("pxc/full", &[], REFUSED, "is not a URL"),
     ] {
         let command = ["backups", "--verify", "--credentials", "keys", "--url", url];

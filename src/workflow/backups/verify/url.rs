@@ -63,9 +63,7 @@ pub(super) fn verify(
     }
 
     let (backups_url, binlogs_url) = open_urls(request, source)?;
-    let found = (backups_url.search())
-        .map_err(|error| external(error.message).optional_hint(error.hint))
-        .with_context(|| format!("failed to list `{}`", backups_url.location.url()))?;
+    let found = backups_url.search_or_fail()?;
     let mut unchecked = backups_url.describe_errors(&found.errors);
 
     let paths = select_cluster(found.backups, request.cluster.as_deref())?;
@@ -372,6 +370,19 @@ fn split_path(path: &str) -> (&str, &str) {
 impl OpenUrl {
     fn search(&self) -> Result<SearchResult, RequestError> {
         search(&self.bucket, &self.location.prefix)
+    }
+
+    /// Like [`Self::search`], with an error that ends the command.
+    fn search_or_fail(&self) -> anyhow::Result<SearchResult> {
+        let to_failure = |error: RequestError| {
+            let check_url = "check the scheme, host and port of the URL".into();
+            let hint = error.hint.or(error.reason.is_outage().then_some(check_url));
+            external(error.message).optional_hint(hint)
+        };
+
+        self.search()
+            .map_err(to_failure)
+            .with_context(|| format!("failed to list `{}`", self.location.url()))
     }
 
     /// Returns `BUCKET/FOLDER`.
