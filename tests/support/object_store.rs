@@ -66,6 +66,16 @@ impl ObjectStore {
         state.etags.insert(key.to_owned(), etag);
     }
 
+    /// Gives an object the `ETag` of a multipart upload, which is no digest.
+    pub(crate) fn mark_as_multipart(&self, key: &str) {
+        let etag = format!("{}-1", md5_hex(key.as_bytes()));
+        self.state
+            .lock()
+            .unwrap()
+            .etags
+            .insert(key.to_owned(), etag);
+    }
+
     /// Gives all objects `ETag`s that only look like MD5 digests, as SSE-KMS does.
     pub(crate) fn encrypt(&self) {
         self.state.lock().unwrap().is_encrypted = true;

@@ -186,6 +186,23 @@ fn a_deep_check_finds_a_chunk_that_does_not_continue_its_file() {
 }
 
 #[test]
+fn the_quick_check_downloads_a_chunk_that_was_uploaded_in_parts() {
+    let (incident, path) = with_backup();
+    let key = chunk_key(&path, "ibdata1", 1);
+    incident.new.mark_as_multipart(&key);
+    incident.check("objects", &[]).assert_exit_code(0);
+
+    incident.new.change(NEW_BUCKET, |objects| {
+        objects.get_mut(&key).unwrap()[99] ^= 1;
+    });
+
+    let damaged = "damaged: chunk `ibdata1.00000000000000000001` does not match its checksum";
+    incident
+        .check("objects", &[])
+        .assert_outcome("failed", damaged);
+}
+
+#[test]
 fn server_side_encryption_is_no_damage_and_leaves_checksums_unchecked() {
     let (incident, _) = with_backup();
     incident.new.encrypt();

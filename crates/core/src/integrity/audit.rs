@@ -20,13 +20,13 @@ const TABLESPACE_MAP: &str = "xtrabackup_tablespaces";
 const INFO_FILE: &str = "xtrabackup_info";
 /// xtrabackup writes these together with [`INFO_FILE`], and `--prepare` fails without them.
 const PREPARE_FILES: [&str; 2] = ["xtrabackup_checkpoints", "xtrabackup_logfile"];
-/// A quick check downloads at most this many of the chunks with an unexpected `ETag`.
+/// A quick check downloads at most this many of the chunks that no `ETag` confirms.
 const MAX_SUSPECT_DOWNLOADS: usize = 16;
 
 /// How much of a backup is downloaded.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Depth {
-    /// The manifests, and a few chunks whose `ETag` differs from the manifest.
+    /// The manifests, and a few chunks that no `ETag` confirms.
     #[default]
     Quick,
     /// Every chunk.
@@ -124,7 +124,7 @@ impl<'a> Audit<'a> {
 
         let mut chunks = self.chunks.clone();
         if self.depth == Depth::Quick {
-            chunks.retain(|chunk| chunk.object.etag.is_some() && !chunk.has_matching_etag());
+            chunks.retain(|chunk| !chunk.has_matching_etag());
             chunks.sort_by_key(|chunk| chunk.object.size);
             chunks.truncate(MAX_SUSPECT_DOWNLOADS);
         }

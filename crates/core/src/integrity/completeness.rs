@@ -107,6 +107,7 @@ impl fmt::Display for BackupContents {
         match self.chunks.saturating_sub(self.checksums_verified) {
             0 if self.deep => f.write_str("all downloaded and verified"),
             0 => f.write_str("checksums match the ETags"),
+            1 => f.write_str("1 checksum not checked: the ETag is not an MD5 sum"),
             count => write!(
                 f,
                 "{count} checksums not checked: the ETags are not MD5 sums"
