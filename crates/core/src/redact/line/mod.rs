@@ -142,6 +142,14 @@ fn find_secret_ranges(line: &str) -> Vec<Range<usize>> {
     ranges
 }
 
+/// Returns whether a value is already redacted. Only closing punctuation may follow the placeholder,
+/// because a generated password can start with the same characters.
+fn is_placeholder(value: &str) -> bool {
+    // In JSON, the next field follows without a space. Generated passwords have no quotes.
+    let before_quote = value.split(['"', '\'', '\\']).next().unwrap_or_default();
+    before_quote.trim_end_matches([',', ';', ':', '.', ')', ']', '}']) == REDACTED
+}
+
 /// Replaces each range with the placeholder.
 fn replace_ranges(line: &str, ranges: &[Range<usize>]) -> String {
     let mut output = String::with_capacity(line.len());
@@ -211,7 +219,7 @@ fn add_two_arguments(line: &str, matched: &Range<usize>, ranges: &mut Vec<Range<
         if word.is_empty() || word.starts_with(['-', '|', ';', '&', ']']) {
             return;
         }
-        if !word.starts_with(REDACTED) {
+        if !is_placeholder(word) {
             ranges.push(start..end);
         }
 
@@ -233,7 +241,7 @@ fn is_false_positive(
     let value = &line[range.clone()];
     let unquoted = value.trim_matches(['"', '\'', '\\', '$']);
     let is_only_quotes = !value.is_empty() && unquoted.is_empty();
-    if value.starts_with(REDACTED) || is_only_quotes || is_object(value) {
+    if is_placeholder(value) || is_only_quotes || is_object(value) {
         return true;
     }
 

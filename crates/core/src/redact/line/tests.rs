@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use super::*;
 
 /// Lines, each with the secret `sesame…` in it.
-const LINES_WITH_SECRETS: [&str; 28] = [
+const LINES_WITH_SECRETS: [&str; 29] = [
     "export AWS_SECRET_ACCESS_KEY=sesame/street+1",
     "+ SECRET_ACCESS_KEY='sesame street1'",
     "xbcloud put --s3-secret-key=sesame12 --s3-access-key=sesame34",
@@ -22,6 +22,7 @@ const LINES_WITH_SECRETS: [&str; 28] = [
     "Authorization: Bearer sesame.abc",
     "<AWSAccessKeyId>sesame12</AWSAccessKeyId><SignatureProvided>sesame34</SignatureProvided>",
     "MYSQL_PWD=sesame1",
+    "MYSQL_PWD=***sesame",
     "xtrabackup:sesame1@tcp(cluster1-pxc-0:33062)/",
     "mysqladmin -uroot -psesame ping",
     "AZURE_ACCESS_KEY=sesame==",
