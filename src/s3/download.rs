@@ -7,6 +7,7 @@ use std::thread;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use percent_encoding::percent_decode_str;
 use reqwest::header::{HeaderValue, RANGE};
 use reqwest::{Client, Response};
 
@@ -173,7 +174,13 @@ impl Bucket {
             return Err(self.status_error(&request, response).await);
         }
 
-        while let Some(bytes) = self.with_timeout(response.chunk()).await? {
+        // A server that finds an object corrupt while it sends it can only close the connection.
+        // That is no outage: if the server is down, the next attempt fails to connect.
+        let name_object = |error| match error {
+            AttemptError::Transient(_) => AttemptError::Transient(interrupted_download(&request)),
+            permanent @ AttemptError::Permanent(_) => permanent,
+        };
+        while let Some(bytes) = (self.with_timeout(response.chunk()).await).map_err(name_object)? {
             sink.write(&bytes).map_err(AttemptError::Permanent)?;
         }
         Ok(sink.finish())
@@ -218,6 +225,15 @@ impl Bucket {
             _ => AttemptError::Permanent(error),
         }
     }
+}
+
+fn interrupted_download(request: &S3Request) -> RequestError {
+    let path = percent_decode_str(request.url.path()).decode_utf8_lossy();
+    let message = format!(
+        "the download of `{}` broke off repeatedly: the object is damaged on the storage's disks, or the network is unreliable",
+        path.trim_start_matches('/').escape_debug()
+    );
+    RequestError::new(ErrorReason::CannotTell, message)
 }
 
 fn thread_count(key_count: usize) -> usize {
