@@ -277,7 +277,11 @@ pub fn failure_if_refused(recovery: &Recovery, request: &RecoveryRequest) -> Opt
         report::abbreviate_list(&refused_names)
     );
     let hint = if accepted.is_empty() {
-        finding.and_then(|finding| finding.hint)
+        let context = recovery.config.context(&first_refused.cluster.id);
+        finding.and_then(|finding| finding.hint).map(|mut hint| {
+            request.pass_keys_to_verify(&mut hint, context);
+            request.repository.apply_to_hint(hint)
+        })
     } else {
         Some(request.propose_command_for(accepted).into())
     };

@@ -54,6 +54,7 @@ fn failback_refuses_a_gap_after_its_backup_and_damage() {
         run.code == REFUSED && run.stderr.contains("backup-damaged"),
         "{run:?}"
     );
+    assert!(run.stderr.ends_with(" --secrets values\n"), "{run:?}");
 }
 
 #[test]
