@@ -45,6 +45,11 @@ impl BackupFiles {
         self.with_chunks(name, vec![data.into()])
     }
 
+    /// Records the end of the backup, such as `2026-11-22 03:00:00`, as xtrabackup does.
+    pub(crate) fn ending_at(self, time: &str) -> Self {
+        self.with_file("xtrabackup_info", format!("end_time = {time}\n"))
+    }
+
     pub(crate) fn with_chunks(mut self, name: &str, chunks: Vec<Vec<u8>>) -> Self {
         self.files.insert(name.to_owned(), chunks);
         self
@@ -127,6 +132,11 @@ pub(crate) fn payload_chunk(file: &str, offset: u64, data: &[u8]) -> Vec<u8> {
 
 pub(crate) fn md5_hex(content: &[u8]) -> String {
     format!("{:032x}", u128::from_be_bytes(Md5::digest(content).into()))
+}
+
+/// Returns the collector's GTID cache, without entries.
+pub(crate) fn gtid_cache(folder: &str) -> Objects {
+    Objects::from([(format!("{folder}/gtid-binlog-cache.json"), b"{}".to_vec())])
 }
 
 /// Returns a binlog of the test cluster and its GTID set. It spans one minute from `start`, an RFC

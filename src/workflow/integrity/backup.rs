@@ -25,6 +25,8 @@ pub(crate) struct InspectedBackup {
     position: Option<Result<BackupPosition, Unchecked>>,
     started_at: Option<Timestamp>,
     finished_at: Option<Timestamp>,
+    /// The upper bound for the end of the backup, if `finished_at` is only its lower bound.
+    finished_by: Option<Timestamp>,
     has_gap_marker: bool,
 }
 
@@ -64,14 +66,19 @@ impl InspectedBackup {
             Completeness::Damaged { .. } | Completeness::Uploading => None,
         };
         let started_at = start_time(path, succeeded);
+        let known_end = succeeded
+            .and_then(|backup| backup.completed_at)
+            .or_else(|| read_end_time(bucket, &stored, started_at));
+        // The time of the manifest is only an upper bound, because a copy has the time of copying.
+        let uploaded_at = stored.manifest().and_then(|manifest| manifest.modified_at);
+        let earliest_end = stored.manifest().and(started_at);
         Self {
             data,
             is_absent: stored.is_absent(),
             position,
             started_at,
-            finished_at: succeeded
-                .and_then(|backup| backup.completed_at)
-                .or_else(|| estimate_end_time(bucket, &stored, started_at)),
+            finished_at: known_end.or(earliest_end).or(uploaded_at),
+            finished_by: uploaded_at.filter(|_| known_end.is_none() && earliest_end.is_some()),
             has_gap_marker: stored.has_gap_marker(),
         }
     }
@@ -98,6 +105,7 @@ impl InspectedBackup {
             finished_at: succeeded
                 .and_then(|backup| backup.completed_at)
                 .or(started_at),
+            finished_by: None,
             has_gap_marker: false,
         }
     }
@@ -138,6 +146,7 @@ impl InspectedBackup {
 
         Restorability {
             finished_at: self.finished_at,
+            finished_by: self.finished_by,
             data: self.data.clone(),
             binlogs,
             pitr_refused: self.has_gap_marker,
@@ -153,9 +162,8 @@ fn start_time(path: &str, succeeded: Option<&BackupObject>) -> Option<Timestamp>
     backup_start_time(path).or_else(|| succeeded?.meta.created_at)
 }
 
-/// Returns the end of a backup that has no Backup object. The time of its manifest is only the last
-/// resort, because a copy has the time of copying there.
-fn estimate_end_time(
+/// Returns the end time that xtrabackup has recorded in the backup.
+fn read_end_time(
     bucket: &Bucket,
     stored: &StoredBackup<'_>,
     started_at: Option<Timestamp>,
@@ -169,7 +177,7 @@ fn estimate_end_time(
     let is_plausible = |time: &Timestamp| {
         started_at <= Some(*time) && uploaded_at.is_none_or(|uploaded| *time <= uploaded)
     };
-    recorded.filter(is_plausible).or(started_at).or(uploaded_at)
+    recorded.filter(is_plausible)
 }
 
 fn audit(

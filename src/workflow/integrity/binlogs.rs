@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use crate::integrity::{
     BINLOG_TAIL_BYTES, BackupPosition, Binlog, BinlogCheck, BinlogComparison, Continuity, GtidSet,
     MAX_GTID_SET_BYTES, PairedBinlogs, Recoverer, StoredBinlog, Unchecked, binlog_key_prefix,
-    last_event_time, list_binlogs,
+    gtid_cache_key, last_collector_write, last_event_time, list_binlogs,
 };
 use crate::model::live::{ErrorReason, RequestError};
 use crate::s3::Bucket;
@@ -35,6 +35,7 @@ struct FolderReader {
     /// The binlogs whose sets were not read yet, newest first. `None` before the listing.
     unread: Option<Vec<StoredBinlog>>,
     binlogs: Vec<Binlog>,
+    last_collector_write: Option<Timestamp>,
     /// The time of the last event by the key of the binlog.
     end_times: BTreeMap<String, Timestamp>,
 }
@@ -54,6 +55,7 @@ impl BinlogFolder {
             shared_until: None,
             unread: None,
             binlogs: Vec::new(),
+            last_collector_write: None,
             end_times: BTreeMap::new(),
         });
 
@@ -88,6 +90,11 @@ impl BinlogFolder {
         folder
     }
 
+    /// Returns when the collector last wrote to the folder, if a comparison has shown that.
+    pub(super) fn last_collector_write(&self) -> Option<Timestamp> {
+        self.reader.as_ref().ok()?.last_collector_write
+    }
+
     pub(super) fn compare(
         &mut self,
         position: Result<&BackupPosition, &Unchecked>,
@@ -100,6 +107,7 @@ impl BinlogFolder {
         BinlogCheck {
             storage: self.storage.clone(),
             active: self.is_active,
+            collector_stopped_at: None,
             continuity: result.unwrap_or_else(Continuity::NotChecked),
         }
     }
@@ -119,6 +127,13 @@ impl BinlogFolder {
 }
 
 impl FolderReader {
+    fn list(&mut self) -> Result<Vec<StoredBinlog>, RequestError> {
+        let mut objects = self.bucket.list(&binlog_key_prefix(&self.folder))?;
+        objects.extend(self.bucket.list(&gtid_cache_key(&self.folder))?);
+        self.last_collector_write = last_collector_write(&self.folder, &objects);
+        Ok(list_binlogs(&self.folder, &objects))
+    }
+
     fn compare(
         &mut self,
         position: &BackupPosition,
@@ -126,10 +141,7 @@ impl FolderReader {
     ) -> Result<Continuity, Unchecked> {
         let mut unread = match self.unread.take() {
             Some(unread) => unread,
-            None => list_binlogs(
-                &self.folder,
-                &self.bucket.list(&binlog_key_prefix(&self.folder))?,
-            ),
+            None => self.list()?,
         };
         let empty = BinlogComparison {
             position,

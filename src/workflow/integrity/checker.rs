@@ -108,6 +108,12 @@ impl BackupChecker {
         let selected = folders.filter_map(|(name, folder)| is_selected(name).then_some(folder));
         let mut result = inspected.restorability(selected);
         result.pitr_refused |= backup.pitr_ready == Some(false);
+
+        if let Some(check) = result.binlogs.iter_mut().find(|check| check.active) {
+            let last_write = self.binlog_folders[&check.storage].last_collector_write();
+            check.collector_stopped_at = last_write
+                .filter(|time| cluster.spec.pitr.upload_deadline(*time) < self.options.now);
+        }
         result
     }
 

@@ -11,7 +11,8 @@ use crate::support::object_store::ObjectStore;
 use crate::support::repo::{Run, TestRepo, env_var};
 use crate::support::s3::{KEY_FILE, KEY_VARIABLES, dead_endpoint};
 use crate::support::script::write_script;
-use crate::support::stored_backup::{BackupFiles, binlog, chunk_key};
+use crate::support::stored_backup::{BackupFiles, binlog, chunk_key, gtid_cache};
+use crate::support::text::one_line;
 use crate::support::two_sites::{CLUSTER, CONTEXTS, SITES, TwoSites, merge_kubeconfigs};
 
 const DAILY: &str = "full/db-2026-11-22-03:00:00-full";
@@ -130,9 +131,13 @@ impl Fixture {
         run.json()
     }
 
+    /// Runs the hint for the storage `old` of the site `eu`.
     fn run_hint(&self, run: &Run) -> Run {
         let (_, hint) = run.stderr.split_once("hint: ").unwrap();
-        Run::from_command(&mut self.repo.shell_command(hint))
+        let hint = hint
+            .replace("CLUSTER", "eu:shop/db")
+            .replace("STORAGE", "old");
+        Run::from_command(&mut self.repo.shell_command(&hint))
     }
 }
 
@@ -165,7 +170,8 @@ daily   damaged  -        2026-11-22 03:05:00  -
 eu:shop/db: restore `daily`
   until     2026-11-22 09:01:00 UTC (59 min ago), with the binlogs on `old-binlogs`
   from      s3://pxc/full/db-2026-11-22-03:00:00-full
-  ranges    any time from 2026-11-22 03:05:00 to 2026-11-22 09:01:00 UTC
+  ranges    2026-11-22 03:05:00 to 2026-11-22 09:01:00 UTC: `daily` with the binlogs on
+            `old-binlogs`
 BACKUP  DATA               BINLOGS     FINISHED (UTC)       RESTORES UNTIL
 daily   complete, 3.1 KiB  continuous  2026-11-22 03:05:00  2026-11-22 09:01:00
 ";
@@ -194,6 +200,84 @@ fn the_step_after_a_gap_creates_a_backup_on_that_site() {
     assert_eq!(
         kubectl.json()["spec"],
         json!({"pxcCluster": "db", "storageName": "old"})
+    );
+}
+
+#[test]
+fn each_site_with_a_gap_gets_its_command() {
+    let fixture = Fixture::new();
+    for site in [&fixture.eu, &fixture.us] {
+        (site.store).put("pxc", binlog("binlogs", "2026-11-22T09:30:00Z", "160-170"));
+    }
+
+    let run = fixture.verify(&["--read-secrets"]);
+
+    let (_, next) = run.stdout.split_once("\nNext:").unwrap();
+    assert!(
+        next.contains("--context eu") && next.contains("--context us"),
+        "{next}"
+    );
+}
+
+#[test]
+fn a_stopped_collector_does_not_pass_but_an_idle_database_does() {
+    let fixture = Fixture::new();
+    // All objects were written at 09:59. Without a cache, `eu` may just have had no writes.
+    fixture.us.store.put("pxc", gtid_cache("binlogs"));
+    let verdicts_at = |now| {
+        let args = ["backups", "--verify", "--read-secrets", "--format", "json"];
+        let run = fixture
+            .repo
+            .leeward_with_env(&args, &[("LEEWARD_NOW", now)]);
+        verdicts(&run.json())
+    };
+
+    assert_eq!(
+        verdicts_at("2026-11-22T10:04:00Z"),
+        json!([["eu:shop/db", "passed"], ["us:shop/db", "passed"]])
+    );
+    assert_eq!(
+        verdicts_at("2026-11-22T10:06:00Z"),
+        json!([["us:shop/db", "not-checked"], ["eu:shop/db", "passed"]])
+    );
+}
+
+#[test]
+fn a_range_names_only_the_backups_and_binlogs_that_restore_it() {
+    let mut fixture = Fixture::new();
+    let new_store = fixture.eu.fail_over();
+    // Only the new location continues `daily` beyond 09:01. It cannot continue `early`.
+    new_store.put("pxc", binlog("binlogs", "2026-11-22T03:05:00Z", "91-180"));
+    let early = "full/db-2026-11-22-01:00:00-full";
+    (fixture.eu.store).put("pxc", BackupFiles::new(50).objects(early));
+    (fixture.eu.store).put("pxc", binlog("binlogs", "2026-11-22T01:00:00Z", "41-90"));
+    (fixture.eu.api).put(fixture.eu.backup("early", "old", early, "01"));
+
+    let report = fixture.report(&["--cluster", "eu:shop/db"], SUCCESS);
+    let run = fixture.verify(&["--cluster", "eu:shop/db", "--read-secrets"]);
+
+    assert_eq!(
+        report["clusters"][0]["ranges"],
+        json!([
+            {"from": "2026-11-22T01:05:00Z", "until": "2026-11-22T09:01:00Z", "backups": ["early"], "binlog_storage": "old-binlogs"},
+            {"from": "2026-11-22T03:05:00Z", "until": "2026-11-22T09:31:00Z", "backups": ["daily", "test"], "binlog_storage": "new-binlogs"},
+        ])
+    );
+    let row = "gap 2026-11-22 01:05:00 2026-11-22 09:01:00 old-binlogs";
+    assert!(one_line(&run.stdout).contains(row), "{}", run.stdout);
+}
+
+#[test]
+fn a_gap_within_one_second_is_not_closed_by_the_backup_before_it() {
+    let fixture = Fixture::new();
+    // The previous binlog ends at 09:01.
+    (fixture.us.store).put("pxc", binlog("binlogs", "2026-11-22T09:01:00Z", "155-170"));
+
+    let text = one_line(&fixture.verify(&["--read-secrets"]).stdout);
+
+    assert!(
+        text.contains("4 transactions are in no binlog") && !text.contains("a newer backup"),
+        "{text}"
     );
 }
 
@@ -312,8 +396,8 @@ fn binlogs_from_before_a_failover_extend_the_older_backup() {
     assert_eq!(
         cluster["ranges"],
         json!([
-            {"from": "2026-11-22T03:05:00Z", "until": "2026-11-22T09:01:00Z", "backup": "daily"},
-            {"from": "2026-11-22T09:05:00Z", "until": "2026-11-22T09:31:00Z", "backup": "test"},
+            {"from": "2026-11-22T03:05:00Z", "until": "2026-11-22T09:01:00Z", "backups": ["daily"], "binlog_storage": "old-binlogs"},
+            {"from": "2026-11-22T09:05:00Z", "until": "2026-11-22T09:31:00Z", "backups": ["test"], "binlog_storage": "new-binlogs"},
         ])
     );
     assert_eq!(column(&old["clusters"][0], "/name"), json!(["daily"]));
@@ -387,6 +471,10 @@ fn a_given_key_goes_to_one_server_only() {
     fixture.us.api.set_down(true);
     let from_file = fixture.verify(&["--credentials", "../keys"]);
     assert_refused(&from_file);
+    assert!(
+        from_file.stderr.contains("(storage `old` of `eu:shop/db`)"),
+        "{from_file:?}"
+    );
 
     fixture.run_hint(&from_file).assert_clean_exit();
     assert!(fixture.us.store.s3.request_lines().is_empty());

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::support::exit_code::{EXTERNAL, FOUND, REFUSED, SUCCESS, USAGE};
+use crate::support::http::{Request, Response};
 use crate::support::object_store::ObjectStore;
 use crate::support::repo::{Run, TestRepo};
 use crate::support::s3::{FakeS3, KEY_FILE, dead_endpoint, s3_error, url_contains};
@@ -35,8 +36,12 @@ impl Fixture {
     /// Stores two backups, at the transactions 100 and 200, and the binlogs from 91 to 250.
     pub(super) fn healthy() -> Self {
         let fixture = Self::empty(FakeS3::start());
-        fixture.put(BackupFiles::new(100).objects(OLD));
-        fixture.put(BackupFiles::new(200).objects(NEW));
+        for (path, transactions, end) in [
+            (OLD, 100, "2026-11-21 03:00:20"),
+            (NEW, 200, "2026-11-22 03:00:20"),
+        ] {
+            fixture.put(BackupFiles::new(transactions).ending_at(end).objects(path));
+        }
         for (start, numbers) in [
             ("2026-11-21T03:00:00Z", "91-120"),
             ("2026-11-21T12:00:00Z", "121-150"),
@@ -124,10 +129,11 @@ Passed: 2 of 2 backups complete
 db: restore `db-2026-11-22-03:00:00-full`
   until     2026-11-22 09:51:00 UTC (9 min ago), with the binlogs on `pxc/binlogs`
   from      s3://pxc/full/db-2026-11-22-03:00:00-full
-  ranges    any time from 2026-11-21 03:00:00 to 2026-11-22 09:51:00 UTC
+  ranges    2026-11-21 03:00:20 to 2026-11-22 09:51:00 UTC: `db-2026-11-21-03:00:00-full`,
+            `db-2026-11-22-03:00:00-full` with the binlogs on `pxc/binlogs`
 BACKUP                       DATA               BINLOGS     FINISHED (UTC)       RESTORES UNTIL
-db-2026-11-21-03:00:00-full  complete, 3.1 KiB  continuous  2026-11-21 03:00:00  2026-11-22 09:51:00
-db-2026-11-22-03:00:00-full  complete, 3.1 KiB  continuous  2026-11-22 03:00:00  2026-11-22 09:51:00
+db-2026-11-21-03:00:00-full  complete, 3.1 KiB  continuous  2026-11-21 03:00:20  2026-11-22 09:51:00
+db-2026-11-22-03:00:00-full  complete, 3.1 KiB  continuous  2026-11-22 03:00:20  2026-11-22 09:51:00
 ";
     assert_eq!(run.stdout, expected);
     assert_eq!(
@@ -211,8 +217,57 @@ fn a_gap_that_a_newer_backup_has_closed_is_shown_and_passes() {
     assert_eq!(column(cluster, BINLOGS), json!(["gap", "continuous"]));
     assert_eq!(cluster["gaps"][0]["transactions"], 30);
     assert_eq!(cluster["ranges"][0]["until"], "2026-11-21T03:01:00Z");
-    assert_eq!(cluster["ranges"][1]["from"], "2026-11-22T03:00:00Z");
+    assert_eq!(cluster["ranges"][1]["from"], "2026-11-22T03:00:20Z");
     assert_eq!(report["next"], Value::Null);
+}
+
+#[test]
+fn a_range_does_not_begin_before_the_backup_is_known_to_have_ended() {
+    let fixture = Fixture::empty(FakeS3::start());
+    // The store's objects were written at 09:59, and this backup records no end time.
+    fixture.put(BackupFiles::new(200).objects(NEW));
+    fixture.put(binlog("binlogs", "2026-11-22T03:00:00Z", "151-210"));
+    fixture.put(binlog("binlogs", "2026-11-22T09:59:00Z", "211-220"));
+
+    let text = one_line(&fixture.verify("pxc", &[]).success().stdout);
+
+    assert!(
+        text.contains("ranges 2026-11-22 09:59:00 to 2026-11-22 10:00:00 UTC")
+            && text.contains("continuous after 2026-11-22 03:00:00"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_download_that_breaks_off_names_its_chunk_and_spares_the_other_backups() {
+    let is_chunk =
+        |request: &Request| request.path.contains("11-21") && request.path.contains("ibdata1");
+    let cut_off = Response::new(200, vec![0; 100]).cut_in_body();
+    let fixture = Fixture::empty(FakeS3::start().on(is_chunk, cut_off));
+    fixture.put(BackupFiles::new(100).objects(OLD));
+    fixture.put(BackupFiles::new(200).objects(NEW));
+
+    let report = fixture.report("pxc", &["--deep"], EXTERNAL);
+
+    let cluster = &report["clusters"][0];
+    let fact = &cluster["backups"][0]["restorability"]["data"]["fact"];
+    assert_eq!(column(cluster, DATA), json!(["not-checked", "complete"]));
+    assert!(
+        fact.as_str()
+            .unwrap()
+            .contains(&format!("pxc/{OLD}/ibdata1.")),
+        "{fact}"
+    );
+}
+
+#[test]
+fn a_deep_check_says_that_it_did_not_read_the_binlogs() {
+    let run = Fixture::healthy().verify("pxc", &["--deep"]).success();
+
+    assert!(
+        run.stdout.contains("unchecked the content of the binlogs"),
+        "{run:?}"
+    );
 }
 
 #[test]
@@ -245,7 +300,7 @@ fn checksums_behind_encrypted_etags_are_left_to_the_suggested_deep_check() {
         quick.stdout
     );
     assert!(
-        !deep.stdout.contains("unchecked") && !deep.stdout.contains("Next"),
+        !deep.stdout.contains("unchecked checksums") && !deep.stdout.contains("Next"),
         "{deep:?}"
     );
     assert!(deep.stderr.contains("100% of"), "{deep:?}");

@@ -8,7 +8,7 @@ use super::helpers::{BACKUP_RESOURCE, find_check};
 use super::stored_incident::{BINLOG_FOLDER, NEW_BUCKET, StoredIncident};
 use crate::support::exit_code::{EXTERNAL, FOUND};
 use crate::support::s3::url_contains;
-use crate::support::stored_backup::{BackupFiles, CLUSTER_UUID, binlog_with_set};
+use crate::support::stored_backup::{BackupFiles, CLUSTER_UUID, binlog_with_set, gtid_cache};
 
 const OTHER_UUID: &str = "aaaaaaaa-71ca-11e1-9e33-c80aa9429562";
 const BINLOGS: &str = "the binlogs on `minio-b-binlogs`";
@@ -33,6 +33,20 @@ fn overlapping_binlogs_continue_the_backup_until_their_last_event() {
         .check("binlogs", &[])
         .assert_outcome("passed", &format!("{BINLOGS} {expected}"))
         .assert_exit_code(0);
+}
+
+#[test]
+fn a_running_collector_that_has_stopped_writing_does_not_pass() {
+    let (incident, _) = with_backup();
+    incident.add_binlog("10:19", "90-120");
+    incident.new.put(NEW_BUCKET, gtid_cache(BINLOG_FOLDER));
+
+    let expected = "the binlog collector has written nothing to `minio-b-binlogs` since \
+                    2026-11-22T09:59:00Z, so later transactions cannot be restored";
+    incident
+        .check("binlogs", &[])
+        .assert_outcome("cannot-tell", expected)
+        .assert_exit_code(EXTERNAL);
 }
 
 #[test]

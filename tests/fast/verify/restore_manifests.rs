@@ -53,7 +53,9 @@ fn a_gap_leaves_out_pitr_and_names_the_last_safe_time() {
 
     assert_eq!(spec["pitr"], Value::Null);
     assert!(
-        text.contains("`date` is safe until 2026-11-22T10:22:00Z"),
+        text.contains(
+            "`date` with the binlogs on `minio-b-binlogs` is safe until 2026-11-22T10:22:00Z"
+        ),
         "{text}"
     );
 }

@@ -22,8 +22,7 @@ pub(crate) fn restores_every_row_after_failover_and_failback(testbed: &Testbed) 
     // it was off.
     let report = env.verify_backups(&[], EXTERNAL);
     assert_eq!(report.data_state(FIRST_BACKUP), "not-checked");
-    report.assert_restorable(time_without_pitr);
-    env.assert_restores_to(manifest, &backup_on_b, time_without_pitr);
+    env.assert_range_restores(&report, time_without_pitr);
 
     env.start_writing();
     let backup_on_a = env.prepare_failback();
@@ -34,6 +33,7 @@ pub(crate) fn restores_every_row_after_failover_and_failback(testbed: &Testbed) 
     let from_first_backup = env.assert_continuous(&report, FIRST_BACKUP, BINLOGS_ON_A);
     assert_eq!(from_first_backup, written);
     env.assert_continuous(&report, &backup_on_b, BINLOGS_ON_B);
+    env.assert_idle_collector_keeps_writing(FIRST_BACKUP, BINLOGS_ON_A);
 
     // No backup was made since the failback, so `verify` cannot pass yet. Its manifest has to do
     // without B all the same.

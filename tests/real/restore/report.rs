@@ -1,12 +1,13 @@
 //! Reads the report of `leeward backups --verify`, and tests each of its claims with a restore.
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
 use super::commands::CONTEXT;
 use super::environment::RestoreEnv;
 use super::jobs::{stopping_at, with_binlogs};
 use super::workload::{Rows, count_transactions_before};
+use crate::support::exit_code::EXTERNAL;
 
 /// The part of the report that is about the test's cluster.
 pub(super) struct BackupReport(Value);
@@ -27,17 +28,18 @@ impl BackupReport {
         assert_eq!(binlogs["state"], state, "`{backup}`: {:#}", self.0);
     }
 
-    /// Asserts that `time` is in one of the ranges that can be restored.
+    /// Returns a backup and a binlog storage that the report names for a restore to `time`.
     #[track_caller]
-    pub(super) fn assert_restorable(&self, time: Timestamp) {
-        let covers = |range: &Value| {
+    fn sources_for(&self, time: Timestamp) -> (&str, &str) {
+        let covers = |range: &&Value| {
             (parse_time(&range["from"])..=parse_time(&range["until"])).contains(&time)
         };
-        assert!(
-            items(&self.0["ranges"]).iter().any(covers),
-            "{time}: {:#}",
-            self.0
-        );
+        let range = items(&self.0["ranges"]).iter().find(covers);
+        let range = range.unwrap_or_else(|| panic!("no range has {time}: {:#}", self.0));
+        (
+            range["backups"][0].as_str().unwrap(),
+            range["binlog_storage"].as_str().unwrap(),
+        )
     }
 
     /// Returns the number of transactions in all gaps between a backup and the newest binlog.
@@ -101,6 +103,38 @@ impl RestoreEnv<'_> {
 
         self.assert_restores(&with_binlogs(self.manifest_for(backup), storage), promised);
         promised
+    }
+
+    /// Asserts that a range includes `time`, and that its backup and binlogs restore that time.
+    #[track_caller]
+    pub(super) fn assert_range_restores(&self, report: &BackupReport, time: Timestamp) {
+        let (backup, storage) = report.sources_for(time);
+        let manifest = with_binlogs(self.manifest_for(backup), storage);
+        self.assert_restores_to(&manifest, backup, time);
+    }
+
+    /// Asserts that the collector's last write advances although the database is idle. leeward
+    /// reports that time only once an upload is overdue, so its clock is set ahead.
+    #[track_caller]
+    pub(super) fn assert_idle_collector_keeps_writing(&mut self, backup: &str, storage: &str) {
+        let [first, second] = [(); 2].map(|()| {
+            self.wait_for_uploads();
+            let later = self.mark_time() + SignedDuration::from_mins(10);
+            let args = ["backups", "--verify", "--read-secrets", "--format=json"];
+            let mut command = self.incident.leeward(&[&args[..], &CONTEXT].concat());
+            command.args(["--cluster", &self.incident.cluster_id()]);
+            command.env("LEEWARD_NOW", later.to_string());
+
+            let finished = self.run(command);
+            assert_eq!(finished.code, EXTERNAL, "{}", finished.stdout);
+            let mut report: Value = serde_json::from_str(&finished.stdout).unwrap();
+            let report = BackupReport(report["clusters"][0].take());
+            report.binlogs(backup, storage).clone()
+        });
+
+        let last_write = |binlogs: &Value| parse_time(&binlogs["collector_stopped_at"]);
+        assert_eq!(first["last_transaction"], second["last_transaction"]);
+        assert!(last_write(&first) < last_write(&second), "{second:#}");
     }
 
     /// Asserts that the report finds a gap in these binlogs, that a restore across it skips exactly

@@ -7,7 +7,7 @@ use super::observed::Observed;
 use super::suspect::{Citation, Suspect};
 
 /// Changes `healthy` to `NotRestorable` if the newest backup is damaged or a gap follows it.
-/// Overdue binlogs only lower the confidence, because an idle database uploads none.
+/// Overdue binlogs only lower the confidence, because backups themselves still work.
 pub(super) fn apply_restorability(healthy: &mut Suspect, observed: &Observed) {
     let Some(clock) = observed.risk_clock(&[]) else {
         return;

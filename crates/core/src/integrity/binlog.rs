@@ -16,6 +16,7 @@ pub const MAX_GTID_SET_BYTES: usize = 64 << 10;
 /// rotation to the next binlog, or a commit.
 pub const BINLOG_TAIL_BYTES: usize = 1024;
 
+const GTID_CACHE_FILE: &str = "gtid-binlog-cache.json";
 const GTID_SET_SUFFIX: &str = "-gtid-set";
 /// An event starts with its time (4 bytes), type (1), server (4), size (4), end position (4) and
 /// flags (2).
@@ -46,11 +47,31 @@ impl StoredBinlog {
 
 /// Returns the common start of the keys of all binlogs in a folder.
 pub fn binlog_key_prefix(folder: &str) -> String {
+    key_in_folder(folder, "binlog_")
+}
+
+/// Returns the key of the collector's GTID cache, which exists from operator 1.17 on.
+pub fn gtid_cache_key(folder: &str) -> String {
+    key_in_folder(folder, GTID_CACHE_FILE)
+}
+
+fn key_in_folder(folder: &str, name: &str) -> String {
     if folder.is_empty() {
-        "binlog_".to_owned()
+        name.to_owned()
     } else {
-        format!("{folder}/binlog_")
+        format!("{folder}/{name}")
     }
+}
+
+/// Returns when the collector last wrote to a folder, given its binlogs and its GTID cache.
+///
+/// The collector rewrites the cache in every cycle, even if the database is idle. Without a cache,
+/// an idle database looks like a stopped collector, so the result is `None`.
+pub fn last_collector_write(folder: &str, objects: &[StoredObject]) -> Option<Timestamp> {
+    let cache_key = gtid_cache_key(folder);
+    let has_cache = objects.iter().any(|object| object.key == cache_key);
+    let times = objects.iter().filter_map(|object| object.modified_at);
+    times.max().filter(|_| has_cache)
 }
 
 /// Returns the binlogs that a restore can use, newest first. The recoverer skips a binlog without

@@ -138,11 +138,8 @@ impl CheckedBackups {
 /// Returns each gap after a backup with the name of its storage.
 fn gaps_after(result: &Restorability) -> impl Iterator<Item = (&str, &Gap)> {
     result.binlogs.iter().flat_map(|check| {
-        let gaps = match &check.continuity {
-            Continuity::Gap { gaps, .. } => gaps.as_slice(),
-            _ => &[],
-        };
-        gaps.iter().map(|gap| (check.storage.as_str(), gap))
+        let gaps = check.continuity.gaps().iter();
+        gaps.map(|gap| (check.storage.as_str(), gap))
     })
 }
 

@@ -93,6 +93,14 @@ impl Continuity {
         }
     }
 
+    /// Returns the gaps, oldest first.
+    pub fn gaps(&self) -> &[Gap] {
+        match self {
+            Self::Gap { gaps, .. } => gaps,
+            _ => &[],
+        }
+    }
+
     /// Returns whether these binlogs can never bring the backup up to the present.
     pub fn is_broken(&self) -> bool {
         matches!(self, Self::Gap { .. } | Self::Superseded { .. })

@@ -34,8 +34,8 @@ mod timeline;
 pub use assessment::{Assessment, IntegrityVerdict};
 pub use audit::{Audit, ChunkDownload, Depth, DownloadResult};
 pub use binlog::{
-    BINLOG_TAIL_BYTES, Binlog, MAX_GTID_SET_BYTES, StoredBinlog, binlog_key_prefix,
-    last_event_time, list_binlogs,
+    BINLOG_TAIL_BYTES, Binlog, MAX_GTID_SET_BYTES, StoredBinlog, binlog_key_prefix, gtid_cache_key,
+    last_collector_write, last_event_time, list_binlogs,
 };
 pub use checked_backups::{CheckedBackup, CheckedBackups, LocatedGap};
 pub use chunk::{ChunkVerifier, VerifiedChunk};

@@ -15,6 +15,10 @@ use crate::suggestion::Hint;
 pub struct Restorability {
     /// When the backup ended; null if that is not known.
     pub finished_at: Option<Timestamp>,
+    /// Present if the bucket does not show when the backup ended. It ended between `finished_at`
+    /// and this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub finished_by: Option<Timestamp>,
     /// Whether all its data is in the bucket.
     pub data: Completeness,
     /// One entry for each location of binlogs. Empty if there is none, or if the backup is damaged
@@ -32,6 +36,9 @@ pub struct BinlogCheck {
     pub storage: String,
     /// Whether the collector writes there now.
     pub active: bool,
+    /// Present if the collector has stopped: the time of its last write to this location.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub collector_stopped_at: Option<Timestamp>,
     /// The result.
     #[serde(flatten)]
     pub continuity: Continuity,
@@ -74,6 +81,7 @@ impl Restorability {
     pub fn uploading() -> Self {
         Self {
             finished_at: None,
+            finished_by: None,
             data: Completeness::Uploading,
             binlogs: Vec::new(),
             pitr_refused: false,
@@ -145,16 +153,19 @@ impl Restorability {
         }
     }
 
-    /// Explains that the collected binlogs do not reach the backup, which is normal only until the
-    /// next upload.
+    /// Explains why the latest transactions may be in no binlog: the collector has stopped, or the
+    /// binlogs do not reach the backup, which is normal only until the next upload.
     pub fn pending_binlogs(&self) -> Option<Unchecked> {
         let active = self.active_binlogs()?;
-        let message = format!(
-            "{}; if that lasts, the collector is not uploading",
-            active.describe()
-        );
-        (active.continuity == Continuity::Pending)
-            .then(|| Unchecked::new(ErrorReason::Undecided, message))
+        let message = match active.describe_stopped_collector() {
+            Some(message) => message,
+            None if active.continuity == Continuity::Pending => format!(
+                "{}; if that lasts, the collector is not uploading",
+                active.describe()
+            ),
+            None => return None,
+        };
+        Some(Unchecked::new(ErrorReason::Undecided, message))
     }
 
     /// Returns the binlogs that a restore can replay to their end.
@@ -190,23 +201,35 @@ impl Restorability {
             Err(reason) => format!("no point-in-time recovery, because {reason}"),
         };
 
-        match self
-            .restorable_until()
-            .filter(|until| Some(*until) > self.finished_at)
-        {
-            Some(until) => format!("{reason}; a restore of type `date` is safe until {until}"),
+        match self.longest_replay() {
+            Some((binlogs, until)) => format!(
+                "{reason}; a restore of type `date` with the binlogs on `{}` is safe until {until}",
+                binlogs.storage
+            ),
             None => reason,
         }
+    }
+
+    /// Returns the binlogs that take a restore furthest beyond the end of the backup, and the time
+    /// that it reaches. Another location may have a gap before that time.
+    pub fn longest_replay(&self) -> Option<(&BinlogCheck, Timestamp)> {
+        if self.pitr_refused || !self.is_complete() {
+            return None;
+        }
+
+        (self.binlogs.iter())
+            .filter_map(|check| Some((check, check.continuity.replay()?.until?)))
+            .filter(|(_, until)| Some(*until) > self.finished_at)
+            .max_by_key(|(check, until)| (*until, !check.continuity.is_broken(), check.active))
     }
 
     /// Returns the latest time that a restore is known to reach. If the binlogs have a gap, the
     /// restore has to name this time instead of `latest`.
     pub fn restorable_until(&self) -> Option<Timestamp> {
-        let usable = self.binlogs.iter().filter(|_| !self.pitr_refused);
-        let ends = usable.filter_map(|check| check.continuity.replay()?.until);
-        ends.max()
-            .max(self.finished_at)
-            .filter(|_| self.is_complete())
+        match self.longest_replay() {
+            Some((_, until)) => Some(until),
+            None => self.finished_at.filter(|_| self.is_complete()),
+        }
     }
 }
 
@@ -216,5 +239,12 @@ pub(super) const PITR_REFUSED: &str =
 impl BinlogCheck {
     pub fn describe(&self) -> String {
         format!("the binlogs on `{}` {}", self.storage, self.continuity)
+    }
+
+    pub fn describe_stopped_collector(&self) -> Option<String> {
+        Some(format!(
+            "the binlog collector has written nothing to `{}` since {}, so later transactions cannot be restored",
+            self.storage, self.collector_stopped_at?
+        ))
     }
 }

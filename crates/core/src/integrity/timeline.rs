@@ -1,32 +1,36 @@
 //! Combines the results for all backups of a cluster: which one to restore, and which times can be
 //! restored at all.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{Completeness, Continuity, Gap, Restorability};
+use super::{Completeness, Gap, Restorability};
 
 /// The times that can be restored from the backups of one cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Timeline {
-    /// The ranges, oldest first. They do not overlap.
+    /// The ranges, oldest first. They can overlap, but none contains another.
     pub ranges: Vec<RestorableRange>,
     /// The gaps in the binlogs that no other location fills, oldest first.
     pub gaps: Vec<Gap>,
 }
 
-/// A period in which a restore to any time has every transaction.
+/// A period in which a restore to any time has every transaction. That holds only for these
+/// backups together with these binlogs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct RestorableRange {
     /// The end of the oldest backup of the range.
     pub from: Timestamp,
     /// The end of the range. It equals `from` if no binlogs follow the backup.
     pub until: Timestamp,
-    /// The newest backup from which `until` can be reached.
-    pub backup: String,
+    /// The backups that reach `until`. A restore needs one that finished before its target time.
+    pub backups: Vec<String>,
+    /// The storage with the binlogs to replay; null if there are none.
+    pub binlog_storage: Option<String>,
 }
 
 impl Timeline {
@@ -36,64 +40,46 @@ impl Timeline {
     ) -> Self {
         let backups: Vec<(&str, &Restorability)> = backups.into_iter().collect();
         Self {
-            ranges: merge_ranges(&backups),
+            ranges: collect_ranges(&backups),
             gaps: collect_gaps(&backups),
         }
     }
-
-    /// Returns whether a restore can reach a time after the gap.
-    pub fn is_closed(&self, gap: &Gap) -> bool {
-        self.ranges.iter().any(|range| range.until >= gap.to)
-    }
 }
 
-fn merge_ranges(backups: &[(&str, &Restorability)]) -> Vec<RestorableRange> {
-    let mut ranges: Vec<RestorableRange> = backups
-        .iter()
-        .filter_map(|(name, backup)| {
-            Some(RestorableRange {
-                from: backup.finished_at?,
-                until: backup.restorable_until()?,
-                backup: (*name).to_owned(),
-            })
-        })
-        .collect();
-    ranges.sort_by_key(|range| range.from);
+fn collect_ranges(backups: &[(&str, &Restorability)]) -> Vec<RestorableRange> {
+    let mut by_end = BTreeMap::new();
+    for (name, backup) in backups {
+        let end = backup.finished_by.or(backup.finished_at);
+        let Some((end, until)) = end.zip(backup.restorable_until()) else {
+            continue;
+        };
 
-    let mut merged: Vec<RestorableRange> = Vec::new();
-    for range in ranges {
-        match merged.last_mut() {
-            Some(last) if range.until < last.until => {}
-            Some(last) if range.from <= last.until => {
-                last.until = range.until;
-                last.backup = range.backup;
-            }
-            _ => merged.push(range),
-        }
+        let storage = backup.longest_replay().map(|(check, _)| &check.storage);
+        let range = by_end
+            .entry((until, storage))
+            .or_insert_with(|| RestorableRange {
+                from: until,
+                until,
+                backups: Vec::new(),
+                binlog_storage: storage.cloned(),
+            });
+        range.from = range.from.min(end);
+        range.backups.push((*name).to_owned());
     }
-    merged
+
+    let mut ranges: Vec<RestorableRange> = by_end.into_values().collect();
+    ranges.sort_by_key(|range| (range.from, Reverse(range.until)));
+    ranges.dedup_by(|later, earlier| later.until <= earlier.until);
+    ranges
 }
 
 fn collect_gaps(backups: &[(&str, &Restorability)]) -> Vec<Gap> {
     // Several backups see the same gap. One that was taken during the gap sees only its end.
     let mut by_end: BTreeMap<Timestamp, Gap> = BTreeMap::new();
-    for (_, backup) in backups {
-        let replays = (backup.binlogs.iter()).filter_map(|check| check.continuity.replay());
-        let Some(longest) = replays.max_by_key(|replay| replay.transactions) else {
-            continue;
-        };
-
-        for check in &backup.binlogs {
-            let Continuity::Gap { gaps, .. } = &check.continuity else {
-                continue;
-            };
-            let is_open = |gap: &&Gap| backup.restorable_until() <= Some(gap.to);
-            for gap in (gaps.iter().filter(is_open)).filter_map(|gap| gap.after(longest)) {
-                let widest = by_end.get(&gap.to);
-                if widest.is_none_or(|widest| gap.transactions > widest.transactions) {
-                    by_end.insert(gap.to, gap);
-                }
-            }
+    for gap in backups.iter().flat_map(|(_, backup)| backup.open_gaps()) {
+        let widest = by_end.get(&gap.to);
+        if widest.is_none_or(|widest| gap.transactions > widest.transactions) {
+            by_end.insert(gap.to, gap);
         }
     }
 
@@ -101,6 +87,29 @@ fn collect_gaps(backups: &[(&str, &Restorability)]) -> Vec<Gap> {
     let mut seen = BTreeSet::new();
     let gaps = by_end.into_values();
     gaps.filter(|gap| seen.insert(gap.gtids.clone())).collect()
+}
+
+impl Restorability {
+    /// Returns whether a restore of this backup can include the transactions of `gap`.
+    pub fn closes(&self, gap: &Gap) -> bool {
+        // Times have whole seconds, so a short gap can begin and end at the same time.
+        self.restorable_until() >= Some(gap.to)
+            && self.open_gaps().iter().all(|own| own.to != gap.to)
+    }
+
+    /// Returns the parts of the gaps after this backup that no other location fills.
+    fn open_gaps(&self) -> Vec<Gap> {
+        let replays = (self.binlogs.iter()).filter_map(|check| check.continuity.replay());
+        let Some(longest) = replays.max_by_key(|replay| replay.transactions) else {
+            return Vec::new();
+        };
+
+        (self.binlogs.iter())
+            .flat_map(|check| check.continuity.gaps())
+            .filter(|gap| self.restorable_until() <= Some(gap.to))
+            .filter_map(|gap| gap.after(longest))
+            .collect()
+    }
 }
 
 /// Returns the backup whose restore loses the least data, among those that may be restorable.

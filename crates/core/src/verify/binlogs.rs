@@ -24,6 +24,15 @@ pub fn check_binlogs(
         return Some(Check::failed(name, message));
     }
 
+    // The pod's status does not show a collector that hangs.
+    if let Some(message) = binlogs.describe_stopped_collector() {
+        return Some(if now < upload_deadline {
+            Check::waiting(name, message)
+        } else {
+            Check::cannot_tell(name, message)
+        });
+    }
+
     let message = binlogs.describe();
     Some(match &binlogs.continuity {
         Continuity::Continuous(_) => Check::passed(name, message),

@@ -1,6 +1,6 @@
 //! Verifies the Backups of live clusters.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use serde_json::json;
@@ -18,7 +18,7 @@ use crate::model::observed::{BackupObject, BackupState};
 use crate::report::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, SkippedBackup, VerifiedBackup,
 };
-use crate::suggestion::{Hint, SuggestedCommand};
+use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 use crate::workflow::backups::check_storage_names;
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::files;
@@ -57,22 +57,23 @@ pub(super) fn verify(
         Err(failure) => return Err(failure.into()),
     };
 
-    let mut next = None;
     let mut results = Vec::new();
     for cluster in &mut clusters {
         let checker =
             BackupChecker::new(keys.clone(), request.options).with_cr_version(&cluster.cr_version);
-        let result = verify_cluster(cluster, checker);
-        if result.needs_full_backup && next.is_none() {
-            next = Some(suggest_full_backup(cluster).into());
-        }
+        let mut result = verify_cluster(cluster, checker);
+        result.next = (result.needs_full_backup).then(|| suggest_full_backup(cluster).into());
         results.push(result);
+
+        if cluster.has_newer_backup {
+            notes.push(format!(
+                "`--storage` leaves out the newest backup of `{}`, so the result does not say whether its current data can be restored",
+                cluster.selector
+            ));
+        }
     }
 
-    let report = BackupVerificationReport {
-        next,
-        ..BackupVerificationReport::new(results, Vec::new(), request.options.now)
-    };
+    let report = BackupVerificationReport::new(results, Vec::new(), request.options.now);
     Ok(VerificationOutcome { report, notes })
 }
 
@@ -130,22 +131,33 @@ fn find_key_owners(
         owners.extend(on_s3.map(|storage| (cluster, storage)));
     }
 
-    let declared = (clusters.iter()).flat_map(|cluster| cluster.declared_endpoints.clone());
-    let in_use = owners.iter().map(|(_, storage)| storage.endpoint());
-    let endpoints: BTreeSet<String> = in_use.chain(declared).collect();
-    match owners.first() {
-        Some((cluster, storage)) if endpoints.len() > 1 => {
-            let message = format!(
-                "cannot tell which server the given keys belong to: `{}`",
-                Vec::from_iter(endpoints).join("`, `")
-            );
-            let command = (request.rerun(&["--cluster", "--storage"]))
-                .flag("--cluster", &cluster.selector)
-                .flag("--storage", &storage.name);
-            Err(refused(message).hint(command))
-        }
-        _ => Ok(owners.into_iter().map(|(_, storage)| storage).collect()),
+    // The first storage on each server, if one is known.
+    let mut servers: BTreeMap<String, Option<String>> = (clusters.iter())
+        .flat_map(|cluster| &cluster.declared_endpoints)
+        .map(|endpoint| (endpoint.clone(), None))
+        .collect();
+    for (cluster, storage) in &owners {
+        let example = servers.entry(storage.endpoint()).or_default();
+        example.get_or_insert_with(|| format!("`{}` of `{}`", storage.name, cluster.selector));
     }
+    if owners.is_empty() || servers.len() == 1 {
+        return Ok(owners.into_iter().map(|(_, storage)| storage).collect());
+    }
+
+    let describe = |(endpoint, storage): (String, Option<String>)| match storage {
+        Some(storage) => format!("`{endpoint}` (storage {storage})"),
+        None => format!("`{endpoint}`"),
+    };
+    let servers: Vec<String> = servers.into_iter().map(describe).collect();
+    let message = format!(
+        "cannot tell which server the given keys belong to: {}",
+        servers.join(", ")
+    );
+    // A hint that named one of the storages could send the keys to the wrong server.
+    let command = (request.rerun(&["--cluster", "--storage"]))
+        .flag("--cluster", placeholder("CLUSTER"))
+        .flag("--storage", placeholder("STORAGE"));
+    Err(refused(message).hint(command))
 }
 
 fn verify_cluster(

@@ -57,6 +57,8 @@ pub(crate) fn run(request: &VerificationRequest) -> anyhow::Result<VerificationO
     };
 
     let report = &mut outcome.report;
+    report.next = report.next_steps().into_iter().next().cloned();
+
     let needs_download = report.verdict != IntegrityVerdict::Failed
         && (report.backups()).any(|backup| backup.restorability.has_unverified_checksums());
     if needs_download && report.next.is_none() {

@@ -248,10 +248,13 @@ fn several_clusters_error(report: &BackupVerificationReport, location: &S3Locati
         Hint::flag("--cluster", names[0])
     };
 
+    let labels: Vec<String> = (report.clusters.iter())
+        .map(|cluster| report.label(cluster))
+        .collect();
     refused(format!(
         "a restore manifest is for one cluster, but the backups belong to {}: `{}`",
-        names.len(),
-        names.join("`, `")
+        labels.len(),
+        labels.join("`, `")
     ))
     .hint(hint)
 }

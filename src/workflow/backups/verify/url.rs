@@ -138,10 +138,7 @@ pub(super) fn verify(
     }
 
     let mut report = BackupVerificationReport::new(clusters, unchecked, request.options.now);
-    let in_need = (report.clusters.iter()).find(|cluster| cluster.needs_full_backup);
-    let label = in_need.map(|cluster| report.label(cluster));
-    report.next =
-        label.map(|name| format!("if `{name}` still runs, take a new full backup of it").into());
+    suggest_full_backups(&mut report);
 
     let has_namespace = request
         .cluster
@@ -163,6 +160,16 @@ pub(super) fn verify(
         notes.extend(writer.write(&report)?);
     }
     Ok(VerificationOutcome { report, notes })
+}
+
+fn suggest_full_backups(report: &mut BackupVerificationReport) {
+    let labels: Vec<String> = (report.clusters.iter())
+        .map(|cluster| report.label(cluster))
+        .collect();
+    for (cluster, label) in report.clusters.iter_mut().zip(labels) {
+        let step = format!("if `{label}` still runs, take a new full backup of it");
+        cluster.next = cluster.needs_full_backup.then(|| step.into());
+    }
 }
 
 /// Opens the buckets of `--url` and `--binlogs-url`. Sends no request.

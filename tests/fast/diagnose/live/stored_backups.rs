@@ -8,6 +8,7 @@ use super::helpers::{cause_and_confidence, cause_name, field};
 use crate::support::http::Response;
 use crate::support::repo::Run;
 use crate::support::s3::{KEY_FILE, s3_error};
+use crate::support::stored_backup::gtid_cache;
 use crate::support::stored_sites::{StoredSites, unwrapped};
 
 const JSON_WITH_SECRETS: [&str; 3] = ["--read-secrets", "--format", "json"];
@@ -211,6 +212,24 @@ fn overdue_binlogs_make_healthy_uncertain() {
     assert_eq!(cause_and_confidence(&run), "Healthy (certain)", "{run:?}");
     let text = unwrapped(&diagnose(&stored, "us", &["--read-secrets"]));
     assert!(text.contains("the changes of the last minute."), "{text}");
+}
+
+#[test]
+fn a_stopped_collector_is_named_although_binlogs_continue_the_backup() {
+    let stored = StoredSites::start();
+    let eu = stored.site("eu");
+    eu.add_backup("nightly", "08:00", 100);
+    eu.add_binlog("09:00", "90-120");
+    eu.old.put("pxc", gtid_cache("eu/binlogs"));
+
+    let args = ["diagnose", "--cluster", "eu:shop/db", "--read-secrets"];
+    let text = unwrapped(&stored.leeward_at("2026-11-22T10:10:00Z", &args));
+
+    assert!(
+        text.contains("has written nothing to `old-binlogs` since 2026-11-22 09:59 UTC")
+            && !text.contains("nothing to repair"),
+        "{text}"
+    );
 }
 
 #[test]

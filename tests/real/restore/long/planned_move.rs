@@ -22,8 +22,8 @@ pub(crate) fn restores_every_row_from_the_new_storage_and_from_copies(testbed: &
     env.assert_restores_to(manifest, &test_backup, time_after_switch);
 
     let report = env.verify_backups(&[], SUCCESS);
-    report.assert_restorable(time_before_move);
-    report.assert_restorable(time_after_switch);
+    env.assert_range_restores(&report, time_before_move);
+    env.assert_range_restores(&report, time_after_switch);
     let on_old_storage = env.assert_continuous(&report, FIRST_BACKUP, BINLOGS_ON_A);
 
     let copy = env.copy_backups(SUCCESS).remove(FIRST_BACKUP).unwrap();

@@ -59,8 +59,7 @@ pub struct UnusableBackup {
     pub reason: String,
 }
 
-/// Binlogs that do not reach the newest backup although an upload was due. Either the collector is
-/// not uploading, or the database has had no writes.
+/// An upload of binlogs that was due: none reaches the newest backup, or the collector has stopped.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct OverdueBinlogs {
     /// The name of the Backup.
@@ -69,6 +68,10 @@ pub struct OverdueBinlogs {
     pub storage: String,
     /// When the upload was due.
     pub due_at: Timestamp,
+    /// The collector's last write, if it is known to have stopped. Otherwise the database may just
+    /// have had no writes.
+    #[serde(default)]
+    pub collector_stopped_at: Option<Timestamp>,
 }
 
 /// The status of point-in-time recovery.
@@ -223,19 +226,21 @@ pub(super) fn unusable_backup(facts: &ClockFacts<'_>) -> Option<UnusableBackup> 
     })
 }
 
-/// Returns the overdue upload, if no binlog in the bucket reaches `newest`.
+/// Returns the overdue upload, if the collector has stopped or no binlog reaches `newest`.
 pub(super) fn overdue_binlogs(
     facts: &ClockFacts<'_>,
     newest: &SuccessfulBackup,
 ) -> Option<OverdueBinlogs> {
     let result = facts.checked_backups.get(&newest.name)?;
-    let storage = &result.active_binlogs()?.storage;
-    let due_at = facts.backup.pitr.upload_deadline(newest.completed_at);
+    let binlogs = result.active_binlogs()?;
+    let since = binlogs.collector_stopped_at.unwrap_or(newest.completed_at);
+    let due_at = facts.backup.pitr.upload_deadline(since);
 
     (result.pending_binlogs().is_some() && facts.now > due_at).then(|| OverdueBinlogs {
         backup: newest.name.clone(),
-        storage: storage.clone(),
+        storage: binlogs.storage.clone(),
         due_at,
+        collector_stopped_at: binlogs.collector_stopped_at,
     })
 }
 

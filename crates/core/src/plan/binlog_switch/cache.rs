@@ -11,16 +11,13 @@ use jiff::Timestamp;
 use serde::Deserialize;
 
 use super::evidence::{CacheFile, ClusterHistory};
+use crate::integrity::gtid_cache_key;
 use crate::model::backup::Storage;
-
-const CACHE_FILE: &str = "gtid-binlog-cache.json";
 
 /// Returns the key of the cache in the bucket of a binlog storage.
 pub fn cache_key(storage: &Storage) -> String {
-    match storage.binlog_folder() {
-        (_, folder) if folder.is_empty() => CACHE_FILE.to_owned(),
-        (_, folder) => format!("{folder}/{CACHE_FILE}"),
-    }
+    let (_, folder) = storage.binlog_folder();
+    gtid_cache_key(&folder)
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]

@@ -22,7 +22,7 @@ pub struct BackupVerificationReport {
     pub clusters: Vec<ClusterVerification>,
     /// The parts of a bucket that could not be searched for backups and binlogs.
     pub unchecked: Vec<Unchecked>,
-    /// The next command, if anything has to be done.
+    /// The next command, if anything has to be done. Each cluster also has its own.
     #[serde(flatten, serialize_with = "next_step::serialize")]
     #[schemars(with = "next_step::Next")]
     pub next: Option<Hint>,
@@ -44,6 +44,8 @@ pub struct ClusterVerification {
     pub restorable_until: Option<Timestamp>,
     /// Whether only a new full backup makes the current data restorable.
     pub needs_full_backup: bool,
+    /// The step that takes that backup; null if none is needed.
+    pub next: Option<Hint>,
     #[serde(flatten)]
     pub timeline: Timeline,
     /// The backups, oldest first.
@@ -120,6 +122,16 @@ impl BackupVerificationReport {
         }
     }
 
+    /// Returns the next step of each cluster that has one, or else that of the report.
+    pub fn next_steps(&self) -> Vec<&Hint> {
+        let clusters = self.clusters.iter();
+        let steps: Vec<&Hint> = clusters.flat_map(|cluster| &cluster.next).collect();
+        if steps.is_empty() {
+            return Vec::from_iter(&self.next);
+        }
+        steps
+    }
+
     pub fn backups(&self) -> impl Iterator<Item = &VerifiedBackup> {
         self.clusters.iter().flat_map(|cluster| &cluster.backups)
     }
@@ -150,6 +162,7 @@ impl ClusterVerification {
             best_backup: best.map(|backup| backup.name.clone()),
             restorable_until: best.and_then(|backup| backup.restorability.restorable_until()),
             needs_full_backup: assessment.needs_full_backup,
+            next: None,
             timeline: Timeline::from_backups(names.zip(results)),
             backups,
             skipped,

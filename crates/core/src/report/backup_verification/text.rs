@@ -1,11 +1,14 @@
 //! The text output of `leeward backups --verify`. Each cluster starts with the backup to restore,
 //! followed by its problems and one row for each backup.
 
+use std::collections::BTreeSet;
+
 use jiff::Timestamp;
 
 use super::{BackupVerificationReport, ClusterVerification, VerifiedBackup};
 use crate::integrity::{
-    Completeness, Continuity, Gap, IntegrityVerdict, Restorability, Unchecked, best_backup,
+    Completeness, Continuity, Gap, IntegrityVerdict, Restorability, RestorableRange, Unchecked,
+    best_backup,
 };
 use crate::model::quantity::format_size;
 use crate::report::clock::format_duration;
@@ -13,15 +16,17 @@ use crate::report::phrases::{abbreviate_list, group_by_key, pluralize};
 use crate::report::writer::{INDENT, Label, TextWriter, WARNING};
 use crate::report::{Style, StyledText};
 
-const HEADERS: [&str; 6] = [
+const HEADERS: [&str; 7] = [
     "BACKUP",
     "STORAGE",
     "DATA",
     "BINLOGS",
     "FINISHED (UTC)",
     "RESTORES UNTIL",
+    "WITH BINLOGS ON",
 ];
 const STORAGE_COLUMN: usize = 1;
+const BINLOG_STORAGE_COLUMN: usize = 6;
 const DAMAGED: Label = Label::new("damaged", Style::Error);
 const GAP: Label = Label::new("gap", Style::Warning);
 const UNCHECKED: Label = Label::new("unchecked", Style::Warning);
@@ -61,7 +66,7 @@ pub(super) fn render(report: &BackupVerificationReport, with_details: bool) -> S
     if report.next.is_some() {
         writer.line("");
     }
-    writer.next_commands(&report.next);
+    writer.next_commands(report.next_steps());
     writer.finish()
 }
 
@@ -145,12 +150,15 @@ fn write_restore(writer: &mut TextWriter, backup: &VerifiedBackup, now: Timestam
     let result = &backup.restorability;
     if let Some(until) = result.restorable_until() {
         let age = format_duration(now.duration_since(until).as_secs().max(0));
-        let method = match result.pitr_source() {
-            Ok(binlogs) => format!("with the binlogs on `{}`", binlogs.storage),
-            Err(_) if Some(until) > result.finished_at => {
-                "with `pitr.type: date`; `latest` is not safe".to_owned()
-            }
-            Err(_) => "without point-in-time recovery".to_owned(),
+        let binlogs = (result.longest_replay().map(|(binlogs, _)| binlogs))
+            .or_else(|| result.pitr_source().ok());
+        let method = match binlogs {
+            Some(binlogs) if binlogs.continuity.is_broken() => format!(
+                "with the binlogs on `{}` and `pitr.type: date`; `latest` is not safe",
+                binlogs.storage
+            ),
+            Some(binlogs) => format!("with the binlogs on `{}`", binlogs.storage),
+            None => "without point-in-time recovery".to_owned(),
         };
         let time = format_time(until);
         writer.rows("until", [format!("{time} UTC ({age} ago), {method}")]);
@@ -187,7 +195,8 @@ fn describe_gap(gap: &Gap, cluster: &ClusterVerification) -> String {
         .flat_map(|backup| &backup.restorability.binlogs);
     let has_unread = checks.any(|check| matches!(check.continuity, Continuity::NotChecked(_)));
     let scope = if has_unread { " that was checked" } else { "" };
-    let status = if cluster.timeline.is_closed(gap) {
+    let is_closed = (cluster.backups.iter()).any(|backup| backup.restorability.closes(gap));
+    let status = if is_closed {
         "; a newer backup has them"
     } else {
         ""
@@ -207,15 +216,24 @@ fn write_ranges(writer: &mut TextWriter, cluster: &ClusterVerification) {
         return;
     }
 
-    for range in ranges {
-        let from = format_time(range.from);
-        let text = if range.from == range.until {
-            format!("only {from} UTC")
-        } else {
-            format!("any time from {from} to {} UTC", format_time(range.until))
-        };
-        writer.rows("ranges", [text]);
-    }
+    writer.rows("ranges", ranges.iter().map(describe_range));
+}
+
+fn describe_range(range: &RestorableRange) -> String {
+    let from = format_time(range.from);
+    let period = if range.from == range.until {
+        format!("only {from}")
+    } else {
+        format!("{from} to {}", format_time(range.until))
+    };
+    let names: Vec<String> = (range.backups.iter())
+        .map(|name| format!("`{name}`"))
+        .collect();
+    let binlogs = (range.binlog_storage.as_ref())
+        .map(|storage| format!(" with the binlogs on `{storage}`"))
+        .unwrap_or_default();
+
+    format!("{period} UTC: {}{binlogs}", abbreviate_list(&names))
 }
 
 fn write_all_unchecked(writer: &mut TextWriter, cluster: &ClusterVerification) {
@@ -249,6 +267,16 @@ fn write_all_unchecked(writer: &mut TextWriter, cluster: &ClusterVerification) {
         let subjects = format!("{}: ", abbreviate_list(&subjects));
         write_unchecked(writer, &subjects, unchecked);
     }
+    // A deep check reads every chunk, so a reader might assume the same of the binlogs.
+    let is_deep_with_replay = |backup: &VerifiedBackup| {
+        let result = &backup.restorability;
+        matches!(result.data, Completeness::Complete(contents) if contents.deep)
+            && result.longest_replay().is_some()
+    };
+    if cluster.backups.iter().any(is_deep_with_replay) {
+        let text = "the content of the binlogs: only their GTID sets were compared";
+        writer.rows(UNCHECKED, [text]);
+    }
     if !without_checksums.is_empty() {
         let names = abbreviate_list(&without_checksums);
         let text = format!("checksums of {names}: the ETags are not MD5 sums");
@@ -262,14 +290,27 @@ fn write_unchecked(writer: &mut TextWriter, prefix: &str, unchecked: &Unchecked)
 }
 
 fn write_table(writer: &mut TextWriter, backups: &[VerifiedBackup]) {
-    let Some(first) = backups.first() else { return };
+    if backups.is_empty() {
+        return;
+    }
     let mut headers = HEADERS.to_vec();
     let mut rows: Vec<Vec<String>> = backups.iter().map(table_row).collect();
 
-    if backups.iter().all(|backup| backup.storage == first.storage) {
-        headers.remove(STORAGE_COLUMN);
-        for row in &mut rows {
-            row.remove(STORAGE_COLUMN);
+    // A column of storages is shown only if there are several.
+    let storages: BTreeSet<_> = backups.iter().map(|backup| &backup.storage).collect();
+    let binlog_storages: BTreeSet<_> = (backups.iter())
+        .flat_map(|backup| &backup.restorability.binlogs)
+        .map(|check| &check.storage)
+        .collect();
+    for (column, names) in [
+        (BINLOG_STORAGE_COLUMN, binlog_storages),
+        (STORAGE_COLUMN, storages),
+    ] {
+        if names.len() <= 1 {
+            headers.remove(column);
+            for row in &mut rows {
+                row.remove(column);
+            }
         }
     }
     writer.table(&headers, rows);
@@ -282,14 +323,17 @@ fn table_row(backup: &VerifiedBackup) -> Vec<String> {
         Completeness::Complete(contents) => format!("complete, {}", format_size(contents.bytes)),
         _ => data_state(result).to_owned(),
     };
+    let qualifier = result.finished_by.map_or("", |_| "after ");
+    let binlog_storage = (result.longest_replay()).map_or("-", |(binlogs, _)| &binlogs.storage);
 
     vec![
         backup.name.clone(),
         backup.storage.clone(),
         data,
         binlog_state(result).to_owned(),
-        or_dash(result.finished_at),
+        format!("{qualifier}{}", or_dash(result.finished_at)),
         or_dash(result.restorable_until()),
+        binlog_storage.to_owned(),
     ]
 }
 

@@ -2,7 +2,7 @@
 //! the binlogs, and what was not checked.
 
 use super::{ClockReport, format_time};
-use crate::diagnose::clock::RiskClock;
+use crate::diagnose::clock::{OverdueBinlogs, RiskClock};
 use crate::integrity::{BinlogCheck, LocatedGap, Restorability};
 use crate::report::phrases::{abbreviate_list, group_by_key, pluralize};
 use crate::report::writer::{INDENT, TextWriter};
@@ -76,15 +76,25 @@ pub(super) fn describe_defects(clock: &RiskClock) -> Vec<(&'static str, String)>
     }
 
     if let Some(overdue) = &clock.overdue_binlogs {
-        let text = format!(
-            "no binlog on `{}` reaches backup `{}`, although an upload was due by {}: the collector is not uploading, or the database has had no writes",
-            overdue.storage,
-            overdue.backup,
-            format_time(overdue.due_at)
-        );
-        rows.push(("binlogs", text));
+        rows.push(("binlogs", describe_overdue(overdue)));
     }
     rows
+}
+
+fn describe_overdue(overdue: &OverdueBinlogs) -> String {
+    let OverdueBinlogs {
+        backup, storage, ..
+    } = overdue;
+    match overdue.collector_stopped_at {
+        Some(time) => format!(
+            "the collector has written nothing to `{storage}` since {}, so later transactions cannot be restored",
+            format_time(time)
+        ),
+        None => format!(
+            "no binlog on `{storage}` reaches backup `{backup}`, although an upload was due by {}: the collector is not uploading, or the database has had no writes",
+            format_time(overdue.due_at)
+        ),
+    }
 }
 
 fn describe_gap(located: &LocatedGap<'_>) -> String {
