@@ -77,6 +77,7 @@ impl StoredBackupCheck {
         };
         BackupChecker::new(self.keys, CheckOptions::quick(now))
             .with_cr_version(&state.cr_version)
+            .with_paused_cluster(state.is_paused)
             .with_time_limits(self.limits)
             .check_newest(cluster, &unmasked.backups, &[])
     }

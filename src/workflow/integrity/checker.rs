@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Instant;
 
+use jiff::Timestamp;
+
 use super::{BinlogFolder, CheckOptions, InspectedBackup, StorageKeys};
 use crate::backups::recorded_storage;
 use crate::integrity::{Completeness, Recoverer, Restorability, Unchecked};
@@ -28,6 +30,7 @@ pub(crate) struct BackupChecker {
     keys: StorageKeys,
     options: CheckOptions,
     recoverer: Recoverer,
+    is_paused: bool,
     created: Instant,
     time_limits: Option<TimeLimits>,
     /// By the name of the bucket and the settings of the storage.
@@ -38,6 +41,8 @@ pub(crate) struct BackupChecker {
     backups: BTreeMap<String, InspectedBackup>,
     /// By the name of the storage.
     binlog_folders: BTreeMap<String, BinlogFolder>,
+    /// The earliest time at which any of `binlog_folders` can have been listed.
+    binlogs_listed_at: Option<Timestamp>,
 }
 
 impl BackupChecker {
@@ -46,12 +51,14 @@ impl BackupChecker {
             keys,
             options,
             recoverer: Recoverer::Unknown,
+            is_paused: false,
             created: Instant::now(),
             time_limits: None,
             buckets: BTreeMap::new(),
             unreachable: BTreeMap::new(),
             backups: BTreeMap::new(),
             binlog_folders: BTreeMap::new(),
+            binlogs_listed_at: None,
         }
     }
 
@@ -61,6 +68,11 @@ impl BackupChecker {
             recoverer: Recoverer::from_cr_version(cr_version),
             ..self
         }
+    }
+
+    /// Sets the cluster's `spec.pause`. A paused cluster has no collector, and needs none.
+    pub(crate) fn with_paused_cluster(self, is_paused: bool) -> Self {
+        Self { is_paused, ..self }
     }
 
     /// Reports whatever cannot be read within `limits` as not checked.
@@ -104,15 +116,19 @@ impl BackupChecker {
         // The binlog buckets are opened first: a deep check can outlast the time limit for reading
         // their Secrets.
         let inspected = self.inspect_once(cluster, backup);
+        let now = self.now();
+        let listed_at = *self.binlogs_listed_at.get_or_insert(now);
         let folders = self.binlog_folders.iter_mut();
         let selected = folders.filter_map(|(name, folder)| is_selected(name).then_some(folder));
         let mut result = inspected.restorability(selected);
         result.pitr_refused |= backup.pitr_ready == Some(false);
 
-        if let Some(check) = result.binlogs.iter_mut().find(|check| check.active) {
+        if !self.is_paused
+            && let Some(check) = result.binlogs.iter_mut().find(|check| check.active)
+        {
             let last_write = self.binlog_folders[&check.storage].last_collector_write();
-            check.collector_stopped_at = last_write
-                .filter(|time| cluster.spec.pitr.upload_deadline(*time) < self.options.now);
+            check.collector_stopped_at =
+                last_write.filter(|time| cluster.spec.pitr.upload_deadline(*time) < listed_at);
         }
         result
     }
@@ -133,8 +149,15 @@ impl BackupChecker {
         self.buckets.clear();
         self.unreachable.clear();
         self.binlog_folders.clear();
+        self.binlogs_listed_at = None;
         self.backups
             .retain(|_, backup| !matches!(backup.data, Completeness::NotChecked(_)));
+    }
+
+    /// Returns the current time. The checker may be hours old.
+    fn now(&self) -> Timestamp {
+        let start = self.options.now;
+        start.checked_add(self.created.elapsed()).unwrap_or(start)
     }
 
     fn inspect_once(
@@ -194,10 +217,7 @@ impl BackupChecker {
             return Ok(Rc::clone(bucket));
         }
 
-        // Signatures need the current time, and the checker may be hours old.
-        let start = self.options.now;
-        let now = start.checked_add(self.created.elapsed()).unwrap_or(start);
-        let mut bucket = self.keys.open(cluster, storage, bucket_name, now)?;
+        let mut bucket = self.keys.open(cluster, storage, bucket_name, self.now())?;
         if let Some(limits) = self.time_limits {
             bucket.set_time_limits(limits);
         }

@@ -97,6 +97,7 @@ impl LiveClusters {
                     id,
                     access: access_for(self.fleet.config(), id, &self.access),
                     cr_version: &state.cr_version,
+                    is_paused: state.is_paused,
                     spec: state.backup().ok()?,
                     backups: observation.backups.as_ref().ok()?,
                     incidents: incidents

@@ -56,6 +56,7 @@ pub(super) struct ClusterToCheck<'a> {
     pub(super) id: &'a ClusterId,
     pub(super) access: KubeOptions,
     pub(super) cr_version: &'a str,
+    pub(super) is_paused: bool,
     pub(super) spec: BackupSpec,
     pub(super) backups: &'a [BackupObject],
     /// Its incidents, oldest first.
@@ -156,6 +157,7 @@ impl ClusterToCheck<'_> {
 
         Ok(BackupChecker::new(keys, CheckOptions::quick(now))
             .with_cr_version(self.cr_version)
+            .with_paused_cluster(self.is_paused)
             .with_time_limits(limits)
             .check_newest(cluster, self.backups, &binlog_storages))
     }

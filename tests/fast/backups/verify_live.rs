@@ -240,6 +240,31 @@ fn a_stopped_collector_does_not_pass_but_an_idle_database_does() {
         verdicts_at("2026-11-22T10:06:00Z"),
         json!([["us:shop/db", "not-checked"], ["eu:shop/db", "passed"]])
     );
+
+    let mut paused = fixture.us.cluster.clone();
+    paused["spec"]["pause"] = true.into();
+    fixture.us.api.put(paused);
+    assert_eq!(
+        verdicts_at("2026-11-22T10:06:00Z")[1],
+        json!(["us:shop/db", "passed"])
+    );
+}
+
+#[test]
+fn a_gap_that_ends_before_its_backup_has_finished_is_open() {
+    let fixture = Fixture::new();
+    (fixture.us.store).change("pxc", |objects| {
+        objects.retain(|key, _| !key.starts_with("binlogs/"));
+    });
+    // The backup has the transactions up to 100, and finishes at 03:05.
+    (fixture.us.store).put("pxc", binlog("binlogs", "2026-11-22T03:04:00Z", "105-170"));
+
+    let text = one_line(&fixture.verify(&["--read-secrets"]).stdout);
+
+    assert!(
+        text.contains("4 transactions are in no binlog") && !text.contains("a newer backup"),
+        "{text}"
+    );
 }
 
 #[test]

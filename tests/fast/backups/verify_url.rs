@@ -236,6 +236,10 @@ fn a_range_does_not_begin_before_the_backup_is_known_to_have_ended() {
             && text.contains("continuous after 2026-11-22 03:00:00"),
         "{text}"
     );
+
+    fixture.delete("binlogs/");
+    let report = fixture.report("pxc", &[], SUCCESS);
+    assert_eq!(report["clusters"][0]["ranges"], json!([]));
 }
 
 #[test]

@@ -155,7 +155,7 @@ impl Restorability {
 
     /// Explains why the latest transactions may be in no binlog: the collector has stopped, or the
     /// binlogs do not reach the backup, which is normal only until the next upload.
-    pub fn pending_binlogs(&self) -> Option<Unchecked> {
+    pub fn missing_upload(&self) -> Option<Unchecked> {
         let active = self.active_binlogs()?;
         let message = match active.describe_stopped_collector() {
             Some(message) => message,

@@ -55,6 +55,11 @@ fn collect_ranges(backups: &[(&str, &Restorability)]) -> Vec<RestorableRange> {
         };
 
         let storage = backup.longest_replay().map(|(check, _)| &check.storage);
+        // Without binlogs, a backup restores only its end, which is not known here.
+        if storage.is_none() && backup.finished_by.is_some() {
+            continue;
+        }
+
         let range = by_end
             .entry((until, storage))
             .or_insert_with(|| RestorableRange {
@@ -92,7 +97,7 @@ fn collect_gaps(backups: &[(&str, &Restorability)]) -> Vec<Gap> {
 impl Restorability {
     /// Returns whether a restore of this backup can include the transactions of `gap`.
     pub fn closes(&self, gap: &Gap) -> bool {
-        // Times have whole seconds, so a short gap can begin and end at the same time.
+        // The time is not enough: a backup finishes some time after its last transaction.
         self.restorable_until() >= Some(gap.to)
             && self.open_gaps().iter().all(|own| own.to != gap.to)
     }
@@ -106,7 +111,6 @@ impl Restorability {
 
         (self.binlogs.iter())
             .flat_map(|check| check.continuity.gaps())
-            .filter(|gap| self.restorable_until() <= Some(gap.to))
             .filter_map(|gap| gap.after(longest))
             .collect()
     }

@@ -32,6 +32,7 @@ pub(super) struct SelectedCluster {
     pub(super) spec: BackupSpec,
     /// Empty if the cluster object was not read.
     pub(super) cr_version: String,
+    pub(super) is_paused: bool,
     /// Oldest first.
     pub(super) backups: Vec<BackupObject>,
     /// Whether `--storage` leaves out the newest backup.
@@ -174,6 +175,7 @@ impl SelectedCluster {
             access,
             spec: BackupSpec::from_value(&Value::Null).expect("a missing block is valid"),
             cr_version: String::new(),
+            is_paused: false,
             backups: Vec::new(),
             has_newer_backup: false,
             unchecked: Vec::new(),
@@ -191,6 +193,7 @@ impl SelectedCluster {
 
     fn set_spec(&mut self, state: &ClusterState) {
         self.cr_version.clone_from(&state.cr_version);
+        self.is_paused = state.is_paused;
         match state.backup() {
             Ok(spec) => self.spec = spec,
             Err(failure) => self.record(failure),

@@ -59,8 +59,9 @@ pub(super) fn verify(
 
     let mut results = Vec::new();
     for cluster in &mut clusters {
-        let checker =
-            BackupChecker::new(keys.clone(), request.options).with_cr_version(&cluster.cr_version);
+        let checker = BackupChecker::new(keys.clone(), request.options)
+            .with_cr_version(&cluster.cr_version)
+            .with_paused_cluster(cluster.is_paused);
         let mut result = verify_cluster(cluster, checker);
         result.next = (result.needs_full_backup).then(|| suggest_full_backup(cluster).into());
         results.push(result);

@@ -227,7 +227,7 @@ fn a_stopped_collector_is_named_although_binlogs_continue_the_backup() {
 
     assert!(
         text.contains("has written nothing to `old-binlogs` since 2026-11-22 09:59 UTC")
-            && !text.contains("nothing to repair"),
+            && text.contains("why it has stopped"),
         "{text}"
     );
 }

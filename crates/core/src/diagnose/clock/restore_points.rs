@@ -236,7 +236,7 @@ pub(super) fn overdue_binlogs(
     let since = binlogs.collector_stopped_at.unwrap_or(newest.completed_at);
     let due_at = facts.backup.pitr.upload_deadline(since);
 
-    (result.pending_binlogs().is_some() && facts.now > due_at).then(|| OverdueBinlogs {
+    (result.missing_upload().is_some() && facts.now > due_at).then(|| OverdueBinlogs {
         backup: newest.name.clone(),
         storage: binlogs.storage.clone(),
         due_at,

@@ -151,7 +151,7 @@ impl ClusterVerification {
         let assessment = Assessment::from_backups(&results, has_newer_backup);
         let best = assessment.best.map(|index| &backups[index]);
         if !has_newer_backup {
-            unchecked.extend(best.and_then(|backup| backup.restorability.pending_binlogs()));
+            unchecked.extend(best.and_then(|backup| backup.restorability.missing_upload()));
         }
         let names = backups.iter().map(|backup| backup.name.as_str());
 

@@ -22,6 +22,8 @@ use crate::model::live::ErrorReason;
 use crate::suggestion::Hint;
 
 const ADVICE_OVERDUE_BINLOGS: &str = "if the database has had writes since the backup, find out from the log of the binlog collector why it does not upload";
+const ADVICE_STOPPED_COLLECTOR: &str =
+    "find out from the pod and the log of the binlog collector why it has stopped";
 const ADVICE_OLDER_BACKUP: &str = "a new full backup replaces the damaged one; until then, a restore has to start from an older backup and replay its binlogs";
 /// For a buffer, which keeps backups on persistent volumes until an S3 storage is available.
 const ADVICE_BUFFER: &str = "move backups to volumes, because no other S3 storage is known; point-in-time recovery stays off until \
@@ -362,7 +364,10 @@ fn choose_remedy(diagnosis: &Diagnosis) -> (Remedy, &'static str) {
 fn advice_from_backups(cause: Cause, evidence: &Evidence) -> Option<&'static str> {
     let clock = evidence.observed.as_ref()?.risk_clock(&[])?;
     match cause {
-        Cause::Healthy if clock.overdue_binlogs.is_some() => Some(ADVICE_OVERDUE_BINLOGS),
+        Cause::Healthy => Some(match clock.overdue_binlogs?.collector_stopped_at {
+            Some(_) => ADVICE_STOPPED_COLLECTOR,
+            None => ADVICE_OVERDUE_BINLOGS,
+        }),
         Cause::NotRestorable if clock.point_in_time.state == PitrState::RestorableUntil => {
             Some(ADVICE_OLDER_BACKUP)
         }
