@@ -98,7 +98,14 @@ fn check_remaining_backups(context: &GuardContext) -> Vec<Finding> {
                 .or_else(|| warn_missing_binlogs(usable)),
         );
     }
+    findings.extend(warn_stopped_collector(usable));
     findings
+}
+
+fn warn_stopped_collector(backup: &CheckedBackup) -> Option<Finding> {
+    let binlogs = backup.restorability.active_binlogs()?;
+    let message = binlogs.describe_stopped_collector()?;
+    Some(Finding::warn("collector-stopped", message).hint("read the log of the binlog collector"))
 }
 
 /// The incident's record of a possible gap goes away with the cleanup, so it is shown once more.

@@ -117,6 +117,15 @@ fn cleanup_repeats_a_recorded_gap_until_a_backup_has_passed() {
 }
 
 #[test]
+fn cleanup_warns_if_the_collector_has_stopped() {
+    let mut backup = complete("new", &[("minio-a", "continuous")]);
+    cleanup(&[backup.clone()]).assert_findings("collector-stopped", "");
+
+    backup.restorability.binlogs[0].collector_stopped_at = "2026-11-22T09:00:00Z".parse().ok();
+    assert_level(&cleanup(&[backup]), "collector-stopped", "warn");
+}
+
+#[test]
 fn cleanup_does_not_remove_binlogs_that_a_backup_needs() {
     let with_binlogs = |binlogs: &[(&str, &str)]| cleanup(&[complete("new", binlogs)]);
 
