@@ -15,7 +15,7 @@ use crate::model::cluster::ClusterId;
 use crate::model::incident::Incident;
 use crate::model::observed::BackupObject;
 use crate::s3::{S3Credentials, TimeLimits};
-use crate::suggestion::{Arguments, Hint};
+use crate::suggestion::{Arguments, Hint, placeholder};
 use crate::workflow::diagnose::{CredentialsFile, key_file_flags};
 use crate::workflow::files;
 use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
@@ -126,7 +126,8 @@ fn ensure_one_destination(clusters: &[ClusterToCheck<'_>]) -> Result<(), Failure
         "cannot tell which server the given keys belong to: `{}`",
         Vec::from_iter(endpoints).join("`, `")
     );
-    Err(refused(message).hint(Hint::flag("--cluster", clusters[0].id)))
+    // A hint that named one of the clusters could send the keys to the wrong server.
+    Err(refused(message).hint(Hint::flag("--cluster", placeholder("CLUSTER"))))
 }
 
 impl ClusterToCheck<'_> {
