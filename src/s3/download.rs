@@ -230,7 +230,7 @@ impl Bucket {
 fn interrupted_download(request: &S3Request) -> RequestError {
     let path = percent_decode_str(request.url.path()).decode_utf8_lossy();
     let message = format!(
-        "the download of `{}` broke off repeatedly: the object is damaged on the storage's disks, or the network is unreliable",
+        "the download of `{}` broke off: the object is damaged on the storage's disks, or the network is unreliable",
         path.trim_start_matches('/').escape_debug()
     );
     RequestError::new(ErrorReason::CannotTell, message)

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use crate::support::exit_code::{FOUND, SUCCESS};
+use crate::support::exit_code::{EXTERNAL, FOUND, SUCCESS};
 use crate::support::stored_backup::{BackupFiles, Objects, binlog, chunk_key};
 use crate::testbed::Testbed;
 use crate::testbed::certificate::{TestCa, Validity};
@@ -33,6 +33,7 @@ pub(crate) fn finds_damage_and_raises_no_false_alarm(testbed: &Testbed) {
     };
 
     Store::start(testbed, "backups-minio", S3Options::default()).check(true);
+    Store::start(testbed, "backups-disk", S3Options::default()).check_damage_on_disk();
     Store::start(testbed, "backups-versity", versity).check(true);
     Store::start_encrypted(testbed).check(false);
 }
@@ -125,6 +126,28 @@ impl<'a> Store<'a> {
         let cluster = self.verify(flags, FOUND);
         assert_eq!(damage(&cluster), json!(["corrupt-chunk", "missing-chunk"]));
         assert_eq!(cluster["best_backup"], Value::Null);
+    }
+
+    /// Changes a byte in MinIO's own file, late enough that the download has begun by then.
+    fn check_damage_on_disk(&self) {
+        let files = BackupFiles::new(100).with_file("large.ibd", vec![7; 6 << 20]);
+        self.upload(&files.objects(OLD));
+        self.upload(&BackupFiles::new(200).objects(NEW));
+
+        let key = chunk_key(OLD, "large.ibd", 0);
+        let folder = self.server.drive(1).join(BUCKET).join(&key);
+        let entries = std::fs::read_dir(folder).unwrap();
+        let mut parts = entries.map(|entry| entry.unwrap().path().join("part.1"));
+        let part = parts.find(|path| path.exists()).unwrap();
+        let mut bytes = std::fs::read(&part).unwrap();
+        bytes[5 << 20] ^= 1;
+        std::fs::write(part, bytes).unwrap();
+
+        self.verify(&[], SUCCESS);
+        let cluster = self.verify(&["--deep"], EXTERNAL);
+        let [old, new] = [0, 1].map(|index| &cluster["backups"][index]["restorability"]["data"]);
+        assert!(old["fact"].as_str().unwrap().contains(&key), "{old}");
+        assert_eq!(new["state"], "complete");
     }
 
     fn upload(&self, objects: &Objects) {
