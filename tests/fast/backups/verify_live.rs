@@ -427,6 +427,13 @@ fn binlogs_from_before_a_failover_extend_the_older_backup() {
     );
     assert_eq!(column(&old["clusters"][0], "/name"), json!(["daily"]));
     assert_eq!(old["next"], Value::Null);
+
+    let run = fixture.verify(&["--read-secrets", "--storage", "old"]);
+    assert!(
+        run.stderr
+            .contains("leaves out the newest backup of `eu:shop/db`"),
+        "{run:?}"
+    );
 }
 
 #[test]

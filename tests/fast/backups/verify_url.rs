@@ -218,6 +218,8 @@ fn a_gap_that_a_newer_backup_has_closed_is_shown_and_passes() {
     assert_eq!(cluster["gaps"][0]["transactions"], 30);
     assert_eq!(cluster["ranges"][0]["until"], "2026-11-21T03:01:00Z");
     assert_eq!(cluster["ranges"][1]["from"], "2026-11-22T03:00:20Z");
+    let text = one_line(&fixture.verify("pxc", &[]).stdout);
+    assert!(text.contains("a newer backup does not need them"), "{text}");
     assert_eq!(report["next"], Value::Null);
 }
 

@@ -50,7 +50,7 @@ pub fn binlog_key_prefix(folder: &str) -> String {
     key_in_folder(folder, "binlog_")
 }
 
-/// Returns the key of the collector's GTID cache, which exists from operator 1.17 on.
+/// Returns the key of the collector's GTID cache, which exists from `crVersion` 1.17 on.
 pub fn gtid_cache_key(folder: &str) -> String {
     key_in_folder(folder, GTID_CACHE_FILE)
 }

@@ -95,7 +95,7 @@ fn collect_gaps(backups: &[(&str, &Restorability)]) -> Vec<Gap> {
 }
 
 impl Restorability {
-    /// Returns whether a restore of this backup can include the transactions of `gap`.
+    /// Returns whether this backup restores a time after `gap` without crossing it.
     pub fn closes(&self, gap: &Gap) -> bool {
         // The time is not enough: a backup finishes some time after its last transaction.
         self.restorable_until() >= Some(gap.to)

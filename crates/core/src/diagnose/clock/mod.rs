@@ -46,7 +46,8 @@ pub struct RiskClock {
     /// The newest successful backup, if a new full backup is needed in its place.
     #[serde(default)]
     pub unusable_backup: Option<UnusableBackup>,
-    /// Set if no binlog in the bucket reaches the newest backup although an upload was due.
+    /// Set if the collector has stopped, or no binlog reaches the newest backup although an upload
+    /// was due.
     #[serde(default)]
     pub overdue_binlogs: Option<OverdueBinlogs>,
     /// The results for the backups that were checked in their buckets, newest first. Empty without

@@ -197,7 +197,7 @@ fn describe_gap(gap: &Gap, cluster: &ClusterVerification) -> String {
     let scope = if has_unread { " that was checked" } else { "" };
     let is_closed = (cluster.backups.iter()).any(|backup| backup.restorability.closes(gap));
     let status = if is_closed {
-        "; a newer backup has them"
+        "; a newer backup does not need them"
     } else {
         ""
     };
