@@ -207,6 +207,7 @@ fn downgrade_if_no_backup_is_due(leading: &mut Suspect, observed: &Observed) {
     }
     if is_paused {
         leading.cause = Cause::CannotTell;
+        leading.advice = leading.cause.into();
     }
 }
 

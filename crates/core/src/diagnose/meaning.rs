@@ -167,6 +167,17 @@ fn adjust_for_log(
     }
 }
 
+/// Returns whether the log shows a successful upload or backup before the error.
+pub(super) fn has_earlier_success(log: &Log, sighting: &Sighting) -> bool {
+    let is_earlier_success = |other: &Sighting| {
+        other.signature.meaning == LineMeaning::Succeeded
+            && other.first_position < sighting.last_position
+    };
+    is_upload_before(log.last_chunk_upload, sighting)
+        || is_upload_before(log.last_binlog_upload, sighting)
+        || log.sightings.iter().any(is_earlier_success)
+}
+
 /// Returns whether there is an upload, and it does not come after the last line of `sighting`.
 fn is_upload_before(upload_position: Option<u64>, sighting: &Sighting) -> bool {
     upload_position.is_some_and(|position| position <= sighting.last_position)

@@ -7,6 +7,7 @@
 //!
 //! This module does no I/O and does not depend on [`crate::plan`].
 
+mod advice;
 mod cause;
 mod chronology;
 pub mod clock;
@@ -45,6 +46,7 @@ mod unrestorable;
 mod unused_storages;
 mod uploads;
 
+pub use advice::{Advice, Check};
 pub use cause::{Cause, Confidence, Remedy, Side};
 pub use diagnosis::{Diagnosis, OtherFailure, diagnose, failing_storage};
 pub use evidence::{ContainerLogId, Evidence, Log, LogContext, LogOrigin, PodRole};

@@ -63,6 +63,8 @@ pub(super) fn healthy_or_unknown(
     Suspect {
         cause,
         confidence,
+        advice: cause.into(),
+        has_earlier_success: false,
         operations: Vec::new(),
         endpoint: None,
         line_count: citations.len() as u64,

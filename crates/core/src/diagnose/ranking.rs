@@ -14,7 +14,7 @@ use super::evidence::{Log, LogOrigin, Sighting, differ_only_in_digits};
 use super::line_subject::Relevance;
 use super::line_text::{endpoint, operation};
 use super::log_time::LogTime;
-use super::meaning::{Meaning, is_from_outside};
+use super::meaning::{Meaning, has_earlier_success, is_from_outside};
 use super::probe::is_probe;
 use super::suspect::{Citation, MAX_CITATIONS, Suspect};
 
@@ -315,6 +315,10 @@ fn build_suspect(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Su
     Suspect {
         cause,
         confidence,
+        advice: cause.into(),
+        has_earlier_success: clues
+            .iter()
+            .any(|clue| has_earlier_success(clue.log, clue.sighting)),
         operations,
         endpoint: storage_endpoint,
         citations,

@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::advice::Advice;
 use super::cause::{Cause, Confidence};
 use super::evidence::{Log, LogOrigin, MatchedLine, Sighting};
 use super::line_text::truncate_for_display;
@@ -18,6 +19,10 @@ pub struct Suspect {
     pub cause: Cause,
     /// How strongly the evidence supports the cause.
     pub confidence: Confidence,
+    /// What to do, as far as the cited lines show it.
+    pub advice: Advice,
+    /// Whether a log with this error shows a successful upload or backup before it.
+    pub has_earlier_success: bool,
     /// The S3 operations that the lines mention, sorted.
     pub operations: Vec<String>,
     /// The `host:port` that the lines mention.

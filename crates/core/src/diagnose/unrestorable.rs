@@ -31,6 +31,8 @@ fn not_restorable(backup: UnusableBackup) -> Suspect {
     Suspect {
         cause: Cause::NotRestorable,
         confidence: Confidence::Certain,
+        advice: Cause::NotRestorable.into(),
+        has_earlier_success: false,
         operations: Vec::new(),
         endpoint: None,
         citations: vec![citation],

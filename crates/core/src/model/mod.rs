@@ -24,6 +24,7 @@ pub mod probe;
 pub mod probe_result;
 pub mod quantity;
 pub mod revision;
+pub mod setting;
 pub mod shell;
 pub mod stored_object;
 pub mod substitution;

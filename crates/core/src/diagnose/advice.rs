@@ -1,0 +1,43 @@
+//! What to do about a cause, given the error that shows it.
+
+use super::cause::{Cause, Remedy};
+use crate::model::setting::SuggestedSetting;
+
+/// The remedy for one suspect.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Advice {
+    /// The kind of fix.
+    pub remedy: Remedy,
+    /// What to do, in a sentence without a full stop.
+    pub text: String,
+    /// The setting that `--action repair` should change.
+    pub repair: Option<SuggestedSetting>,
+    /// The evidence that would decide what the error leaves open.
+    pub check: Option<Check>,
+}
+
+/// A way to collect more evidence.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Check {
+    /// Read the cluster's objects and the logs of its pods.
+    Cluster,
+    /// Probe the storage with the key that backups use.
+    ProbeWithKey,
+    /// Write a test object to the storage.
+    WriteProbe,
+    /// Read the whole log of each pod of the failed backup.
+    BackupLogs,
+    /// Read the log of the container `xtrabackup` in the database pods.
+    SidecarLog,
+}
+
+impl From<Cause> for Advice {
+    fn from(cause: Cause) -> Self {
+        Self {
+            remedy: cause.remedy(),
+            text: cause.advice().to_owned(),
+            repair: None,
+            check: None,
+        }
+    }
+}
