@@ -49,7 +49,7 @@ pub(super) fn complete_subject(
         observed,
         declared,
     };
-    let needs_target = diagnosis.leading_suspect.cause.remedy().action() == Some(Action::Failover);
+    let needs_target = diagnosis.leading_suspect.advice.remedy.action() == Some(Action::Failover);
 
     if needs_target
         && subject.target.is_none()

@@ -177,7 +177,7 @@ fn fill_from_git(
     diagnosis: &Diagnosis,
     observed: Option<&Observed>,
 ) -> TargetAdvice {
-    let needs_recovery = diagnosis.leading_suspect.cause.remedy().action().is_some();
+    let needs_recovery = diagnosis.leading_suspect.advice.remedy.action().is_some();
     if !needs_recovery || !request.bundles.is_empty() {
         return TargetAdvice::default();
     }

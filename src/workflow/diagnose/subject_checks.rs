@@ -190,7 +190,7 @@ pub(super) fn describe_refused_key_file(
 ) -> Option<String> {
     let leading = &diagnosis.leading_suspect;
     let is_from_probe = (leading.citations.iter()).all(|citation| is_probe(&citation.source));
-    if leading.cause.remedy() != Remedy::Rotate || !is_from_probe {
+    if leading.advice.remedy != Remedy::Rotate || !is_from_probe {
         return None;
     }
 

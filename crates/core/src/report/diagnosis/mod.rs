@@ -19,6 +19,7 @@ use crate::diagnose::{
     LastGoodBackup, Mismatch, Observed, PendingDeletion, ProbeSummary, Remedy, Side, Suspect,
 };
 use crate::model::live::ErrorReason;
+use crate::model::setting::SuggestedSetting;
 use crate::suggestion::Hint;
 
 const ADVICE_OVERDUE_BINLOGS: &str = "if the database has had writes since the backup, find out from the log of the binlog collector why it does not upload";
@@ -57,6 +58,9 @@ pub struct DiagnosisReport {
     pub remedy: Remedy,
     /// The remedy in a sentence.
     pub advice: String,
+    /// The setting that `--action repair` should change. `calls_for` is then `fix-wiring`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repair: Option<SuggestedSetting>,
     /// Other possible causes, the likeliest first.
     #[serde(rename = "others")]
     pub other_suspects: Vec<SuspectReport>,
@@ -250,6 +254,7 @@ impl DiagnosisReport {
             subject: DiagnosisSubject::default(),
             remedy,
             advice: advice.to_owned(),
+            repair: (leading.advice.repair.clone()).filter(|_| remedy == Remedy::FixWiring),
             other_suspects: report_all(&diagnosis.other_suspects),
             resolved_suspects: report_all(&diagnosis.resolved_suspects),
             contradiction: diagnosis.contradiction.map(|found| ExplainedContradiction {
@@ -336,7 +341,7 @@ impl DiagnosisReport {
 
 /// Returns the remedy and the advice. If the evidence is too weak to act on, advises a further
 /// check instead of the usual remedy.
-fn choose_remedy(diagnosis: &Diagnosis) -> (Remedy, &'static str) {
+fn choose_remedy(diagnosis: &Diagnosis) -> (Remedy, &str) {
     let leading = &diagnosis.leading_suspect;
     let only_logs_fail = diagnosis
         .contradiction
@@ -347,7 +352,7 @@ fn choose_remedy(diagnosis: &Diagnosis) -> (Remedy, &'static str) {
 
     let is_write_untested =
         leading.cause == Cause::Healthy && leading.confidence == Confidence::Possible;
-    match leading.cause.remedy() {
+    match leading.advice.remedy {
         Remedy::Failover if leading.is_only_possible_from_here() => {
             (Remedy::LookFurther, ADVICE_ONLY_PROBE_FAILED)
         }
@@ -356,7 +361,7 @@ fn choose_remedy(diagnosis: &Diagnosis) -> (Remedy, &'static str) {
             (Remedy::LookFurther, ADVICE_OTHER_KEY)
         }
         remedy if is_write_untested => (remedy, ADVICE_WRITE_UNTESTED),
-        remedy => (remedy, leading.cause.advice()),
+        remedy => (remedy, &leading.advice.text),
     }
 }
 
