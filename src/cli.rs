@@ -15,6 +15,7 @@ mod preview;
 mod probe;
 mod publish;
 mod recovery;
+mod repair_rules;
 mod repeat;
 mod status;
 mod verify;
@@ -40,8 +41,8 @@ pub use preview::{ChangeArgs, DryRunArg, LiveArgs, PreviewArgs, SecretsArg};
 pub use probe::ProbeArgs;
 pub use publish::{CommentArgs, PipelineArgs, PullArgs, PushArgs};
 pub use recovery::{
-    Activation, IncidentArgs, PlanArgs, ProposeArgs, RecoveryArgs, RepositoryArgs, SelectionArgs,
-    TargetArgs,
+    Activation, IncidentArgs, PlanArgs, ProposeArgs, RecoveryArgs, RepairArgs, RepositoryArgs,
+    SelectionArgs, TargetArgs,
 };
 pub use repeat::repeat_flags;
 pub use status::{ClockArgs, IncidentFilterArgs, StatusArgs, StatusForgeArgs};

@@ -9,6 +9,8 @@ use clap::ArgMatches;
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 
+use super::repair_rules;
+
 /// Returns the pairs of flags that cannot be used together.
 fn conflicts(command: &str) -> &'static [(&'static str, &'static str)] {
     match command {
@@ -152,6 +154,10 @@ pub(super) fn find_variable_to_ignore(
     command: &str,
     matches: &ArgMatches,
 ) -> Result<Option<&'static str>, clap::Error> {
+    if let Some(flag) = repair_rules::find_variable_to_ignore(command, matches)? {
+        return Ok(Some(flag));
+    }
+
     match resolve_conflicts(command, matches)? {
         Some(flag) => Ok(Some(flag)),
         None => resolve_requirements(command, matches),
@@ -195,6 +201,10 @@ fn resolve_requirements(
             continue;
         }
         let missing_flag = needs[0];
+        // In a repair, the flags that describe a new storage stand alone.
+        if NEW_STORAGE_FLAGS.contains(&missing_flag) && repair_rules::is_repair(command, matches) {
+            continue;
+        }
         if let Some(flag) = find_on_command_line(matches, flags) {
             return Err(missing_flag_error(flag, missing_flag));
         }

@@ -11,6 +11,7 @@ use super::flag_rules::{
     find_on_command_line, find_variable_to_ignore, is_on_command_line, is_set, long_name,
     missing_flag_error,
 };
+use super::repair_rules::may_repair;
 use super::{ApiServerArgs, Cli, CliCommand, DiagnoseArgs, PlanArgs, ProposeArgs, RecoveryArgs};
 use crate::model::incident::Stage;
 
@@ -196,8 +197,9 @@ fn ignore_foreign_key_variables(args: &mut RecoveryArgs, matches: &ArgMatches) {
 fn resolve_propose(args: &mut ProposeArgs, matches: &ArgMatches) -> Result<(), clap::Error> {
     let pull = &args.pull;
     let incident = &mut args.recovery.incident;
-    // The first stage uses an API server only for the preview in the pull request.
+    // Except in a repair, the first stage uses an API server only for the preview in the pull request.
     if !pull.pr
+        && !may_repair("propose", matches)
         && incident.stage == Stage::Protect
         && let Some(flag) = find_on_command_line(matches, SERVER_FLAGS)
     {

@@ -78,6 +78,9 @@ pub struct RecoveryArgs {
     pub target: TargetArgs,
 
     #[command(flatten)]
+    pub repair: RepairArgs,
+
+    #[command(flatten)]
     pub incident: IncidentArgs,
 
     #[command(flatten)]
@@ -86,7 +89,7 @@ pub struct RecoveryArgs {
 
 /// The keys with which the stages after the first check backups and binlogs in their buckets.
 #[derive(Debug, Clone, Args, Serialize)]
-#[command(next_help_heading = "Checks in the bucket (stages resume, failback and cleanup)")]
+#[command(next_help_heading = "Checks in the bucket (later stages, and a repair of the endpoint)")]
 pub struct StorageKeyArgs {
     /// Check backups and binlogs with the keys and CAs of the storages' Secrets in the cluster
     ///
@@ -161,7 +164,7 @@ pub struct SelectionArgs {
     )]
     pub exclude: Vec<String>,
 
-    /// The storage to move backups away from
+    /// The storage to repair, or to move backups away from
     /// [default: that of the diagnosis or of the open incident, else the only one in use]
     #[arg(long, env = "LEEWARD_STORAGE", value_name = "NAME")]
     pub storage: Option<String>,
@@ -184,7 +187,7 @@ pub struct TargetArgs {
     #[arg(long, env = "LEEWARD_TO", value_name = "TARGET")]
     pub to: Option<String>,
 
-    /// New S3 storage: `https://HOST[:PORT]`
+    /// New S3 storage, or repair: `https://HOST[:PORT]`
     #[arg(long, env = "LEEWARD_ENDPOINT", value_name = "URL")]
     pub endpoint: Option<String>,
 
@@ -192,7 +195,7 @@ pub struct TargetArgs {
     #[arg(long, env = "LEEWARD_BUCKET")]
     pub bucket: Option<String>,
 
-    /// New S3 storage: region
+    /// New S3 storage, or repair: region
     #[arg(long, env = "LEEWARD_REGION")]
     pub region: Option<String>,
 
@@ -208,7 +211,7 @@ pub struct TargetArgs {
     #[arg(long, env = "LEEWARD_KEY_EXPIRES", value_name = "DATE")]
     pub key_expires: Option<Date>,
 
-    /// New S3 storage: Secret and key with the CA certificate
+    /// New S3 storage, or repair: Secret and key with the CA certificate
     #[arg(long, env = "LEEWARD_CA_SECRET", value_name = "NAME/KEY")]
     pub ca_secret: Option<String>,
 
@@ -226,11 +229,43 @@ pub struct TargetArgs {
     pub retention: Option<u32>,
 }
 
+/// The settings that only a repair changes. `RepairSettings` validates the values, so that those
+/// of a diagnosis follow the same rules.
+#[derive(Debug, Clone, Args, Serialize)]
+#[command(next_help_heading = "Repair (also --region, --endpoint and --ca-secret)")]
+pub struct RepairArgs {
+    /// Checksum of uploads by the operator and the binlog collector, such as MD5 (operator 1.20)
+    #[arg(long, env = "LEEWARD_CHECKSUM_ALGORITHM", value_name = "ALGORITHM")]
+    pub checksum_algorithm: Option<String>,
+
+    /// Whether the bucket is in the path of URLs instead of in the host name (operator 1.20)
+    #[arg(long, env = "LEEWARD_PATH_STYLE", value_name = "BOOL")]
+    pub path_style: Option<String>,
+
+    /// Whether clients skip the check that the bucket exists (operator 1.20)
+    #[arg(long, env = "LEEWARD_SKIP_BUCKET_CHECK", value_name = "BOOL")]
+    pub skip_bucket_check: Option<String>,
+
+    /// Whether clients verify the server's certificate. Only the flag can turn that off, not its
+    /// variable
+    #[arg(long, env = "LEEWARD_VERIFY_TLS", value_name = "BOOL")]
+    pub verify_tls: Option<String>,
+
+    /// Time limit for one run of the binlog collector
+    #[arg(long, env = "LEEWARD_COLLECTOR_TIMEOUT", value_name = "SECONDS")]
+    pub collector_timeout: Option<String>,
+
+    /// Time between two runs of the binlog collector. With 1.14 to 1.16, also their time limit
+    #[arg(long, env = "LEEWARD_UPLOAD_INTERVAL", value_name = "SECONDS")]
+    pub upload_interval: Option<String>,
+}
+
 /// Selects the incident and its stage.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Incident")]
 pub struct IncidentArgs {
-    /// What to do [default: failover if the target is S3, buffer if it is volumes]
+    /// What to do [default: failover if the target is S3, buffer if it is volumes, repair if the
+    /// diagnosis blames a setting]
     #[arg(long, env = "LEEWARD_ACTION")]
     pub action: Option<Action>,
 
@@ -250,7 +285,8 @@ pub struct IncidentArgs {
     #[arg(long, env = "LEEWARD_DIAGNOSIS", value_name = "FILE")]
     pub diagnosis: Option<PathBuf>,
 
-    /// For stage resume or failback of one cluster: a Backup that succeeded on the next storage
+    /// For stage resume or failback of one cluster: a Backup that succeeded on the next storage. For
+    /// a repair: one that you have seen at the new endpoint
     #[arg(long, env = "LEEWARD_CONFIRMED_BACKUP", value_name = "NAME")]
     pub confirmed_backup: Option<String>,
 

@@ -16,6 +16,7 @@ mod preview;
 mod propose;
 mod recovery;
 mod reference;
+mod repair;
 mod status;
 mod verify;
 mod withdraw;

@@ -5,9 +5,10 @@ use std::path::Path;
 use anyhow::Context as _;
 
 use super::CommandOutput;
+use super::repair::parse_repair;
 use crate::cli::{Activation, Format, IncidentArgs, RecoveryArgs, TargetArgs, repeat_flags};
 use crate::failure::Failure;
-use crate::model::incident::Stage;
+use crate::model::incident::{Action, Stage};
 use crate::model::name::{IncidentId, parse_object_name};
 use crate::model::target::{SecretKeyRef, Target};
 use crate::model::target_entry::{CaEntry, TargetEntry, TargetSyntax, TargetType};
@@ -34,13 +35,25 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
         target,
         incident,
         keys,
+        ..
     } = args;
     // The incident id and the Secret name are parsed only to reject invalid ones early.
     if let Some(id) = &incident.incident {
         IncidentId::parse(id)?;
     }
 
-    let inline_target = parse_inline_target(target)?;
+    let diagnosis = incident
+        .diagnosis
+        .as_deref()
+        .map(read_diagnosis_file)
+        .transpose()?;
+    let repair = parse_repair(args, diagnosis.as_ref())?;
+    let is_repair = repair.is_some();
+    let inline_target = if is_repair {
+        None
+    } else {
+        parse_inline_target(target)?
+    };
     if let Some(name) = &target.credentials_secret {
         parse_object_name("Secret", name)?;
     }
@@ -69,9 +82,10 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
             key_expires: target.key_expires,
             retention: target.retention,
         },
+        repair: repair.unwrap_or_default(),
         incident: IncidentOptions {
             id: incident.incident.clone(),
-            action: incident.action,
+            action: incident.action.or(is_repair.then_some(Action::Repair)),
             stage: incident.stage,
             reason: incident.reason.clone(),
             confirmed_backup: incident.confirmed_backup.clone(),
@@ -94,11 +108,7 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
             .as_deref()
             .map(Version::parse)
             .transpose()?,
-        diagnosis: incident
-            .diagnosis
-            .as_deref()
-            .map(read_diagnosis_file)
-            .transpose()?,
+        diagnosis,
         verdicts: incident
             .verdict
             .iter()
@@ -113,7 +123,7 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
             credentials: keys.credentials.clone(),
             ca_file: keys.ca_file.clone(),
         },
-        flags: repeat_recovery_flags(args),
+        flags: repeat_recovery_flags(args, is_repair),
     })
 }
 
@@ -143,7 +153,7 @@ fn read_verdict_file(path: &Path) -> anyhow::Result<SavedVerdict> {
 /// - `stage`: `--stage`, and the flags that prove that a backup succeeded.
 ///
 /// `clusters` and `stage` are what `settings` leaves of the selection and incident flags.
-fn repeat_recovery_flags(args: &RecoveryArgs) -> RecoveryFlags {
+fn repeat_recovery_flags(args: &RecoveryArgs, is_repair: bool) -> RecoveryFlags {
     let reason = args.incident.reason.as_deref().map(sanitize_line);
     let incident = repeat_flags(
         Subcommand::Propose,
@@ -159,6 +169,7 @@ fn repeat_recovery_flags(args: &RecoveryArgs) -> RecoveryFlags {
         .append(&selection)
         .without(&["--cluster", "--all", "--exclude"])
         .append(&repeat_flags(Subcommand::Propose, &args.target))
+        .append(&repeat_flags(Subcommand::Propose, &args.repair))
         .append(&incident)
         .without(&["--stage", "--confirmed-backup", "--verdict"]);
     let setting_names: Vec<&str> = settings.flag_names().collect();
@@ -170,15 +181,16 @@ fn repeat_recovery_flags(args: &RecoveryArgs) -> RecoveryFlags {
     }
 
     let mut stage = incident.without(&setting_names);
-    // Stages after the first (`protect`) read Backups from the API server, so they need its flags.
+    // A repair, and the stages after the first (`protect`), read the API server and buckets.
+    let reads_cluster = is_repair || args.incident.stage != Stage::Protect;
     if let Some(api_server) = &args.incident.api_server
-        && args.incident.stage != Stage::Protect
+        && reads_cluster
     {
         stage = stage.append(&api_server.to_flags());
         stage.redact(&redact::redact_url_credentials);
     }
 
-    if args.incident.stage != Stage::Protect {
+    if reads_cluster {
         stage = stage.append(&repeat_flags(Subcommand::Propose, &args.keys));
     }
 

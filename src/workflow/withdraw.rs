@@ -225,9 +225,13 @@ impl Withdrawal<'_> {
                 };
                 let merged = self.stages.merged.iter();
                 let failed_back = merged.filter(|other| other.stage == incident.stage);
-                let plan =
-                    new_incident_command(incident.action, storage, &incident.destination.target)
-                        .append(&select_clusters(failed_back));
+                let plan = new_incident_command(
+                    incident.action,
+                    storage,
+                    &incident.destination.target,
+                    &incident.settings,
+                )
+                .append(&select_clusters(failed_back));
                 refused(format!("{message}: only a new incident takes it back")).hint(plan)
             }
             Undo::Withdraw | Undo::Revert | Undo::LaterIncidentFirst | Undo::Nothing => {

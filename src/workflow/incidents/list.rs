@@ -123,6 +123,7 @@ fn mark_superseded(records: &mut [IncidentRecord], merged: &IncidentsByCluster) 
 
         let change = match latest.action {
             Action::Rotate => "changed the keys".to_owned(),
+            Action::Repair => "changed the settings".to_owned(),
             Action::Failover | Action::Buffer | Action::Move => {
                 format!("moved the backups to `{}`", latest.destination.target)
             }

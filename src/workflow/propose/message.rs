@@ -2,6 +2,7 @@
 
 use crate::model::incident::{Action, Stage};
 use crate::plan::Plan;
+use crate::report::describe_repair;
 use crate::workflow::recovery::Recovery;
 
 pub(super) fn commit_message(recovery: &Recovery) -> String {
@@ -50,6 +51,15 @@ fn subject_line(recovery: &Recovery) -> String {
         (Stage::Failback, Action::Rotate) => {
             format!("take back the new keys of {storage} for {clusters}")
         }
+        (Stage::Failback, Action::Repair) => {
+            let subject = describe_repair(&recovery.repaired_settings(), storage);
+            format!("undo the repair of {subject} for {clusters}")
+        }
+        (stage, Action::Repair) => format!(
+            "repair of {} for {clusters}, stage {}",
+            describe_repair(&recovery.repaired_settings(), storage),
+            stage.as_str()
+        ),
         (Stage::Failback, _) => format!("bring {clusters} back to {storage}"),
         (Stage::Protect | Stage::Resume, action) => {
             let to_target = if target.is_empty() {
@@ -79,12 +89,13 @@ fn describe_reason(plan: &Plan) -> String {
         (Stage::Cleanup, _) => {
             "The manifests say it themselves now. What is in use stays as it is.".to_owned()
         }
-        (Stage::Failback, Action::Rotate | Action::Move) => {
+        (Stage::Failback, Action::Rotate | Action::Move | Action::Repair) => {
             format!("This takes back incident {}.", plan.incident)
         }
         (Stage::Failback, _) => format!("{endpoint} works again."),
         _ if !recorded_reason.is_empty() => recorded_reason.to_owned(),
         (_, Action::Move) => format!("Backups leave {endpoint}."),
+        (_, Action::Repair) => format!("Backups stay on {endpoint}, with other settings."),
         _ => format!("Backups to {endpoint} fail."),
     }
 }

@@ -39,8 +39,9 @@ use crate::git::{Base, Repository, Tree};
 use crate::model::cluster::ClusterId;
 use crate::model::config::Config;
 use crate::model::finding::Finding;
-use crate::model::incident::Stage;
+use crate::model::incident::{Action, Stage};
 use crate::model::path::RepoPath;
+use crate::model::repair::RepairedSetting;
 use crate::plan::{self, ClusterPlan, Plan};
 use crate::report::ClockReport;
 use base::without_incident::BaseWithoutIncident;
@@ -61,6 +62,7 @@ use plain_folder::cleanup::remove_created_kustomizations;
 use plain_folder::describe_conversions;
 use selection::clusters::select_clusters;
 use selection::incident::resolve_incident;
+use selection::repair::narrow_to_repairable;
 use selection::target::choose_target;
 
 pub use base::fleet::load_fleet;
@@ -76,7 +78,8 @@ pub use inputs::resolve_operator_rules;
 pub use plain_folder::build_manifests;
 pub use report::{RecoveryOutcome, build_report, failure_if_refused};
 pub use request::{
-    IncidentOptions, KeyOptions, RecoveryRequest, SavedVerdict, SelectionOptions, TargetOptions,
+    IncidentOptions, KeyOptions, RecoveryRequest, RepairOptions, SavedVerdict, SelectionOptions,
+    TargetOptions,
 };
 pub(crate) use sanitize::sanitize_line;
 pub use selection::clusters::select_one_cluster;
@@ -115,6 +118,20 @@ pub struct Recovery {
     pub proven: Option<ProvenChanges>,
 }
 
+impl Recovery {
+    /// Returns the settings that a repair changes in any of the clusters.
+    pub(crate) fn repaired_settings(&self) -> Vec<RepairedSetting> {
+        let incidents = (self.plan.clusters.iter()).filter_map(|plan| plan.incident.as_ref());
+        let mut settings: Vec<RepairedSetting> = incidents
+            .filter(|incident| incident.action == Action::Repair)
+            .flat_map(|incident| incident.settings.clone())
+            .collect();
+        settings.sort();
+        settings.dedup();
+        settings
+    }
+}
+
 /// File changes whose build matches the plan.
 pub struct ProvenChanges {
     /// Every file that differs from the base.
@@ -147,7 +164,7 @@ pub fn recover(
     let builder = request.build.create_builder();
     let mut state = BaseState::read(repository, &base, &tree, request, &builder)?;
 
-    let selection = select_clusters(&state)?;
+    let selection = narrow_to_repairable(&state, select_clusters(&state)?)?;
     let selected = &selection.selected;
     state.target = choose_target(&state, selected, selection.question)?;
     let incident = resolve_incident(&state, selected, now)?;

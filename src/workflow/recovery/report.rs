@@ -88,6 +88,7 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
         stage: recovery.plan.stage,
         storage: recovery.storage.clone(),
         target: recovery.target.clone(),
+        settings: recovery.repaired_settings(),
         reason: redact::redact_url_credentials(&reason.unwrap_or_default()),
         base: NamedCommit {
             name: recovery.base.name.clone(),

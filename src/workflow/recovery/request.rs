@@ -13,6 +13,8 @@ use crate::kubernetes::KubeOptions;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::{Action, Stage};
+use crate::model::repair::RepairSettings;
+use crate::model::setting::Setting;
 use crate::model::target::Target;
 use crate::model::version::Version;
 use crate::plan::StorageScope;
@@ -24,6 +26,7 @@ pub struct RecoveryRequest {
     pub repository: RepositoryOptions,
     pub selection: SelectionOptions,
     pub target: TargetOptions,
+    pub repair: RepairOptions,
     pub incident: IncidentOptions,
     /// Replaces the `leeward.yaml` of the base.
     pub config: Option<ConfigFile>,
@@ -94,6 +97,14 @@ pub struct TargetOptions {
     pub key_expires: Option<Date>,
     /// The number of backups that each moved schedule keeps.
     pub retention: Option<u32>,
+}
+
+/// The settings that a repair changes.
+#[derive(Default)]
+pub struct RepairOptions {
+    pub settings: RepairSettings,
+    /// The one among them whose value comes from the diagnosis, and not from a flag.
+    pub diagnosed: Option<Setting>,
 }
 
 /// The incident to open or continue.

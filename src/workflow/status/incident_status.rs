@@ -16,6 +16,7 @@ use crate::lifecycle::{IncidentState, first_in_chain, has_resume_stage};
 use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::binlog::BinlogExpiry;
 use crate::model::incident::{Action, Incident, Stage};
+use crate::model::repair::RepairSettings;
 use crate::redact;
 use crate::report::{ClockReport, IncidentStatus, LiveStatus, ProposalStatus};
 use crate::workflow::incidents::{IncidentRecord, IncidentsByCluster, ProposedBranch};
@@ -104,6 +105,7 @@ impl StatusSources<'_> {
             target: incident
                 .map(|incident| incident.destination.target.clone())
                 .unwrap_or_default(),
+            settings: incident.map(repaired_fields).unwrap_or_default(),
             proposed: record
                 .proposed
                 .as_ref()
@@ -242,7 +244,7 @@ impl StatusSources<'_> {
         spec: &BackupSpec,
         merged_at: Timestamp,
     ) -> Vec<ReplacedSchedule> {
-        if incident.action == Action::Rotate {
+        if incident.action.is_in_place() {
             return Vec::new();
         }
 
@@ -293,6 +295,12 @@ impl StatusSources<'_> {
             .find(|moved| moved.original_name == schedule)
             .map(|moved| moved.new_name.as_str())
     }
+}
+
+fn repaired_fields(incident: &Incident) -> Vec<String> {
+    let settings = RepairSettings::from_recorded(&incident.settings);
+    let fields = settings.iter().map(|(field, _)| field.as_str().to_owned());
+    fields.collect()
 }
 
 fn describe_cause(incident: &Incident) -> String {

@@ -17,7 +17,7 @@ pub fn first_in_chain<'a>(incident: &'a Incident, merged: &[&'a Incident]) -> &'
 /// Returns the incident whose failback undoes `incident`. This is `incident` itself, unless that
 /// would return the backups to a buffer, which is temporary.
 pub fn incident_to_undo<'a>(incident: &'a Incident, merged: &[&'a Incident]) -> &'a Incident {
-    // A planned move and a rotation have no failed storage, so their own failback undoes them.
+    // The other actions leave no failed storage, so their own failback undoes them.
     if !incident.action.is_outage() {
         return incident;
     }

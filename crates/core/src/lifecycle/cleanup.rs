@@ -1,7 +1,7 @@
 //! Decides whether an incident is ready for stage cleanup, which makes its settings permanent.
 
 use super::IncidentState;
-use crate::model::incident::Action::{Buffer, Failover, Move, Rotate};
+use crate::model::incident::Action::{Buffer, Failover, Move, Repair, Rotate};
 use crate::model::incident::Stage::{Cleanup, Failback, Protect, Resume};
 
 /// The cluster's current backup settings, as far as a cleanup depends on them. They include the
@@ -37,19 +37,21 @@ pub enum StepBeforeCleanup {
 /// backups on the new storage instead of failing back.
 pub fn step_before_cleanup(state: IncidentState, facts: CleanupFacts) -> Option<StepBeforeCleanup> {
     match (state.stage, state.action) {
-        (Protect | Resume, Failover | Rotate) => facts
+        (Protect | Resume, Failover | Rotate | Repair) => facts
             .are_redirected_binlogs_off
             .then_some(StepBeforeCleanup::ResumePitr),
         (Protect | Resume, Buffer) => facts.uses_target.then_some(StepBeforeCleanup::LeaveBuffer),
         (Protect, Move) => facts
             .uses_original_storage
             .then_some(StepBeforeCleanup::FinishMove),
-        (Failback, Failover | Buffer | Rotate | Move) if state.binlogs_remain_on_target => {
+        (Failback, Failover | Buffer | Rotate | Move | Repair)
+            if state.binlogs_remain_on_target =>
+        {
             Some(StepBeforeCleanup::ReturnBinlogs)
         }
-        (Failback, Failover | Buffer | Rotate | Move) => state
+        (Failback, Failover | Buffer | Rotate | Move | Repair) => state
             .is_pitr_paused
             .then_some(StepBeforeCleanup::FinishFailback),
-        (Resume, Move) | (Cleanup, Failover | Buffer | Rotate | Move) => None,
+        (Resume, Move) | (Cleanup, Failover | Buffer | Rotate | Move | Repair) => None,
     }
 }

@@ -21,7 +21,7 @@ pub use chain::{first_in_chain, incident_to_undo, shared_incident_to_undo};
 pub use cleanup::{CleanupFacts, StepBeforeCleanup, step_before_cleanup};
 pub use state::{IncidentState, StageNumber};
 
-use crate::model::incident::Action::{Buffer, Failover, Move, Rotate};
+use crate::model::incident::Action::{Buffer, Failover, Move, Repair, Rotate};
 use crate::model::incident::Incident;
 use crate::model::incident::Stage::{self, Cleanup, Failback, Protect, Resume};
 
@@ -103,6 +103,7 @@ pub enum FailbackCondition {
     Unconditional,
     BackupOnOriginalStorage,
     OldKeysWork,
+    OldSettingsWork,
 }
 
 pub fn next_step(state: IncidentState, rollout: Rollout) -> NextStep {
@@ -141,17 +142,17 @@ fn step_after_merge(state: IncidentState, evidence: BackupEvidence) -> NextStep 
 fn step_after_backup(state: IncidentState) -> NextStep {
     match (state.stage, state.action) {
         (Protect, Move) => NextStep::Propose(Resume),
-        (Protect, Failover | Rotate) if state.is_pitr_paused => NextStep::Propose(Resume),
+        (Protect, Failover | Rotate | Repair) if state.is_pitr_paused => NextStep::Propose(Resume),
         (Protect | Resume, Failover | Buffer) => NextStep::AwaitOriginalStorage,
-        (Protect | Resume, Rotate) | (Resume, Move) => NextStep::Propose(Cleanup),
+        (Protect | Resume, Rotate | Repair) | (Resume, Move) => NextStep::Propose(Cleanup),
         // A second failback returns the binlogs.
-        (Failback, Failover | Buffer | Rotate | Move)
+        (Failback, Failover | Buffer | Rotate | Move | Repair)
             if state.is_pitr_paused || state.binlogs_remain_on_target =>
         {
             NextStep::Propose(Failback)
         }
-        (Failback, Failover | Buffer | Rotate | Move) => NextStep::Propose(Cleanup),
-        (Cleanup, Failover | Buffer | Rotate | Move) => NextStep::Done,
+        (Failback, Failover | Buffer | Rotate | Move | Repair) => NextStep::Propose(Cleanup),
+        (Cleanup, Failover | Buffer | Rotate | Move | Repair) => NextStep::Done,
     }
 }
 
@@ -171,8 +172,9 @@ fn undo_merged(state: IncidentState) -> Undo {
             Undo::Failback(FailbackCondition::BackupOnOriginalStorage)
         }
         (Protect | Resume, Rotate) => Undo::Failback(FailbackCondition::OldKeysWork),
-        (Failback, Failover | Buffer | Rotate | Move) => Undo::NewIncident,
-        (Cleanup, Failover | Buffer | Rotate | Move) => Undo::Revert,
+        (Protect | Resume, Repair) => Undo::Failback(FailbackCondition::OldSettingsWork),
+        (Failback, Failover | Buffer | Rotate | Move | Repair) => Undo::NewIncident,
+        (Cleanup, Failover | Buffer | Rotate | Move | Repair) => Undo::Revert,
     }
 }
 

@@ -3,7 +3,7 @@
 use serde::{Serialize, Serializer};
 
 use super::{NextStep, step_after_backup};
-use crate::model::incident::Action::{self, Buffer, Failover, Move, Rotate};
+use crate::model::incident::Action::{self, Buffer, Failover, Move, Repair, Rotate};
 use crate::model::incident::Incident;
 use crate::model::incident::Stage::{self, Cleanup, Failback, Protect, Resume};
 
@@ -48,15 +48,17 @@ impl IncidentState {
     /// Returns the state that the incident has at `stage`.
     pub fn at_stage(incident: &Incident, stage: Stage, is_pitr_enabled: bool) -> Self {
         let is_pitr_paused = match (stage, incident.action) {
-            // Binlogs wait until a backup has tested their new storage or Secret.
-            (Protect, Failover | Rotate) => incident.redirects_binlogs(),
+            // Binlogs wait until a backup has tested their new storage, Secret or settings.
+            (Protect, Failover | Rotate | Repair) => incident.redirects_binlogs(),
             // The record does not say whether these stages paused PITR, so use the cluster's
             // setting.
-            (Protect, Buffer) | (Failback, Failover | Buffer | Rotate | Move) => {
+            (Protect, Buffer) | (Failback, Failover | Buffer | Rotate | Move | Repair) => {
                 incident.pitr.was_enabled && !is_pitr_enabled
             }
             // A planned move never pauses PITR, and at these later stages the pause is over.
-            (Protect, Move) | (Resume | Cleanup, Failover | Buffer | Rotate | Move) => false,
+            (Protect, Move) | (Resume | Cleanup, Failover | Buffer | Rotate | Move | Repair) => {
+                false
+            }
         };
 
         Self {

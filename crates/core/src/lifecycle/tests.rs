@@ -20,7 +20,7 @@ const ROLLOUTS: [Rollout; 9] = [
 /// Returns every state that an incident can reach.
 pub(crate) fn reachable_states() -> Vec<IncidentState> {
     let mut states = Vec::new();
-    for action in [Failover, Buffer, Rotate, Move] {
+    for action in [Failover, Buffer, Rotate, Move, Repair] {
         for stage in Stage::ALL {
             // The possible values of `is_pitr_paused`.
             let pitr_cases: &[bool] = match (stage, action) {
@@ -89,8 +89,8 @@ fn unedited_settings(state: IncidentState) -> CleanupFacts {
     };
 
     CleanupFacts {
-        // A rotation stays on its storage, so the target is the original storage.
-        uses_original_storage: !uses_target || state.action == Rotate,
+        // A rotation or a repair stays on its storage, so the target is the original storage.
+        uses_original_storage: !uses_target || state.action.is_in_place(),
         uses_target,
         are_redirected_binlogs_off: state.is_pitr_paused,
     }

@@ -298,6 +298,15 @@ impl Storage {
         self.string_field("credentialsSecret")
     }
 
+    /// Returns whether requests are sent without TLS. The operator does that for a URL without a
+    /// scheme too.
+    pub fn uses_plain_http(&self) -> bool {
+        let url = self.string_field("endpointUrl");
+        url.is_some_and(|url| {
+            !self.has_unresolved_endpoint() && !url.to_ascii_lowercase().starts_with("https")
+        })
+    }
+
     /// Returns whether TLS certificates are verified; the operator's default is to verify.
     pub fn verifies_tls(&self) -> bool {
         self.value

@@ -18,6 +18,7 @@ use serde_json::Value;
 
 use super::cluster::ClusterId;
 use super::path::RepoPath;
+use super::repair::RepairedSetting;
 
 /// Changing this annotation restarts the binlog collector (docs/operator.md 12.18). Its value is
 /// the incident id.
@@ -37,12 +38,19 @@ pub enum Action {
     Rotate,
     /// A planned migration from a healthy storage to another S3 location.
     Move,
+    /// A setting of the storage or of the binlog collector changes, and the location stays.
+    Repair,
 }
 
 impl Action {
     /// Returns whether the action responds to a failed storage.
     pub fn is_outage(self) -> bool {
         matches!(self, Self::Failover | Self::Buffer)
+    }
+
+    /// Returns whether the action edits existing storages, so that backups stay where they are.
+    pub fn is_in_place(self) -> bool {
+        matches!(self, Self::Rotate | Self::Repair)
     }
 }
 
@@ -76,7 +84,7 @@ impl Stage {
     }
 }
 
-impl_as_str!(Action: Failover "failover", Buffer "buffer", Rotate "rotate", Move "move");
+impl_as_str!(Action: Failover "failover", Buffer "buffer", Rotate "rotate", Move "move", Repair "repair");
 
 impl_as_str!(Stage: Protect "protect", Resume "resume", Failback "failback", Cleanup "cleanup");
 
@@ -104,6 +112,9 @@ pub struct Incident {
     pub destination: IncidentTarget,
     pub schedules: Vec<MovedSchedule>,
     pub pitr: PitrBefore,
+    /// The settings that a repair changes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub settings: Vec<RepairedSetting>,
     /// The Backup that showed that the target works. Set from stage resume on.
     pub confirmed_backup: Option<String>,
     /// The storage that still receives the binlogs after a failback has returned the schedules.
@@ -288,7 +299,7 @@ impl FoundIncident {
 
 impl Incident {
     /// Returns whether this incident replaces `earlier`. It does if it is a later incident of the
-    /// same cluster, and it redirects or rotates a storage that `earlier` still uses.
+    /// same cluster, and it redirects or edits a storage that `earlier` still uses.
     pub fn supersedes(&self, earlier: &Self) -> bool {
         // A planned move still uses its original storages until it has switched its schedules.
         let is_pending_move = earlier.action == Action::Move && !earlier.writes_to_target();
@@ -301,7 +312,7 @@ impl Incident {
         self.cluster.is_same_cluster(&earlier.cluster)
             && self.id != earlier.id
             && self.opened_at > earlier.opened_at
-            && (self.action == Action::Rotate || self.writes_to_target())
+            && (self.action.is_in_place() || self.writes_to_target())
             && self.affected.storages.iter().any(was_in_use)
     }
 
@@ -323,6 +334,15 @@ impl Incident {
         self.action == Action::Rotate && matches!(self.stage, Stage::Protect | Stage::Resume)
     }
 
+    /// Returns the settings that a repair has changed. After its failback, there are none.
+    pub fn settings_in_use(&self) -> &[RepairedSetting] {
+        if self.stage == Stage::Failback {
+            &[]
+        } else {
+            &self.settings
+        }
+    }
+
     /// Returns the Secret that a key rotation has switched to. Returns `None` for other actions,
     /// after a failback, and if the keys were replaced inside the same Secret.
     pub(crate) fn new_secret_in_use(&self) -> Option<&str> {
@@ -341,7 +361,7 @@ impl Incident {
             }
             // The first stage of a move only adds the storage.
             Action::Move => self.stage == Stage::Resume,
-            Action::Rotate => false,
+            Action::Rotate | Action::Repair => false,
         }
     }
 

@@ -24,7 +24,7 @@ const NEWEST_KNOWN: Version = Version {
     patch: 0,
 };
 
-/// A field of a storage, schedule or Backup that was added after 1.10 (docs/operator.md 1).
+/// A field of a storage, schedule, Backup or `pitr` that was added after 1.10 (docs/operator.md 1).
 struct NewerField {
     name: &'static str,
     /// The first minor version of the operator whose CRD has the field.
@@ -56,6 +56,11 @@ const NEWER_FIELDS: &[NewerField] = &[
     },
     NewerField {
         name: "topologySpreadConstraints",
+        min_operator_minor: 14,
+        min_cr_minor: 0,
+    },
+    NewerField {
+        name: "timeoutSeconds",
         min_operator_minor: 14,
         min_cr_minor: 0,
     },
@@ -282,6 +287,15 @@ impl VersionRules {
         self.crd_has_field(field)
             && find_newer_field(field)
                 .is_none_or(|newer_field| self.cr_version.minor >= newer_field.min_cr_minor)
+    }
+
+    /// Returns the first version in which a field has an effect, or `None` if it has one already.
+    pub fn version_required_for(&self, field: &str) -> Option<Version> {
+        let newer_field = find_newer_field(field).filter(|_| !self.honours_field(field))?;
+        Some(Version {
+            minor: newer_field.min_operator_minor,
+            ..OLDEST_SUPPORTED
+        })
     }
 
     /// Returns whether these versions have a quirk. The numbers are minor versions: 13 is 1.13.

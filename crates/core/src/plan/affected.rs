@@ -8,6 +8,7 @@ use crate::model::incident::{Action, Incident};
 use crate::model::name::closest_name;
 use crate::suggestion::{ArgumentValue, Hint};
 
+use super::binlogs::BinlogDestination;
 use super::request::{PlanSubject, StageRequest, StorageScope};
 use super::schedule_name;
 
@@ -61,7 +62,12 @@ pub(super) fn find_affected(
         StorageScope::Endpoint => default_selection.clone(),
     };
 
-    if !storages.iter().any(|name| backup.uses(name)) {
+    // A repair also concerns a binlog storage that an earlier incident has paused.
+    let is_paused_binlog_storage = |name: &str| {
+        request.action == Action::Repair
+            && BinlogDestination::find(subject).is_some_and(|binlogs| binlogs.storage == name)
+    };
+    if !(storages.iter()).any(|name| backup.uses(name) || is_paused_binlog_storage(name)) {
         return Err(unused_storage_finding(
             &storages,
             backup,
@@ -73,7 +79,10 @@ pub(super) fn find_affected(
     let is_left_out = |name: &&str| {
         default_selection.iter().any(|other| other == name) && !affected.contains(name)
     };
-    if let Some(binlog_storage) = backup.active_pitr_storage().filter(is_left_out) {
+    // The storage of the binlogs may not need a repair. A guard warns if it could.
+    if request.action != Action::Repair
+        && let Some(binlog_storage) = backup.active_pitr_storage().filter(is_left_out)
+    {
         return Err(pitr_left_behind_finding(request.action, binlog_storage));
     }
 

@@ -54,10 +54,14 @@ impl<'a> BinlogDestination<'a> {
         self.state == CollectorState::Enabled
     }
 
+    pub(super) fn is_paused_for_buffer(&self) -> bool {
+        self.state == CollectorState::PausedForBuffer
+    }
+
     /// Returns whether a failover has to move the binlogs: their storage is affected, or a buffer
     /// has paused them.
     pub(super) fn must_move(&self, affected: &AffectedSet) -> bool {
-        affected.contains(self.storage) || self.state == CollectorState::PausedForBuffer
+        affected.contains(self.storage) || self.is_paused_for_buffer()
     }
 }
 

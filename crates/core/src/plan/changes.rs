@@ -11,9 +11,10 @@ use serde_json::Value;
 use super::hints::protect_command;
 use crate::model::backup::{BackupSpec, Schedule, Storage};
 use crate::model::finding::Finding;
-use crate::model::incident::Incident;
+use crate::model::incident::{Action, Incident};
 
 /// One change to `spec.backup`. `was` is the value before it, and `now` the value after it.
+/// If the merge of a repair removes a field, `now` is null.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub enum BackupChange {
@@ -101,10 +102,31 @@ pub(super) fn diff_specs(
     after: &BackupSpec,
     incident: &Incident,
 ) -> Result<Vec<BackupChange>, Finding> {
+    diff(before, after, incident, None)
+}
+
+/// Like [`diff_specs`], for a `before` that can have an earlier stage of the incident. The next
+/// stage of a repair may remove the fields that this one added.
+pub(super) fn diff_on_merge(
+    before: &BackupSpec,
+    after: &BackupSpec,
+    incident: &Incident,
+) -> Result<Vec<BackupChange>, Finding> {
+    let removed = (incident.action == Action::Repair).then_some(&Value::Null);
+    diff(before, after, incident, removed)
+}
+
+/// `removed` is the value that stands for a removed field. Without it, a removal is refused.
+fn diff(
+    before: &BackupSpec,
+    after: &BackupSpec,
+    incident: &Incident,
+    removed: Option<&Value>,
+) -> Result<Vec<BackupChange>, Finding> {
     let mut changes = added_storages(before, after, incident);
-    changes.extend(changed_storage_fields(before, after, incident)?);
+    changes.extend(changed_storage_fields(before, after, incident, removed)?);
     changes.extend(moved_schedules(before, after, incident)?);
-    changes.extend(changed_pitr_fields(before, after, incident)?);
+    changes.extend(changed_pitr_fields(before, after, incident, removed)?);
     Ok(changes)
 }
 
@@ -138,6 +160,7 @@ fn changed_storage_fields(
     before: &BackupSpec,
     after: &BackupSpec,
     incident: &Incident,
+    removed: Option<&Value>,
 ) -> Result<Vec<BackupChange>, Finding> {
     let mut changes = Vec::new();
     for (name, storage) in &before.storages {
@@ -156,7 +179,7 @@ fn changed_storage_fields(
             after: now,
         } in fields
         {
-            let Some(now) = now else {
+            let Some(now) = now.or(removed.cloned()) else {
                 return Err(unexpected_difference(
                     incident,
                     &format!("`{}` of storage `{name}` is gone", path.join("/")),
@@ -248,11 +271,13 @@ fn moved_schedules(
         .collect())
 }
 
-/// Compares the point-in-time recovery settings. Only `enabled` and `storageName` may change.
+/// Compares the point-in-time recovery settings. Only `enabled` and `storageName` may change, and
+/// in a repair the two times.
 fn changed_pitr_fields(
     before: &BackupSpec,
     after: &BackupSpec,
     incident: &Incident,
+    removed: Option<&Value>,
 ) -> Result<Vec<BackupChange>, Finding> {
     let mut fields = Vec::new();
     diff_fields(
@@ -266,7 +291,12 @@ fn changed_pitr_fields(
     let mut changes = Vec::new();
     for difference in fields {
         let field = difference.path.join("/");
-        let ("enabled" | "storageName", Some(now)) = (field.as_str(), difference.after) else {
+        let may_change = match field.as_str() {
+            "enabled" | "storageName" => true,
+            "timeoutSeconds" | "timeBetweenUploads" => !incident.settings.is_empty(),
+            _ => false,
+        };
+        let (true, Some(now)) = (may_change, difference.after.or(removed.cloned())) else {
             return Err(unexpected_difference(
                 incident,
                 &format!("`{field}` of pitr differs"),

@@ -8,6 +8,7 @@ use super::changes::BackupChange;
 use crate::model::backup::BackupSpec;
 use crate::model::finding::Finding;
 use crate::model::incident::{Incident, IncidentTarget, MovedSchedule};
+use crate::model::repair::RepairedSetting;
 
 #[derive(Debug, Clone)]
 pub(super) struct DesiredState {
@@ -28,6 +29,7 @@ pub(super) struct BackupDraft {
     pub block: Value,
     pub destination: IncidentTarget,
     pub moved_schedules: Vec<MovedSchedule>,
+    pub settings: Vec<RepairedSetting>,
 }
 
 /// Parses an edited `spec.backup`, and turns an error into a refusal.

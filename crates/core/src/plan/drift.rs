@@ -115,10 +115,10 @@ fn is_on_old_storage(
     schedule: &Schedule,
     cluster_incidents: &[Incident],
 ) -> bool {
-    // A key rotation lists storages as its destination, but moves nothing.
+    // A rotation or a repair lists storages as its destination, but moves nothing.
     let has_moved_back = |other: &Incident| {
         other.opened_at > incident.opened_at
-            && other.action != Action::Rotate
+            && !other.action.is_in_place()
             && other.destination_storages().contains(&schedule.storage)
     };
     incident.writes_to_target()

@@ -1,6 +1,7 @@
 //! Commands that several findings suggest.
 
 use crate::model::incident::{Action, Incident, IncidentCluster, Stage};
+use crate::model::repair::{RepairSettings, RepairedSetting};
 use crate::suggestion::{ArgumentValue, Subcommand, SuggestedCommand, placeholder};
 
 /// Returns the command that proposes stage `protect` of an incident again. It needs no `--storage`
@@ -34,14 +35,27 @@ pub fn repair_command(incident: &Incident) -> SuggestedCommand {
 }
 
 /// Returns the command that plans an incident again after its failback. For a key rotation,
-/// `target` is the new Secret, or empty if the Secret keeps its name.
-pub fn new_incident_command(action: Action, storage: &str, target: &str) -> SuggestedCommand {
+/// `target` is the new Secret, or empty if the Secret keeps its name. Only a repair has `settings`.
+pub fn new_incident_command(
+    action: Action,
+    storage: &str,
+    target: &str,
+    settings: &[RepairedSetting],
+) -> SuggestedCommand {
     let has_new_secret = action == Action::Rotate && !target.is_empty();
 
     SuggestedCommand::leeward(Subcommand::Plan)
         .flag("--action", action.as_str())
         .flag("--storage", storage)
         .optional_flag("--credentials-secret", has_new_secret.then_some(target))
+        .append(&RepairSettings::from_recorded(settings).to_flags())
+}
+
+pub(super) fn failback_command(incident: &Incident) -> SuggestedCommand {
+    SuggestedCommand::leeward(Subcommand::Propose)
+        .flag("--incident", &incident.id)
+        .flag("--stage", Stage::Failback.as_str())
+        .flag("--cluster", incident.cluster.to_selector())
 }
 
 /// Returns the command that opens a new incident to move backups from a buffer of volumes to S3.

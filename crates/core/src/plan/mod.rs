@@ -18,6 +18,7 @@ mod failover;
 mod guard;
 mod hints;
 mod incident_id;
+mod repair;
 mod request;
 mod retention;
 mod rotate;
@@ -40,6 +41,10 @@ pub use failover::target_from_patch;
 pub use guard::shared_root::{ClusterInstance, check_instances, describe_instances};
 pub use hints::{new_incident_command, protect_command, repair_command};
 pub use incident_id::{find_open_incident, generate_incident_id};
+pub use repair::{
+    AddressEvidence, ClusterReadiness, ReadinessSource, RepairFacts, depends_on_bucket,
+    would_change,
+};
 pub use request::{
     BackupProof, ForeignSecret, PlanSubject, PriorStorageFailure, RenamedSecret, StageRequest,
     StorageRecovery, StorageScope,
@@ -257,11 +262,11 @@ fn find_changes_on_merge(
     current: &BackupSpec,
     desired: &DesiredState,
 ) -> Vec<BackupChange> {
-    if let Ok(changes) = changes::diff_specs(current, &desired.backup, &desired.incident) {
+    if let Ok(changes) = changes::diff_on_merge(current, &desired.backup, &desired.incident) {
         return changes;
     }
 
-    // `diff_specs` fails if something was removed, so fall back to the changes of the overlay.
+    // The comparison fails if something was removed, so fall back to the changes of the overlay.
     // At cleanup, the base already has all of these except the removal of storages.
     let mut changes = desired.changes.clone();
     if stage == Stage::Cleanup {

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::Date;
 
-use super::BinlogEvidence;
+use super::{BinlogEvidence, RepairFacts};
 use crate::discovery::Owner;
 use crate::failure::Failure;
 use crate::integrity::CheckedBackup;
@@ -58,8 +58,9 @@ pub struct PlanSubject {
     pub current: Cluster,
     /// The storage that failed.
     pub storage: String,
-    /// `None` for a rotation.
+    /// `None` for a rotation and a repair.
     pub target: Option<Target>,
+    pub repair: RepairFacts,
     /// The names of all targets in `leeward.yaml`, for suggestions.
     pub target_names: Vec<String>,
     /// The path of the work tree's `leeward.yaml`, if it defines the target and the base revision

@@ -120,6 +120,10 @@ fn summary(incident: &Incident, cluster_name: &str) -> String {
             "{cluster_name} takes its keys for {from} from Secret {}",
             incident.destination.target
         ),
+        Action::Repair if incident.stage == Stage::Failback => {
+            format!("{cluster_name} has its old settings for {from} again")
+        }
+        Action::Repair => format!("{cluster_name} has new settings for {from}"),
         Action::Move if incident.writes_to_target() => {
             format!(
                 "backups of {cluster_name} go to {}, not to {from}",
@@ -244,6 +248,7 @@ impl PatchBuilder<'_> {
             (Action::Rotate, Some("credentialsSecret")) => {
                 "The new keys come under a new Secret name; the old Secret stays while backups name it."
             }
+            (Action::Repair, _) => "The repaired settings. Buckets and folders stay the same.",
             (_, Some(EXPIRY_ANNOTATION)) => {
                 "The key ends on this day: `leeward status` warns before."
             }
@@ -350,6 +355,10 @@ impl PatchBuilder<'_> {
     fn set_pitr(&mut self, incident: &Incident, field: &str, new: &Value) -> PatchStep {
         let comment = match (field, incident.action) {
             ("enabled", Action::Buffer) => "Volumes cannot hold binlogs: point-in-time recovery stays off until backups are on S3 again.".to_owned(),
+            ("enabled", Action::Repair) => {
+                "Point-in-time recovery waits for a backup with these settings: the operator updates its collector only while the cluster is ready.".to_owned()
+            }
+            (_, Action::Repair) => "The repaired settings of the binlog collector, in seconds.".to_owned(),
             ("enabled", Action::Rotate) if incident.stage == Stage::Failback => {
                 "Point-in-time recovery waits for a backup with the old keys: a collector with wrong ones stops every backup.".to_owned()
             }
@@ -386,8 +395,12 @@ impl PatchBuilder<'_> {
     }
 
     /// Returns the operations that test the current value of a field and set it. Returns `None` if
-    /// it is already `new`.
+    /// it is already `new`. Null removes the field.
     fn set(&self, path: &[&str], new: &Value) -> Option<Vec<PatchOperation>> {
+        if new.is_null() {
+            return Some(self.remove(path));
+        }
+
         let full_path = format!("{}{}", self.spec_pointer, pointer(path));
         let op = |kind, value: &Value| PatchOperation {
             kind,

@@ -39,7 +39,7 @@ pub use overview::{Overview, OverviewError, render_overview};
 pub use phrases::abbreviate_list;
 pub use plan::{
     BuildProof, ChangedFileReport, ClusterReport, PlanReport, ProposalReport, PullRequestResult,
-    RefusalReport, changed_lines, unified_diff,
+    RefusalReport, changed_lines, describe_repair, unified_diff,
 };
 pub use preview::{PreviewReport, PreviewSummary};
 pub use pull::{ClusterFollowUp, FollowUp, pull_body, pull_title};

@@ -7,7 +7,7 @@ pub use follow_up::{ClusterFollowUp, FollowUp};
 use super::escape::escaped;
 use super::markdown;
 use super::{PlanReport, PreviewReport, Report as _};
-use crate::model::incident::Stage;
+use crate::model::incident::{Action, Stage};
 
 /// Returns the title of the pull request.
 pub fn pull_title(report: &PlanReport) -> String {
@@ -27,6 +27,14 @@ pub fn pull_title(report: &PlanReport) -> String {
     } else {
         ""
     };
+
+    if report.action == Action::Repair {
+        return escaped(&format!(
+            "backup: {undo}repair of {} for {clusters}, stage {}",
+            report.describe_repair(),
+            report.stage.as_str()
+        ));
+    }
 
     escaped(&format!(
         "backup: {undo}{action} of {clusters} from {from}{to}, stage {}",

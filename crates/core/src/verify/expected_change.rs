@@ -8,7 +8,7 @@ use jiff::Timestamp;
 
 use super::{DesiredCluster, ProofCriteria, REQUIRED_SECRET_KEYS, TestBackup};
 use crate::model::backup::{BackupSpec, COLLECTOR_GRACE_PERIOD};
-use crate::model::incident::{Incident, Stage};
+use crate::model::incident::{Action, Incident, Stage};
 use crate::model::observed::BackupObject;
 
 /// One stage of an incident for one cluster, according to Git.
@@ -64,7 +64,9 @@ impl ExpectedChange<'_> {
 
     /// Returns the end of the collector's grace period, if this stage starts the collector.
     pub fn collector_grace_end(&self, applied_at: Timestamp) -> Option<Timestamp> {
-        let starts_collector = self.stage.has_reached(Stage::Resume)
+        // A repair without a pause replaces the collector at its first stage.
+        let starts_collector = (self.stage.has_reached(Stage::Resume)
+            || self.incident.action == Action::Repair)
             && self.backup_spec().active_pitr_storage().is_some();
         if !starts_collector {
             return None;

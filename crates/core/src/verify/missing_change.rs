@@ -10,7 +10,7 @@
 
 use crate::lifecycle::IncidentState;
 use crate::model::backup::BackupSpec;
-use crate::model::incident::{Action, Incident, MovedSchedule, REVISION_ANNOTATION, Stage};
+use crate::model::incident::{Incident, MovedSchedule, REVISION_ANNOTATION, Stage};
 
 /// Describes the first change that the incident records but `spec` lacks.
 pub fn find_missing_change(incident: &Incident, spec: &BackupSpec) -> Option<String> {
@@ -18,6 +18,7 @@ pub fn find_missing_change(incident: &Incident, spec: &BackupSpec) -> Option<Str
         .or_else(|| pitr_mismatch(incident, spec))
         .or_else(|| storage_mismatch(incident, spec))
         .or_else(|| secret_mismatch(incident, spec))
+        .or_else(|| setting_mismatch(incident, spec))
         .or_else(|| restart_annotation_mismatch(incident, spec))
 }
 
@@ -73,8 +74,8 @@ fn moved_schedule_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<Str
 
 /// Returns whether it is a fault if PITR is on after stage `protect`.
 fn must_pause_pitr(incident: &Incident) -> bool {
-    // A rotation pauses PITR only as a precaution. Its storage works, so the user may turn it on.
-    incident.action != Action::Rotate && IncidentState::as_first_planned(incident).is_pitr_paused
+    // A rotation or a repair pauses PITR only to replace the collector, so the user may turn it on.
+    !incident.action.is_in_place() && IncidentState::as_first_planned(incident).is_pitr_paused
 }
 
 fn pitr_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
@@ -138,6 +139,24 @@ fn secret_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     ))
 }
 
+/// Finds a repaired setting that has another value.
+pub(super) fn setting_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
+    let settings = incident.settings_in_use();
+    let setting = settings
+        .iter()
+        .find(|setting| !setting.is_in_effect(spec))?;
+    let owner = setting.outdated_storages(spec).next().map_or_else(
+        || "the cluster".to_owned(),
+        |storage| format!("storage `{}`", storage.name),
+    );
+
+    Some(format!(
+        "{owner} lacks `{}: {}` in the build",
+        setting.field.as_str(),
+        setting.value
+    ))
+}
+
 /// Checks for the annotation that restarts the binlog collector. If the keys are replaced inside
 /// the same Secret, the collector would otherwise keep using the old ones.
 fn restart_annotation_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
@@ -167,6 +186,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+    use crate::model::incident::Action;
 
     /// A failover from `minio-a` to `minio-b`, which renamed schedule `daily` to `daily-x`.
     const INCIDENT: &str = r#"

@@ -7,8 +7,9 @@
 //! The description is based on the current spec, so a cluster that has since moved to a third
 //! storage gets no warning.
 
+use super::missing_change::setting_mismatch;
 use crate::model::backup::BackupSpec;
-use crate::model::incident::{Action, Incident, Stage};
+use crate::model::incident::{Incident, Stage};
 
 /// Returns the harmful effects of a revert, if there are any.
 ///
@@ -23,6 +24,7 @@ pub fn describe_revert_effects(
         schedule_effect(incident, spec),
         pitr_effect(incident, spec, has_earlier_stage),
         credentials_effect(incident, spec),
+        setting_mismatch(incident, spec),
     ];
     let effects: Vec<String> = effects.into_iter().flatten().collect();
     (!effects.is_empty()).then(|| effects.join("; "))
@@ -59,9 +61,9 @@ fn schedule_effect(incident: &Incident, spec: &BackupSpec) -> Option<String> {
 
 /// Reports point-in-time recovery (PITR) that is off, or that is back on the original storage.
 fn pitr_effect(incident: &Incident, spec: &BackupSpec, has_earlier_stage: bool) -> Option<String> {
-    let is_rotation = incident.action == Action::Rotate;
+    let is_in_place = incident.action.is_in_place();
     let could_affect_pitr =
-        incident.pitr.was_enabled && (incident.writes_to_target() || is_rotation);
+        incident.pitr.was_enabled && (incident.writes_to_target() || is_in_place);
     if !could_affect_pitr {
         return None;
     }
@@ -75,8 +77,8 @@ fn pitr_effect(incident: &Incident, spec: &BackupSpec, has_earlier_stage: bool) 
         return is_paused_again.then(|| message.to_owned());
     };
 
-    // A key rotation never left the original storage.
-    if is_rotation {
+    // A rotation or a repair never left the original storage.
+    if is_in_place {
         return None;
     }
     let original_storages = &incident.affected.storages;

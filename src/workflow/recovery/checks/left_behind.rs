@@ -11,7 +11,7 @@ use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
-use crate::plan::Plan;
+use crate::plan::{Plan, would_change};
 use crate::redact;
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::base::broken_roots::BrokenRoot;
@@ -40,6 +40,7 @@ struct OldStorage<'a> {
     endpoints: BTreeSet<String>,
     /// For a rotation, the Secrets that have the old key.
     secrets: BTreeSet<&'a str>,
+    is_repaired: bool,
 }
 
 /// Returns the warnings about clusters that the plan does not cover. `left_out` lists the clusters
@@ -52,7 +53,7 @@ pub(crate) fn find_left_behind(
 ) -> anyhow::Result<Vec<Finding>> {
     // Only a stage that takes backups off the old storage or key can leave a cluster behind.
     match plan.stage {
-        Stage::Resume if plan.action == Action::Rotate => return Ok(Vec::new()),
+        Stage::Resume if plan.action.is_in_place() => return Ok(Vec::new()),
         Stage::Failback | Stage::Cleanup => return Ok(Vec::new()),
         Stage::Protect | Stage::Resume => {}
     }
@@ -86,10 +87,19 @@ pub(crate) fn find_left_behind(
             .iter()
             .filter(|cluster| !reported.contains(&cluster.id))
         {
-            // A cluster whose key is already rotated keeps its endpoint, but is not left behind.
-            let is_rotated = plan.action == Action::Rotate
+            // A cluster that has the new key or settings keeps its endpoint, but is not left behind.
+            let is_done = plan.action.is_in_place()
                 && state.merged_overlay(&plan.incident, &cluster.id).is_some();
-            if is_rotated {
+            let needs_no_repair = plan.action == Action::Repair
+                && !(cluster.backup.storages.values()).any(|storage| {
+                    old.compare(storage).is_some()
+                        && would_change(
+                            &state.request.repair.settings,
+                            &cluster.backup,
+                            &storage.name,
+                        )
+                });
+            if is_done || needs_no_repair {
                 continue;
             }
             if let Some(usage) = old.usage_by_instances(state, cluster, built) {
@@ -211,7 +221,10 @@ fn read_other_roots(
 
 impl<'a> OldStorage<'a> {
     fn new(selected: &'a [SelectedCluster], plan: &'a Plan) -> Self {
-        let mut old = Self::default();
+        let mut old = Self {
+            is_repaired: plan.action == Action::Repair,
+            ..Self::default()
+        };
         for (selected_cluster, planned) in selected.iter().zip(&plan.clusters) {
             old.names.insert(&selected_cluster.storage);
             if let Some(storage) = planned
@@ -241,14 +254,16 @@ impl<'a> OldStorage<'a> {
         } else {
             "possibly still"
         };
-        let secret = if self.secrets.is_empty() {
+        let detail = if self.is_repaired {
+            " without this repair"
+        } else if self.secrets.is_empty() {
             ""
         } else {
             " with a Secret of the same name"
         };
 
         redact::redact_url_credentials(&format!(
-            "{certainty} backing up to `{}`{secret}",
+            "{certainty} backing up to `{}`{detail}",
             locations.join("`, `")
         ))
     }

@@ -10,8 +10,8 @@ use crate::failure::{Failure, refused};
 use crate::kubernetes::KubeOptions;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::incident::Stage;
-use crate::model::observed::BackupObject;
+use crate::model::incident::{Action, Stage};
+use crate::model::observed::{BackupObject, ClusterState};
 use crate::plan::PlanSubject;
 use crate::suggestion::{Hint, placeholder};
 use crate::workflow::recovery::base::BaseState;
@@ -75,6 +75,12 @@ impl<'a> LiveBackups<'a> {
             Some(Ok(backups)) => Ok(BackupLookup::Found(backups)),
             Some(Err(reason)) => self.handle_unobserved(id, reason),
         }
+    }
+
+    /// Returns the live cluster object, if it was read.
+    pub(crate) fn find_cluster(&self, id: &ClusterId) -> anyhow::Result<Option<&ClusterState>> {
+        let observation = self.observation(id)?;
+        Ok(observation.and_then(|observation| observation.state.as_ref().ok()))
     }
 
     /// Records in each subject (the planner's input for one cluster) how many Backups are on each
@@ -147,9 +153,14 @@ impl<'a> LiveBackups<'a> {
         }
 
         let request = self.state.request;
-        failure.hint = failure
-            .hint
-            .or_else(|| offline_hint(request.incident.stage, &request.verdicts));
+        failure.hint = failure.hint.or_else(|| {
+            if request.incident.action == Some(Action::Repair)
+                && request.incident.stage == Stage::Protect
+            {
+                return Some("leave out --context and --kubeconfig".into());
+            }
+            offline_hint(request.incident.stage, &request.verdicts)
+        });
         Err(failure).with_context(|| {
             format!(
                 "failed to look for a backup of `{}`",

@@ -6,5 +6,6 @@ pub(super) mod bounds;
 pub(super) mod collect;
 pub(super) mod failed_storages;
 pub(super) mod live_backups;
+pub(super) mod repair;
 mod requirement;
 pub(super) mod storage_reader;

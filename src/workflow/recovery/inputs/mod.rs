@@ -17,6 +17,7 @@ use super::evidence::failed_storages::{
     FailedStorage, find_failed_storages, find_recovery_evidence,
 };
 use super::evidence::live_backups::LiveBackups;
+use super::evidence::repair::attach_repair_facts;
 use super::evidence::storage_reader::attach_storage_evidence;
 use super::request::RecoveryRequest;
 use super::selection::clusters::SelectedCluster;
@@ -29,7 +30,9 @@ use crate::model::name::parse_object_name;
 use crate::model::object::Object;
 use crate::model::target::Target;
 use crate::model::version::{Version, VersionRules};
-use crate::plan::{self, BackupProof, BinlogEvidence, PlanSubject, PriorStorageFailure};
+use crate::plan::{
+    self, BackupProof, BinlogEvidence, PlanSubject, PriorStorageFailure, RepairFacts,
+};
 use crate::render::proof::produced_secrets;
 use secrets::{find_renamed_secrets, secrets_in_other_namespaces};
 use target::resolve_target;
@@ -69,6 +72,7 @@ pub(crate) fn collect_subjects(
         subjects.push(subject);
     }
 
+    attach_repair_facts(&mut subjects, state, &live, this_incident, now)?;
     attach_backup_proofs(&mut subjects, state, &live, this_incident, now)?;
     live.count_by_storage(&mut subjects, this_incident.stage)?;
     attach_storage_evidence(&mut subjects, state, &live, this_incident.stage, now)?;
@@ -113,7 +117,7 @@ fn build_subject(
             .into_iter()
             .flat_map(|entry| entry.targets.keys()),
     );
-    let renamed_secrets = find_renamed_secrets(&secrets, target.as_ref());
+    let renamed_secrets = find_renamed_secrets(&secrets, target.as_ref(), &this_incident.settings);
 
     let mut prior_failures = Vec::new();
     for FailedStorage { storage, incident } in failed_storages {
@@ -142,7 +146,8 @@ fn build_subject(
             .prerequisites(&selected_cluster.id)
             .map(|overlay| overlay.incident.clone())
             .collect(),
-        // `collect_subjects` fills in the next six fields.
+        // `collect_subjects` fills in the next seven fields.
+        repair: RepairFacts::default(),
         proof: BackupProof::Unchecked,
         binlogs: BinlogEvidence::default(),
         inspected_backups: Vec::new(),
@@ -222,7 +227,9 @@ pub(crate) fn planner_request(
     request: &RecoveryRequest,
     incident: &ResolvedIncident,
 ) -> anyhow::Result<plan::StageRequest> {
-    let needs_backup = [Stage::Resume, Stage::Failback].contains(&incident.stage);
+    // For a repair, the named Backup is the user's word that a new endpoint is the same server.
+    let needs_backup = [Stage::Resume, Stage::Failback].contains(&incident.stage)
+        || incident.action == Action::Repair;
     let is_rotation = incident.action == Action::Rotate;
     if incident.action == Action::Move && request.target.retention.is_some() {
         return Err(usage("a move keeps the retention of each schedule")

@@ -4,7 +4,9 @@
 use std::collections::BTreeSet;
 
 use crate::model::object::Object;
-use crate::model::target::Target;
+use crate::model::repair::RepairSettings;
+use crate::model::setting::Setting;
+use crate::model::target::{SecretKeyRef, Target};
 use crate::plan::{ForeignSecret, RenamedSecret};
 use crate::render::proof::produced_secrets;
 
@@ -32,18 +34,24 @@ pub(super) fn secrets_in_other_namespaces(
     secrets
 }
 
-/// Returns the original and the built name of each Secret of the target that gets a prefix or
-/// suffix. kustomize does not update the references to it in a cluster (docs/operator.md 8).
+/// Returns the original and the built name of each Secret of the target or the repair that gets a
+/// prefix or suffix. kustomize does not update the references to it in a cluster (docs/operator.md 8).
 pub(super) fn find_renamed_secrets(
     produced: &BTreeSet<String>,
     target: Option<&Target>,
+    settings: &RepairSettings,
 ) -> Vec<RenamedSecret> {
-    let Some(Target::S3(target)) = target else {
-        return Vec::new();
+    let target = match target {
+        Some(Target::S3(target)) => Some(target),
+        _ => None,
     };
+    let repaired_ca = settings
+        .get(Setting::CaBundle)
+        .and_then(|reference| SecretKeyRef::parse(reference).ok());
     let names = [
-        Some(&target.credentials_secret),
-        target.ca.as_ref().map(|ca| &ca.secret),
+        target.map(|target| &target.credentials_secret),
+        target.and_then(|target| Some(&target.ca.as_ref()?.secret)),
+        repaired_ca.as_ref().map(|ca| &ca.secret),
     ];
 
     let mut renamed = Vec::new();

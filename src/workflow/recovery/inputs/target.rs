@@ -26,8 +26,8 @@ pub(super) fn resolve_target(
     cluster: &Cluster,
     has_name_clash: bool,
 ) -> anyhow::Result<Option<Target>> {
-    // Only the first stage chooses a destination, and a key rotation keeps the current one.
-    if this_incident.action == Action::Rotate || this_incident.stage != Stage::Protect {
+    // Only the first stage chooses a destination, and a rotation or a repair keeps the current one.
+    if this_incident.action.is_in_place() || this_incident.stage != Stage::Protect {
         return Ok(None);
     }
 

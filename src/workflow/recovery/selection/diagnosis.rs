@@ -10,11 +10,16 @@ use crate::failure::{Failure, refused};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::Action;
-use crate::plan::storage_endpoint;
+use crate::model::repair::RepairSettings;
+use crate::model::setting::{Setting, SuggestedSetting};
+use crate::plan::{ClusterReadiness, ReadinessSource, storage_endpoint};
 use crate::redact::{self, redact_lines};
 use crate::report::{ClockReport, DiagnosisReport};
 use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::BaseState;
+
+/// The findings of a diagnosis that show a failing binlog collector or a cluster that is not ready.
+const NOT_READY_FINDINGS: [&str; 4] = ["collector-down", "collector-gone", "not-ready", "paused"];
 
 /// A diagnosis from a file, with secrets redacted.
 pub struct SavedDiagnosis {
@@ -105,8 +110,47 @@ impl SavedDiagnosis {
         )
     }
 
-    /// Returns a finding if the diagnosis does not recommend `action`.
-    pub(crate) fn check_action(&self, action: Action) -> Option<Finding> {
+    /// Returns the setting that the diagnosis blames. Its value is not validated.
+    pub fn suggested_setting(&self) -> Option<&SuggestedSetting> {
+        self.report.repair.as_ref()
+    }
+
+    /// Returns whether the diagnosis names this cluster as its subject.
+    pub(crate) fn is_about(&self, cluster: &ClusterId) -> bool {
+        let names = &self.report.subject.clusters;
+        names.iter().any(|text| matches_name(cluster, text))
+    }
+
+    /// Returns whether the cluster was ready, if the diagnosis has read its objects.
+    pub(crate) fn readiness(&self, cluster: &ClusterId) -> ClusterReadiness {
+        let site = self.report.site.as_ref();
+        let Some(site) = site.filter(|_| self.is_about(cluster)) else {
+            return ClusterReadiness::Unknown;
+        };
+
+        let is_failing =
+            (site.findings.iter()).any(|finding| NOT_READY_FINDINGS.contains(&finding.id.as_str()));
+        if is_failing {
+            ClusterReadiness::Failing(ReadinessSource::Diagnosis)
+        } else if site.failed_reads.is_empty() {
+            ClusterReadiness::Ready(ReadinessSource::Diagnosis)
+        } else {
+            ClusterReadiness::Unknown
+        }
+    }
+
+    /// Returns a finding if the diagnosis does not recommend `action`, or for a repair its `settings`.
+    pub(crate) fn check_action(
+        &self,
+        action: Action,
+        settings: &RepairSettings,
+    ) -> Option<Finding> {
+        if action == Action::Repair
+            && let Some(suggested) = self.suggested_setting()
+        {
+            return check_repair(suggested, settings);
+        }
+
         let cause = self.report.leading_suspect.cause;
         let confidence = self.report.leading_suspect.confidence.as_str();
         let remedy = cause.remedy();
@@ -114,6 +158,7 @@ impl SavedDiagnosis {
             Remedy::Failover => matches!(action, Action::Failover | Action::Buffer),
             // Nothing is broken, so only a planned move makes sense.
             Remedy::Nothing => action == Action::Move,
+            Remedy::FixWiring if action == Action::Repair => may_fix(settings, cause),
             _ => remedy.action() == Some(action),
         };
         if is_recommended {
@@ -135,6 +180,9 @@ impl SavedDiagnosis {
         );
         let finding = Finding::warn("diagnosis-contradicts", message);
 
+        if self.suggested_setting().is_some() {
+            return Some(finding.hint(Hint::flag("--action", Action::Repair.as_str())));
+        }
         Some(match remedy.action() {
             Some(Action::Rotate) => finding.hint(Hint::flag("--action", "rotate")),
             Some(other) => finding.hint(
@@ -145,6 +193,40 @@ impl SavedDiagnosis {
             None => finding,
         })
     }
+}
+
+/// Warns if a repair leaves the setting alone that the diagnosis blames. Later stages have no
+/// `settings`.
+fn check_repair(suggested: &SuggestedSetting, settings: &RepairSettings) -> Option<Finding> {
+    let is_covered = |(field, _): (Setting, &str)| {
+        field == suggested.field
+            // Turning verification off replaces a CA, and either time can be the collector's limit.
+            || (field, suggested.field) == (Setting::VerifyTls, Setting::CaBundle)
+            || (field.is_of_collector() && suggested.field.is_of_collector())
+    };
+    if settings.is_empty() || settings.iter().any(is_covered) {
+        return None;
+    }
+
+    let message = format!(
+        "the diagnosis blames `{}`, which this repair does not change",
+        suggested.field.as_str()
+    );
+    Some(Finding::warn("diagnosis-contradicts", message).hint(suggested.field.flag_hint()))
+}
+
+/// Returns whether one of the settings can remove a cause, for a diagnosis that blames no setting.
+fn may_fix(settings: &RepairSettings, cause: Cause) -> bool {
+    let fitting: &[Setting] = match cause {
+        Cause::RegionMismatch => &[Setting::Region, Setting::Endpoint],
+        Cause::TlsUnknownCa => &[Setting::CaBundle, Setting::VerifyTls],
+        Cause::TlsExpired => &[Setting::VerifyTls],
+        Cause::TlsNameMismatch => &[Setting::Endpoint, Setting::PathStyle, Setting::VerifyTls],
+        Cause::TlsPlainHttp => &[Setting::Endpoint],
+        Cause::BucketMissing => &[Setting::Endpoint, Setting::Region, Setting::PathStyle],
+        _ => &[],
+    };
+    settings.is_empty() || settings.iter().any(|(field, _)| fitting.contains(&field))
 }
 
 /// Warns if a diagnosis is about a different cluster, storage or endpoint than the run.

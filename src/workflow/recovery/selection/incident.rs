@@ -1,8 +1,8 @@
 //! Decides which incident a run belongs to: the requested one, else an open one for the same
 //! failure, else a new one.
 //!
-//! An incident has one action (failover, buffer on volumes, planned move, or key rotation) and goes
-//! through stages: protect, resume, failback and cleanup.
+//! An incident has one action (failover, buffer on volumes, planned move, key rotation or repair)
+//! and goes through stages: protect, resume, failback and cleanup.
 
 use std::collections::BTreeSet;
 
@@ -10,11 +10,13 @@ use jiff::Timestamp;
 
 use super::clusters::SelectedCluster;
 use super::diagnosis::{SavedDiagnosis, check_diagnosis_subject};
+use super::repair::{find_open_repair, resolve_settings};
 use crate::failure::{Failure, refused, usage};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident, IncidentCause, IncidentCluster, Stage};
 use crate::model::name::IncidentId;
+use crate::model::repair::RepairSettings;
 use crate::model::target::Target;
 use crate::model::target_entry::TargetType;
 use crate::plan::{find_open_incident, generate_incident_id, storage_endpoint};
@@ -35,6 +37,8 @@ pub(crate) struct ResolvedIncident {
     /// In RFC 3339 format.
     pub opened_at: String,
     pub cause: IncidentCause,
+    /// For stage protect of a repair, the requested values.
+    pub settings: RepairSettings,
     /// The deadlines from the diagnosis, if there is one.
     pub clock: Vec<ClockReport>,
     /// Findings about incidents that were open before this run.
@@ -72,6 +76,12 @@ pub(crate) fn resolve_incident(
     };
     let continued = match &state.request.incident.id {
         Some(id) => open_incidents.iter().find(|incident| incident.id == *id),
+        None if action == Action::Repair => find_open_repair(
+            state,
+            open_incidents.iter().filter(is_candidate),
+            selected,
+            &endpoint,
+        ),
         None => find_open_incident(
             open_incidents.iter().filter(is_candidate),
             action,
@@ -107,10 +117,11 @@ pub(crate) fn resolve_incident(
 
     refuse_dropping_clusters(state, &id, selected)?;
 
+    let settings = resolve_settings(state, action, continued, selected)?;
     let mut findings = describe_open_incidents(&open_incidents, continued, &endpoint);
     findings.extend(branches.findings.iter().cloned());
     let diagnosis = state.request.diagnosis.as_ref();
-    findings.extend(diagnosis.and_then(|diagnosis| diagnosis.check_action(action)));
+    findings.extend(diagnosis.and_then(|diagnosis| diagnosis.check_action(action, &settings)));
     findings.extend(
         diagnosis.and_then(|diagnosis| check_diagnosis_subject(diagnosis, state, selected)),
     );
@@ -128,6 +139,7 @@ pub(crate) fn resolve_incident(
         stage: state.request.incident.stage,
         opened_at,
         cause,
+        settings,
         clock,
         findings,
         open_incidents,
@@ -200,10 +212,10 @@ fn resolve_cause(request: &RecoveryRequest, continued: Option<&Incident>) -> Inc
     }
 }
 
-/// A rotation matches only if it covers one of the `failed_storages`. Any other incident passes,
+/// A rotation or a repair matches only if it covers one of the `failed_storages`. Any other incident passes,
 /// because the caller matches it by its endpoint.
 fn may_be_same_failure(incident: &Incident, failed_storages: &BTreeSet<&String>) -> bool {
-    incident.action != Action::Rotate
+    !incident.action.is_in_place()
         || incident
             .affected
             .storages

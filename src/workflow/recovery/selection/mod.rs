@@ -4,6 +4,7 @@ pub(super) mod clusters;
 pub(super) mod diagnosis;
 pub(super) mod incident;
 pub(super) mod outage;
+pub(super) mod repair;
 pub(super) mod target;
 pub(super) mod undecided;
 pub(super) mod unmanaged;

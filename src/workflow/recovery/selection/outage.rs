@@ -32,6 +32,7 @@ struct EndpointUsage {
     clusters: BTreeSet<ClusterId>,
     /// The number of schedules for each storage on the endpoint.
     schedule_counts: BTreeMap<String, usize>,
+    has_binlogs: bool,
 }
 
 impl Outage {
@@ -86,7 +87,13 @@ impl Outage {
             return Ok((outage, None));
         }
 
-        let usages = rank_endpoints(clusters);
+        let mut usages = rank_endpoints(clusters);
+        // The settings of the binlog collector concern only the endpoints of binlogs.
+        if state.request.repair.settings.are_all_of_collector()
+            && usages.iter().any(|usage| usage.has_binlogs)
+        {
+            usages.retain(|usage| usage.has_binlogs);
+        }
         let outages: Vec<Self> = usages.iter().map(EndpointUsage::to_outage).collect();
         let Some(busiest) = outages.first() else {
             let name = clusters
@@ -286,6 +293,7 @@ fn rank_endpoints(clusters: &[&Cluster]) -> Vec<EndpointUsage> {
                 .schedule_counts
                 .entry(name.clone())
                 .or_default() += cluster.backup.schedules_on(name).count();
+            endpoint_usage.has_binlogs |= cluster.backup.active_pitr_storage() == Some(name);
             endpoint_usage.clusters.insert(cluster.id.clone());
         }
     }

@@ -24,7 +24,7 @@ fn infer_target_name(
     let request = state.request;
     let action = known_action(state, selected);
     let needs_no_target =
-        request.incident.stage != Stage::Protect || action == Some(Action::Rotate);
+        request.incident.stage != Stage::Protect || action.is_some_and(Action::is_in_place);
     if needs_no_target || request.target.name.is_some() || request.target.inline.is_some() {
         return Ok(request.target.name.clone());
     }
@@ -100,7 +100,7 @@ fn target_of_open_incident(
             None => incident.affected.endpoint == failed_endpoint,
         };
         is_same_outage
-            && incident.action != Action::Rotate
+            && !incident.action.is_in_place()
             && action.is_none_or(|action| incident.action == action)
     };
 

@@ -107,6 +107,10 @@ fn manual_steps(action: Action) -> &'static str {
              one for binlogs; after a full backup has succeeded there, switch the schedules and point-in-time recovery \
              in one commit; a schedule deletes its old backups one by one unless it gets a new name"
         }
+        Action::Repair => {
+            "change the setting in every storage on that server; if the cluster is not ready, also turn point-in-time \
+             recovery off (`backup.pitr.enabled: false`) until a full backup has succeeded"
+        }
         Action::Rotate => {
             "keep the name of the Secret, which existing backups need; put the new key into that Secret and restart \
              the binlog collector; revoke the old key only after a full backup has succeeded"

@@ -84,6 +84,10 @@ impl Incident {
             return Err(refused(message));
         }
 
+        for setting in &self.settings {
+            setting.validate()?;
+        }
+
         if let Some(name) = &self.confirmed_backup {
             parse_object_name("`confirmed_backup`", name)?;
         }

@@ -71,7 +71,7 @@ impl BinlogSwitch<'_> {
         let last_upload = evidence.location.cache().and_then(BinlogCache::updated_at);
         last_upload.or(match self.merged.action {
             // The binlogs kept their location until a failback paused them, or the move resumed.
-            Action::Rotate => evidence.merged_at,
+            Action::Rotate | Action::Repair => evidence.merged_at,
             Action::Move if self.merged.stage == Stage::Resume => evidence.merged_at,
             Action::Failover | Action::Buffer | Action::Move => self.merged.opened_at.parse().ok(),
         })

@@ -13,7 +13,10 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     if context.request.action == Action::Rotate && context.request.stage == Stage::Protect {
         findings.extend(check_rotated_secrets(context));
     }
-    findings.push(note_unchecked(context));
+    // A repair reads the cluster if it can, and has guards of its own for what it finds.
+    if context.subject.repair.backups.is_none() {
+        findings.push(note_unchecked(context));
+    }
     findings
 }
 

@@ -9,6 +9,8 @@ mod merged_incident;
 pub(super) mod missing_location;
 mod operator;
 mod pitr;
+mod repair;
+mod repair_address;
 mod repository;
 mod schedule;
 mod shared_backup_name;
@@ -80,6 +82,7 @@ pub(super) fn check_conflicts(
 /// Runs the guards for a single cluster.
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     let guards = [
+        repair::check,
         storage::check,
         volume::check,
         schedule::check,

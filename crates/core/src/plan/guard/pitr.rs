@@ -214,8 +214,8 @@ fn check_unmoved_binlogs(context: &GuardContext) -> Option<Finding> {
 /// Warns if only the binlogs moved, because scheduled backups then prove nothing about the target.
 fn check_binlog_only_target(context: &GuardContext) -> Option<Finding> {
     let incident = &context.desired.incident;
-    // A key rotation moves nothing. `check_rotated_bucket` covers it.
-    if incident.action == Action::Rotate {
+    // Nothing moves. `check_rotated_bucket` and `check_matches_tested_storage` cover these actions.
+    if incident.action.is_in_place() {
         return None;
     }
     let has_moved_schedules = !incident.destination.storages.is_empty();
@@ -331,7 +331,12 @@ fn check_matches_tested_storage(context: &GuardContext) -> Option<Finding> {
     // TLS settings.
     let is_rotation = context.desired.incident.action == Action::Rotate;
     // The new storages of the schedules all come from one target, so check only the first.
-    let tested_storage = backup.storages.get(destination.storages.first()?)?;
+    let first_storage = destination.storages.first()?.as_str();
+    let is_repair = context.desired.incident.action == Action::Repair;
+    let proven_storage = context.subject.proof.storage().filter(|_| is_repair);
+    let tested_storage = backup
+        .storages
+        .get(proven_storage.unwrap_or(first_storage))?;
     let binlog_storage = backup.storages.get(backup.active_pitr_storage()?)?;
     let (setting, field) = find_different_setting(tested_storage, binlog_storage, is_rotation)?;
 
@@ -339,8 +344,14 @@ fn check_matches_tested_storage(context: &GuardContext) -> Option<Finding> {
         "{setting} of `{}` differs from that of `{}`, where a backup succeeded",
         binlog_storage.name, tested_storage.name
     );
+    // The storages of a repair are the user's own, and may differ for a good reason.
+    let level = if is_repair {
+        Level::Warn
+    } else {
+        Level::Refuse
+    };
     Some(
-        Finding::refuse("binlogs-unlike-backups", message)
+        Finding::new("binlogs-unlike-backups", level, message)
             .hint(format!("storages.{}.{field}", binlog_storage.name)),
     )
 }

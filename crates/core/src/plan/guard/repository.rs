@@ -117,9 +117,7 @@ fn referenced_secrets(change: &BackupChange) -> Vec<String> {
                 .collect()
         }
         BackupChange::SetStorageField { field, now, .. }
-            if field
-                .last()
-                .is_some_and(|field| field == "credentialsSecret") =>
+            if field[1..] == ["credentialsSecret"] || field[1..] == ["caBundle", "name"] =>
         {
             text(now).into_iter().collect()
         }

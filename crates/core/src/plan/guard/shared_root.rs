@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use crate::lifecycle::{self, BackupEvidence, IncidentState, Rollout, Undo};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, Level};
-use crate::model::incident::{Action, Incident, Stage};
+use crate::model::incident::{Incident, Stage};
 use crate::plan::ClusterPlan;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
@@ -36,10 +36,10 @@ pub fn check_instances(
 ) -> Option<Finding> {
     let incident = plan.incident.as_ref()?;
 
-    // Neither a key rotation nor a return to the original storage introduces a new location.
+    // Neither a change in place nor a return to the original storage introduces a new location.
     let is_failback =
         stage == Stage::Failback || merged.is_some_and(|merged| merged.stage == Stage::Failback);
-    if incident.action == Action::Rotate || is_failback {
+    if incident.action.is_in_place() || is_failback {
         return None;
     }
 

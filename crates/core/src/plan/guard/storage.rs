@@ -26,11 +26,14 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     let mut findings: Vec<Finding> = used_storages
         .flat_map(|storage| check_storage(context, storage))
         .collect();
-    findings.extend(
-        context
-            .target_storages()
-            .flat_map(|storage| check_ignored_fields(context, storage)),
-    );
+    // A repair is refused only for the fields that it sets, which its planner checks.
+    if context.request.action != Action::Repair {
+        findings.extend(
+            context
+                .target_storages()
+                .flat_map(|storage| check_ignored_fields(context, storage)),
+        );
+    }
 
     // The new storages all come from one target, so they would repeat each other's refusals.
     remove_repeated_refusals(&mut findings);
@@ -63,10 +66,11 @@ fn is_target(context: &GuardContext, storage: &Storage) -> bool {
         .any(|target| target.name == storage.name)
 }
 
-/// Checks one storage. A problem is a refusal if the incident depends on the storage, and otherwise
-/// a warning.
+/// Checks one storage. A problem is a refusal if the incident sends backups to the storage, and
+/// otherwise a warning. One problem does not keep a repair from fixing another.
 fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
-    let level = if is_target(context, storage) {
+    let is_repair = context.request.action == Action::Repair;
+    let level = if is_target(context, storage) && !is_repair {
         Level::Refuse
     } else {
         Level::Warn
@@ -125,13 +129,18 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
 
     if storage.kind() == "s3"
         && !storage.verifies_tls()
-        && url.is_some_and(|url| url.starts_with("https"))
+        && url
+            .is_none_or(|url| url.starts_with("https") || (is_repair && !storage.uses_plain_http()))
     {
         let message = format!(
             "storage `{name}` does not verify certificates: others on the network can read and change backups"
         );
-        findings
-            .push(Finding::warn("tls-unverified", message).hint("ca: {secret: NAME, key: ca.crt}"));
+        let hint = if is_repair {
+            "for a private CA, use --ca-secret NAME/KEY with --verify-tls true (operator 1.19)"
+        } else {
+            "ca: {secret: NAME, key: ca.crt}"
+        };
+        findings.push(Finding::warn("tls-unverified", message).hint(hint));
     }
 
     findings
@@ -263,8 +272,7 @@ fn check_copied_secrets(context: &GuardContext) -> Option<Finding> {
 /// Refuses a target that failed in another open incident, unless a backup has succeeded there
 /// since.
 fn check_failed_before(context: &GuardContext) -> Option<Finding> {
-    // A rotation does not move backups.
-    if context.request.action == Action::Rotate {
+    if context.request.action.is_in_place() {
         return None;
     }
 

@@ -10,7 +10,7 @@ use super::protect::new_incident;
 use crate::lifecycle::{CleanupFacts, IncidentState, StepBeforeCleanup, step_before_cleanup};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, Level};
-use crate::model::incident::{Action, Incident, IncidentTarget, Stage};
+use crate::model::incident::{Incident, IncidentTarget, Stage};
 use crate::plan::ClusterPlan;
 use crate::plan::affected::AffectedSet;
 use crate::plan::changes::{BackupChange, StorageRole, diff_specs};
@@ -75,6 +75,7 @@ pub(super) fn desired_state(
         block: block.clone(),
         destination: IncidentTarget::default(),
         moved_schedules: Vec::new(),
+        settings: Vec::new(),
     };
     let mut incident = subject
         .incident_in_base
@@ -85,6 +86,7 @@ pub(super) fn desired_state(
         refuse_unfinished(earlier, subject)?;
         // The earlier incident ends too, so this one takes over its changes.
         incident.schedules.extend(earlier.schedules.iter().cloned());
+        incident.settings.extend(earlier.settings.iter().cloned());
         incident.destination.storages.extend(
             earlier
                 .destination
@@ -221,7 +223,7 @@ fn find_vacated_storages(
             .iter()
             .chain([merged])
             .any(|incident| {
-                incident.action != Action::Rotate
+                !incident.action.is_in_place()
                     && (incident.affected.storages.contains(name)
                         || incident.pitr.original_storage == *name)
             }),

@@ -18,6 +18,7 @@ use crate::plan::binlog_switch::BinlogSwitch;
 use crate::plan::changes::diff_specs;
 use crate::plan::desired::{DesiredState, parse_spec};
 use crate::plan::hints::test_backup_command;
+use crate::plan::repair::collector_settings_differ;
 use crate::plan::request::{BackupProof, PlanSubject, StageRequest};
 use crate::plan::retention::check_pruning_resumes;
 use crate::suggestion::{ArgumentValue, Subcommand, SuggestedCommand};
@@ -43,10 +44,10 @@ pub(super) fn desired_state(
     let without_overlay = &subject.without_overlay.backup;
     let current = &subject.current.backup;
 
-    // Start from the user's own settings, but keep the storages that the incident added. A key
-    // rotation added none, and its edits to the existing storages have to be undone.
+    // Start from the user's own settings, but keep the storages that the incident added. A
+    // rotation or a repair added none, and its edits to the existing storages have to be undone.
     let mut block = without_overlay.value.clone();
-    if merged.action != Action::Rotate {
+    if !merged.action.is_in_place() {
         block["storages"] = current.value["storages"].clone();
     }
 
@@ -65,8 +66,8 @@ pub(super) fn desired_state(
         None => merged.stage == Stage::Failback && merged.needs_full_backup,
     };
 
-    // A backup that was made with the new Secret proves nothing about the old one.
-    let confirmed_backup = if restores_old_secret(merged) {
+    // A backup that was made with the new Secret or settings proves nothing about the old ones.
+    let confirmed_backup = if restores_old_secret(merged) || restores_old_settings(merged) {
         None
     } else {
         subject
@@ -117,7 +118,15 @@ pub(in crate::plan) fn must_pause_pitr(merged: &Incident, subject: &PlanSubject)
 
     // A binlog collector with bad keys stops every backup (docs/operator.md 9).
     let has_untested_keys = restores_old_secret(merged) && merged.redirects_binlogs();
-    has_untested_keys || (is_paused && had_volumes)
+    let has_untested_settings = restores_old_settings(merged)
+        && (is_paused
+            || collector_settings_differ(&subject.current.backup, &subject.without_overlay.backup));
+    has_untested_keys || has_untested_settings || (is_paused && had_volumes)
+}
+
+/// Returns whether this failback undoes a repair. The old settings cannot be tested before the merge.
+fn restores_old_settings(merged: &Incident) -> bool {
+    !merged.settings_in_use().is_empty()
 }
 
 /// Returns whether this failback switches the storages back to their old Secret, which cannot be
@@ -131,6 +140,13 @@ fn restores_old_secret(merged: &Incident) -> bool {
 pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> Vec<Finding> {
     let mut findings = match &subject.incident_in_base {
         Some(merged) if restores_old_secret(merged) => secret_switch_warnings(merged, subject),
+        Some(merged) if restores_old_settings(merged) => {
+            let message = format!(
+                "the old settings of `{}` have to work before you merge this: no backup can prove them earlier. Backups made since the repair keep its settings",
+                merged.affected.storages.join("`, `")
+            );
+            vec![Finding::warn("old-settings", message)]
+        }
         // The keys were replaced inside the same Secret.
         Some(merged) if merged.has_new_keys() => {
             let message = format!(

@@ -7,6 +7,7 @@ mod resume;
 
 use super::desired::DesiredState;
 use super::drift::needs_protect_again;
+use super::repair::has_new_values;
 use super::request::{PlanSubject, StageRequest};
 use crate::model::finding::Finding;
 use crate::model::incident::Stage;
@@ -27,13 +28,14 @@ pub(super) fn desired_state(
     }
 }
 
-/// Refuses to go back to an earlier stage, except to repair the overlay. For example, `protect`
-/// after `resume` would turn point-in-time recovery off again.
+/// Refuses to go back to an earlier stage, except to restore the overlay or to repair another
+/// setting. For example, `protect` after `resume` would turn point-in-time recovery off again.
 fn refuse_passed_stage(request: &StageRequest, subject: &PlanSubject) -> Result<(), Finding> {
     let Some(merged) = &subject.incident_in_base else {
         return Ok(());
     };
     if request.stage.has_reached(merged.stage)
+        || (merged.stage == Stage::Resume && has_new_values(subject))
         || needs_protect_again(merged, &subject.current.backup, &subject.other_incidents)
     {
         return Ok(());

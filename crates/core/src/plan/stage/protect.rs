@@ -1,4 +1,4 @@
-//! Stage `protect` gets backups working again, on another storage or with other keys.
+//! Stage `protect` gets backups working again, on another storage, or with other keys or settings.
 //!
 //! If binlogs need a new storage or Secret, point-in-time recovery is paused until a backup has
 //! shown that it works.
@@ -20,6 +20,7 @@ use crate::plan::changes::diff_specs;
 use crate::plan::desired::{BackupDraft, DesiredState, parse_spec};
 use crate::plan::failover::move_to_target;
 use crate::plan::incident_id::next_id;
+use crate::plan::repair::repair_settings;
 use crate::plan::request::{PlanSubject, StageRequest};
 use crate::plan::rotate::rotate_keys;
 use crate::suggestion::{ArgumentValue, Hint};
@@ -29,14 +30,16 @@ pub(super) fn desired_state(
     subject: &PlanSubject,
 ) -> Result<DesiredState, Finding> {
     let without_overlay = &subject.without_overlay.backup;
-    let affected = find_affected(request, subject)?;
+    let mut affected = find_affected(request, subject)?;
     let draft = BackupDraft {
         block: without_overlay.value.clone(),
         destination: IncidentTarget::default(),
         moved_schedules: Vec::new(),
+        settings: Vec::new(),
     };
     let draft = match request.action {
         Action::Rotate => rotate_keys(request, subject, &affected, draft)?,
+        Action::Repair => repair_settings(subject, &mut affected, draft)?,
         Action::Failover | Action::Buffer => move_to_target(request, subject, &affected, draft)?,
         // A planned move only adds the storages at this stage. The rest follows once a backup has
         // succeeded there.
@@ -84,8 +87,8 @@ fn annotate_key_expiry(
     subject: &PlanSubject,
     mut draft: BackupDraft,
 ) -> BackupDraft {
-    // A buffer writes to volumes, which have no key.
-    if request.action == Action::Buffer {
+    // A buffer writes to volumes, which have no key, and a repair keeps the key.
+    if matches!(request.action, Action::Buffer | Action::Repair) {
         return draft;
     }
 
@@ -130,6 +133,11 @@ fn refuse_other_target(subject: &PlanSubject, draft: &BackupDraft) -> Result<(),
     let Some(merged) = &subject.incident_in_base else {
         return Ok(());
     };
+
+    // A repair has no target, and can extend to more storages.
+    if merged.action == Action::Repair {
+        return Ok(());
+    }
 
     // For a rotation, the target is the new Secret. Repeating the rotation without that name would
     // switch back to the old Secret.
@@ -219,6 +227,7 @@ pub(super) fn new_incident(
             was_enabled: BinlogDestination::find(subject).is_some(),
             original_storage: cluster.backup.pitr.storage.clone().unwrap_or_default(),
         },
+        settings: draft.settings,
         confirmed_backup: None,
         binlogs_remain_on: None,
         needs_full_backup: false,

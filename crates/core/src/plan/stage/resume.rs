@@ -1,6 +1,6 @@
 //! Stage `resume` completes an incident whose first stage, `protect`, is merged.
 //!
-//! - After an outage or a key rotation, it turns point-in-time recovery on again.
+//! - After an outage, a key rotation or a repair, it turns point-in-time recovery on again.
 //! - In a *planned move* away from a storage that works, `protect` only added the new storages (the
 //!   *target*). This stage switches the schedules and binlogs to them.
 //!
@@ -309,8 +309,8 @@ fn refuse_wrong_binlog_storage(merged: &Incident, current: &BackupSpec) -> Resul
         return Err(Finding::refuse("pitr-elsewhere", message).hint(protect_command(merged)));
     }
 
-    // A key rotation changes only the Secret, so its binlogs stay on the same endpoint.
-    if merged.action == Action::Rotate {
+    // The binlogs of a rotation or a repair stay on the same server.
+    if merged.action.is_in_place() {
         return Ok(());
     }
 

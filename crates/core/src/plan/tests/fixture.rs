@@ -103,6 +103,7 @@ impl PlanCase {
             without_overlay,
             storage: "minio-a".to_owned(),
             target,
+            repair: crate::plan::RepairFacts::default(),
             target_names: Vec::new(),
             local_config_path: None,
             rules: rules("1.20.0"),

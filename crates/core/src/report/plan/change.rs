@@ -1,4 +1,6 @@
-//! Formats the changes of a plan for `--details`.
+//! Formats the changes of a plan for `--details`, and those of a repair for the summary.
+
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 
@@ -55,6 +57,45 @@ pub(super) fn lines(change: &BackupChange) -> Vec<String> {
     }
 }
 
+/// Returns the old and the new value of each repaired field, for example `minio-a, minio-a-binlogs:
+/// s3.region unset → eu-west-1`. Storages with the same changes are named together.
+pub(super) fn summarize_settings(changes: &[BackupChange]) -> Vec<String> {
+    let describe = |field: &str, was: &Option<Value>, now: &Value| {
+        let (was, now) = (format_value(was.as_ref()), format_value(Some(now)));
+        format!("{field} {was} → {now}")
+    };
+
+    let mut by_storage: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    let mut of_collector = Vec::new();
+    for change in changes {
+        match change {
+            BackupChange::SetStorageField {
+                storage,
+                field,
+                was,
+                now,
+            } => {
+                let text = describe(&field.join("."), was, now);
+                by_storage.entry(storage).or_default().push(text);
+            }
+            BackupChange::SetPitr { field, was, now } if field != "enabled" => {
+                of_collector.push(describe(&format!("pitr.{field}"), was, now));
+            }
+            _ => {}
+        }
+    }
+
+    let mut by_text: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for (storage, texts) in by_storage {
+        by_text.entry(texts.join(", ")).or_default().push(storage);
+    }
+    by_text
+        .into_iter()
+        .map(|(text, storages)| format!("{}: {text}", storages.join(", ")))
+        .chain(of_collector)
+        .collect()
+}
+
 fn describe_location(value: &Value) -> String {
     let text = |pointer: &str| {
         value
@@ -83,7 +124,7 @@ fn describe_location(value: &Value) -> String {
 
 fn format_value(value: Option<&Value>) -> String {
     match value {
-        None => "unset".to_owned(),
+        None | Some(Value::Null) => "unset".to_owned(),
         Some(Value::String(text)) => text.clone(),
         Some(value) => value.to_string(),
     }

@@ -17,6 +17,7 @@ use super::{Report, StyledText, next_step};
 use crate::lifecycle::StageNumber;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
+use crate::model::repair::RepairedSetting;
 use crate::plan::BackupChange;
 use crate::suggestion::Hint;
 
@@ -30,6 +31,9 @@ pub struct PlanReport {
     pub storage: String,
     /// The name of the storage or target that backups move to.
     pub target: String,
+    /// For a repair, the settings that the incident changes in any of the clusters.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub settings: Vec<RepairedSetting>,
     pub reason: String,
     pub base: NamedCommit,
     /// The Kustomize implementation that built the result.
@@ -165,6 +169,29 @@ pub struct ChangedFileReport {
     /// The kind of change: `new`, `removed`, `+ 2 lines`.
     #[serde(rename = "what")]
     pub change_summary: String,
+}
+
+impl PlanReport {
+    /// Returns what a repair changes, for example `s3.region of minio-a`.
+    pub(super) fn describe_repair(&self) -> String {
+        describe_repair(&self.settings, &self.storage)
+    }
+}
+
+/// Names the settings of a repair and their storage, for a title.
+pub fn describe_repair(settings: &[RepairedSetting], storage: &str) -> String {
+    let mut names: Vec<&str> = settings
+        .iter()
+        .map(|setting| setting.field.as_str())
+        .collect();
+    names.dedup();
+
+    match names.as_slice() {
+        [] => format!("the settings of {storage}"),
+        [only] => format!("{only} of {storage}"),
+        [first, second] => format!("{first} and {second} of {storage}"),
+        several => format!("{} settings of {storage}", several.len()),
+    }
 }
 
 impl Report for PlanReport {

@@ -23,7 +23,7 @@ use crate::report::writer::TextWriter;
 use crate::report::{Style, StyledText, clock};
 
 /// The ids of notes about skipped checks, each with its phrase in the row `unchecked`.
-const UNCHECKED: [(&str, &str); 7] = [
+const UNCHECKED: [(&str, &str); 9] = [
     ("secret-declared", "whether the Secret exists"),
     ("not-checked", "running backups and restores"),
     ("backup-not-checked", "whether the named backup succeeded"),
@@ -31,6 +31,8 @@ const UNCHECKED: [(&str, &str); 7] = [
         "binlogs-not-declared-empty",
         "whether the new binlog folder is empty",
     ),
+    ("collector-not-checked", "whether the cluster is ready"),
+    ("same-server-not-checked", "whether it is the same server"),
     ("bucket-lifecycle", "lifecycle rules of the bucket"),
     ("clusters-unread", "clusters of other folders"),
     ("version-assumed", "the operator's version"),
@@ -249,6 +251,18 @@ fn headline(report: &PlanReport) -> String {
         (Stage::Failback, Action::Rotate) => {
             format!("take back the new keys of {from} for {clusters}")
         }
+        (Stage::Failback, Action::Repair) => {
+            format!(
+                "undo the repair of {} for {clusters}",
+                report.describe_repair()
+            )
+        }
+        (Stage::Cleanup, Action::Repair) => format!(
+            "write the repaired settings of {clusters} into the manifests and remove the overlay"
+        ),
+        (Stage::Protect, Action::Repair) => {
+            format!("repair {} for {clusters}", report.describe_repair())
+        }
         (Stage::Failback, _) => {
             format!(
                 "bring the backups of {clusters} back to {}",
@@ -299,6 +313,11 @@ fn headline(report: &PlanReport) -> String {
 fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
     let mut redirected_names: Vec<&str> = Vec::new();
     let mut other_changes: Vec<String> = Vec::new();
+    let is_repair = report.action == Action::Repair;
+    if is_repair {
+        other_changes.extend(change::summarize_settings(&cluster.changes));
+    }
+
     for change in &cluster.changes {
         match change {
             BackupChange::MoveSchedule { was, now } => {
@@ -329,7 +348,7 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
                 field,
                 now: Value::String(now),
                 ..
-            } if field[0] != "annotations" => {
+            } if field[0] != "annotations" && !is_repair => {
                 other_changes.push(format!("{storage}: {} → {now}", field.join(".")));
             }
             BackupChange::SetPitr {

@@ -92,10 +92,13 @@ impl FollowUp {
                 .append(&self.access_flags)
                 .switch("--pr")
                 .optional_flag("--forge", self.forge.as_ref()),
-            Undo::NewIncident => {
-                new_incident_command(report.action, &report.storage, &report.target)
-                    .append(&self.cluster_flags)
-            }
+            Undo::NewIncident => new_incident_command(
+                report.action,
+                &report.storage,
+                &report.target,
+                &report.settings,
+            )
+            .append(&self.cluster_flags),
             Undo::Revert | Undo::LaterIncidentFirst | Undo::Nothing => return None,
         };
 
@@ -180,6 +183,10 @@ fn describe_undo(undo: Undo) -> &'static str {
         Undo::Failback(FailbackCondition::OldKeysWork) => {
             "After the merge, **do not revert it**: a revert is not checked, and can stop backups or point-in-time \
              recovery. Make sure that the old keys work, then fail back:"
+        }
+        Undo::Failback(FailbackCondition::OldSettingsWork) => {
+            "After the merge, **do not revert it**: a revert is not checked, and can stop backups or point-in-time \
+             recovery. To try another value, propose a second repair. To restore the old settings, fail back:"
         }
         Undo::Failback(FailbackCondition::Unconditional) => {
             "After the merge, fail back. Unlike a revert, this keeps the new storage while a Backup needs it:"

@@ -7,7 +7,6 @@ use super::*;
 use crate::lifecycle::tests::{describe_state, reachable_states};
 use crate::lifecycle::{IncidentState, StageNumber};
 use crate::model::finding::Finding;
-use crate::model::incident::Action;
 use crate::report::{BuildProof, ChangedFileReport, ClusterReport, NamedCommit};
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
 
@@ -31,6 +30,7 @@ fn cluster(number: usize, diff: &str) -> ClusterReport {
 
 fn report(clusters: usize, diff: &str, reason: &str) -> PlanReport {
     PlanReport {
+        settings: Vec::new(),
         clock: Vec::new(),
         incident: "minio-a-1122".to_owned(),
         action: Action::Failover,

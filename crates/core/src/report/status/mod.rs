@@ -102,6 +102,9 @@ pub struct IncidentStatus {
     /// The target that backups move to.
     #[serde(rename = "to")]
     pub target: String,
+    /// The settings that a repair changes, such as `s3.region`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub settings: Vec<String>,
     /// The newer proposal, if there is one.
     pub proposed: Option<ProposalStatus>,
     /// The pull request of the stage in the base, if the forge was asked and has one.
@@ -254,6 +257,7 @@ impl IncidentStatus {
             (None, _) => "-".to_owned(),
             (Some(Action::Rotate), "") => format!("{from}: new keys"),
             (Some(Action::Rotate), to) => format!("{from}: keys of {to}"),
+            (Some(Action::Repair), _) => format!("{from}: {}", self.settings.join(", ")),
             (_, to) => format!("{from} → {to}"),
         }
     }

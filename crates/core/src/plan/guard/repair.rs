@@ -1,0 +1,286 @@
+//! Guards for a repair: settings that cannot have the intended effect, Backups that keep the old
+//! settings, and the binlog collector. `repair_address` checks a new endpoint.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Map, Value, json};
+
+use super::GuardContext;
+use crate::model::backup::Storage;
+use crate::model::finding::Finding;
+use crate::model::incident::{Action, Stage};
+use crate::model::location::region_from_url;
+use crate::model::observed::BackupState;
+use crate::model::repair::RepairedSetting;
+use crate::model::setting::Setting;
+use crate::model::version::Quirk;
+use crate::plan::repair::{CollectorDecision, ReadinessSource, decide_for_collector};
+use crate::plan::request::StorageScope;
+use crate::suggestion::{ArgumentValue, Hint, SuggestedCommand, placeholder};
+
+/// The settings that restores and deletions take from the status of a Backup (docs/operator.md 5).
+const RECORDED_SETTINGS: [Setting; 5] = [
+    Setting::Region,
+    Setting::Endpoint,
+    Setting::PathStyle,
+    Setting::SkipBucketCheck,
+    Setting::CaBundle,
+];
+
+pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
+    if context.request.action != Action::Repair || context.request.stage != Stage::Protect {
+        return Vec::new();
+    }
+
+    let mut findings = Vec::from_iter(check_same_bucket(context));
+    findings.extend(check_region_of_endpoint(context));
+    findings.extend(
+        (context.desired.incident.settings.iter())
+            .filter_map(|setting| check_effect(context, setting)),
+    );
+    findings.extend(check_recorded_settings(context));
+    findings.extend(explain_collector(context));
+    findings.extend(check_binlogs_left_out(context));
+    findings.extend(super::repair_address::check(context));
+    findings
+}
+
+/// Returns each storage whose settings the merge changes, as it is before and after.
+pub(super) fn changed_storages<'a>(
+    context: &'a GuardContext,
+) -> impl Iterator<Item = (&'a Storage, &'a Storage)> {
+    let current = &context.subject.current.backup;
+    context
+        .desired
+        .affected
+        .storages
+        .iter()
+        .filter_map(|name| {
+            Some((
+                current.storages.get(name)?,
+                context.desired.backup.storages.get(name)?,
+            ))
+        })
+        .filter(|(before, after)| before != after)
+}
+
+/// Refuses a change after which a storage means another bucket or folder. `forcePathStyle` does that
+/// if `endpointUrl` has a path (docs/operator.md 12.24).
+fn check_same_bucket(context: &GuardContext) -> Option<Finding> {
+    let describe = |storage: &Storage| {
+        let (bucket, prefix) = storage.bucket_and_prefix();
+        format!("{bucket}/{prefix}").trim_matches('/').to_owned()
+    };
+    let (before, after) = changed_storages(context)
+        .find(|(before, after)| before.bucket().is_some() && describe(before) != describe(after))?;
+
+    let message = format!(
+        "`{}` would write to `{}` instead of `{}`: with `forcePathStyle`, the path of `endpointUrl` replaces the bucket",
+        after.name,
+        describe(after),
+        describe(before)
+    );
+    let hint = format!(
+        "remove the path from storages.{}.s3.endpointUrl, and set `bucket: {}`",
+        after.name,
+        describe(before)
+    );
+    Some(Finding::refuse("repair-is-move", message).hint(hint))
+}
+
+/// Refuses a region and an endpoint of Amazon S3 that do not belong together.
+fn check_region_of_endpoint(context: &GuardContext) -> Option<Finding> {
+    let settings = &context.subject.repair.settings;
+    changed_storages(context).find_map(|(_, storage)| {
+        let url_region = region_from_url(storage.url_and_bucket().0?)?;
+        let region = storage.string_field("region")?;
+        if region == url_region || region.contains('$') {
+            return None;
+        }
+
+        let hint = if settings.get(Setting::Region).is_some() {
+            let suffix = if region.starts_with("cn-") { ".cn" } else { "" };
+            Hint::flag(
+                "--endpoint",
+                format!("https://s3.{region}.amazonaws.com{suffix}"),
+            )
+        } else {
+            Hint::flag("--region", &url_region)
+        };
+        let message = format!(
+            "`{}` would sign for `{region}`, but its endpoint serves only `{url_region}`",
+            storage.name
+        );
+        Some(Finding::refuse("region-conflict", message).hint(hint))
+    })
+}
+
+/// Warns about a setting that some or all clients ignore (docs/operator.md 12.33).
+fn check_effect(context: &GuardContext, setting: &RepairedSetting) -> Option<Finding> {
+    let rules = context.subject.rules;
+    let name = setting.field.as_str();
+    let warn = |reason: &str| Finding::warn("setting-ineffective", format!("`{name}` {reason}"));
+    let storage = || {
+        context
+            .desired
+            .backup
+            .storages
+            .get(setting.storages.first()?)
+    };
+    let uses_plain_http = || storage().is_some_and(Storage::uses_plain_http);
+
+    match (setting.field, setting.value.as_str()) {
+        (Setting::ChecksumAlgorithm, "MD5") => Some(warn(
+            "reaches only the small objects of the operator and the binlog collector, not backups or binlogs",
+        )),
+        (Setting::ChecksumAlgorithm, _) => Some(
+            warn("changes no request of operator 1.20 unless it is `MD5`")
+                .hint(Hint::flag("--checksum-algorithm", "MD5")),
+        ),
+        (Setting::PathStyle, "true") => Some(
+            warn("is ignored by the backup scripts: it helps only the operator, the binlog collector and the sidecar")
+                .hint("for backups: containerOptions.args.xbcloud: [--s3-bucket-lookup=path]"),
+        ),
+        (Setting::SkipBucketCheck, "true") => Some(warn(
+            "is ignored by the backup scripts, and hides a wrong region, key or bucket until the first upload",
+        )),
+        (Setting::CaBundle | Setting::VerifyTls, _) if uses_plain_http() => {
+            Some(warn("has no effect on an endpoint with plain http"))
+        }
+        (Setting::CaBundle, _) if storage().is_some_and(|storage| !storage.verifies_tls()) => Some(
+            warn("has no effect while `verifyTLS` is false")
+                .hint(Hint::flag("--verify-tls", "true")),
+        ),
+        (Setting::CollectorTimeout, seconds) if rules.has_quirk(Quirk::UploadIntervalIsTimeout) => {
+            let reason = format!(
+                "is ignored with crVersion {}, whose collector takes `pitr.timeBetweenUploads` as its time limit",
+                rules.cr_version
+            );
+            Some(warn(&reason).hint(Hint::flag("--upload-interval", seconds)))
+        }
+        (Setting::CollectorTimeout, _) if rules.has_quirk(Quirk::CollectorSkipsStorageCheck) => {
+            Some(warn(&format!(
+                "is ignored with crVersion {}, whose collector has no time limit",
+                rules.cr_version
+            )))
+        }
+        (Setting::UploadInterval, seconds) => Some(Finding::note(
+            "upload-interval",
+            format!("if all nodes are lost, up to {seconds} s of transactions are in no uploaded binlog"),
+        )),
+        _ => None,
+    }
+}
+
+/// Warns that existing Backups are restored and deleted with the settings in their status.
+fn check_recorded_settings(context: &GuardContext) -> Vec<Finding> {
+    let backups = context.subject.repair.backups.as_deref();
+    let spec = &context.subject.current.backup;
+    let count_successful = |name: &str| {
+        let on_storage = backups?.iter().filter(|backup| backup.storage == name);
+        Some(
+            on_storage
+                .filter(|backup| backup.state == BackupState::Succeeded)
+                .count(),
+        )
+    };
+
+    // Storages with the same new values share a finding.
+    let mut by_patch: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for (before, after) in changed_storages(context) {
+        let may_have_backups = count_successful(&after.name).map_or_else(
+            || spec.schedules_on(&after.name).next().is_some(),
+            |count| count > 0,
+        );
+        let fields: Map<String, Value> = RECORDED_SETTINGS
+            .into_iter()
+            .filter(|field| field.value_in(before) != field.value_in(after))
+            .map(|field| {
+                (
+                    field.key().to_owned(),
+                    after.value["s3"][field.key()].clone(),
+                )
+            })
+            .collect();
+
+        if may_have_backups && !fields.is_empty() {
+            let patch = json!({"status": {"s3": fields}}).to_string();
+            by_patch.entry(patch).or_default().push(&after.name);
+        }
+    }
+
+    let namespace = context.subject.current.id.namespace.as_ref();
+    by_patch
+        .into_iter()
+        .map(|(patch, names)| {
+            let message = format!(
+                "existing Backups on `{}` keep the old settings in their status, and restores and deletions use those: if they no longer work, update each Backup",
+                names.join("`, `")
+            );
+            let command = SuggestedCommand::kubectl("patch")
+                .operand("pxc-backup")
+                .operand(placeholder("BACKUP"))
+                .flag("-n", ArgumentValue::known_or(namespace, "NAMESPACE"))
+                .flag("--subresource", "status")
+                .flag("--type", "merge")
+                .flag("-p", patch);
+            Finding::warn("backups-keep-settings", message).hint(command)
+        })
+        .collect()
+}
+
+/// Says why the repair pauses point-in-time recovery, or why it does not have to.
+fn explain_collector(context: &GuardContext) -> Option<Finding> {
+    let desired = context.desired;
+    let according_to = |source| match source {
+        ReadinessSource::Cluster => "the cluster is",
+        ReadinessSource::Diagnosis => "at the time of the diagnosis, the cluster was",
+    };
+
+    match decide_for_collector(context.subject, &desired.affected, &desired.backup) {
+        CollectorDecision::Unaffected | CollectorDecision::StaysPaused => None,
+        CollectorDecision::CannotBlock => Some(Finding::note(
+            "collector-not-checked",
+            "assuming that the cluster is ready: only then does the operator update the binlog collector",
+        )),
+        CollectorDecision::Ready(source) => Some(Finding::note(
+            "collector-updated",
+            format!(
+                "{} ready, so the operator updates the binlog collector without a pause",
+                according_to(source)
+            ),
+        )),
+        CollectorDecision::Failing(source) => Some(Finding::note(
+            "collector-paused",
+            format!(
+                "{} not ready, so the operator would not update the binlog collector: it is removed until stage resume",
+                according_to(source)
+            ),
+        )),
+        CollectorDecision::MayBeFailing => {
+            let message = "the binlog collector has the old settings and may be failing, so it is removed until stage resume; if the cluster is ready, one step is enough";
+            let was_read = context.subject.repair.backups.is_some();
+            let hint = (!was_read).then(|| Hint::flag("--context", placeholder("NAME")));
+            Some(Finding::warn("collector-not-checked", message).optional_hint(hint))
+        }
+    }
+}
+
+/// Warns if `--only-storage` leaves the binlog storage on the same server with the old values.
+fn check_binlogs_left_out(context: &GuardContext) -> Option<Finding> {
+    let backup = &context.desired.backup;
+    let affected = &context.desired.affected;
+    let storage = backup.storages.get(backup.active_pitr_storage()?)?;
+    let is_left_out = context.request.scope == StorageScope::OnlyStorage
+        && storage.endpoint() == affected.endpoint
+        && !affected.contains(&storage.name);
+    let (field, _) = (context.subject.repair.settings.iter())
+        .find(|(field, value)| is_left_out && !field.is_set_in_storage(storage, value))?;
+
+    let message = format!(
+        "`{}` on the same endpoint keeps its `{}`: if the binlog collector fails with it, no backup starts",
+        storage.name,
+        field.as_str()
+    );
+    Some(Finding::warn("pitr-stays", message).hint("leave out --only-storage"))
+}

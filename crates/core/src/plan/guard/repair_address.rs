@@ -1,0 +1,220 @@
+//! Guards for a repair that changes `endpointUrl`. The new address has to lead to the same server,
+//! and no backup may run meanwhile (docs/operator.md 5).
+//!
+//! Another server would strand the existing backups and split the binlogs. That takes a failover or
+//! a move, which add a second storage.
+
+use super::GuardContext;
+use super::repair::changed_storages;
+use crate::model::backup::Storage;
+use crate::model::finding::Finding;
+use crate::model::location::canonical_aws_endpoint;
+use crate::model::observed::{BackupObject, BackupState, JobState};
+use crate::model::setting::Setting;
+use crate::plan::repair::AddressEvidence;
+use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
+
+pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
+    let changed: Vec<(&Storage, &Storage)> = changed_storages(context)
+        .filter(|(before, after)| {
+            Setting::Endpoint.value_in(before) != Setting::Endpoint.value_in(after)
+        })
+        .collect();
+    let Some(&(before, after)) = changed.first() else {
+        return Vec::new();
+    };
+
+    let change = AddressChange {
+        context,
+        before,
+        after,
+        storages: changed.iter().map(|(_, after)| &*after.name).collect(),
+    };
+    let mut findings = vec![change.check_running_backups()];
+    findings.extend(
+        change
+            .refuse_known_other_server()
+            .or_else(|| change.check_same_server()),
+    );
+    findings.extend(change.warn_plain_http());
+    findings
+}
+
+struct AddressChange<'a> {
+    context: &'a GuardContext<'a>,
+    /// One of the storages, with its old and its new address.
+    before: &'a Storage,
+    after: &'a Storage,
+    /// The names of all storages that get the new address.
+    storages: Vec<&'a str>,
+}
+
+impl AddressChange<'_> {
+    /// Returns the Backups on the storages, or `None` if they were not read.
+    fn backups(&self) -> Option<impl Iterator<Item = &BackupObject>> {
+        let backups = self.context.subject.repair.backups.as_ref()?;
+        Some((backups.iter()).filter(|backup| self.storages.contains(&backup.storage.as_str())))
+    }
+
+    /// The operator records the new address for a running backup, whose Job keeps the old one.
+    fn check_running_backups(&self) -> Finding {
+        let Some(mut backups) = self.backups() else {
+            let message = format!(
+                "merge this while no backup runs on `{}`: its Job would keep the old address",
+                self.storages.join("`, `")
+            );
+            return Finding::warn("backup-running", message);
+        };
+
+        // A new Backup has no Job yet, so it will use the new address.
+        let has_job = |backup: &&BackupObject| {
+            !backup.state.is_finished() && backup.state != BackupState::New
+        };
+        let Some(backup) = backups.find(has_job) else {
+            return Finding::note(
+                "backup-running",
+                "no backup runs now; merge this before the next one starts",
+            );
+        };
+
+        let message = format!(
+            "Backup `{}` is {} with the old address: wait until it has ended, or stop its Job",
+            backup.meta.name, backup.state
+        );
+        let namespace = self.context.subject.current.id.namespace.as_deref();
+        let hint =
+            namespace.and_then(|namespace| JobState::stop_command(&backup.job_name(), namespace));
+        Finding::refuse("backup-running", message).optional_hint(hint)
+    }
+
+    /// Returns whether only the scheme or the port changes, or one name of Amazon S3 for another.
+    fn has_same_host(&self) -> bool {
+        let (old, new) = (self.before.endpoint(), self.after.endpoint());
+        let is_amazon = |endpoint: &str| canonical_aws_endpoint(endpoint, None).is_some();
+        host(&old) == host(&new) || (is_amazon(&old) && is_amazon(&new))
+    }
+
+    /// Refuses the address of a target, or of a storage of the cluster that has other keys.
+    fn refuse_known_other_server(&self) -> Option<Finding> {
+        if self.has_same_host() {
+            return None;
+        }
+
+        let subject = self.context.subject;
+        let endpoint = self.after.endpoint();
+        let other_storage = subject.current.backup.storages.values().find(|other| {
+            other.endpoint() == endpoint
+                && other.credentials_secret() != self.after.credentials_secret()
+        });
+        let (kind, name) = match (&subject.repair.target_on_endpoint, other_storage) {
+            (Some(target), _) => ("target", target),
+            (None, Some(storage)) => ("storage", &storage.name),
+            (None, None) => return None,
+        };
+
+        let message = format!(
+            "`{endpoint}` is the server of {kind} `{name}`, so the backups on `{}` would be left behind: fail over, or use `--action move` if that storage works",
+            self.before.endpoint()
+        );
+        let failover = SuggestedCommand::leeward(Subcommand::Plan)
+            .flag("--cluster", &subject.current.id)
+            .flag("--storage", &subject.storage)
+            .flag("--to", name);
+        Some(Finding::refuse("repair-is-move", message).hint(failover))
+    }
+
+    fn check_same_server(&self) -> Option<Finding> {
+        let (old, new) = (self.before.endpoint(), self.after.endpoint());
+        let stranded = |missing: String| {
+            let message = format!(
+                "`{new}` does not have {missing}, so it is not the server of `{}`: fail over to it instead",
+                self.after.name
+            );
+            let failover = SuggestedCommand::leeward(Subcommand::Plan)
+                .flag("--cluster", &self.context.subject.current.id)
+                .flag("--storage", &self.context.subject.storage)
+                .optional_flag("--endpoint", Setting::Endpoint.value_in(self.after))
+                .flag("--bucket", placeholder("NAME"))
+                .flag("--credentials-secret", placeholder("NAME"));
+            Finding::refuse("backups-stranded", message).hint(failover)
+        };
+
+        match &self.context.subject.repair.address {
+            AddressEvidence::BucketMissing(bucket) => Some(stranded(format!("bucket `{bucket}`"))),
+            AddressEvidence::BackupMissing(path) => Some(stranded(format!("backup `{path}`"))),
+            AddressEvidence::BackupFound(path) => Some(Finding::note(
+                "same-server",
+                format!("`{new}` has the existing backup `{path}`"),
+            )),
+            // Only the scheme changes.
+            _ if old == new => None,
+            AddressEvidence::NoBackups => Some(Finding::warn(
+                "same-server-not-checked",
+                format!(
+                    "`{new}` accepts the keys and has the bucket, but no backup shows that it is the same server as `{old}`"
+                ),
+            )),
+            AddressEvidence::NotRequested => Some(self.judge_without_listing(None)),
+            AddressEvidence::Unread(error) => {
+                Some(self.judge_without_listing(Some(&error.message)))
+            }
+        }
+    }
+
+    /// `error` is the reason why a listing at the new address failed, if one was tried.
+    fn judge_without_listing(&self, error: Option<&str>) -> Finding {
+        let (old, new) = (self.before.endpoint(), self.after.endpoint());
+        let has_no_backups = self.backups().is_some_and(|mut backups| {
+            backups.all(|backup| backup.state != BackupState::Succeeded)
+        });
+        if has_no_backups {
+            let message = format!(
+                "whether `{new}` is the same server as `{old}` was not checked, but no successful Backup is there to lose"
+            );
+            return Finding::note("same-server-not-checked", message);
+        }
+
+        let reason = error.map(|error| format!(" ({error})")).unwrap_or_default();
+        let message = format!(
+            "whether `{new}` has the backups of `{old}` was not checked{reason}: on another server, they would be left behind"
+        );
+        let check_hint = || {
+            let has_cluster = self.context.subject.repair.backups.is_some();
+            Arguments::new()
+                .optional_flag("--context", (!has_cluster).then(|| placeholder("NAME")))
+                .switch("--read-secrets")
+        };
+
+        if let Some(name) = &self.context.request.confirmed_backup {
+            let message = format!("assuming that Backup `{name}` is at `{new}` too{reason}");
+            Finding::warn("same-server-not-checked", message)
+        } else if self.has_same_host() {
+            Finding::warn("same-server-not-checked", message)
+                .optional_hint(error.is_none().then(check_hint))
+        } else if error.is_some() {
+            let message = format!("{message}. Name a Backup that you have seen at the new address");
+            Finding::refuse("same-server-not-checked", message)
+                .hint(Hint::flag("--confirmed-backup", placeholder("NAME")))
+        } else {
+            let message = format!(
+                "{message}. Let leeward look, or name a Backup that you have seen there with `--confirmed-backup`"
+            );
+            Finding::refuse("same-server-not-checked", message).hint(check_hint())
+        }
+    }
+
+    fn warn_plain_http(&self) -> Option<Finding> {
+        let message = format!(
+            "`{}` would use plain http: others on the network can read and change backups",
+            self.storages.join("`, `")
+        );
+        (self.after.uses_plain_http() && !self.before.uses_plain_http())
+            .then(|| Finding::warn("tls-unverified", message))
+    }
+}
+
+/// Returns the host of `host:port`. A Service has the same address with and without `.svc`.
+fn host(endpoint: &str) -> &str {
+    let (host, _) = endpoint.rsplit_once(':').unwrap_or((endpoint, ""));
+    host.strip_suffix(".svc").unwrap_or(host)
+}

@@ -1,0 +1,51 @@
+//! What is known about a cluster and its storage when a repair is planned.
+
+use crate::model::live::RequestError;
+use crate::model::observed::BackupObject;
+use crate::model::repair::RepairSettings;
+
+/// The input of a repair for one cluster. It is empty for other actions and for later stages.
+#[derive(Debug, Clone, Default)]
+pub struct RepairFacts {
+    /// The requested values.
+    pub settings: RepairSettings,
+    pub readiness: ClusterReadiness,
+    /// The cluster's Backups, or `None` if they were not read.
+    pub backups: Option<Vec<BackupObject>>,
+    /// What a listing at the new endpoint has shown.
+    pub address: AddressEvidence,
+    /// The name of a target in `leeward.yaml` that is on the new endpoint.
+    pub target_on_endpoint: Option<String>,
+}
+
+/// Whether the operator would update the binlog collector now (docs/operator.md 12.10).
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum ClusterReadiness {
+    #[default]
+    Unknown,
+    Ready(ReadinessSource),
+    Failing(ReadinessSource),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ReadinessSource {
+    Cluster,
+    Diagnosis,
+}
+
+/// The result of looking for existing backups at the new endpoint.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub enum AddressEvidence {
+    /// There are no keys, or the endpoint does not change.
+    #[default]
+    NotRequested,
+    Unread(RequestError),
+    /// The new endpoint has no bucket of this name.
+    BucketMissing(String),
+    /// The new endpoint lacks the backup at this path, which is known to exist.
+    BackupMissing(String),
+    /// The new endpoint has the backup at this path.
+    BackupFound(String),
+    /// The new endpoint accepts the keys and has the bucket, and no backup is known to look for.
+    NoBackups,
+}

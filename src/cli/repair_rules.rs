@@ -1,0 +1,100 @@
+//! The rules for the flags of a repair, which shares `--endpoint`, `--region` and `--ca-secret`
+//! with the definition of a new storage.
+//!
+//! Pipelines set `LEEWARD_*` variables for the target of a failover. Those must not become the new
+//! values of the existing storage.
+
+use clap::ArgMatches;
+use clap::error::ErrorKind;
+
+use super::flag_rules::{find_on_command_line, is_on_command_line, is_set, long_name};
+use crate::model::incident::Action;
+
+const SHARED_FLAGS: &[&str] = &["endpoint", "region", "ca_secret"];
+const REPAIR_FLAGS: &[&str] = &[
+    "checksum_algorithm",
+    "path_style",
+    "skip_bucket_check",
+    "verify_tls",
+    "collector_timeout",
+    "upload_interval",
+];
+/// The flags that only the other actions use.
+const TARGET_FLAGS: &[&str] = &[
+    "to",
+    "bucket",
+    "prefix",
+    "size",
+    "storage_class",
+    "credentials_secret",
+    "key_expires",
+    "retention",
+];
+
+/// Returns whether the flags ask for a repair: by `--action`, or by a diagnosis and a new value.
+pub(super) fn is_repair(command: &str, matches: &ArgMatches) -> bool {
+    let has_typed_value = || {
+        find_on_command_line(matches, SHARED_FLAGS).is_some()
+            || find_on_command_line(matches, REPAIR_FLAGS).is_some()
+    };
+    may_repair(command, matches) && (is_set(matches, "action") || has_typed_value())
+}
+
+/// Like [`is_repair`], but also true if only the content of the diagnosis can tell.
+pub(super) fn may_repair(command: &str, matches: &ArgMatches) -> bool {
+    if !matches!(command, "plan" | "propose") {
+        return false;
+    }
+
+    if let Some(action) = matches.get_one::<Action>("action") {
+        return *action == Action::Repair;
+    }
+    let has_target = ["to", "bucket", "size"]
+        .iter()
+        .any(|flag| is_set(matches, flag));
+    is_set(matches, "diagnosis") && !has_target
+}
+
+/// Returns a flag whose variable is meant for another action.
+///
+/// # Errors
+/// Fails if a flag of a repair is typed for another action, or if a variable would turn off the
+/// verification of certificates.
+pub(super) fn find_variable_to_ignore(
+    command: &str,
+    matches: &ArgMatches,
+) -> Result<Option<&'static str>, clap::Error> {
+    if !matches!(command, "plan" | "propose") {
+        return Ok(None);
+    }
+    let find_variable = |flags: &[&'static str]| {
+        let mut flags = flags.iter().copied();
+        flags.find(|flag| is_set(matches, flag) && !is_on_command_line(matches, flag))
+    };
+
+    if !is_repair(command, matches) {
+        if let Some(flag) = find_on_command_line(matches, REPAIR_FLAGS) {
+            let message = format!("the argument '{}' needs '--action repair'", long_name(flag));
+            return Err(clap::Error::raw(
+                ErrorKind::MissingRequiredArgument,
+                message,
+            ));
+        }
+        return Ok(find_variable(REPAIR_FLAGS));
+    }
+
+    let turns_off_tls = matches
+        .get_one::<String>("verify_tls")
+        .is_some_and(|value| value.eq_ignore_ascii_case("false"));
+    if turns_off_tls && !is_on_command_line(matches, "verify_tls") {
+        let message = "LEEWARD_VERIFY_TLS cannot turn verification off: use '--verify-tls false'";
+        return Err(clap::Error::raw(ErrorKind::InvalidValue, message));
+    }
+
+    // With `LEEWARD_ACTION=repair`, the other variables describe that repair too.
+    let is_action_from_variable = find_variable(&["action"]).is_some();
+    if is_action_from_variable {
+        return Ok(None);
+    }
+    Ok(find_variable(SHARED_FLAGS).or_else(|| find_variable(TARGET_FLAGS)))
+}

@@ -1,0 +1,133 @@
+//! Collects the new values of a repair from the flags and the diagnosis.
+
+use anyhow::Context as _;
+
+use crate::cli::{RecoveryArgs, RepairArgs, TargetArgs};
+use crate::failure::{Failure, usage};
+use crate::model::incident::{Action, Stage};
+use crate::model::repair::RepairSettings;
+use crate::model::setting::{Setting, SuggestedSetting};
+use crate::suggestion::Hint;
+use crate::workflow::recovery::{RepairOptions, SavedDiagnosis};
+
+/// Returns `None` unless the flags or the diagnosis ask for a repair.
+pub(super) fn parse_repair(
+    args: &RecoveryArgs,
+    diagnosis: Option<&SavedDiagnosis>,
+) -> anyhow::Result<Option<RepairOptions>> {
+    let RecoveryArgs {
+        target, incident, ..
+    } = args;
+    let flags = given_values(target, &args.repair);
+    let suggested = diagnosis.and_then(SavedDiagnosis::suggested_setting);
+
+    let has_target = target.to.is_some() || target.bucket.is_some() || target.size.is_some();
+    let is_repair = match incident.action {
+        Some(action) => action == Action::Repair,
+        None if has_target || diagnosis.is_none() => false,
+        None => !flags.is_empty() || (suggested.is_some() && incident.stage == Stage::Protect),
+    };
+    if !is_repair {
+        return Ok(None);
+    }
+    refuse_flags_of_other_actions(target)?;
+
+    let mut options = RepairOptions::default();
+    for (setting, value) in flags {
+        options.settings.insert(setting, value)?;
+    }
+
+    if incident.stage != Stage::Protect {
+        if !options.settings.is_empty() {
+            let message = format!("stage {} changes no setting", incident.stage.as_str());
+            return Err(usage(message).hint("leave out --stage").into());
+        }
+    } else if let Some(suggested) = suggested {
+        add_suggested(&mut options, suggested)?;
+    }
+    Ok(Some(options))
+}
+
+fn given_values<'a>(target: &'a TargetArgs, repair: &'a RepairArgs) -> Vec<(Setting, &'a str)> {
+    let flags = [
+        (Setting::Region, &target.region),
+        (Setting::Endpoint, &target.endpoint),
+        (Setting::CaBundle, &target.ca_secret),
+        (Setting::ChecksumAlgorithm, &repair.checksum_algorithm),
+        (Setting::PathStyle, &repair.path_style),
+        (Setting::SkipBucketCheck, &repair.skip_bucket_check),
+        (Setting::VerifyTls, &repair.verify_tls),
+        (Setting::CollectorTimeout, &repair.collector_timeout),
+        (Setting::UploadInterval, &repair.upload_interval),
+    ];
+    flags
+        .into_iter()
+        .filter_map(|(setting, value)| Some((setting, value.as_deref()?)))
+        .collect()
+}
+
+/// Adds the value from the diagnosis, unless a flag has set the same setting.
+fn add_suggested(options: &mut RepairOptions, suggested: &SuggestedSetting) -> anyhow::Result<()> {
+    let field = suggested.field;
+    let settings: &mut RepairSettings = &mut options.settings;
+    if settings.get(field).is_some() {
+        return Ok(());
+    }
+
+    // The file is untrusted, so it never decides whether certificates are verified.
+    let value = suggested.value.as_ref();
+    match value.filter(|_| field != Setting::VerifyTls) {
+        Some(value) => {
+            settings
+                .insert(field, value)
+                .map_err(|failure| failure.hint(field.flag_hint()))
+                .context("the diagnosis suggests an invalid value")?;
+            options.diagnosed = Some(field);
+            Ok(())
+        }
+        None if settings.is_empty() => {
+            let message = format!(
+                "the diagnosis blames `{}`, and its new value has to come from you",
+                field.as_str()
+            );
+            Err(usage(message).hint(field.flag_hint()).into())
+        }
+        None => Ok(()),
+    }
+}
+
+fn refuse_flags_of_other_actions(target: &TargetArgs) -> Result<(), Failure> {
+    let first_given = |flags: &[(&'static str, bool)]| {
+        let mut given = flags.iter().filter(|(_, is_given)| *is_given);
+        given.next().map(|(flag, _)| *flag)
+    };
+
+    if let Some(flag) = first_given(&[
+        ("--bucket", target.bucket.is_some()),
+        ("--prefix", target.prefix.is_some()),
+        ("--to", target.to.is_some()),
+    ]) {
+        let message = format!(
+            "a repair keeps the backups where they are: with `{flag}`, it would leave the existing ones behind"
+        );
+        return Err(usage(message).hint(Hint::flag("--action", Action::Move.as_str())));
+    }
+
+    if let Some(flag) = first_given(&[
+        ("--credentials-secret", target.credentials_secret.is_some()),
+        ("--key-expires", target.key_expires.is_some()),
+    ]) {
+        let message = format!("a repair keeps the keys: `{flag}` belongs to a rotation");
+        return Err(usage(message).hint(Hint::flag("--action", Action::Rotate.as_str())));
+    }
+
+    match first_given(&[
+        ("--size", target.size.is_some()),
+        ("--storage-class", target.storage_class.is_some()),
+        ("--retention", target.retention.is_some()),
+    ]) {
+        Some(flag) => Err(usage("a repair changes no schedule and adds no storage")
+            .hint(format!("leave out {flag}"))),
+        None => Ok(()),
+    }
+}

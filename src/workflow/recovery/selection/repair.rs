@@ -1,0 +1,211 @@
+//! Selects the clusters, the incident and the values of a repair.
+
+use std::collections::BTreeSet;
+
+use super::clusters::{ClusterSelection, SelectedCluster};
+use crate::failure::{Failure, refused, usage};
+use crate::model::backup::Storage;
+use crate::model::incident::{Action, Incident, Stage};
+use crate::model::location::canonical_endpoint;
+use crate::model::repair::RepairSettings;
+use crate::model::setting::Setting;
+use crate::plan::{depends_on_bucket, would_change};
+use crate::suggestion::{Arguments, Hint};
+use crate::workflow::recovery::base::BaseState;
+
+/// Leaves out the clusters that a repair does not concern, unless the user named them: those that
+/// have the values already, and on Amazon S3 those with another bucket.
+pub(crate) fn narrow_to_repairable(
+    state: &BaseState,
+    mut selection: ClusterSelection,
+) -> Result<ClusterSelection, Failure> {
+    let request = state.request;
+    let settings = &request.repair.settings;
+    if settings.is_empty() || !request.selection.clusters.is_empty() {
+        return Ok(selection);
+    }
+
+    let needs_repair = |selected: &SelectedCluster| {
+        let Some(cluster) = state.cluster(&selected.id) else {
+            return true;
+        };
+        let spec = &cluster.backup;
+        let overlays = state.incidents_of(&selected.id);
+        let is_open_repair = |incident: &Incident| {
+            !incident.settings_in_use().is_empty()
+                && incident.affected.storages.contains(&selected.storage)
+        };
+        let is_paused = || overlays.iter().any(|open| open.incident.pitr.was_enabled);
+        let is_in_use = storage_of(state, selected).is_some_and(|storage| {
+            let mut others = spec.storages.values();
+            others.any(|other| other.endpoint() == storage.endpoint() && spec.uses(&other.name))
+        });
+        let lacks_collector = settings.are_all_of_collector() && !spec.pitr.enabled && !is_paused();
+
+        overlays.iter().any(|open| is_open_repair(&open.incident))
+            || (is_in_use && !lacks_collector && would_change(settings, spec, &selected.storage))
+    };
+
+    // If no cluster needs the repair, the planner says so for each.
+    if selection.selected.iter().any(needs_repair) {
+        leave_out(&mut selection, |selected| !needs_repair(selected));
+    }
+    // The question which storage is meant comes first.
+    if selection.question.is_none()
+        && let Some(bucket) = choose_bucket(state, &selection.selected)?
+    {
+        leave_out(&mut selection, |selected| {
+            storage_of(state, selected).and_then(Storage::bucket) != Some(bucket)
+        });
+    }
+    Ok(selection)
+}
+
+fn leave_out(selection: &mut ClusterSelection, filter: impl Fn(&SelectedCluster) -> bool) {
+    let removed = selection
+        .selected
+        .extract_if(.., |selected| filter(selected));
+    selection
+        .left_out
+        .extend(removed.map(|selected| selected.id));
+}
+
+fn storage_of<'a>(state: &'a BaseState, selected: &SelectedCluster) -> Option<&'a Storage> {
+    let cluster = state.cluster(&selected.id)?;
+    cluster.backup.storages.get(&selected.storage)
+}
+
+/// Returns the bucket to repair if the clusters have several, and the new value can be right for
+/// only one of them.
+fn choose_bucket<'a>(
+    state: &'a BaseState,
+    selected: &[SelectedCluster],
+) -> Result<Option<&'a str>, Failure> {
+    let settings = &state.request.repair.settings;
+    let bucket_of = |selected: &SelectedCluster| {
+        let storage = storage_of(state, selected)?;
+        let mut fields = settings.iter().map(|(field, _)| field);
+        (storage.bucket()).filter(|_| fields.any(|field| depends_on_bucket(field, storage)))
+    };
+    let buckets: BTreeSet<&str> = selected.iter().filter_map(bucket_of).collect();
+    if buckets.len() < 2 {
+        return Ok(None);
+    }
+
+    let diagnosis = state.request.diagnosis.as_ref();
+    let diagnosed: BTreeSet<&str> = selected
+        .iter()
+        .filter(|selected| diagnosis.is_some_and(|diagnosis| diagnosis.is_about(&selected.id)))
+        .filter_map(bucket_of)
+        .collect();
+    if diagnosed.len() == 1 {
+        return Ok(diagnosed.first().copied());
+    }
+
+    let message = format!(
+        "the buckets `{}` on Amazon S3 can be in different regions: name the clusters to repair",
+        Vec::from_iter(buckets).join("`, `")
+    );
+    Err(refused(message).hint(Hint::flag("--cluster", &selected[0].id)))
+}
+
+/// Returns the newest of the `candidates` that is a repair of this server and can still change.
+///
+/// `endpoint` is the storage's endpoint in the base, which a merged repair may have changed.
+pub(super) fn find_open_repair<'a>(
+    state: &BaseState,
+    candidates: impl Iterator<Item = &'a Incident>,
+    selected: &[SelectedCluster],
+    endpoint: &str,
+) -> Option<&'a Incident> {
+    let is_same_server = |incident: &&Incident| {
+        let is_selected = |selected: &SelectedCluster| incident.cluster.matches_id(&selected.id);
+        let settings = RepairSettings::from_recorded(&incident.settings);
+        let new_endpoint = settings.get(Setting::Endpoint).map(canonical_endpoint);
+
+        incident.affected.endpoint == endpoint
+            || new_endpoint.as_deref() == Some(endpoint)
+            || selected.iter().any(is_selected)
+    };
+    let is_superseded = |incident: &&Incident| {
+        let mut merged = state.incidents_in_base();
+        merged.any(|later| later.supersedes(incident))
+    };
+
+    candidates
+        .filter(|incident| incident.action == Action::Repair)
+        .filter(is_same_server)
+        .filter(|incident| !is_superseded(incident))
+        .max_by(|a, b| a.opened_at.cmp(&b.opened_at))
+}
+
+/// Returns the values for stage protect of a repair: those of the request, else those that the
+/// `continued` incident has proposed. The planner adds the values that are merged already.
+pub(super) fn resolve_settings(
+    state: &BaseState,
+    action: Action,
+    continued: Option<&Incident>,
+    selected: &[SelectedCluster],
+) -> Result<RepairSettings, Failure> {
+    let request = state.request;
+    if action != Action::Repair || request.incident.stage != Stage::Protect {
+        return Ok(RepairSettings::default());
+    }
+    if !request.repair.settings.is_empty() {
+        if request.repair.diagnosed == Some(Setting::Endpoint) {
+            refuse_plain_http(state, &request.repair.settings, selected)?;
+        }
+        return Ok(request.repair.settings.clone());
+    }
+
+    let Some(continued) = continued else {
+        return Err(usage(
+            "a repair needs a new value: --region, --endpoint, --ca-secret, --checksum-algorithm, --path-style, \
+             --skip-bucket-check, --verify-tls, --collector-timeout or --upload-interval",
+        )
+        .hint(Setting::Region.flag_hint()));
+    };
+    let is_merged = |selected: &SelectedCluster| {
+        let mut overlays = state.incidents_of(&selected.id).into_iter();
+        overlays.any(|overlay| overlay.incident.id == continued.id)
+    };
+    if selected.iter().all(is_merged) {
+        return Ok(RepairSettings::default());
+    }
+
+    // Anyone may push a branch, so its record does not weaken TLS.
+    let settings = RepairSettings::from_recorded(&continued.settings);
+    if settings.get(Setting::VerifyTls) == Some("false") {
+        let message = format!(
+            "incident `{}` turns off the verification of certificates, which has to be typed",
+            continued.id
+        );
+        return Err(refused(message).hint(typed_again(&settings)));
+    }
+    refuse_plain_http(state, &settings, selected)?;
+    Ok(settings)
+}
+
+/// Refuses an endpoint that the user did not type, if it replaces https by plain http.
+fn refuse_plain_http(
+    state: &BaseState,
+    settings: &RepairSettings,
+    selected: &[SelectedCluster],
+) -> Result<(), Failure> {
+    let mut storages = selected
+        .iter()
+        .filter_map(|selected| storage_of(state, selected));
+    match settings.get(Setting::Endpoint) {
+        Some(url) if url.starts_with("http:") && storages.any(|old| !old.uses_plain_http()) => {
+            let message = format!("`{url}` turns TLS off, which has to be typed");
+            Err(refused(message).hint(typed_again(settings)))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn typed_again(settings: &RepairSettings) -> Arguments {
+    Arguments::new()
+        .flag("--action", Action::Repair.as_str())
+        .append(&settings.to_flags())
+}
