@@ -9,7 +9,7 @@ use reqwest::header::{DATE, HeaderMap};
 
 use super::request_kind::RequestKind;
 use super::xml::{element_text, has_element};
-use crate::model::target;
+use crate::model::{region, target};
 use crate::redact::Redactor;
 
 pub(super) const MAX_MESSAGE_CHARS: usize = 300;
@@ -122,16 +122,10 @@ fn error_message(headers: &HeaderMap, body: &str) -> Option<String> {
 }
 
 fn expected_region(headers: &HeaderMap, body: &str) -> Option<String> {
-    // MinIO only names the region in the message: `the region is wrong; expecting 'eu-lab'`.
-    let region_in_message = || {
-        let (_, rest) = body.split_once("expecting '")?;
-        let (region, _) = rest.split_once('\'')?;
-        Some(region.to_owned())
-    };
-
+    // MinIO only names the region in the message.
     header_text(headers, "x-amz-bucket-region")
         .or_else(|| element_text(body, "Region"))
-        .or_else(region_in_message)
+        .or_else(|| region::expected_region(body))
         .filter(|region| target::parse_region(region).is_ok())
 }
 

@@ -49,8 +49,9 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
       evidence  pod.log:2
                   An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: The
                   AWS Access Key Id you provided does not exist in our records.
-      to do     rotate: make a new key with `leeward key --credentials FILE`; until its Secret has one
-                that works, old backups can be neither restored nor deleted
+      to do     rotate: if `endpointUrl` names the server that issued the key, make a new key with
+                `leeward key --credentials FILE`; until its Secret has one that works, old backups can
+                be neither restored nor deleted
     Next: leeward plan --cluster pxc/cluster1 --storage minio-a --action rotate
     "#);
 
@@ -64,8 +65,9 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
       evidence  pod.log:2
                   An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: The
                   AWS Access Key Id you provided does not exist in our records.
-      to do     rotate: make a new key with `leeward key --credentials FILE`; until its Secret has one
-                that works, old backups can be neither restored nor deleted
+      to do     rotate: if `endpointUrl` names the server that issued the key, make a new key with
+                `leeward key --credentials FILE`; until its Secret has one that works, old backups can
+                be neither restored nor deleted
     Next: leeward plan --storage STORAGE --action rotate
     ```
 
@@ -78,8 +80,9 @@ fn the_report_shows_the_cause_the_log_line_and_the_next_command() {
                   An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: The
                   AWS Access Key Id you provided does not exist in our records.
       read      pod.log, 4 lines
-      to do     rotate: make a new key with `leeward key --credentials FILE`; until its Secret has one
-                that works, old backups can be neither restored nor deleted
+      to do     rotate: if `endpointUrl` names the server that issued the key, make a new key with
+                `leeward key --credentials FILE`; until its Secret has one that works, old backups can
+                be neither restored nor deleted
     Next: leeward plan --storage STORAGE --action rotate
     ```
 
@@ -290,7 +293,7 @@ fn a_signature_error_suggests_testing_the_key_before_rotating_it() {
     repo.write("pod.log", &refused.replace("ListObjectsV2", "PutObject"));
     let run = repo.leeward(&["diagnose", "--log", "pod.log"]);
     assert!(
-        run.code == EXTERNAL && run.stdout.contains("a proxy that changes the host"),
+        run.stdout.starts_with("RequestRefused: ") && run.stdout.contains("A proxy that"),
         "{run:?}"
     );
 }

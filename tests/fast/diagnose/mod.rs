@@ -9,6 +9,7 @@ mod plan_input;
 mod plan_subject;
 mod probe;
 mod probe_limits;
+mod public_reports;
 mod repository;
 mod saved_evidence;
 mod storages;

@@ -30,8 +30,11 @@ fn without_prose(report: &str) -> Value {
         report[field] = Value::Null;
     }
 
-    // The release that wrote the fixtures did not have this field.
+    // The release that wrote the fixtures did not have these fields.
     report.as_object_mut().unwrap().remove("next_step");
+    for citation in report["evidence"].as_array_mut().unwrap() {
+        citation.as_object_mut().unwrap().remove("error");
+    }
     report
 }
 

@@ -1,7 +1,8 @@
 //! What to do about a cause, given the error that shows it.
 
 use super::cause::{Cause, Remedy};
-use crate::model::setting::SuggestedSetting;
+use super::signature::SignatureAdvice;
+use crate::model::setting::{Setting, SuggestedSetting};
 
 /// The remedy for one suspect.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,11 +34,37 @@ pub enum Check {
 
 impl From<Cause> for Advice {
     fn from(cause: Cause) -> Self {
+        let setting = match cause {
+            Cause::RegionMismatch => Some(Setting::Region),
+            Cause::TlsUnknownCa => Some(Setting::CaBundle),
+            Cause::TlsNameMismatch | Cause::TlsPlainHttp => Some(Setting::Endpoint),
+            _ => None,
+        };
+        let check = match cause {
+            Cause::ServerError | Cause::ClientTimeout => Some(Check::WriteProbe),
+            Cause::CannotTell => Some(Check::Cluster),
+            _ => None,
+        };
+
         Self {
             remedy: cause.remedy(),
             text: cause.advice().to_owned(),
-            repair: None,
-            check: None,
+            repair: setting.map(|field| SuggestedSetting { field, value: None }),
+            check,
+        }
+    }
+}
+
+impl From<SignatureAdvice> for Advice {
+    fn from(advice: SignatureAdvice) -> Self {
+        Self {
+            remedy: advice.remedy,
+            text: advice.text.to_owned(),
+            repair: advice.repair.map(|(field, value)| SuggestedSetting {
+                field,
+                value: value.map(str::to_owned),
+            }),
+            check: advice.check,
         }
     }
 }

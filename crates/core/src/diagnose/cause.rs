@@ -88,20 +88,21 @@ causes! {
         "renew the storage's certificate; new keys or another bucket do not help";
     /// The certificate is for another name.
     TlsNameMismatch: Storage, FixWiring, "the storage's certificate is for another host name",
-        "use a name from the certificate in `endpointUrl`, or issue a certificate for this name";
+        "use a host name from the certificate in `endpointUrl`, or issue a certificate that lists this name or IP address";
     /// One side speaks plain HTTP, the other TLS.
     TlsPlainHttp: Storage, FixWiring, "one side uses http, the other https",
-        "correct the scheme and port in `endpointUrl`";
+        "correct the scheme (`http://` or `https://`) and the port in `endpointUrl`";
     /// The server does not know the access key, or has it disabled.
     AccessKeyUnknown: Storage, Rotate, "the access key is unknown to the storage, or disabled",
-        "make a new key with `leeward key --credentials FILE`; until its Secret has one that works, old backups can be \
-         neither restored nor deleted";
+        "if `endpointUrl` names the server that issued the key, make a new key with `leeward key --credentials FILE`; \
+         until its Secret has one that works, old backups can be neither restored nor deleted";
     /// The secret key does not match the access key.
     SecretKeyWrong: Storage, Rotate, "the secret key does not match the access key",
         "use the secret key that belongs to the access key; you need no other storage";
-    /// The key is valid, but a policy denies the request.
-    AccessDenied: Storage, FixPolicy, "the key is valid, but its policy does not allow what backups need",
-        "allow list, get, put, delete and multipart uploads on the bucket and prefix; a new key alone does not help";
+    /// The server denies a request, usually because of a policy.
+    AccessDenied: Storage, FixPolicy, "{storage} denies a request that backups need",
+        "allow list, get, put, delete and multipart uploads on the bucket and prefix in the key's policy, and check the \
+         bucket's policy and firewall for conditions; a new key alone does not help";
     /// The session token has expired.
     TokenExpired: Storage, Rotate, "the session token is expired or invalid",
         "use a new session token, or a key that needs none";
@@ -127,8 +128,8 @@ causes! {
     ServerStarting: Storage, Wait, "{storage} is starting and not ready yet",
         "check again in a few minutes; if it never gets ready, it has lost its drives";
     /// The server asks for fewer requests.
-    Throttled: Storage, Wait, "{storage} rejects requests because it is busy",
-        "try again later with fewer backups at once; move the backups if it stays busy";
+    Throttled: Storage, Wait, "{storage} throttles requests, or is too busy for them",
+        "try again later with fewer backups at once; move the backups if it stays unavailable";
     /// The volume that a backup is written to is full.
     BufferFull: Cluster, FreeSpace, "the volume that the backup is written to is full",
         "enlarge the volume or keep fewer backups on it; the S3 storage is not the cause";
@@ -138,15 +139,33 @@ causes! {
     /// A Secret is missing, or lacks keys.
     SecretMissing: Cluster, FixWiring, "a Secret is missing or lacks the keys that backups need",
         "create the Secret that the storage's `credentialsSecret` names, with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`";
-    /// Kubernetes objects are misconfigured.
-    ClusterWiring: Cluster, FixWiring, "the configuration in the cluster is wrong",
+    /// Kubernetes objects are misconfigured, or the operator has a bug.
+    ClusterWiring: Cluster, FixWiring, "a setting or an operator bug in the cluster stops the backup",
         "correct in Git what the message names";
     /// The server's S3 implementation is incompatible with the backup tools.
     S3Dialect: Storage, FixWiring, "{storage} does not support S3 requests as the backup tools send them",
         "change the setting or the client or server version that makes this request fail; the storage is up";
+    /// The server rejects a request, for a reason that has no cause of its own.
+    RequestRefused: Storage, FixWiring, "{storage} is up, but refuses a request",
+        "correct what the message names, in the settings of the storage, the bucket or the client; another storage or a \
+         new key is unlikely to help";
+    /// The server fails with an error that has no cause of its own.
+    ServerError: Storage, LookFurther, "{storage} is reachable, but fails with an internal error",
+        "read the server's own log, and check whether its disks are full or failing; move the backups only if it cannot be repaired in time";
+    /// The connection broke after the storage had accepted parts of the upload.
+    ConnectionLost: Storage, Wait, "the connection to {storage} broke during an upload",
+        "the storage accepted earlier parts, so it was up. Let the next backup run; if that breaks too, check the \
+         network, the timeouts of any proxy, and the server's log";
+    /// A client stopped at its own time limit.
+    ClientTimeout: Cluster, LookFurther, "a client stopped at its own time limit",
+        "a timeout does not show that the storage is down. Probe it; if it works, raise the client's timeout or check \
+         the network";
+    /// The operator holds a backup or a restore back until another one has ended.
+    BackupWaiting: Cluster, Wait, "the operator waits for another backup or restore to end",
+        "wait for it, or delete it if it hangs";
     /// The database could not produce a backup. The storage is not at fault.
-    DatabaseSide: Database, LookAtDatabase, "the database failed to produce a backup; nothing points to the storage",
-        "repair the database cluster first: another storage does not help";
+    DatabaseSide: Database, LookAtDatabase, "the database causes the failure; nothing points to the storage",
+        "repair what the message names in the database; its own log has the details, and another storage does not help";
     /// Backups succeed, but the newest one is damaged or the binlogs after it have a gap.
     NotRestorable: Storage, TakeBackup, "backups succeed, but the newest one cannot be restored up to the present",
         "only a new full backup makes the current data restorable; you need no other storage";
@@ -155,7 +174,7 @@ causes! {
         "nothing to repair in what was checked";
     /// The evidence names no cause.
     CannotTell: None, LookFurther, "the evidence names no cause",
-        "pass the complete log of every pod of the failed backup, from `kubectl logs --all-containers`";
+        "the evidence shows neither an error nor a successful backup; the cluster's objects and pod logs show more";
 }
 
 impl Cause {
@@ -186,7 +205,9 @@ impl Cause {
 
     /// Returns whether the cause is an error response from an S3 server.
     pub(super) fn is_server_response(self) -> bool {
-        self.side() == Side::Storage && !self.is_connection_failure()
+        self.side() == Side::Storage
+            && !self.is_connection_failure()
+            && self != Self::ConnectionLost
     }
 }
 

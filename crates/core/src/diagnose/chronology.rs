@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use jiff::{SignedDuration, Timestamp};
 
 use super::cause::Confidence;
-use super::evidence::{DatedLog, Log, LogOrigin, Sighting};
+use super::evidence::{DatedLog, Log, LogOrigin};
 use super::line_subject::StorageHosts;
 use super::log_time::LogTime;
 use super::meaning::interpret;
@@ -60,6 +60,7 @@ impl Log {
                     reverse(sighting.last_position),
                     reverse(sighting.first_position),
                 );
+                sighting.latest_line = sighting.sample_lines[0].clone();
                 std::mem::swap(&mut sighting.first_time, &mut sighting.last_time);
             }
         }
@@ -191,19 +192,15 @@ fn last_success<'a>(logs: &[DatedLog<'a>]) -> Option<(&'a Log, LogTime)> {
     with_times.max_by_key(|(_, time)| time.at)
 }
 
-/// Returns whether `log` is user-supplied and its last matching line, ignoring commands, is older
+/// Returns whether `log` is user-supplied and its last error or success is older
 /// than `time`.
 fn ends_before(log: &Log, time: LogTime) -> bool {
-    let is_command = |sighting: &&Sighting| {
-        matches!(
-            sighting.signature.meaning,
-            LineMeaning::ManualCommand | LineMeaning::ScriptCommand
-        )
-    };
     let last = log
         .sightings
         .iter()
-        .filter(|sighting| !is_command(sighting))
+        .filter(|sighting| {
+            sighting.signature.is_error() || sighting.signature.meaning == LineMeaning::Succeeded
+        })
         .max_by_key(|sighting| sighting.last_position);
 
     is_user_supplied(log)

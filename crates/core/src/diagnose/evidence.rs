@@ -7,10 +7,11 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::cause::Confidence;
+use super::line_match::LineMatch;
 use super::line_subject::LineSubject;
-use super::log_metadata::pod_prefix;
 use super::log_time::LogTime;
 use super::observed::Observed;
+use super::parse::ErrorFields;
 use super::signature::{LineMeaning, Signature};
 
 /// All input of one diagnosis.
@@ -177,6 +178,8 @@ pub struct Sighting {
     pub(super) last_time: Option<LogTime>,
     /// The first few distinct lines, with secrets redacted.
     pub sample_lines: Vec<MatchedLine>,
+    /// The latest line, with secrets redacted.
+    pub(super) latest_line: MatchedLine,
 }
 
 /// A log line that matches a signature.
@@ -186,19 +189,14 @@ pub struct MatchedLine {
     pub number: u64,
     /// The text, with secrets redacted.
     pub text: String,
+    /// The parsed parts of the line.
+    pub(super) fields: ErrorFields,
 }
 
 /// The number of distinct lines that a sighting keeps.
 const MAX_SAMPLE_LINES: usize = 4;
 /// Bounds memory use: beyond this limit, matches are no longer grouped by host and pod.
 const MAX_SIGHTINGS_PER_SIGNATURE: usize = 32;
-/// Phrases that identify a line of the binlog collector.
-const COLLECTOR_PHRASES: [&str; 4] = [
-    "collect binlog files",
-    "new collector:",
-    "new controller:",
-    "last-binlog-set",
-];
 
 impl Log {
     /// Returns whether any line has the `wanted` meaning.
@@ -208,84 +206,96 @@ impl Log {
             .any(|sighting| sighting.signature.meaning == wanted)
     }
 
-    /// Records that line `number` matches `signature`. `text` must already be redacted.
+    /// Records that line `number` is `found`, and returns the index of its sighting.
     pub(super) fn record_match(
         &mut self,
-        signature: &'static Signature,
+        found: &LineMatch,
         number: u64,
-        text: &str,
         time: Option<LogTime>,
-    ) {
-        let has_signature = |sighting: &&Sighting| sighting.signature.id == signature.id;
-        let is_at_limit =
-            self.sightings.iter().filter(has_signature).count() >= MAX_SIGHTINGS_PER_SIGNATURE;
-        let (subject, writer_pod) = if is_at_limit {
-            (LineSubject::Unknown, None)
-        } else {
-            (
-                LineSubject::from_line(text),
-                pod_prefix(text).map(str::to_owned),
-            )
+    ) -> usize {
+        let is_from_collector = self.context.is_from_collector || found.is_from_collector;
+        let is_similar = |sighting: &Sighting| {
+            std::ptr::eq(sighting.signature, found.signature)
+                && sighting.is_from_collector == is_from_collector
+        };
+        let find_group = |subject: &LineSubject, writer_pod: &Option<String>| {
+            self.sightings.iter().position(|sighting| {
+                is_similar(sighting)
+                    && sighting.subject == *subject
+                    && sighting.writer_pod == *writer_pod
+            })
         };
 
-        let is_from_collector = self.context.is_from_collector
-            || COLLECTOR_PHRASES.iter().any(|phrase| text.contains(phrase));
-        let is_same_group = |sighting: &Sighting| {
-            let group = (
-                &sighting.subject,
-                sighting.is_from_collector,
-                &sighting.writer_pod,
-            );
-            has_signature(&sighting) && group == (&subject, is_from_collector, &writer_pod)
-        };
-
-        let index = self
-            .sightings
-            .iter()
-            .position(is_same_group)
-            .unwrap_or_else(|| {
-                self.sightings.push(Sighting {
-                    signature,
-                    subject,
-                    is_from_collector,
-                    writer_pod,
-                    count: 0,
-                    first_position: number,
-                    last_position: number,
-                    first_time: time,
-                    last_time: time,
-                    sample_lines: Vec::new(),
-                });
-
-                self.sightings.len() - 1
-            });
-
-        let sighting = &mut self.sightings[index];
-        sighting.count += 1;
-        sighting.last_position = number;
-        sighting.last_time = time;
-        let is_new_sample = sighting.sample_lines.len() < MAX_SAMPLE_LINES
-            && !sighting
-                .sample_lines
+        let mut group = (&found.subject, &found.writer_pod);
+        let mut index = find_group(group.0, group.1);
+        if index.is_none()
+            && self
+                .sightings
                 .iter()
-                .any(|line| differ_only_in_digits(&line.text, text));
-
-        if is_new_sample {
-            sighting.sample_lines.push(MatchedLine {
-                number,
-                text: text.to_owned(),
-            });
+                .filter(|sighting| is_similar(sighting))
+                .count()
+                >= MAX_SIGHTINGS_PER_SIGNATURE
+        {
+            group = (&LineSubject::Unknown, &None);
+            index = find_group(group.0, group.1);
         }
+
+        let line = MatchedLine {
+            number,
+            text: found.excerpt.clone(),
+            fields: found.fields.clone(),
+        };
+        if let Some(index) = index {
+            self.sightings[index].add_line(line, time);
+            return index;
+        }
+
+        self.sightings.push(Sighting {
+            signature: found.signature,
+            subject: group.0.clone(),
+            is_from_collector,
+            writer_pod: group.1.clone(),
+            count: 1,
+            first_position: number,
+            last_position: number,
+            first_time: time,
+            last_time: time,
+            sample_lines: vec![line.clone()],
+            latest_line: line,
+        });
+        self.sightings.len() - 1
+    }
+}
+
+impl Sighting {
+    fn add_line(&mut self, line: MatchedLine, time: Option<LogTime>) {
+        self.count += 1;
+        self.last_position = line.number;
+        self.last_time = time;
+
+        let is_like = |sample: &MatchedLine| {
+            sample.text == line.text || differ_only_in_digits(&sample.text, &line.text)
+        };
+        if self.sample_lines.len() < MAX_SAMPLE_LINES && !self.sample_lines.iter().any(is_like) {
+            self.sample_lines.push(line.clone());
+        }
+        self.latest_line = line;
+    }
+
+    /// Returns whether the lines report an error, other than one of a service that backups do not
+    /// need.
+    pub(super) fn is_relevant_error(&self) -> bool {
+        let is_unneeded_service =
+            matches!(&self.subject, LineSubject::Service(service, _) if service.cause.is_none());
+        self.signature.is_error() && !is_unneeded_service
     }
 }
 
 /// Returns whether two lines differ only in digits, such as timestamps, retry counts or chunk
 /// numbers.
 pub(super) fn differ_only_in_digits(left: &str, right: &str) -> bool {
-    let without_digits = |text: &str| {
-        text.chars()
-            .filter(|c| !c.is_ascii_digit())
-            .collect::<String>()
-    };
-    without_digits(left) == without_digits(right)
+    let is_kept = |byte: &u8| !byte.is_ascii_digit();
+    left.bytes()
+        .filter(is_kept)
+        .eq(right.bytes().filter(is_kept))
 }

@@ -6,12 +6,14 @@
 //! A sighting is a group of lines that match one known message (signature). Together with its
 //! interpretation it is a clue, and all clues for one cause make a suspect.
 
-use super::cause::{Cause, Confidence};
+use super::cause::Confidence;
 use super::chronology::mark_outdated;
 use super::evidence::{DatedLog, Log, LogOrigin, Sighting};
 use super::line_subject::{Relevance, StorageHosts};
-use super::meaning::{Meaning, Resolution, interpret, relevance, resolution};
-use super::outcome::{healthy_or_unknown, log_caveats};
+use super::meaning::{
+    Meaning, Resolution, interpret, is_explained_closing_line, relevance, resolution,
+};
+use super::outcome::{healthy_or_unknown, log_caveats, unexplained_error_note};
 use super::ranking::{Clue, CluesByCause, Ranking};
 use super::suspect::Suspect;
 
@@ -56,10 +58,12 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
                 resolution(log, sighting, meaning.cause)
             };
 
-            if status == Resolution::Unknown {
-                // The error may already be resolved. Give it the lowest rank, so that it cannot be
-                // the leading cause.
-                has_unordered_error = true;
+            // An error that may already be resolved, or that only follows from another one, gets
+            // the lowest rank, so that it cannot be the leading cause.
+            has_unordered_error |= status == Resolution::Unknown;
+            if status == Resolution::Unknown
+                || is_explained_closing_line(log, sighting, meaning.cause, hosts)
+            {
                 meaning = Meaning {
                     confidence: Confidence::Possible,
                     relevance: Relevance::Unrelated,
@@ -108,8 +112,8 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
     } else {
         healthy_or_unknown(&current_logs, &resolved, has_unordered_error)
     };
-    if leading.cause == Cause::CannotTell {
-        notes.extend(investigation_notes(&current_logs));
+    if has_relevant_cause {
+        notes.extend(unexplained_error_note(&current_logs));
     }
 
     Judgement {
@@ -124,27 +128,6 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
 fn sightings<'a>(logs: &[&'a Log]) -> impl Iterator<Item = (&'a Log, &'a Sighting)> {
     logs.iter()
         .flat_map(|log| log.sightings.iter().map(|sighting| (*log, sighting)))
-}
-
-/// Returns the advice of the matched signatures on where to investigate, without duplicates.
-fn investigation_notes(logs: &[&Log]) -> Vec<String> {
-    let mut seen: Vec<&str> = Vec::new();
-    let mut notes = Vec::new();
-    for (log, sighting) in sightings(logs) {
-        if let Some(advice) = sighting
-            .signature
-            .investigation_advice
-            .filter(|advice| !seen.contains(advice))
-        {
-            seen.push(advice);
-            notes.push(format!(
-                "`{}`, line {}: {advice}",
-                log.name, sighting.sample_lines[0].number
-            ));
-        }
-    }
-
-    notes
 }
 
 /// Returns notes about errors that were ignored because they concern a host other than a storage.

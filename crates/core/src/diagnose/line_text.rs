@@ -33,6 +33,13 @@ const OPERATION_PHRASES: [(&str, &str); 7] = [
     ("bucket exists", "HeadBucket"),
 ];
 
+/// Returns whether `text` contains one of the `|`-separated `phrases`.
+pub(super) fn contains_any(text: &str, phrases: &str) -> bool {
+    phrases
+        .split_terminator('|')
+        .any(|phrase| text.contains(phrase))
+}
+
 /// Removes one level of escaping from double quotes.
 pub(super) fn unescape_quotes(line: &str) -> String {
     // JSON logs and shell traces escape quotes this way.

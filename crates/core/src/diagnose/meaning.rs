@@ -11,11 +11,13 @@ use regex::Regex;
 
 use super::cause::{Cause, Confidence, Side};
 use super::chronology::SUPERSEDE_AFTER;
+use super::endpoint_mistakes::has_unknown_aws_region;
 use super::evidence::{Log, LogOrigin, MatchedLine, Sighting};
 use super::line_subject::{Relevance, StorageHosts};
 use super::line_text::regex;
+use super::parse::Client;
 use super::probe::{is_probe, max_confidence};
-use super::signature::LineMeaning;
+use super::signature::{LineMeaning, Specificity};
 
 /// Matches the part number of an upload, in a URL or in xbcloud's format, or the request that
 /// completes an upload.
@@ -28,6 +30,11 @@ const EMPTY_BACKUP_SIGNATURE: &str = "empty-backup";
 /// one is restic's.
 const MANUAL_CLIENT_PHRASES: &str =
     "mc: <|curl: (|* connect to|* Failed to connect|s3cmd|rclone|s5cmd|unable to open config file";
+/// How often one connection check of xbcloud tries `bucket.host`: once per signature version. It
+/// tries the plain host as often, and prints nothing if that answers with an error status.
+const BUCKET_HOST_ATTEMPTS: u64 = 2;
+/// The id of the signature for a gap in the binlogs, which later uploads do not close.
+const GAP_SIGNATURE: &str = "gap";
 /// The maximum number of lines between a command and its error.
 const MAX_COMMAND_DISTANCE: u64 = 4;
 
@@ -47,12 +54,13 @@ pub(super) fn interpret(log: &Log, sighting: &Sighting, hosts: &StorageHosts) ->
         LineMeaning::Cause(cause, confidence) => adjust_for_log(log, sighting, cause, confidence),
         // xbcloud tries `bucket.host` first. It is only a DNS failure if path-style access fails
         // too.
-        LineMeaning::UnresolvedBucketHost if is_endpoint_unresolvable(log) => {
+        LineMeaning::UnresolvedBucketHost if is_endpoint_unresolvable(log, sighting) => {
             (Cause::DnsFailure, Confidence::Likely)
         }
-        LineMeaning::ConnectionBroke if !accepted_earlier_parts(log, sighting) => {
-            (Cause::EndpointUnreachable, Confidence::Likely)
+        LineMeaning::ConnectionBroke if accepted_earlier_parts(log, sighting) => {
+            (Cause::ConnectionLost, Confidence::Likely)
         }
+        LineMeaning::ConnectionBroke => (Cause::EndpointUnreachable, Confidence::Likely),
         _ => return None,
     };
 
@@ -145,6 +153,9 @@ fn adjust_for_log(
     confidence: Confidence,
 ) -> (Cause, Confidence) {
     match cause {
+        Cause::EndpointUnreachable | Cause::DnsFailure if has_unknown_aws_region(sighting) => {
+            (Cause::RegionMismatch, Confidence::Likely)
+        }
         // A probe writes to no volume, so the full disk is the server's.
         Cause::BufferFull if is_probe(&log.name) => {
             (Cause::StorageFull, confidence.min(Confidence::Likely))
@@ -188,13 +199,15 @@ fn is_upload_after(upload_position: Option<u64>, sighting: &Sighting) -> bool {
     upload_position.is_some_and(|position| position > sighting.last_position)
 }
 
-/// Returns whether xbcloud's connection check failed and no line shows that the endpoint's name
+/// Returns whether xbcloud's connection check failed because no form of the endpoint's name
 /// resolved.
-fn is_endpoint_unresolvable(log: &Log) -> bool {
-    let connection_check_failed = log
+fn is_endpoint_unresolvable(log: &Log, dns_errors: &Sighting) -> bool {
+    let failed_checks: u64 = log
         .sightings
         .iter()
-        .any(|sighting| sighting.signature.id == "xbcloud-probe");
+        .filter(|sighting| sighting.signature.id == "xbcloud-probe")
+        .map(|sighting| sighting.count)
+        .sum();
     let got_past_dns = |sighting: &Sighting| match sighting.signature.meaning {
         LineMeaning::Cause(cause, _) => {
             // `aws-connect` proves nothing: the AWS CLI prints it for DNS failures too.
@@ -202,11 +215,18 @@ fn is_endpoint_unresolvable(log: &Log) -> bool {
                 && sighting.signature.id != "aws-connect"
                 && cause != Cause::DnsFailure
         }
-        LineMeaning::Succeeded => true,
+        LineMeaning::Succeeded | LineMeaning::Connected => true,
         _ => false,
     };
 
-    connection_check_failed
+    let has_failed_for_plain_host = dns_errors.count > failed_checks * BUCKET_HOST_ATTEMPTS
+        || log
+            .sightings
+            .iter()
+            .any(|sighting| sighting.signature.id == "aws-connect");
+
+    failed_checks > 0
+        && has_failed_for_plain_host
         && log.last_chunk_upload.is_none()
         && !log.sightings.iter().any(got_past_dns)
 }
@@ -239,22 +259,13 @@ fn accepted_earlier_parts(log: &Log, sighting: &Sighting) -> bool {
 
 /// Returns whether the binlog collector logged an error after its last upload.
 pub(super) fn collector_fails(log: &Log) -> bool {
-    let is_error = |meaning: LineMeaning| {
-        matches!(
-            meaning,
-            LineMeaning::Cause(..)
-                | LineMeaning::Failed
-                | LineMeaning::UploadAbandoned
-                | LineMeaning::ConnectionBroke
-        )
-    };
     let mut collector_sightings = log
         .sightings
         .iter()
         .filter(|sighting| sighting.is_from_collector);
 
     collector_sightings.any(|sighting| {
-        is_error(sighting.signature.meaning)
+        sighting.is_relevant_error()
             && log
                 .last_binlog_upload
                 .is_none_or(|upload| upload < sighting.last_position)
@@ -282,10 +293,13 @@ pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolu
         .map(|other| is_later(other, sighting))
         .collect();
     let has_succeeded = success_is_later.contains(&Some(true));
-    let is_storage_error = cause.side() == Side::Storage;
+    // An error without a known cause counts as over if the upload went on.
+    let is_ended_by_uploads =
+        matches!(cause.side(), Side::Storage | Side::None) || cause == Cause::ClientTimeout;
 
     if sighting.is_from_collector {
-        let uploads_resumed = is_upload_after(log.last_binlog_upload, sighting) && is_storage_error;
+        let uploads_resumed = is_upload_after(log.last_binlog_upload, sighting)
+            && sighting.signature.id != GAP_SIGNATURE;
         // A successful backup shows only that the storage is reachable, not that the collector
         // works.
         let is_resolved = uploads_resumed || (cause.is_connection_failure() && has_succeeded);
@@ -300,19 +314,52 @@ pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolu
     let last_abandoned_upload = sightings_of(LineMeaning::UploadAbandoned)
         .map(|other| other.last_position)
         .max();
-    let uploads_resumed = is_storage_error
+    let uploads_resumed = is_ended_by_uploads
         && is_upload_after(log.last_chunk_upload, sighting)
         && last_abandoned_upload.is_none_or(|position| position < sighting.last_position);
     let is_same_pod = log.uploader_pod == sighting.writer_pod;
     let is_order_unknown = success_is_later.contains(&None) || (uploads_resumed && !is_same_pod);
 
-    if has_succeeded || (uploads_resumed && is_same_pod) {
+    // xbcloud tries several forms of the address until one connects.
+    let has_connected = cause.is_connection_failure()
+        && sighting.latest_line.fields.client == Some(Client::Xbcloud)
+        && sightings_of(LineMeaning::Connected).any(|other| {
+            other.writer_pod == sighting.writer_pod && other.last_position > sighting.last_position
+        });
+
+    if has_succeeded || has_connected || (uploads_resumed && is_same_pod) {
         Resolution::Resolved
     } else if is_order_unknown {
         Resolution::Unknown
     } else {
         Resolution::Ongoing
     }
+}
+
+/// Returns whether `closing` is a closing line that another error of its log explains.
+pub(super) fn is_explained_closing_line(
+    log: &Log,
+    closing: &Sighting,
+    cause: Cause,
+    hosts: &StorageHosts,
+) -> bool {
+    let explains = |error: &Sighting| {
+        let error_cause = match interpret(log, error, hosts) {
+            Some(meaning) if meaning.relevance == Relevance::Unrelated => return false,
+            Some(meaning) => meaning.cause,
+            // Without a cause, only the order connects the error to the closing line.
+            None if error.first_position > closing.last_position => return false,
+            None => Cause::CannotTell,
+        };
+        error_cause != cause && resolution(log, error, error_cause) == Resolution::Ongoing
+    };
+    let is_closing = |sighting: &Sighting| sighting.signature.specificity == Specificity::Closing;
+
+    is_closing(closing)
+        && log
+            .sightings
+            .iter()
+            .any(|other| other.is_relevant_error() && !is_closing(other) && explains(other))
 }
 
 /// Returns whether `sighting` ends after `other`, or `None` if that is unknown.

@@ -4,19 +4,15 @@
 //! A log is either from a real backup or from a probe (test requests from this machine). Its
 //! sightings are the groups of lines that match a known message.
 
-use super::cause::{Cause, Confidence};
-use super::evidence::{Log, LogOrigin};
-use super::meaning::collector_fails;
-use super::probe::{includes_write, is_probe, is_unused_storage_probe};
-use super::signature::LineMeaning;
-use super::suspect::{Citation, MAX_CITATIONS, Suspect};
+use std::cmp::Reverse;
 
-/// The kinds of line that report a failure without giving its cause.
-const FAILURES: [LineMeaning; 3] = [
-    LineMeaning::Failed,
-    LineMeaning::UploadAbandoned,
-    LineMeaning::ConnectionBroke,
-];
+use super::advice::{Advice, Check};
+use super::cause::{Cause, Confidence};
+use super::evidence::{Log, LogOrigin, Sighting};
+use super::meaning::{Resolution, collector_fails, resolution};
+use super::probe::{includes_write, is_probe, is_unused_storage_probe};
+use super::signature::{LineMeaning, Specificity};
+use super::suspect::{Citation, MAX_CITATIONS, Suspect};
 
 /// Returns `Healthy` or `CannotTell` for logs that show no current cause, with the supporting
 /// lines.
@@ -53,17 +49,27 @@ pub(super) fn healthy_or_unknown(
         Confidence::Likely
     };
 
-    let (cause, citations) = if is_healthy {
-        (Cause::Healthy, cite_lines(logs, &[LineMeaning::Succeeded]))
+    let (cause, cited) = if is_healthy {
+        let is_success = |sighting: &Sighting| sighting.signature.meaning == LineMeaning::Succeeded;
+        (Cause::Healthy, newest_first(logs, is_success))
     } else {
-        (Cause::CannotTell, cite_lines(logs, &FAILURES))
+        (Cause::CannotTell, failures_without_cause(logs))
     };
+    let advice = cited
+        .iter()
+        .find_map(|(_, sighting)| sighting.signature.advice.map(Advice::from))
+        .unwrap_or_else(|| default_advice(cause, !cited.is_empty(), resolved));
+    let citations: Vec<Citation> = cited
+        .iter()
+        .take(MAX_CITATIONS)
+        .map(|(log, sighting)| Citation::new(log, sighting, &sighting.latest_line))
+        .collect();
     let is_from_outside = citations.iter().all(|citation| is_probe(&citation.source));
 
     Suspect {
         cause,
         confidence,
-        advice: cause.into(),
+        advice,
         has_earlier_success: false,
         operations: Vec::new(),
         endpoint: None,
@@ -73,50 +79,119 @@ pub(super) fn healthy_or_unknown(
     }
 }
 
-/// Cites a few lines of the `wanted` kinds.
-fn cite_lines(logs: &[&Log], wanted: &[LineMeaning]) -> Vec<Citation> {
-    let mut citations = Vec::new();
-    for log in logs {
-        for sighting in &log.sightings {
-            if wanted.contains(&sighting.signature.meaning)
-                && let Some(line) = sighting.sample_lines.last()
-            {
-                citations.push(Citation::new(log, sighting, line));
-            }
-        }
+/// Returns the advice if no cited line has any.
+fn default_advice(cause: Cause, has_failure: bool, resolved: &[Suspect]) -> Advice {
+    match (cause, resolved.first()) {
+        (Cause::CannotTell, _) if has_failure => Advice {
+            text: "this line reports the failure, but not its reason. That is earlier in the log of the pod that failed"
+                .to_owned(),
+            check: Some(Check::BackupLogs),
+            ..cause.into()
+        },
+        (Cause::CannotTell, Some(earlier)) => Advice {
+            text: format!(
+                "uploads continued after the last error ({}), but the log shows no completed backup. If that error \
+                 returns: {}",
+                earlier.cause.name(),
+                earlier.advice.text
+            ),
+            ..cause.into()
+        },
+        _ => cause.into(),
     }
+}
 
-    // Logs from a cluster are sorted oldest first, but the newest matter most.
+/// Returns the sightings that satisfy `predicate`, the newest first.
+fn newest_first<'a>(
+    logs: &[&'a Log],
+    predicate: impl Fn(&Sighting) -> bool,
+) -> Vec<(&'a Log, &'a Sighting)> {
+    let mut logs = logs.to_vec();
+    // Logs from a cluster are sorted oldest first. The order of supplied logs is the user's.
     if logs
         .iter()
         .any(|log| log.context.source != LogOrigin::Supplied)
     {
-        citations.reverse();
+        logs.reverse();
     }
 
-    citations.truncate(MAX_CITATIONS);
-    citations
+    let mut found = Vec::new();
+    for log in logs {
+        let mut sightings: Vec<&Sighting> = log
+            .sightings
+            .iter()
+            .filter(|sighting| predicate(sighting))
+            .collect();
+        sightings.sort_by_key(|sighting| Reverse(sighting.last_position));
+        found.extend(sightings.into_iter().map(|sighting| (log, sighting)));
+    }
+    found
+}
+
+/// Returns the current failures that name no cause, the most informative first. Without any, returns
+/// the false alarms that the user may have taken for one.
+fn failures_without_cause<'a>(logs: &[&'a Log]) -> Vec<(&'a Log, &'a Sighting)> {
+    let mut failures = newest_first(logs, is_failure);
+    failures.retain(|(log, sighting)| {
+        resolution(log, sighting, Cause::CannotTell) != Resolution::Resolved
+    });
+    failures.sort_by_key(|(_, sighting)| {
+        Reverse((sighting.is_relevant_error(), sighting.signature.specificity))
+    });
+    if failures.is_empty() {
+        return newest_first(logs, |sighting| {
+            sighting.signature.meaning == LineMeaning::FalseAlarm
+        });
+    }
+    failures
+}
+
+/// Returns a note that quotes the latest error that no cause explains.
+pub(super) fn unexplained_error_note(logs: &[&Log]) -> Option<String> {
+    let (log, sighting) = failures_without_cause(logs)
+        .into_iter()
+        .find(|(log, sighting)| {
+            sighting.is_relevant_error()
+                && sighting.signature.specificity == Specificity::General
+                && !is_probe(&log.name)
+        })?;
+    let citation = Citation::new(log, sighting, &sighting.latest_line);
+    Some(format!(
+        "`{}` has an error that leeward does not know: {}",
+        citation.position(),
+        citation.text
+    ))
+}
+
+/// Returns whether the lines report a failure without giving its cause.
+fn is_failure(sighting: &Sighting) -> bool {
+    matches!(
+        sighting.signature.meaning,
+        LineMeaning::Failed | LineMeaning::UploadAbandoned
+    )
 }
 
 /// Returns whether a backup or the binlog collector is still failing at the end of `log`.
 fn ends_in_failure(log: &Log) -> bool {
-    let has_failure = FAILURES
-        .iter()
-        .any(|failure| log.has_line_meaning(*failure));
-    (has_failure && !ends_in_success(log)) || collector_fails(log)
+    (last_failure(log).is_some() && !ends_in_success(log)) || collector_fails(log)
 }
 
 /// Returns whether `log` reports a success with no failure after it.
 pub(super) fn ends_in_success(log: &Log) -> bool {
-    let last_position = |wanted: &[LineMeaning]| {
-        let matching = log
-            .sightings
-            .iter()
-            .filter(|sighting| wanted.contains(&sighting.signature.meaning));
-        matching.map(|sighting| sighting.last_position).max()
-    };
-    last_position(&[LineMeaning::Succeeded])
-        .is_some_and(|succeeded| last_position(&FAILURES).is_none_or(|failed| failed < succeeded))
+    let successes = log
+        .sightings
+        .iter()
+        .filter(|sighting| sighting.signature.meaning == LineMeaning::Succeeded);
+    successes.map(|sighting| sighting.last_position).max() > last_failure(log)
+}
+
+/// Returns the position of the last failure without a cause.
+fn last_failure(log: &Log) -> Option<u64> {
+    let failures = log
+        .sightings
+        .iter()
+        .filter(|sighting| is_failure(sighting) && sighting.is_relevant_error());
+    failures.map(|sighting| sighting.last_position).max()
 }
 
 /// Returns notes about logs that are empty, are truncated, or show a success although others show a

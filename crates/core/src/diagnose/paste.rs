@@ -10,7 +10,7 @@ use regex::Regex;
 
 use super::line_text::regex;
 use super::log_metadata::pod_prefix;
-use super::matcher::Matcher;
+use super::triggers::has_phrase_across;
 
 /// The widths at which terminals and editors wrap.
 const WRAP_WIDTHS: std::ops::RangeInclusive<usize> = 40..=250;
@@ -34,7 +34,7 @@ static COMMAND: LazyLock<Regex> = LazyLock::new(|| {
 static LOG_LINE_START: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
         r#"^(?:\[?\d{4}[-/]\d\d[-/]\d\d[T ][\d:.,]+(?:Z|[+-]\d\d:?\d\d)?\]?\s+(?:[^\si]|i[^s]|is[^ ])|\d{6} +\d{1,2}:\d\d:\d\d|"#,
-        r#"[EIW]\d{4} \d\d:|time="|\++ \S|\[pod/|<\?xml|-----|(?:xbcloud|mc|aws|socat|panic|API|Time|DeploymentID|RequestID|"#,
+        r#"[EIW]\d{4} \d\d:|time="|\++ \S|\[pod/|\[SST script\]|<\?xml|-----|(?:xbcloud|mc|aws|socat|panic|API|Time|DeploymentID|RequestID|"#,
         r"RemoteHost|Host|UserAgent|fatal error|upload failed|delete failed|ERROR CODE): |RESPONSE \d|An error occurred \(|",
         r"Could not connect to the endpoint URL|(?:Connect|Read) timeout on endpoint|Unable to (?:locate|connect to the server)|successfully |",
         r"Error from server|goroutine \d)",
@@ -203,8 +203,8 @@ fn rejoin_wrapped(lines: &[&str]) -> String {
 fn is_split_word(line: &str, next: &str) -> Option<bool> {
     let line = &line[line.floor_char_boundary(line.len().saturating_sub(BREAK_CONTEXT_BYTES))..];
     let next = &next[..next.ceil_char_boundary(BREAK_CONTEXT_BYTES.min(next.len()))];
-    let matches_with_space = Matcher::get().has_phrase_across(line, " ", next);
-    let matches_without_space = Matcher::get().has_phrase_across(line, "", next);
+    let matches_with_space = has_phrase_across(line, " ", next);
+    let matches_without_space = has_phrase_across(line, "", next);
     // The phrases settle it only if exactly one way of joining completes one.
     (matches_with_space != matches_without_space).then_some(matches_without_space)
 }

@@ -5,8 +5,9 @@
 //! evidence about another.
 
 use super::cause::{Cause, Confidence};
-use super::evidence::{Log, LogOrigin};
+use super::evidence::{Log, LogOrigin, Sighting};
 use super::line_text::{endpoint, truncate_for_display};
+use super::parse::Client;
 use super::scanner::Scanner;
 use super::signature::{AccessLevel, LineMeaning};
 use crate::model::probe::{ProbeFinding, ProbeLog};
@@ -16,7 +17,7 @@ use crate::redact::line::redact_line;
 /// pods.
 pub const PROBE_LOG_NAME: &str = "probe from here";
 
-/// Returns the ids of the signatures (known messages in `signature_table`) for a probe's finding.
+/// Returns the ids of the signatures for a probe's finding.
 fn signature_ids(finding: ProbeFinding) -> &'static [&'static str] {
     match finding {
         ProbeFinding::Context | ProbeFinding::Leftover | ProbeFinding::Summary => &[],
@@ -110,6 +111,15 @@ pub(super) fn is_unused_storage_probe(log: &Log) -> bool {
     is_probe(&log.name) && log.has_line_meaning(LineMeaning::UnusedStorage)
 }
 
+/// Returns whether a request of a probe got an error response, or none.
+pub(super) fn has_failed_request(log: &Log) -> bool {
+    log.sightings.iter().any(|sighting| {
+        // A probe logs error responses in the format of the AWS CLI.
+        sighting.signature.meaning == LineMeaning::Failed
+            || sighting.latest_line.fields.client == Some(Client::AwsCli)
+    })
+}
+
 /// Returns whether a success in `log` includes a write. A probe must have written its test object
 /// for that.
 pub(super) fn includes_write(log: &Log) -> bool {
@@ -127,18 +137,8 @@ pub(super) fn is_failed_storage_ambiguous(logs: &[Log], failed_storage: Option<&
 }
 
 fn is_user_log_with_errors(log: &Log) -> bool {
-    let is_error = |meaning: LineMeaning| {
-        matches!(
-            meaning,
-            LineMeaning::Cause(..) | LineMeaning::Failed | LineMeaning::UploadAbandoned
-        )
-    };
     let is_user_supplied = log.context.source == LogOrigin::Supplied && !is_probe(&log.name);
-    is_user_supplied
-        && log
-            .sightings
-            .iter()
-            .any(|sighting| is_error(sighting.signature.meaning))
+    is_user_supplied && log.sightings.iter().any(Sighting::is_relevant_error)
 }
 
 /// Returns the matching lines of the user-supplied logs that show errors, each with the endpoint

@@ -10,8 +10,8 @@ use super::cause::{Cause, Confidence, Side};
 use super::evidence::{DatedLog, Log};
 use super::judge::judge_logs;
 use super::line_subject::StorageHosts;
-use super::probe::{is_probe, probed_storage, proven_access};
-use super::signature::{AccessLevel, LineMeaning};
+use super::probe::{has_failed_request, is_probe, probed_storage, proven_access};
+use super::signature::AccessLevel;
 use super::suspect::Suspect;
 
 /// The result of probing one location.
@@ -92,7 +92,7 @@ pub(super) fn summarize_probes(logs: &[Log]) -> Vec<ProbeSummary> {
             storage: probed_storage(&log.name).map(str::to_owned),
             cause: leading.cause,
             confidence: leading.confidence,
-            has_errors: log.has_line_meaning(LineMeaning::Failed),
+            has_errors: has_failed_request(log),
             server_responded: !proven_access(log).is_empty(),
             summary: log.probe_summary.clone(),
             leftover_warnings: log.leftover_warnings.clone(),

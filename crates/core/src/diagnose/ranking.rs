@@ -10,12 +10,14 @@ use std::collections::BTreeMap;
 
 use super::cause::{Cause, Confidence, Side};
 use super::chronology::{SUPERSEDE_AFTER, time_zone_caveat};
+use super::clue_advice::advise;
 use super::evidence::{Log, LogOrigin, Sighting, differ_only_in_digits};
 use super::line_subject::Relevance;
 use super::line_text::{endpoint, operation};
 use super::log_time::LogTime;
 use super::meaning::{Meaning, has_earlier_success, is_from_outside};
 use super::probe::is_probe;
+use super::signature::Specificity;
 use super::suspect::{Citation, MAX_CITATIONS, Suspect};
 
 /// The maximum number of lines between the code and the message of one error.
@@ -216,8 +218,8 @@ fn is_explained_by(code: &Clue<'_>, message: &Clue<'_>) -> bool {
             .all(|line| operation(&line.text).is_some())
     };
 
-    generic.signature.is_general
-        && !specific.signature.is_general
+    generic.signature.specificity == Specificity::General
+        && specific.signature.specificity == Specificity::Specific
         && message.meaning.cause.is_server_response()
         && code.log_index == message.log_index
         && is_near(generic.first_position, specific.first_position)
@@ -268,8 +270,9 @@ fn build_suspect(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Su
     strongest_first.sort_by_key(|clue| {
         (
             Reverse(clue.meaning.confidence),
+            Reverse(clue.sighting.signature.specificity),
             clue.log_index,
-            clue.sighting.first_position,
+            Reverse(clue.sighting.last_position),
         )
     });
 
@@ -307,7 +310,10 @@ fn build_suspect(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Su
     }
 
     let storage_endpoint = if cause.side() == Side::Storage {
-        lines().find_map(|(_, line)| endpoint(&line.text))
+        let relevance = strongest_first[0].meaning.relevance;
+        lines()
+            .filter(|(clue, _)| clue.meaning.relevance == relevance)
+            .find_map(|(_, line)| endpoint(&line.text))
     } else {
         None
     };
@@ -315,7 +321,7 @@ fn build_suspect(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Su
     Suspect {
         cause,
         confidence,
-        advice: cause.into(),
+        advice: advise(strongest_first[0], clues),
         has_earlier_success: clues
             .iter()
             .any(|clue| has_earlier_success(clue.log, clue.sighting)),

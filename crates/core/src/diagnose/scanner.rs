@@ -1,49 +1,26 @@
 //! Streams a log and records the lines that match a signature (a known message pattern).
 //!
-//! Few lines match, so the scanner first searches for *triggers*: the phrases of which a signature
-//! needs at least one. A line with a trigger is a *candidate*. It is redacted as a whole, and then
-//! an excerpt around the trigger is matched. Memory use does not grow with the size of the log.
+//! Few lines matter, so the scanner first searches for triggers (see [`super::triggers`]). A line
+//! with a trigger is a *candidate*. It is redacted as a whole, and then parsed and classified.
+//! Memory use does not grow with the size of the log.
 
-use std::collections::HashMap;
-use std::sync::LazyLock;
+use std::collections::BTreeMap;
 
 use memchr::{memchr, memchr_iter, memrchr};
-use regex::bytes::Regex;
 
 use super::chronology::LinePosition;
+use super::classify::find_by_id;
 use super::evidence::{Log, LogContext};
 use super::line_decoder::{LineDecoder, MAX_LINE_BYTES, truncate_overlong};
-use super::line_text::{excerpt_around, unescape_quotes};
+use super::line_match::{CacheKey, LineMatch, MatchCache};
 use super::log_metadata::pod_prefix;
 use super::log_time::LogTime;
-use super::matcher::Matcher;
-use super::signature::Signature;
-use super::signature_table::SIGNATURES;
+use super::triggers::{find_trigger, find_upload};
 use super::uploads::Uploads;
 use crate::redact::line::{MultilineRedactor, decode_log_line, redact_line};
 
-/// The maximum number of lines in the match cache.
-const MAX_CACHED_LINES: usize = 64;
-/// The maximum length of a cached line, and how much of a line is searched for its timestamp.
-const MAX_SHORT_LINE_LENGTH: usize = 4096;
-
-/// Matches the timestamps at the start of a line. `kubectl logs --timestamps` adds a second one.
-static LEADING_TIMESTAMPS: LazyLock<Regex> = LazyLock::new(|| {
-    // `2026-11-22`, `2026/11/22` or xbcloud's `261122`.
-    let date = r"(?:\d{4}[-/]\d\d[-/]\d\d|\d{6})";
-    let time = r"\d{1,2}:\d\d:\d\d(?:[.,]\d+)?";
-    let zone = r"(?:Z|[+-]\d\d:?\d\d)?";
-    Regex::new(&format!(r"(?-u)^(?:{date}(?:T| +){time}{zone}\s+)+"))
-        .expect("the pattern is a constant that the tests compile")
-});
-
-/// The result of matching a candidate.
-#[derive(Clone, Default)]
-struct LineMatch {
-    signatures: Vec<&'static Signature>,
-    /// The part of the line that was matched, with secrets redacted.
-    excerpt: String,
-}
+/// How much of a line is searched for its timestamp.
+const MAX_LINE_START_BYTES: usize = 4096;
 
 /// Reads one log.
 pub struct Scanner {
@@ -52,8 +29,10 @@ pub struct Scanner {
     decoder: LineDecoder,
     /// The redaction state, for secrets that span several lines.
     redactor: MultilineRedactor,
-    /// Caches match results by the line without its timestamp.
-    match_cache: HashMap<Vec<u8>, LineMatch>,
+    match_cache: MatchCache,
+    /// The last line of each sighting, by index, if its result came from the cache. These lines are
+    /// not redacted or dated until the end of the log.
+    deferred_lines: BTreeMap<usize, Vec<u8>>,
     uploads: Uploads<LinePosition>,
 }
 
@@ -75,7 +54,8 @@ impl Scanner {
             log,
             decoder: LineDecoder::default(),
             redactor: MultilineRedactor::default(),
-            match_cache: HashMap::new(),
+            match_cache: MatchCache::default(),
+            deferred_lines: BTreeMap::new(),
             uploads: Uploads::NONE,
         }
     }
@@ -101,16 +81,10 @@ impl Scanner {
         self.log.byte_count += line.len() as u64 + 1;
         self.log.line_count += 1;
         let text = redact_line(line);
-        for signature in SIGNATURES
-            .iter()
-            .filter(|signature| signature_ids.contains(&signature.id))
-        {
-            self.log.record_match(
-                signature,
-                self.log.line_count,
-                &text,
-                LogTime::from_line(&text),
-            );
+        for signature in signature_ids.iter().filter_map(|id| find_by_id(id)) {
+            let found = LineMatch::known(signature, text.clone());
+            self.log
+                .record_match(&found, self.log.line_count, LogTime::from_line(&text));
         }
     }
 
@@ -121,6 +95,14 @@ impl Scanner {
         self.scan_lines(&rest);
         // Count a last line that has no line break.
         self.log.line_count += u64::from(!rest.is_empty() && !rest.ends_with(b"\n"));
+        for (index, line) in &self.deferred_lines {
+            let sighting = &mut self.log.sightings[*index];
+            sighting.last_time = LogTime::from_line(&decode_line_start(line));
+            let redacted = MultilineRedactor::default().redact_next(&decode_log_line(line));
+            if let Some(found) = LineMatch::find(redacted) {
+                sighting.latest_line.text = found.excerpt;
+            }
+        }
         self.log.order_by_time(self.uploads);
         self.log
     }
@@ -128,30 +110,41 @@ impl Scanner {
     /// Scans a block of whole lines, jumping from one candidate line to the next. The lines between
     /// them are only counted and shown to the redactor, because a multiline secret may start there.
     fn scan_lines(&mut self, block: &[u8]) {
-        let matcher = Matcher::get();
+        let mut uploads = Uploads::NONE;
         let mut line_number = self.log.line_count + 1;
         // The start of the first line that has not been counted yet.
         let mut cursor = 0;
-        while let Some(trigger_offset) = matcher.find_trigger(block, cursor) {
-            let (start, end) = line_bounds(block, trigger_offset);
+        let mut search_start = 0;
+        while let Some(trigger) = find_trigger(block, search_start) {
+            let (start, end) = line_bounds(block, trigger.offset);
+            search_start = (end + 1).min(block.len());
+            // The name of a pod before an upload message may contain a trigger too.
+            if let Some(kind) = trigger
+                .upload
+                .or_else(|| find_upload(&block[trigger.offset..end]))
+            {
+                uploads.push(kind, trigger.offset);
+                continue;
+            }
+
             let skipped_lines = &block[cursor..start];
             line_number += count_lines(skipped_lines);
             self.redactor.skip(skipped_lines);
 
             self.scan_candidate(&block[start..end], line_number);
             line_number += 1;
-            cursor = (end + 1).min(block.len());
+            cursor = search_start;
         }
         self.redactor.skip(&block[cursor..]);
 
-        self.record_uploads(block);
+        self.record_uploads(block, uploads);
         self.log.line_count += count_lines(block);
     }
 
     /// Records the upload messages in a block that `log.line_count` does not include yet.
-    fn record_uploads(&mut self, block: &[u8]) {
+    fn record_uploads(&mut self, block: &[u8], offsets: Uploads<usize>) {
         let first_line_number = self.log.line_count + 1;
-        let uploads = Matcher::get().find_uploads(block).map_positions(|offset| {
+        let uploads = offsets.map_positions(|offset| {
             let (start, end) = line_bounds(block, offset);
             let line = decode_line_start(&block[start..end]);
             LinePosition {
@@ -163,67 +156,36 @@ impl Scanner {
         self.uploads.append(uploads);
     }
 
-    /// Records the signatures that a candidate matches.
+    /// Records the signature that a candidate matches. A line that starts or continues a multiline
+    /// secret bypasses the cache, because the redactor has to see it.
     fn scan_candidate(&mut self, line: &[u8], line_number: u64) {
         self.log.has_overlong_line |= line.len() > MAX_LINE_BYTES;
 
-        let LineMatch {
-            signatures,
-            excerpt,
-        } = self.match_with_cache(line);
-        let time = LogTime::from_line(&decode_line_start(line));
-        for signature in signatures {
-            self.log
-                .record_match(signature, line_number, &excerpt, time);
-        }
-    }
-
-    /// Redacts and matches a candidate. Errors tend to repeat, so results are cached. Lines that
-    /// start or continue a multiline secret are not, because the redactor has to see them.
-    fn match_with_cache(&mut self, line: &[u8]) -> LineMatch {
-        let cache_key = strip_timestamps(line);
-        let starts_outside_secret = self.redactor.is_idle();
-        if starts_outside_secret && let Some(cached) = self.match_cache.get(cache_key) {
-            return cached.clone();
+        let cache_key = CacheKey::new(line).filter(|_| self.redactor.is_idle());
+        if let Some(cached) = cache_key.as_ref().and_then(|key| self.match_cache.get(key)) {
+            if let Some(found) = cached {
+                let index = self.log.record_match(found, line_number, None);
+                line.clone_into(self.deferred_lines.entry(index).or_default());
+            }
+            return;
         }
 
         let text = decode_log_line(&truncate_overlong(line));
-        let line_match = match_line(self.redactor.redact_next(&text));
-
-        let ends_outside_secret = self.redactor.is_idle();
-        let fits_in_cache =
-            line.len() < MAX_SHORT_LINE_LENGTH && self.match_cache.len() < MAX_CACHED_LINES;
-        if starts_outside_secret && ends_outside_secret && fits_in_cache {
-            self.match_cache
-                .insert(cache_key.to_vec(), line_match.clone());
+        let found = LineMatch::find(self.redactor.redact_next(&text));
+        if let Some(found) = &found {
+            let time = LogTime::from_line(&decode_line_start(line));
+            let index = self.log.record_match(found, line_number, time);
+            self.deferred_lines.remove(&index);
         }
-        line_match
+        if let Some(key) = cache_key.filter(|_| self.redactor.is_idle()) {
+            self.match_cache.insert(key, found);
+        }
     }
 }
 
 /// Decodes enough of a line to read its timestamp and its pod.
 fn decode_line_start(line: &[u8]) -> String {
-    decode_log_line(&line[..line.len().min(MAX_SHORT_LINE_LENGTH)])
-}
-
-/// Matches a redacted line against the signatures.
-fn match_line(line: String) -> LineMatch {
-    // Unescaping can make another secret recognizable, so redact the line again.
-    let line = if line.contains('\\') {
-        redact_line(&unescape_quotes(&line))
-    } else {
-        line
-    };
-    let matcher = Matcher::get();
-    let Some(trigger_offset) = matcher.find_trigger(line.as_bytes(), 0) else {
-        return LineMatch::default();
-    };
-
-    let excerpt = excerpt_around(&line, trigger_offset);
-    LineMatch {
-        signatures: matcher.matching_signatures(excerpt),
-        excerpt: excerpt.to_owned(),
-    }
+    decode_log_line(&line[..line.len().min(MAX_LINE_START_BYTES)])
 }
 
 /// Returns the start and end of the line that contains `offset`.
@@ -233,13 +195,6 @@ fn line_bounds(block: &[u8], offset: usize) -> (usize, usize) {
         start,
         memchr(b'\n', &block[offset..]).map_or(block.len(), |end| offset + end),
     )
-}
-
-/// Returns a line without its leading timestamps.
-fn strip_timestamps(line: &[u8]) -> &[u8] {
-    LEADING_TIMESTAMPS
-        .find(line)
-        .map_or(line, |timestamps| &line[timestamps.end()..])
 }
 
 /// Returns how many lines end in a block.
@@ -331,6 +286,34 @@ mod tests {
             sightings.contains(&("network-broken", 1, 2, 2)),
             "{sightings:?}"
         );
+    }
+
+    #[test]
+    fn the_latest_line_is_quoted_as_written_even_if_its_match_was_cached() {
+        let line = |second: u32| {
+            format!(
+                "2026-11-22T10:00:{second:02}Z ERROR request 12345{second} password=sesame broke\n"
+            )
+        };
+        let mut scanner = Scanner::new("x");
+        scanner.feed((line(1) + &line(2) + &line(3)).as_bytes());
+        let latest = scanner.finish().sightings.remove(0).latest_line;
+
+        assert_eq!(
+            (latest.number, latest.text.as_str()),
+            (
+                3,
+                "2026-11-22T10:00:03Z ERROR request 123453 password=*** broke"
+            )
+        );
+    }
+
+    #[test]
+    fn an_upload_counts_although_the_name_of_its_pod_has_an_error_marker() {
+        let mut scanner = Scanner::new("x");
+        scanner.feed(b"[pod/xb-failed-over/xtrabackup] xbcloud: successfully uploaded chunk: a\n");
+        let log = scanner.finish();
+        assert_eq!((log.last_chunk_upload, log.sightings.len()), (Some(1), 0));
     }
 
     #[test]

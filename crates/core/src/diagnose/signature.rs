@@ -1,9 +1,11 @@
-//! A signature is a known message pattern: the phrases that a log line must and must not contain,
-//! and their meaning.
-//!
-//! To recognize a new message, add a row or a phrase in `signature_table.rs`.
+//! A signature is a class of log lines: how to recognize it in a parsed line, what it means, and
+//! what to do about it. The signatures are in [`super::classify`].
 
-use super::cause::{Cause, Confidence};
+use super::advice::Check;
+use super::cause::{Cause, Confidence, Remedy};
+use super::line_text::contains_any;
+use super::parse::{Client, ParsedLine, Step};
+use crate::model::setting::Setting;
 
 /// The meaning of a line that matches a signature.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,6 +23,8 @@ pub enum LineMeaning {
     UploadAbandoned,
     /// `bucket.host` does not resolve. xbcloud tries that name first, and MinIO rarely has it.
     UnresolvedBucketHost,
+    /// xbcloud has reached the storage, after trying several forms of its address.
+    Connected,
     /// A probe confirmed a level of access.
     Proves(AccessLevel),
     /// A probe used the user's own keys, which may not be those of the storage.
@@ -48,44 +52,237 @@ pub enum AccessLevel {
     Write,
 }
 
-/// A message pattern. Phrases are case-insensitive, and `|` separates alternatives.
+/// How much a line says in comparison with the lines around it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Specificity {
+    /// A backup script or a Job prints the line after an earlier error, whatever that was.
+    Closing,
+    /// A client prints the line after each of its errors.
+    Summary,
+    /// The line shows only the class of an error. A line next to it may name the exact one.
+    General,
+    /// The line names the error.
+    Specific,
+}
+
+/// Where a signature is documented. The texts are values of `known_from` in JSON output.
+pub(super) mod source {
+    /// The table of messages in docs/operator.md 7.
+    pub(crate) const OPERATOR_DOCS: &str = "operator.md 7";
+    /// Public bug reports that extend that table.
+    pub(crate) const BUG_REPORTS: &str = "operator.md 7, public reports";
+    /// The errors of S3 servers, in docs/s3.md 2.
+    pub(crate) const S3_ERRORS: &str = "conventions.md 5.2";
+    /// The operator's code.
+    pub(crate) const OPERATOR_CODE: &str = "operator.md 12";
+    /// The clients' own libraries.
+    pub(crate) const LIBRARIES: &str = "the client's library";
+}
+
+/// A class of log lines.
 #[derive(Debug, Clone, Copy)]
 pub struct Signature {
-    /// The name in reports and tests.
+    /// The name in reports. Signatures that differ only in their pattern or advice share it.
     pub id: &'static str,
     /// The meaning of a matching line.
     pub meaning: LineMeaning,
-    /// The line must contain one of these. Empty for probe findings and object states, which are
-    /// recorded by id.
-    pub any_of: &'static [&'static str],
-    /// If not empty, the line must also contain one of these.
-    pub and_any_of: &'static [&'static str],
-    /// The line must contain none of these.
-    pub none_of: &'static [&'static str],
-    /// Whether servers use this message for many problems. A specific cause in the same line then
-    /// takes precedence.
-    pub is_general: bool,
-    /// Advice on where to investigate if no cause is found.
-    pub investigation_advice: Option<&'static str>,
     /// Where the message is documented.
     pub source: &'static str,
+    pub(super) specificity: Specificity,
+    pub(super) pattern: Pattern,
+    /// Replaces the usual advice for the cause.
+    pub(super) advice: Option<SignatureAdvice>,
+}
+
+/// The advice for the lines of one signature.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct SignatureAdvice {
+    pub(super) remedy: Remedy,
+    pub(super) text: &'static str,
+    /// The setting to repair, with its new value if that is always the same.
+    pub(super) repair: Option<(Setting, Option<&'static str>)>,
+    pub(super) check: Option<Check>,
+}
+
+/// A line matches if it has one of the `codes`, `statuses`, `keywords` or `phrases`, and meets all
+/// other conditions. `|` separates alternatives, and everything but codes is in lower case.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Pattern {
+    codes: &'static str,
+    statuses: &'static [u16],
+    /// Words in the message of a response.
+    pub(super) keywords: &'static str,
+    /// Phrases anywhere in the line.
+    pub(super) phrases: &'static str,
+    /// If not empty, the line must also contain one of these.
+    pub(super) required: &'static str,
+    /// The line must contain none of these.
+    pub(super) excluded: &'static str,
+    step: Option<Step>,
+    client: Option<Client>,
+}
+
+impl Pattern {
+    pub(super) fn matches(&self, line: &ParsedLine) -> bool {
+        let fields = &line.fields;
+        let is_listed = |code: &str| self.codes.split('|').any(|listed| listed == code);
+        let has_keyword = |message: &str| contains_any(message, self.keywords);
+        let is_recognized = fields.code.as_deref().is_some_and(is_listed)
+            || fields
+                .status
+                .is_some_and(|status| self.statuses.contains(&status))
+            || line.response.as_deref().is_some_and(has_keyword)
+            || contains_any(&line.text, self.phrases);
+
+        is_recognized
+            && self.step.is_none_or(|step| fields.step == Some(step))
+            && self
+                .client
+                .is_none_or(|client| fields.client == Some(client))
+            && (self.required.is_empty() || contains_any(&line.text, self.required))
+            && !contains_any(&line.text, self.excluded)
+    }
+}
+
+/// Starts a signature for lines that show `cause`.
+pub(super) const fn cause(
+    id: &'static str,
+    cause: Cause,
+    confidence: Confidence,
+    source: &'static str,
+) -> Signature {
+    signature(id, LineMeaning::Cause(cause, confidence), source)
+}
+
+/// Starts a signature. Until it gets a pattern, it matches no line.
+pub(super) const fn signature(
+    id: &'static str,
+    meaning: LineMeaning,
+    source: &'static str,
+) -> Signature {
+    Signature {
+        id,
+        meaning,
+        source,
+        specificity: Specificity::Specific,
+        pattern: Pattern {
+            codes: "",
+            statuses: &[],
+            keywords: "",
+            phrases: "",
+            required: "",
+            excluded: "",
+            step: None,
+            client: None,
+        },
+        advice: None,
+    }
 }
 
 impl Signature {
-    /// The defaults for a row of the table.
-    pub(super) const EMPTY: Self = Self {
-        id: "",
-        meaning: LineMeaning::FalseAlarm,
-        any_of: &[],
-        and_any_of: &[],
-        none_of: &[],
-        is_general: false,
-        investigation_advice: None,
-        source: "",
-    };
-}
+    pub(super) const fn codes(mut self, codes: &'static str) -> Self {
+        self.pattern.codes = codes;
+        self
+    }
 
-/// Splits `|`-separated strings into single phrases.
-pub(super) fn split_phrases(list: &'static [&'static str]) -> impl Iterator<Item = &'static str> {
-    list.iter().flat_map(|phrases| phrases.split('|'))
+    pub(super) const fn statuses(mut self, statuses: &'static [u16]) -> Self {
+        self.pattern.statuses = statuses;
+        self
+    }
+
+    pub(super) const fn keywords(mut self, keywords: &'static str) -> Self {
+        self.pattern.keywords = keywords;
+        self
+    }
+
+    pub(super) const fn phrases(mut self, phrases: &'static str) -> Self {
+        self.pattern.phrases = phrases;
+        self
+    }
+
+    pub(super) const fn with(mut self, phrases: &'static str) -> Self {
+        self.pattern.required = phrases;
+        self
+    }
+
+    pub(super) const fn without(mut self, phrases: &'static str) -> Self {
+        self.pattern.excluded = phrases;
+        self
+    }
+
+    pub(super) const fn step(mut self, step: Step) -> Self {
+        self.pattern.step = Some(step);
+        self
+    }
+
+    pub(super) const fn client(mut self, client: Client) -> Self {
+        self.pattern.client = Some(client);
+        self
+    }
+
+    pub(super) const fn specificity(mut self, specificity: Specificity) -> Self {
+        self.specificity = specificity;
+        self
+    }
+
+    pub(super) const fn advise(mut self, remedy: Remedy, text: &'static str) -> Self {
+        self.advice = Some(SignatureAdvice {
+            remedy,
+            text,
+            repair: None,
+            check: None,
+        });
+        self
+    }
+
+    /// Advises `--action repair` for `setting`.
+    pub(super) const fn advise_repair(
+        mut self,
+        setting: Setting,
+        value: Option<&'static str>,
+        text: &'static str,
+    ) -> Self {
+        self.advice = Some(SignatureAdvice {
+            remedy: Remedy::FixWiring,
+            text,
+            repair: Some((setting, value)),
+            check: None,
+        });
+        self
+    }
+
+    /// Advises collecting more evidence before anything is changed.
+    pub(super) const fn advise_check(mut self, check: Check, text: &'static str) -> Self {
+        self.advice = Some(SignatureAdvice {
+            remedy: Remedy::LookFurther,
+            text,
+            repair: None,
+            check: Some(check),
+        });
+        self
+    }
+
+    /// Adds a check to the advice, to make before its remedy.
+    pub(super) const fn check(mut self, check: Check) -> Self {
+        if let Some(advice) = &mut self.advice {
+            advice.check = Some(check);
+        }
+        self
+    }
+
+    /// Returns whether matching lines are recorded. A false alarm is, if it needs an explanation.
+    pub(super) fn is_evidence(&self) -> bool {
+        self.meaning != LineMeaning::FalseAlarm || self.advice.is_some()
+    }
+
+    /// Returns whether a matching line reports an error.
+    pub(super) fn is_error(&self) -> bool {
+        matches!(
+            self.meaning,
+            LineMeaning::Cause(..)
+                | LineMeaning::Failed
+                | LineMeaning::UploadAbandoned
+                | LineMeaning::ConnectionBroke
+        )
+    }
 }

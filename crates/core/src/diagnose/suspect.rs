@@ -7,6 +7,7 @@ use super::advice::Advice;
 use super::cause::{Cause, Confidence};
 use super::evidence::{Log, LogOrigin, MatchedLine, Sighting};
 use super::line_text::truncate_for_display;
+use super::parse::ErrorFields;
 use super::probe::PROBE_LOG_NAME;
 
 /// How many lines are cited for a cause.
@@ -71,6 +72,9 @@ pub struct Citation {
     /// Where the signature is documented.
     #[serde(rename = "known_from")]
     pub documented_in: String,
+    /// The parts of the error, as far as the line has them.
+    #[serde(default, skip_serializing_if = "ErrorFields::is_empty")]
+    pub error: ErrorFields,
 }
 
 impl Citation {
@@ -89,6 +93,7 @@ impl Citation {
             text: truncate_for_display(&line.text),
             signature: sighting.signature.id.to_owned(),
             documented_in: sighting.signature.source.to_owned(),
+            error: line.fields.clone(),
         }
     }
 }

@@ -101,6 +101,11 @@ fn unresolvable_bucket_host_alone_is_not_a_cause() {
     );
     assert_eq!(leading_suspect(&[&both]).cause, Cause::EndpointUnreachable);
 
+    // xbcloud tries `bucket.host` twice, and prints nothing if the plain host then refuses the key.
+    let attempts = |count: usize| dns_error.repeat(count) + "xbcloud: Probe failed.\n";
+    assert_eq!(leading_suspect(&[&attempts(2)]).cause, Cause::CannotTell);
+    assert_eq!(leading_suspect(&[&attempts(4)]).cause, Cause::DnsFailure);
+
     // Neither name resolves.
     let unresolvable = format!(
         "Could not connect to the endpoint URL: \"https://x/\"\n{dns_error}{dns_error}xbcloud: Probe failed.\n"
@@ -149,19 +154,15 @@ fn notes_a_successful_log_next_to_a_failed_one() {
 
 #[test]
 fn internal_error_on_write_suggests_checking_the_quota() {
-    let notes = |operation: &str| {
-        let diagnosis = diagnose_logs(&[&format!(
+    let mentions_quota = |operation: &str| {
+        let leading = leading_suspect(&[&format!(
             "An error occurred (InternalError) when calling the {operation} operation: try again\n"
         )]);
-        assert_eq!(diagnosis.leading_suspect.cause, Cause::CannotTell);
-        diagnosis
-            .notes
-            .iter()
-            .filter(|note| note.contains("quota"))
-            .count()
+        assert_eq!(leading.cause, Cause::ServerError);
+        leading.advice.text.contains("quota")
     };
 
-    assert_eq!((notes("PutObject"), notes("ListObjectsV2")), (1, 0));
+    assert!(mentions_quota("PutObject") && !mentions_quota("ListObjectsV2"));
 }
 
 #[test]

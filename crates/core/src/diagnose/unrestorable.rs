@@ -4,6 +4,7 @@
 use super::cause::{Cause, Confidence};
 use super::clock::UnusableBackup;
 use super::observed::Observed;
+use super::parse::ErrorFields;
 use super::suspect::{Citation, Suspect};
 
 /// Changes `healthy` to `NotRestorable` if the newest backup is damaged or a gap follows it.
@@ -26,6 +27,7 @@ fn not_restorable(backup: UnusableBackup) -> Suspect {
         text: backup.reason,
         signature: "not-restorable".to_owned(),
         documented_in: "restorability.md".to_owned(),
+        error: ErrorFields::default(),
     };
 
     Suspect {

@@ -3,6 +3,14 @@
 //! A log can have millions of such lines, so only the first and the last are kept. Both are needed,
 //! because some logs start with their newest line.
 
+/// What an upload message reports.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum UploadKind {
+    Binlog,
+    /// A chunk of a full backup.
+    Chunk,
+}
+
 /// The upload messages in a log, or in a part of it. `T` is the position of a message.
 pub(super) struct Uploads<T> {
     pub(super) binlogs: Option<FirstAndLast<T>>,
@@ -37,6 +45,20 @@ impl<T> Uploads<T> {
     pub(super) fn append(&mut self, next: Self) {
         self.binlogs = join(self.binlogs.take(), next.binlogs);
         self.chunks = join(self.chunks.take(), next.chunks);
+    }
+}
+
+impl<T: Copy> Uploads<T> {
+    /// Adds a message that follows all known ones.
+    pub(super) fn push(&mut self, kind: UploadKind, position: T) {
+        let positions = match kind {
+            UploadKind::Binlog => &mut self.binlogs,
+            UploadKind::Chunk => &mut self.chunks,
+        };
+        *positions = Some(FirstAndLast {
+            first: positions.as_ref().map_or(position, |known| known.first),
+            last: position,
+        });
     }
 }
 

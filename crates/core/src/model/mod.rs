@@ -23,6 +23,7 @@ pub mod permission;
 pub mod probe;
 pub mod probe_result;
 pub mod quantity;
+pub mod region;
 pub mod repair;
 pub mod revision;
 pub mod setting;

@@ -1,0 +1,197 @@
+//! Errors that arise in the Kubernetes cluster, before any request reaches a storage.
+
+use crate::diagnose::cause::Cause::{
+    BufferFull, ClusterWiring, DatabaseSide, SecretMissing, VolumeUnschedulable,
+};
+use crate::diagnose::cause::Confidence::{Certain, Likely};
+use crate::diagnose::cause::Remedy::{FixWiring, LookAtDatabase};
+use crate::diagnose::parse::Step;
+use crate::diagnose::signature::source::{BUG_REPORTS, LIBRARIES, OPERATOR_CODE, OPERATOR_DOCS};
+use crate::diagnose::signature::{Signature, cause};
+use crate::model::setting::Setting;
+
+const NOT_FOUND: &str = "not found|doesn't exist|does not exist";
+const DISK_FULL: &str = "no space left on device|disk quota exceeded|enospc";
+
+/// The errors of the API server, the scheduler, the kubelet and the operator's validation.
+pub(super) static SIGNATURES: &[Signature] = &[
+    cause("mysqld-full", DatabaseSide, Certain, LIBRARIES)
+        .phrases("errcode: 28|os errno 28")
+        .without("xbstream")
+        .advise(LookAtDatabase, ADVICE_DATABASE_DISK),
+    cause("mysqld-disk", DatabaseSide, Certain, LIBRARIES)
+        .phrases(DISK_FULL)
+        .with("[my-0|[my-1|/var/lib/mysql|mysqld|innodb")
+        .advise(LookAtDatabase, ADVICE_DATABASE_DISK),
+    cause("no-space", BufferFull, Certain, OPERATOR_DOCS).phrases(DISK_FULL),
+    cause("ephemeral", BufferFull, Likely, LIBRARIES)
+        .phrases("low on resource: ephemeral-storage|ephemeral local storage|local ephemeral storage|usage of emptydir"),
+    cause("no-secret", SecretMissing, Certain, OPERATOR_DOCS)
+        .phrases("secret \"|secrets \"|secret/|secret '|: secrets ")
+        .with(NOT_FOUND)
+        .without("webhook"),
+    cause("no-key", SecretMissing, Certain, OPERATOR_DOCS)
+        .phrases("couldn't find key|non-existent secret key|non-existent config key")
+        .without("configmap"),
+    cause("container-config", SecretMissing, Likely, OPERATOR_DOCS)
+        .phrases("createcontainerconfigerror")
+        .without("configmap|not found|runasnonroot"),
+    cause("unschedulable", VolumeUnschedulable, Certain, OPERATOR_DOCS).phrases(
+        "failedscheduling|provisioningfailed|unbound immediate persistentvolumeclaims|no persistent volumes available|\
+         available persistent volumes to bind|volume node affinity conflict|failedattachvolume|multi-attach error|\
+         failedbinding|failed to provision volume|nodes are available:|storageclass.storage.k8s.io|pod has unbound",
+    ),
+    cause("mount", VolumeUnschedulable, Likely, LIBRARIES)
+        .phrases("failedmount|unable to attach or mount volumes|mountvolume.setup failed")
+        .without("configmap \""),
+    cause("resource-quota", VolumeUnschedulable, Certain, LIBRARIES)
+        .phrases("exceeded quota:|failed quota:")
+        .advise(
+            FixWiring,
+            "a ResourceQuota of the namespace rejects the backup's pod or volume. Raise it, or set the storage's \
+             `resources` to what it demands",
+        ),
+    cause("no-volume-claim", VolumeUnschedulable, Certain, LIBRARIES)
+        .phrases("persistentvolumeclaim \"")
+        .with("not found|pending|is being deleted"),
+    cause("storage-name", ClusterWiring, Certain, OPERATOR_DOCS)
+        .phrases(NOT_FOUND)
+        .with("storage |backupsource|pxccluster|perconaxtradbcluster|serviceaccount \"|configmap \"")
+        .without("bucket|object|key|secret|volume|storageclass|storage manager|container")
+        .advise(
+            FixWiring,
+            "an object or storage that the backup refers to does not exist. Correct its name or namespace in Git",
+        ),
+    cause("options", ClusterWiring, Certain, OPERATOR_DOCS).phrases(
+        "wrong pxc options|validate cr:|unknown field \"|unsupported type filesystem|unsupported storage type|\
+         unknown storage type|unknown storage_type|volume.resources.storage can't be empty|backup.image can't be empty|\
+         pvc backups are not supported|strict decoding error|invalid storage name|can't parse cronjob schedule|\
+         backup image should be set|storage is not specified",
+    ),
+    cause("webhook", ClusterWiring, Certain, OPERATOR_DOCS)
+        .phrases("failed calling webhook|denied the request")
+        .advise(
+            FixWiring,
+            "an admission webhook rejects the object or does not answer. Correct what it names, or repair its Service \
+             and certificate",
+        ),
+    cause("image", ClusterWiring, Certain, LIBRARIES)
+        .phrases("errimagepull|imagepullbackoff|failed to pull image|invalidimagename|exec format error|errimageneverpull")
+        .advise(
+            FixWiring,
+            "the pod's image cannot be pulled or run. Check `backup.image`, its pull Secret and the node's architecture",
+        ),
+    // A denied request for pods comes from the user's `kubectl`.
+    cause("rights", ClusterWiring, Certain, LIBRARIES)
+        .phrases("is forbidden: user|error looking up service account")
+        .without("error from server (")
+        .advise(
+            FixWiring,
+            "a ServiceAccount is missing or lacks a right. Apply the RBAC manifests of this operator version",
+        ),
+    cause("invalid-job", ClusterWiring, Certain, BUG_REPORTS)
+        .phrases("is invalid:")
+        .with("job.batch|jobs.batch|deployment.apps|persistentvolumeclaim|pod \"")
+        .advise(
+            FixWiring,
+            "the API server rejects an object that the operator creates. Correct the field that the message names, or \
+             upgrade the operator",
+        ),
+    cause("pod-security", ClusterWiring, Certain, LIBRARIES)
+        .phrases("violates podsecurity|security context constraint|has runasnonroot")
+        .advise(
+            FixWiring,
+            "the namespace's security policy rejects the pod. Set the storage's `containerSecurityContext` and \
+             `podSecurityContext` to what the message demands",
+        ),
+    cause("memory", ClusterWiring, Likely, OPERATOR_CODE)
+        .phrases("oomkilled|out of memory|cannot allocate memory")
+        .advise(
+            FixWiring,
+            "a container ran out of memory. Raise its limit: the storage's `resources` for a backup, `pitr.resources` \
+             for the binlog collector, `pxc.resources` for a database node",
+        ),
+    cause("file-permissions", ClusterWiring, Likely, BUG_REPORTS)
+        .phrases(": permission denied|read-only file system|operation not permitted")
+        .without("dial tcp|://|process completed with error")
+        .advise(
+            FixWiring,
+            "the pod may not use a file or volume. Check the volume's owner and permissions, and the storage's \
+             `podSecurityContext.fsGroup` and `containerSecurityContext`",
+        ),
+    cause("missing-program", ClusterWiring, Likely, BUG_REPORTS)
+        .phrases("command not found|executable file not found|.sh: no such file|unbound variable|unknown option|unknown variable")
+        .without("access_key")
+        .advise(
+            FixWiring,
+            "a script, program or option is missing in the image. Use the `backup.image` and `crVersion` that belong \
+             to the operator's version, and check `containerOptions`",
+        ),
+];
+
+const ADVICE_DATABASE_DISK: &str = "a disk of the database is full. Enlarge its volume or purge old binlogs; the backup storage is not the cause";
+
+/// The errors with which a storage client rejects its own settings or credentials.
+pub(super) static CLIENT_SETTINGS: &[Signature] = &[
+    cause("web-identity", ClusterWiring, Likely, LIBRARIES)
+        .phrases("accessdenied|not authorized|invalididentitytoken|403|400|401")
+        .step(Step::AssumeRole)
+        .advise(
+            FixWiring,
+            "the pod got no credentials for its identity, so no request reached the storage. Check that the IAM role's \
+             trust policy admits this ServiceAccount and namespace, and that the cluster's OIDC provider is registered",
+        ),
+    cause("no-credentials", SecretMissing, Certain, OPERATOR_DOCS).phrases(
+        "unable to locate credentials|nocredentialserror|partial credentials found|nocredentialproviders|\
+         non-empty access key|no valid providers in chain|static credentials are empty|key is not specified",
+    ),
+    cause("empty-variable", SecretMissing, Certain, LIBRARIES)
+        .phrases("access_key_id|secret_access_key|azure_access_key")
+        .with("is not set|should not be empty|unbound variable|required environment variable"),
+    cause("malformed-key", ClusterWiring, Likely, BUG_REPORTS)
+        .phrases("invalid header field value|invalid header value|invalid leading whitespace|illegal base64 data")
+        .advise(
+            FixWiring,
+            "the key in the Secret is malformed, so no request left the pod. It usually ends in a newline: encode the \
+             same key again with `echo -n`",
+        ),
+    cause("endpoint-form", ClusterWiring, Certain, OPERATOR_CODE)
+        .phrases(
+            "invalid endpoint|fully qualified paths|unsupported protocol scheme|url using bad/illegal format|\
+             does not follow ip address or domain name standards|too many colons in address|first path segment in url",
+        )
+        .advise_repair(
+            Setting::Endpoint,
+            None,
+            "the endpoint is malformed. Write `endpointUrl` as `https://HOST[:PORT]`, without a path or bucket",
+        ),
+    cause("endpoint-form", ClusterWiring, Certain, OPERATOR_CODE)
+        .codes("InvalidBucketName")
+        .phrases(
+            "invalid bucket name|parameter validation failed|is not a valid bucket|bucket name cannot|\
+             bucket name contains invalid|bucket is not specified",
+        )
+        .advise(
+            FixWiring,
+            "the bucket's name is not valid. Write `s3.bucket` as `BUCKET` or `BUCKET/PREFIX`, in lower case and without \
+             `s3://`, and keep the bucket out of `endpointUrl`",
+        ),
+    cause("ca-file", ClusterWiring, Certain, LIBRARIES)
+        .phrases(
+            "could not find a suitable tls ca certificate bundle|problem with the ssl ca cert|read ca bundle file|\
+             failed to append certs from pem",
+        )
+        .advise_repair(
+            Setting::CaBundle,
+            None,
+            "the CA file is missing or holds no certificate. Point `s3.caBundle` at a Secret and key with the CA in PEM form",
+        ),
+    cause("leftover", ClusterWiring, Likely, OPERATOR_CODE)
+        .phrases("error: backup named")
+        .with("already exists")
+        .advise(
+            FixWiring,
+            "the destination already holds a backup of this name. An earlier attempt failed and could not be deleted, \
+             or two clusters share the folder. Read the log of the Job's first pod, and check that the key may delete",
+        ),
+];

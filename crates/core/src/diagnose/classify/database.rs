@@ -1,0 +1,111 @@
+//! Errors of the database, of Galera and of `xtrabackup`. Another storage would not help with any of
+//! them.
+
+use crate::diagnose::cause::Cause::{ClientTimeout, DatabaseSide};
+use crate::diagnose::cause::Confidence::{Certain, Likely, Possible};
+use crate::diagnose::cause::Remedy::{LookAtDatabase, TakeBackup};
+use crate::diagnose::signature::source::{BUG_REPORTS, LIBRARIES, OPERATOR_DOCS};
+use crate::diagnose::signature::{Signature, cause};
+use crate::model::setting::Setting;
+
+pub(super) static SIGNATURES: &[Signature] = &[
+    cause("no-primary", DatabaseSide, Certain, BUG_REPORTS)
+        .phrases(
+            "failed to reach primary view|failed to open gcomm backend|failed to open channel|\
+             has not yet prepared node for application use|no active nodes",
+        )
+        .advise(
+            LookAtDatabase,
+            "the backup could not join the Galera cluster. Check that the cluster has a primary component, and that \
+             the backup pod reaches the nodes on port 4567 with the cluster's TLS certificates",
+        ),
+    cause("collector-database", DatabaseSide, Likely, BUG_REPORTS)
+        .phrases("can't find host")
+        .advise(
+            LookAtDatabase,
+            "the binlog collector found no `Synced` database node. That passes by itself if the only node is the \
+             donor of a running backup; otherwise, check the state of the nodes",
+        ),
+    cause("mysql", DatabaseSide, Certain, LIBRARIES)
+        .phrases("access denied for user|command denied to user|access denied; you need")
+        .advise(
+            LookAtDatabase,
+            "MySQL refuses the user that the message names. Grant it the missing privilege, or make its password match \
+             the cluster's Secret; the storage's key is not involved",
+        ),
+    cause("binlog-functions", DatabaseSide, Certain, BUG_REPORTS)
+        .phrases("binlog_utils_udf|_by_binlog does not exist|install component")
+        .advise(
+            LookAtDatabase,
+            "the binlog collector cannot use the database's binlog UDF plugin or component, so it uploads no binlogs. \
+             Check that the database image has `binlog_utils_udf`, and that the operator supports this MySQL version",
+        ),
+    cause("mysql", DatabaseSide, Certain, LIBRARIES)
+        .phrases(
+            "lost connection to mysql|mysql server has gone away|can't connect to mysql|can't connect to local mysql|\
+             failed to connect to mysql|driver: bad connection|invalid connection|too many connections",
+        )
+        .advise(
+            LookAtDatabase,
+            "the connection to MySQL failed or was lost. Check the node for restarts, lack of memory, its connection \
+             limit and its timeouts",
+        ),
+    cause("mysql", DatabaseSide, Certain, LIBRARIES)
+        .phrases("mysqlbinlog: [error]|mysqlbinlog error")
+        .advise(
+            LookAtDatabase,
+            "`mysqlbinlog` cannot read a binlog from the database. If the file is corrupt or purged, take a full backup, \
+             because point-in-time recovery cannot pass it",
+        ),
+    cause("xtrabackup", DatabaseSide, Certain, LIBRARIES)
+        .phrases("log block numbers mismatch|log copying being too slow|could not find redo log file|log has wrapped around")
+        .advise(
+            LookAtDatabase,
+            "the database overwrote its redo log before `xtrabackup` had copied it. Enlarge the redo log, back up under \
+             less write load, or pass `--register-redo-log-consumer`; a newer `xtrabackup` version may also help",
+        ),
+    cause("xtrabackup", DatabaseSide, Certain, LIBRARIES)
+        .phrases("unsupported redo log|unknown redo log format|unsupported server version|can only perform backups")
+        .advise(
+            LookAtDatabase,
+            "this `xtrabackup` does not support the database's version. Upgrade to images of the same MySQL version",
+        ),
+    cause("xtrabackup", DatabaseSide, Certain, LIBRARIES)
+        .phrases(
+            "lock wait timeout exceeded|unable to obtain lock|table definition has changed|ddl operation has been performed|\
+             deadlock found",
+        )
+        .advise(
+            LookAtDatabase,
+            "a long query or a schema change (DDL) conflicts with the backup's lock. Run the backup at another time",
+        ),
+    cause("xtrabackup", DatabaseSide, Certain, LIBRARIES)
+        .phrases("innodb: operating system error|database page corruption|failed to execute query"),
+    cause("keyring", DatabaseSide, Likely, BUG_REPORTS)
+        .phrases("keyring")
+        .with("could not|failed|error|cannot|unable")
+        .advise(
+            LookAtDatabase,
+            "the database or `xtrabackup` cannot use its keyring. Check Vault, its token and the cluster's `vaultSecretName`",
+        ),
+    // A donor whose disk is busy answers its probe too late.
+    cause("killed-by-probe", DatabaseSide, Likely, BUG_REPORTS)
+        .phrases("liveness probe failed|failed liveness probe")
+        .with("pxc|mysql")
+        .advise(
+            LookAtDatabase,
+            "a database node is restarted by its liveness probe, often while it is the donor of a backup. Raise \
+             `timeoutSeconds` and `failureThreshold` in `pxc.livenessProbes`",
+        ),
+    cause("gap", DatabaseSide, Possible, OPERATOR_DOCS)
+        .phrases("gap detected in|couldn't find the binlog that contains gtid set")
+        .advise(
+            TakeBackup,
+            "the database purged binlogs before the collector had uploaded them, so point-in-time recovery has a gap. \
+             Take a full backup. Before operator 1.20.0, a gap can be reported falsely (K8SPXC-1822)",
+        ),
+    cause("own-deadline", ClientTimeout, Likely, OPERATOR_DOCS)
+        .phrases("context deadline exceeded|signal: killed")
+        .with("mysqlbinlog")
+        .advise_repair(Setting::CollectorTimeout, Some("3600"), super::transport::ADVICE_COLLECTOR_TIMEOUT),
+];

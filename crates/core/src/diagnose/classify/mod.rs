@@ -1,0 +1,84 @@
+//! Assigns each parsed line to one signature (a class of lines with a meaning and advice).
+//!
+//! The system that the client was talking to selects the tables, and the first matching row wins.
+//! An error that matches no row still gets a class, from its parsed parts.
+
+mod cluster;
+mod database;
+mod known_bugs;
+mod operator;
+mod recorded;
+mod s3;
+mod script;
+#[cfg(test)]
+mod tests;
+mod transport;
+mod unknown;
+
+use super::parse::{ParsedLine, Peer};
+use super::signature::Signature;
+
+static ALL_TABLES: [&[Signature]; 11] = [
+    script::NORMAL_LINES,
+    script::CLOSING_LINES,
+    script::SUMMARIES,
+    known_bugs::SIGNATURES,
+    operator::SIGNATURES,
+    cluster::SIGNATURES,
+    cluster::CLIENT_SETTINGS,
+    database::SIGNATURES,
+    transport::SIGNATURES,
+    s3::SIGNATURES,
+    recorded::SIGNATURES,
+];
+
+/// Returns the signature of a line, or `None` if the line does not matter for a diagnosis.
+pub(super) fn classify(line: &ParsedLine) -> Option<&'static Signature> {
+    let for_peer: &[&[Signature]] = match line.peer {
+        Peer::Storage => &[
+            cluster::CLIENT_SETTINGS,
+            transport::SIGNATURES,
+            s3::SIGNATURES,
+        ],
+        Peer::Database => &[database::SIGNATURES],
+        Peer::Kubernetes => &[],
+        Peer::Unknown => &[
+            cluster::CLIENT_SETTINGS,
+            database::SIGNATURES,
+            transport::SIGNATURES,
+            s3::SIGNATURES,
+        ],
+    };
+    // A response is a reason in itself, and may quote the errors of the server's own disks and pods.
+    let (for_cluster, without_reason): (&[&[Signature]], &[&[Signature]]) = match line.response {
+        Some(_) => (&[], &[]),
+        None => (
+            &[cluster::SIGNATURES],
+            &[script::CLOSING_LINES, script::SUMMARIES],
+        ),
+    };
+
+    [
+        script::NORMAL_LINES,
+        known_bugs::SIGNATURES,
+        operator::SIGNATURES,
+    ]
+    .iter()
+    .chain(for_cluster)
+    .chain(for_peer)
+    .chain(without_reason)
+    .copied()
+    .flatten()
+    .find(|signature| signature.pattern.matches(line))
+    .or_else(|| unknown::classify(line))
+}
+
+/// Returns the signatures of all tables.
+pub(super) fn signatures() -> impl Iterator<Item = &'static Signature> {
+    ALL_TABLES.into_iter().flatten()
+}
+
+/// Returns the signature for a state that leeward has observed itself.
+pub(super) fn find_by_id(id: &str) -> Option<&'static Signature> {
+    signatures().find(|signature| signature.id == id)
+}

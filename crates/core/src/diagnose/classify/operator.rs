@@ -1,0 +1,64 @@
+//! The states in which the operator holds a backup back, as its log and a Backup's status name them.
+
+use crate::diagnose::advice::Check;
+use crate::diagnose::cause::Cause::{BackupWaiting, DatabaseSide};
+use crate::diagnose::cause::Confidence::{Certain, Likely, Possible};
+use crate::diagnose::cause::Remedy::{LookAtDatabase, Wait};
+use crate::diagnose::signature::LineMeaning::Failed;
+use crate::diagnose::signature::source::{OPERATOR_CODE, OPERATOR_DOCS};
+use crate::diagnose::signature::{Signature, cause, signature};
+
+pub(super) static SIGNATURES: &[Signature] = &[
+    cause("not-ready", DatabaseSide, Certain, OPERATOR_CODE)
+        .phrases(
+            "cluster is not ready|scheduled backup is not created|no ready pxc|\
+             must be true to run backup on cluster with status",
+        )
+        .advise(
+            LookAtDatabase,
+            "the operator starts no backup until the cluster is `ready`. Find the pod that is not: a database node, a \
+             proxy or the binlog collector. `unsafeFlags.backupIfUnhealthy` allows a backup from one ready node",
+        ),
+    cause("suspended", DatabaseSide, Likely, OPERATOR_CODE)
+        .phrases("suspending backup job|suspended deadline seconds exceeded|didn't resume in suspendeddeadline")
+        .advise(
+            LookAtDatabase,
+            "the operator suspends a backup while a database node is not ready, and fails it after \
+             `suspendedDeadlineSeconds`. Find out why the node restarts; the backup's load may fail its probes",
+        ),
+    cause("waits-for-lock", BackupWaiting, Possible, OPERATOR_CODE)
+        .phrases("another backup is holding the lock|backup already running|backup is already running")
+        .advise(
+            Wait,
+            "with `allowParallel: false`, a backup starts when the running one has ended. If that one hangs, diagnose \
+             it and then delete it. Before operator 1.16.0, a failed Job also blocks until it is deleted (K8SPXC-1416)",
+        ),
+    cause("waits-for-restore", BackupWaiting, Likely, OPERATOR_CODE)
+        .phrases("concurrent restore job")
+        .advise(
+            Wait,
+            "another Restore of this cluster has not ended. Wait for it, or delete it if it hangs, then create this \
+             one again",
+        ),
+    signature("deadline", Failed, OPERATOR_DOCS)
+        .phrases("starting deadline seconds exceeded|didn't start in startingdeadline")
+        .advise_check(
+            Check::Cluster,
+            "the backup waited longer than `startingDeadlineSeconds`, for the lock of another backup or for the \
+             cluster to be `ready`; it sent no request to the storage. Check both, or raise the deadline",
+        ),
+    signature("deadline", Failed, OPERATOR_DOCS)
+        .phrases("running deadline seconds exceeded|running deadline exceeded|didn't start running in")
+        .advise_check(
+            Check::Cluster,
+            "the backup's pod did not start within `runningDeadlineSeconds`; it sent no request to the storage. The \
+             pod's events show why: its image, its Secret, its volume or scheduling",
+        ),
+    signature("deadline", Failed, OPERATOR_DOCS)
+        .phrases("job was active longer than specified deadline")
+        .advise_check(
+            Check::Cluster,
+            "the Job ran longer than `activeDeadlineSeconds`. Its pod's log shows whether it hung; if it was only \
+             slow, raise the deadline",
+        ),
+];

@@ -1,0 +1,157 @@
+//! The lines that frame a backup's log: normal output, and the lines that report a failure without
+//! its reason.
+
+use crate::diagnose::advice::Check;
+use crate::diagnose::cause::Cause::{BufferFull, DatabaseSide};
+use crate::diagnose::cause::Confidence::{Likely, Possible};
+use crate::diagnose::cause::Remedy::LookAtDatabase;
+use crate::diagnose::signature::LineMeaning::{
+    Connected, Failed, FalseAlarm, ManualCommand, ScriptCommand, Succeeded, UploadAbandoned,
+};
+use crate::diagnose::signature::Specificity::{Closing, Summary};
+use crate::diagnose::signature::source::{BUG_REPORTS, LIBRARIES, OPERATOR_CODE, OPERATOR_DOCS};
+use crate::diagnose::signature::{Signature, cause, signature};
+
+/// Lines that report no failure, whatever else they contain.
+pub(super) static NORMAL_LINES: &[Signature] = &[
+    // The name of a table or file could match any other signature.
+    signature("file-names", FalseAlarm, OPERATOR_DOCS).phrases(
+        "successfully deleted chunk|successfully downloaded chunk|ms before retrying|\
+         streaming ./|] done:|streaming <stdin>",
+    ),
+    // The scripts run with `set -x`, so their commands appear in the log.
+    signature("trace", FalseAlarm, LIBRARIES).phrases("+ grep |+ sed |+ trap "),
+    signature("scripted", ScriptCommand, OPERATOR_DOCS).phrases("+ mc -c |+ aws "),
+    signature("typed", ManualCommand, LIBRARIES)
+        .phrases("aws s3 |aws s3api |aws --endpoint|aws --profile")
+        .without("error"),
+    signature("expected", FalseAlarm, OPERATOR_DOCS)
+        .phrases("backup is incomplete|backup doesn't contain last file with prefix")
+        .advise_check(
+            Check::BackupLogs,
+            "`backup is incomplete` is harmless here: every run prints it after the small `sst_info` upload. If \
+             the backup failed, the reason is near the end of the pod's log",
+        ),
+    // The collector and the scripts ask for objects that need not exist.
+    signature("expected", FalseAlarm, OPERATOR_DOCS)
+        .phrases("warning: cache file|object does not exist|error: context canceled"),
+    // The operator retries after a conflicting update.
+    signature("expected", FalseAlarm, OPERATOR_CODE).phrases("the object has been modified"),
+    signature("first-consumer", FalseAlarm, OPERATOR_CODE)
+        .phrases("waitforfirstconsumer|waiting for first consumer|externalprovisioning")
+        .without("failedscheduling|provisioningfailed"),
+    signature("connected", Connected, OPERATOR_DOCS).phrases("xbcloud: successfully connected"),
+    // `Upload completed` is no success, because `sst_info` is uploaded before the data.
+    signature("succeeded", Succeeded, OPERATOR_CODE)
+        .phrases("backup was finished successfully|[info] backup finished|backup created successfully"),
+];
+
+const ADVICE_BROKEN_TRANSFER: &str = "the transfer from the donor node broke, and the storage reported no error. Check the \
+     donor pod for restarts, failed probes and lack of memory, and read its `/var/lib/mysql/innobackup.backup.log`. A \
+     NetworkPolicy or a service mesh must let the donor reach the backup pod on port 4444";
+
+/// The lines with which a backup script, garbd or a Job ends after any error. Those with a cause
+/// count only if no error precedes them.
+pub(super) static CLOSING_LINES: &[Signature] = &[
+    // Hanging uploads also occupy donor nodes (docs/operator.md 12.29).
+    cause("no-donor", DatabaseSide, Likely, OPERATOR_DOCS)
+        .phrases("cannot find node for backup|cannot get cluster size")
+        .specificity(Closing)
+        .advise(
+            LookAtDatabase,
+            "no database node could serve as the donor. Check that the nodes are `Synced`, that no other backup or \
+             state transfer occupies them, and that the user `xtrabackup` can log in",
+        ),
+    cause("sst", DatabaseSide, Likely, OPERATOR_DOCS)
+        .phrases(
+            "donor disappeared|sst request failure|sst request failed|donor is no longer in the cluster|\
+             state transfer request failed|will never receive state",
+        )
+        .specificity(Closing)
+        .advise(LookAtDatabase, ADVICE_BROKEN_TRANSFER),
+    cause("cut-stream", DatabaseSide, Likely, OPERATOR_CODE)
+        .phrases("maybe the donor interrupted the connection|sst file not found")
+        .specificity(Closing)
+        .advise(LookAtDatabase, ADVICE_BROKEN_TRANSFER),
+    // The stream from the donor breaks when either end of it exits.
+    cause("broken-stream", DatabaseSide, Possible, BUG_REPORTS)
+        .phrases("broken pipe|connection reset by peer|xb_stream_")
+        .with("socat[|xtrabackup: |[xtrabackup]|xb_stream_")
+        .without("://")
+        .specificity(Closing)
+        .advise(LookAtDatabase, ADVICE_BROKEN_TRANSFER),
+    cause("generic-failure", DatabaseSide, Possible, OPERATOR_DOCS)
+        .phrases("backup was unsuccessful: generic failure|garbd exited with|socat(1) failed")
+        .specificity(Closing)
+        .advise(
+            LookAtDatabase,
+            "the script prints this line after any failure. If the lines before it name none, read the donor node's \
+             log and its `/var/lib/mysql/innobackup.backup.log`",
+        ),
+    cause("socat-2", BufferFull, Likely, OPERATOR_DOCS)
+        .phrases("socat(2) failed")
+        .specificity(Closing),
+    cause("empty-backup", BufferFull, Possible, OPERATOR_DOCS)
+        .phrases("backup is empty|empty backup")
+        .specificity(Closing)
+        .advise_check(
+            Check::BackupLogs,
+            "the script found no backup data, which follows any failed transfer or upload. Look for an error earlier \
+             in the log; if the backup goes to a volume, check its free space",
+        ),
+    signature("unsuccessful", Failed, OPERATOR_CODE)
+        .phrases(
+            "backup was unsuccessful|backup was finished unsuccess|process completed with error|\
+             exception in creating receive loop|state: failed|command terminated with exit code",
+        )
+        .specificity(Closing),
+];
+
+/// The lines with which a client or the operator reports an error, if they lack its reason.
+pub(super) static SUMMARIES: &[Signature] = &[
+    signature("gave-up", UploadAbandoned, OPERATOR_DOCS)
+        .phrases("failed to upload chunk|no more retries for")
+        .specificity(Summary)
+        .advise_check(
+            Check::WriteProbe,
+            "xbcloud gave up an upload, and the log does not show why. A probe that writes shows whether the storage \
+             accepts uploads",
+        ),
+    // xbcloud also prints these if its input ends early.
+    signature("gave-up", UploadAbandoned, OPERATOR_DOCS)
+        .phrases("xbcloud: upload failed|xbcloud: delete failed|xbcloud: download failed")
+        .specificity(Closing),
+    signature("xbcloud-probe", Failed, OPERATOR_DOCS)
+        .phrases("probe failed.|please check your credentials and endpoint settings")
+        .specificity(Summary)
+        .advise_check(
+            Check::ProbeWithKey,
+            "xbcloud prints this for any failure of its first request, without the reason: a refused key, a policy, \
+             the region or the endpoint. A probe with the key that backups use shows which. xbcloud before 8.0.9 \
+             also fails so with a working key (PXB-1978)",
+        ),
+    // With the feature gate `XtrabackupSidecar`, the Job only asks a database pod to upload.
+    signature("sidecar", Failed, OPERATOR_CODE)
+        .phrases("failed to receive response: %w|failed to create backup: %w")
+        .specificity(Summary)
+        .advise_check(
+            Check::SidecarLog,
+            "this backup ran inside a database pod, and the log of that pod's container `xtrabackup` has the cause",
+        ),
+    signature("collector-gone", Failed, OPERATOR_CODE)
+        .phrases("no binlog collector pods|exec binlog collector pod")
+        .specificity(Closing)
+        .advise_check(
+            Check::Cluster,
+            "the operator cannot reach the binlog collector. Its pod and the log of its previous run show why",
+        ),
+    signature("collector-gone", Failed, OPERATOR_CODE)
+        .phrases(
+            "backofflimitexceeded|specified backoff limit|crashloopbackoff|back-off restarting failed container",
+        )
+        .specificity(Closing)
+        .advise_check(
+            Check::Cluster,
+            "a pod keeps failing, and only its own log has the reason",
+        ),
+];

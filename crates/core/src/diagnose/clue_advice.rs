@@ -1,0 +1,69 @@
+//! Derives the advice for a cause from the error that shows it best.
+
+use super::advice::Advice;
+use super::cause::{Cause, Remedy, Side};
+use super::endpoint_mistakes::advice_for_address;
+use super::line_subject::Relevance;
+use super::probe::is_probe;
+use super::ranking::Clue;
+use super::signature::LineMeaning;
+use crate::model::region::expected_region;
+use crate::model::setting::Setting;
+
+const ADVICE_GATEWAY_TIMEOUT: &str = "a proxy or load balancer timed out after the storage had accepted parts of this \
+     upload, so the storage is up. Raise the proxy's timeout";
+
+/// Returns the advice for `clue`, which is the strongest of `all_clues` for its cause.
+pub(super) fn advise(clue: &Clue<'_>, all_clues: &[Clue<'_>]) -> Advice {
+    let cause = clue.meaning.cause;
+    let is_probed = all_clues.iter().any(|other| is_probe(&other.log.name));
+    // If several hosts fail, the address of one does not explain it.
+    let mut hosts = all_clues
+        .iter()
+        .filter_map(|other| other.sighting.subject.host());
+    let has_one_host = hosts.all(|host| Some(host) == clue.sighting.subject.host());
+    let mut advice = specific_advice(clue)
+        .or_else(|| advice_for_address(cause, clue.sighting).filter(|_| has_one_host))
+        .unwrap_or_else(|| cause.into());
+
+    // The advice asks for a check that the probe has already made.
+    if is_probed && advice.check.take().is_some() && cause.is_connection_failure() {
+        return cause.into();
+    }
+    if let Some(repair) = &mut advice.repair
+        && repair.field == Setting::Region
+    {
+        repair.value = expected_region(&clue.sighting.latest_line.text);
+    }
+    advice
+}
+
+fn specific_advice(clue: &Clue<'_>) -> Option<Advice> {
+    let (cause, sighting) = (clue.meaning.cause, clue.sighting);
+    let from_signature = sighting.signature.advice.map(Advice::from);
+    let is_signatures_cause = match sighting.signature.meaning {
+        LineMeaning::Cause(own_cause, _) => own_cause == cause,
+        meaning => meaning == LineMeaning::ConnectionBroke && cause.side() == Side::Storage,
+    };
+
+    match (cause, clue.meaning.relevance) {
+        (Cause::ConnectionLost, _) if sighting.latest_line.fields.status.is_some() => {
+            Some(Advice {
+                remedy: Remedy::FixWiring,
+                text: ADVICE_GATEWAY_TIMEOUT.to_owned(),
+                ..cause.into()
+            })
+        }
+        // The earlier uploads already show what a check would.
+        (Cause::ConnectionLost, _) => from_signature.filter(|advice| advice.check.is_none()),
+        _ if is_signatures_cause && from_signature.is_some() => from_signature,
+        (Cause::DatabaseSide | Cause::ClusterWiring, Relevance::Service(service)) => Some(Advice {
+            text: format!(
+                "{} fails, not the storage. Check it and the network path to it",
+                service.name
+            ),
+            ..cause.into()
+        }),
+        _ => None,
+    }
+}

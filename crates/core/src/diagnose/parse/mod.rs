@@ -1,0 +1,147 @@
+//! Splits a log line into the parts of an error: the client that wrote it, the step that failed,
+//! and the HTTP status, error code and message of the server's response.
+//!
+//! Parsing states only what the line says. [`super::classify`] decides what that means.
+
+mod client;
+mod response;
+mod s3_messages;
+mod severity;
+mod step;
+#[cfg(test)]
+mod tests;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::line_text::{contains_any, without_names};
+use super::log_metadata::strip_metadata;
+pub use client::Client;
+pub(super) use severity::ERROR_MARKERS;
+use step::FailedStep;
+pub use step::Step;
+
+/// The operator appends a stack trace to an error, in one of these JSON fields.
+const STACK_TRACE_FIELDS: [&str; 2] = ["\"errorVerbose\"", "\"stacktrace\""];
+/// Phrases that identify the database or its replication.
+const DATABASE_MARKERS: &str = ":3306|:33060|:33062|:4444|:4567|:4568|gcomm|garbd|gu_|tcp://|asio|wsrep|socat[|ssl_accept|\
+     -pxc-unready|-pxc-0|-pxc-1|-pxc-2|-pxc-3|-pxc-4|@tcp(|mysqld|mysql server|to mysql|lock tables";
+/// Phrases that identify the Kubernetes API, the kubelet or a webhook.
+const KUBERNETES_MARKERS: &str = "/api/v1|/apis/|kubernetes.default|webhook|leader election|leaderelection|:10250|:6443|\
+     is forbidden:|error from server|etcdserver:";
+
+/// The structured parts of an error. A part is absent if the line does not have it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ErrorFields {
+    /// The program or library that wrote the line.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client: Option<Client>,
+    /// What the client was doing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub step: Option<Step>,
+    /// The HTTP status of the response.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub status: Option<u16>,
+    /// The S3 error code. If the client prints only the message, the code of that message.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub code: Option<String>,
+}
+
+impl ErrorFields {
+    pub(super) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+/// The system that the client was talking to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Peer {
+    Storage,
+    Database,
+    Kubernetes,
+    Unknown,
+}
+
+/// A log line, split into its parts.
+#[derive(Debug)]
+pub(super) struct ParsedLine {
+    pub(super) fields: ErrorFields,
+    pub(super) peer: Peer,
+    /// The line in lower case, without metadata, URLs and stack trace.
+    pub(super) text: String,
+    /// If the line quotes an HTTP response, its message in lower case. Unlike `text`, it lacks the
+    /// names of buckets and objects that clients print before it.
+    pub(super) response: Option<String>,
+    /// Whether the line reports a failure, by its log level or its wording.
+    pub(super) is_error: bool,
+    /// Whether the binlog collector wrote the line, which may quote another client's error.
+    pub(super) is_from_collector: bool,
+}
+
+impl ParsedLine {
+    pub(super) fn parse(line: &str) -> Self {
+        let original = without_names(&strip_metadata(without_stack_trace(line)));
+        // ASCII case mapping keeps the byte offsets of both strings equal.
+        let text = original.to_ascii_lowercase();
+
+        let client = Client::detect(&original, &text);
+        let failed_step = FailedStep::find(&original, &text);
+        let step = failed_step.map(|found| found.step);
+        let mut peer = identify_peer(&text, client, step);
+
+        let mut fields = ErrorFields {
+            client,
+            step,
+            ..ErrorFields::default()
+        };
+        let mut response = None;
+        if matches!(peer, Peer::Storage | Peer::Unknown)
+            && let Some(found) = response::parse(&original, &text, client, failed_step)
+        {
+            (fields.status, fields.code) = (found.status, found.code);
+            response = Some(text[found.message_start..].to_owned());
+            peer = Peer::Storage;
+        }
+
+        Self {
+            is_error: severity::is_error(&original, &text),
+            is_from_collector: client::is_collector_line(&original, &text),
+            fields,
+            peer,
+            text,
+            response,
+        }
+    }
+}
+
+/// Returns the lower-case phrases by which the parser recognizes a response in a line that has no
+/// error marker.
+pub(super) fn response_phrases() -> impl Iterator<Item = String> {
+    s3_messages::phrases().chain(response::phrases())
+}
+
+fn without_stack_trace(line: &str) -> &str {
+    let starts = STACK_TRACE_FIELDS
+        .iter()
+        .filter_map(|field| line.find(field));
+    // In some formats, the stack trace comes before the error.
+    starts
+        .min()
+        .filter(|start| !line[*start..].contains("\"error\":"))
+        .map_or(line, |start| &line[..start])
+}
+
+/// A client's own format is the strongest evidence, then the failed step, then an address.
+fn identify_peer(text: &str, client: Option<Client>, step: Option<Step>) -> Peer {
+    let has_url = text.contains("http://") || text.contains("https://");
+    match (client, step) {
+        (Some(client), _) if client.is_storage_client() => Peer::Storage,
+        _ if contains_any(text, KUBERNETES_MARKERS) => Peer::Kubernetes,
+        (Some(Client::Mysql), _) => Peer::Database,
+        (_, Some(Step::QueryDatabase)) if !has_url => Peer::Database,
+        (_, Some(_)) => Peer::Storage,
+        _ if has_url => Peer::Storage,
+        _ if contains_any(text, DATABASE_MARKERS) => Peer::Database,
+        _ => Peer::Unknown,
+    }
+}

@@ -1,0 +1,114 @@
+//! Finds the few lines of a log that are worth parsing, in one pass over its bytes.
+//!
+//! A *trigger* is a phrase that makes a line a candidate: a word that marks an error, a known S3
+//! code or message, or a phrase of a signature.
+
+use std::sync::LazyLock;
+
+use aho_corasick::{AhoCorasick, AhoCorasickKind, Input};
+
+use super::classify::signatures;
+use super::line_subject::SERVICES;
+use super::parse::{ERROR_MARKERS, response_phrases};
+use super::uploads::UploadKind;
+
+const UPLOAD_PHRASES: [(&str, UploadKind); 3] = [
+    ("successfully wrote binlog file", UploadKind::Binlog),
+    ("successfully uploaded chunk", UploadKind::Chunk),
+    ("upload completed", UploadKind::Chunk),
+];
+
+/// Its first patterns are the `UPLOAD_PHRASES`. A DFA searches fastest, which suits whole logs.
+static TRIGGERS: LazyLock<AhoCorasick> = LazyLock::new(|| {
+    let general = UPLOAD_PHRASES
+        .iter()
+        .map(|(phrase, _)| *phrase)
+        .chain(ERROR_MARKERS.split('|'));
+    // A phrase that contains an error marker would only make the automaton larger.
+    let specific = specific_phrases().filter(|phrase| {
+        !ERROR_MARKERS
+            .split('|')
+            .any(|marker| phrase.contains(marker))
+    });
+    automaton(
+        general.map(str::to_owned).chain(specific),
+        AhoCorasickKind::DFA,
+    )
+});
+static UPLOADS: LazyLock<AhoCorasick> = LazyLock::new(|| {
+    let phrases = UPLOAD_PHRASES
+        .iter()
+        .map(|(phrase, _)| (*phrase).to_owned());
+    automaton(phrases, AhoCorasickKind::DFA)
+});
+/// An NFA builds faster, which suits the few lines that these two search.
+static SPECIFIC_PHRASES: LazyLock<AhoCorasick> =
+    LazyLock::new(|| automaton(specific_phrases(), AhoCorasickKind::ContiguousNFA));
+static KNOWN_PHRASES: LazyLock<AhoCorasick> = LazyLock::new(|| {
+    let patterns = signatures().map(|signature| &signature.pattern);
+    let phrases = patterns
+        .flat_map(|pattern| [pattern.phrases, pattern.required, pattern.excluded])
+        .chain(SERVICES.iter().map(|service| service.phrases))
+        .flat_map(|phrases| phrases.split_terminator('|'))
+        .map(str::to_owned);
+    automaton(
+        phrases.chain(response_phrases()),
+        AhoCorasickKind::ContiguousNFA,
+    )
+});
+
+/// A trigger in a block of lines.
+pub(super) struct Trigger {
+    pub(super) offset: usize,
+    /// Set if the trigger is the message of a successful upload. A log may consist almost entirely of those.
+    pub(super) upload: Option<UploadKind>,
+}
+
+/// Returns the next trigger at or after `from`.
+pub(super) fn find_trigger(block: &[u8], from: usize) -> Option<Trigger> {
+    let hit = TRIGGERS.find(Input::new(block).span(from..block.len()))?;
+    Some(Trigger {
+        offset: hit.start(),
+        upload: UPLOAD_PHRASES
+            .get(hit.pattern().as_usize())
+            .map(|(_, kind)| *kind),
+    })
+}
+
+/// Returns what `line` has uploaded, if it reports a successful upload.
+pub(super) fn find_upload(line: &[u8]) -> Option<UploadKind> {
+    let (_, kind) = UPLOAD_PHRASES[UPLOADS.find(line)?.pattern().as_usize()];
+    Some(kind)
+}
+
+/// Returns the offset of the most telling part of a line: a known phrase, or else an error marker.
+pub(super) fn find_reason(line: &str) -> Option<usize> {
+    let known = SPECIFIC_PHRASES.find(line).map(|hit| hit.start());
+    known.or_else(|| Some(find_trigger(line.as_bytes(), 0)?.offset))
+}
+
+/// Joins two parts of a line with `separator`, and returns whether a known phrase spans the join.
+pub(super) fn has_phrase_across(left: &str, separator: &str, right: &str) -> bool {
+    let line = format!("{left}{separator}{right}");
+    KNOWN_PHRASES
+        .find_overlapping_iter(&line)
+        .any(|hit| hit.start() < left.len() && hit.end() > left.len())
+}
+
+/// Returns the phrases of S3 responses and of all signatures, except those that only suppress
+/// other matches.
+fn specific_phrases() -> impl Iterator<Item = String> {
+    signatures()
+        .filter(|signature| signature.is_evidence())
+        .flat_map(|signature| signature.pattern.phrases.split_terminator('|'))
+        .map(str::to_owned)
+        .chain(response_phrases())
+}
+
+fn automaton(phrases: impl Iterator<Item = String>, kind: AhoCorasickKind) -> AhoCorasick {
+    AhoCorasick::builder()
+        .ascii_case_insensitive(true)
+        .kind(Some(kind))
+        .build(phrases)
+        .expect("the tables have no more phrases than an automaton can hold")
+}

@@ -1,0 +1,92 @@
+//! Scores the advice of `diagnose` on logs from public bug reports whose true cause is known.
+//!
+//! `cargo test --test fast diagnose::public_reports -- --nocapture` prints the scores and each
+//! miss. `tests/fixtures/reports/README.md` describes the labels.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+
+use crate::support::data;
+use crate::support::repo::TestRepo;
+
+/// One row of a table of labels, by column name.
+type Labels = BTreeMap<String, String>;
+
+#[derive(Debug, Default)]
+struct Score {
+    total: usize,
+    right: usize,
+    harmful: usize,
+    misses: Vec<String>,
+}
+
+fn fixtures() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/reports")
+}
+
+fn read_labels(table: &Path) -> Vec<Labels> {
+    let text = std::fs::read_to_string(table).unwrap();
+    let mut rows = text.lines().map(|row| row.split('\t').map(str::to_owned));
+    let columns: Vec<String> = rows.next().unwrap().collect();
+    rows.map(|row| columns.iter().cloned().zip(row).collect())
+        .collect()
+}
+
+/// Diagnoses each log in `folder` that `table` lists.
+fn score(folder: &Path, table: &Path) -> Score {
+    let repo = TestRepo::empty();
+    let mut score = Score::default();
+    for labels in read_labels(table) {
+        let log = folder.join(&labels["file"]);
+        let run = repo.leeward(&[
+            "diagnose",
+            "--log",
+            log.to_str().unwrap(),
+            "--format",
+            "json",
+        ]);
+        let report: Value = serde_json::from_str(&run.stdout).unwrap();
+        let field = |name: &str| report[name].as_str().unwrap();
+
+        let lists_remedy = |column: &str| {
+            labels[column]
+                .split(',')
+                .any(|kind| kind.trim() == field("calls_for"))
+        };
+        let text = format!("{} {}", field("claim"), field("advice")).to_lowercase();
+        let is_concrete = labels["mentions"]
+            .split('|')
+            .any(|word| text.contains(word));
+        let is_right = lists_remedy("right") && is_concrete;
+        let is_harmful = lists_remedy("harmful");
+
+        score.total += 1;
+        score.right += usize::from(is_right);
+        score.harmful += usize::from(is_harmful);
+        if !is_right {
+            let verdict = if is_harmful { "harmful" } else { "miss" };
+            score.misses.push(format!(
+                "{verdict}: {}: {}, {}",
+                labels["file"],
+                field("cause"),
+                field("calls_for")
+            ));
+        }
+    }
+
+    score
+}
+
+#[test_with::path(../shared/data/reports)]
+#[test]
+fn the_reports_that_shaped_the_rules_get_the_right_advice() {
+    let score = score(&data::folder("reports"), &fixtures().join("shared.tsv"));
+    println!("{score:#?}");
+    assert!(
+        score.right * 100 >= score.total * 90 && score.total > 30,
+        "{score:?}"
+    );
+    assert_eq!(score.harmful, 0);
+}
