@@ -26,6 +26,10 @@ rules:
   - apiGroups: ["pxc.percona.com"]
     resources: ["perconaxtradbclusterbackups"]
     verbs: ["list"]
+  # Asked for while the cluster stops, is paused or starts: a restore may be the reason.
+  - apiGroups: ["pxc.percona.com"]
+    resources: ["perconaxtradbclusterrestores"]
+    verbs: ["list"]
   - apiGroups: ["batch"]
     resources: ["jobs"]
     verbs: ["list"]

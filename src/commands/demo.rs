@@ -43,7 +43,9 @@ const VERDICT_TEMPLATE: &str = include_str!("../../overlays/live/verdict.json");
 pub(super) fn run(args: &DemoArgs, now: Timestamp) -> anyhow::Result<CommandOutput> {
     let dir = create_folder(args)?;
     let files: BTreeMap<&str, &str> = REPOSITORY_FILES.into_iter().collect();
-    Repository::create(&dir, &files, "leeward demo", "demo@example.org", now)?;
+    // `diagnose` takes the error for an outage only if the storage is old enough to have worked.
+    let created_at = now.checked_sub(jiff::SignedDuration::from_hours(100 * 24))?;
+    Repository::create(&dir, &files, "leeward demo", "demo@example.org", created_at)?;
 
     // The commands, and those that they suggest, then need no `--repo`.
     std::env::set_current_dir(&dir)

@@ -113,6 +113,14 @@ impl Repository {
             .with_context(|| format!("failed to read the time of commit `{}`", commit.id))
     }
 
+    /// Returns the first parent, or `None` for a root commit and at the boundary of a shallow clone.
+    pub fn previous_commit(&self, commit: &Commit) -> anyhow::Result<Option<Commit>> {
+        let parent = self.read_commit(commit.oid()?)?.parent_ids().next();
+        parent
+            .map(|id| Ok(Commit::from_raw(&self.read_commit(id)?)))
+            .transpose()
+    }
+
     /// Returns the best common ancestor, or `None` if the histories are unrelated.
     pub fn merge_base(&self, first: &Commit, second: &Commit) -> anyhow::Result<Option<Commit>> {
         let ancestor = self.merge_base_id(first.oid()?, second.oid()?)?;

@@ -137,6 +137,14 @@ impl DeclaredClusters {
         }
     }
 
+    /// Returns the operator's version that `leeward.yaml` gives for a cluster.
+    pub(crate) fn operator_version(&self, cluster: &Cluster) -> Option<&str> {
+        self.config
+            .cluster(&cluster.id)?
+            .operator_version
+            .as_deref()
+    }
+
     /// Returns the targets of a cluster in `leeward.yaml`: its own, then the global ones that it
     /// does not override. A target is a named destination that backups can be moved to.
     pub(crate) fn targets(&self, cluster: &Cluster) -> Vec<(&str, &TargetEntry)> {

@@ -319,6 +319,10 @@ const TESTS: &[RealTest] = &[
         [OPERATOR]
     ),
     test!(
+        diagnose_cluster::tells_a_changed_port_from_an_outage,
+        [OPERATOR]
+    ),
+    test!(
         diagnose_cluster::saved_evidence_gives_the_same_report_offline,
         [OPERATOR]
     ),

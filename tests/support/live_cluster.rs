@@ -37,6 +37,7 @@ pub(crate) struct LiveCluster {
     /// Events of type `Warning`.
     pub(crate) events: Vec<Value>,
     pub(crate) claims: Vec<Value>,
+    pub(crate) restores: Vec<Value>,
     /// The lock that keeps backups from running in parallel.
     pub(crate) lease: Option<Value>,
     pub(crate) logs: Vec<ContainerLog>,
@@ -87,6 +88,8 @@ const LEASE_URL: &str =
     "/apis/coordination.k8s.io/v1/namespaces/pxc/leases/pxc-cluster1-backup-lock";
 const CLAIMS_URL: &str = "/api/v1/namespaces/pxc/persistentvolumeclaims?limit=500";
 const ALL_CLUSTERS_URL: &str = "/apis/pxc.percona.com/v1/perconaxtradbclusters?limit=500";
+const RESTORES_URL: &str =
+    "/apis/pxc.percona.com/v1/namespaces/pxc/perconaxtradbclusterrestores?limit=500";
 const JOBS_URL: &str = "/apis/batch/v1/namespaces/pxc/jobs?limit=500";
 const PODS_URL: &str = "/api/v1/namespaces/pxc/pods?limit=500";
 
@@ -341,6 +344,7 @@ impl LiveCluster {
             operator_pods: Vec::new(),
             events: Vec::new(),
             claims: Vec::new(),
+            restores: Vec::new(),
             lease: None,
             logs: vec![
                 ContainerLog::new(&pod_names[0], "xtrabackup", BACKUP_LOG),
@@ -449,6 +453,14 @@ impl LiveCluster {
                     "pxc.percona.com/v1",
                     "PerconaXtraDBClusterBackup",
                     &self.backups,
+                ),
+            ),
+            (
+                RESTORES_URL.to_owned(),
+                object_list(
+                    "pxc.percona.com/v1",
+                    "PerconaXtraDBClusterRestore",
+                    &self.restores,
                 ),
             ),
             (

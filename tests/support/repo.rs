@@ -20,6 +20,8 @@ pub(crate) const LEEWARD: &str = env!("CARGO_BIN_EXE_leeward");
 
 /// The time that leeward sees in every run.
 pub(crate) const NOW: &str = "2026-11-22T10:00:00Z";
+/// A time so long before [`NOW`] that settings of that age must have had backups.
+pub(crate) const LONG_AGO: &str = "2026-09-01T09:00:00Z";
 
 /// A CA bundle with one certificate. It loads much faster than the system's bundle.
 const CA_BUNDLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/unused-ca.crt");
@@ -204,6 +206,20 @@ impl TestRepo {
     pub(crate) fn commit(&self, message: &str) -> String {
         self.git(&["add", "-A"]);
         self.git(&["commit", "-q", "--allow-empty", "-m", message]);
+        self.rev_parse("HEAD")
+    }
+
+    /// Like [`Self::commit`], with the given committer date.
+    pub(crate) fn commit_at(&self, message: &str, time: &str) -> String {
+        self.commit(message);
+        self.backdate(time)
+    }
+
+    /// Changes the committer date of the newest commit, and returns its new id.
+    pub(crate) fn backdate(&self, time: &str) -> String {
+        let mut git = self.command_in_repo("git");
+        git.args(["commit", "-q", "--amend", "--allow-empty", "--no-edit"]);
+        Run::from_command(git.env("GIT_COMMITTER_DATE", time)).success();
         self.rev_parse("HEAD")
     }
 

@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex};
 use serde_json::{Value, json};
 
 use crate::support::http::{Request, Response, Server, closed_port};
-use crate::support::repo::TestRepo;
+use crate::support::repo::{LONG_AGO, TestRepo};
 
 /// Credentials as environment variables. Every secret contains `sesame`, so that tests can search
 /// output for leaks.
@@ -237,6 +237,6 @@ pub(crate) fn repo_with_storages(storages: &Value) -> TestRepo {
     let repo = TestRepo::empty();
     repo.write("pxc/cluster.yaml", &cluster.to_string());
     repo.write("pxc/kustomization.yaml", "resources: [cluster.yaml]\n");
-    repo.commit("first");
+    repo.commit_at("first", LONG_AGO);
     repo
 }

@@ -1,8 +1,8 @@
 //! Saves evidence to a folder, called a bundle, and reads it again, so that others can reproduce a
 //! diagnosis.
 //!
-//! A bundle holds an index, the logs and the Kubernetes objects, with secrets masked. It is
-//! untrusted input, so no path or link in it may lead out of its folder.
+//! A bundle holds an index, the logs, the Kubernetes objects and the evidence about the storage's
+//! settings, with secrets masked. It is untrusted input, so no path or link in it may lead out of its folder.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::DiagnosisSubject;
 use super::input::LogInput;
-use crate::diagnose::{ClusterSnapshot, ContainerLogId};
+use crate::diagnose::{ClusterSnapshot, ContainerLogId, SettingsEvidence};
 use crate::failure::{Failure, refused};
 use crate::model::path::RepoPath;
 use crate::suggestion::{Hint, placeholder};
@@ -20,6 +20,8 @@ use crate::workflow::files::{check_empty_folder, read};
 
 const INDEX_FILE: &str = "evidence.json";
 const OBJECTS_FILE: &str = "objects.json";
+/// This file is optional. The index does not list it, so that earlier releases can open the bundle.
+const SETTINGS_FILE: &str = "settings.json";
 /// The format version. Version 2 added the Kubernetes objects and the origin of each log.
 const VERSION: u32 = 2;
 const MAX_INDEX_BYTES: u64 = 1024 * 1024;
@@ -98,11 +100,12 @@ impl BundleWriter {
         Ok(log_file)
     }
 
-    /// Completes the bundle by writing the Kubernetes objects and the index.
+    /// Completes the bundle by writing the Kubernetes objects, the settings and the index.
     pub(super) fn finish(
         mut self,
         subject: DiagnosisSubject,
         snapshot: Option<&ClusterSnapshot>,
+        settings: &SettingsEvidence,
     ) -> anyhow::Result<()> {
         let folder = self.folder.clone();
         let mut write = |file: &str, text: String| {
@@ -112,6 +115,9 @@ impl BundleWriter {
         };
         if let Some(snapshot) = snapshot {
             write(OBJECTS_FILE, serde_json::to_string_pretty(snapshot)?)?;
+        }
+        if !settings.is_empty() {
+            write(SETTINGS_FILE, serde_json::to_string_pretty(settings)?)?;
         }
 
         let objects = snapshot.map(|_| OBJECTS_FILE.to_owned());
@@ -156,10 +162,11 @@ fn save_error_context(folder: &Path) -> String {
 }
 
 /// Returns the logs and Kubernetes objects of a bundle, and fills the gaps in `subject` from its
-/// index.
+/// index. Replaces `settings` if the bundle has any.
 pub(super) fn open(
     folder: &Path,
     subject: &mut DiagnosisSubject,
+    settings: &mut SettingsEvidence,
 ) -> anyhow::Result<(Vec<LogInput>, Option<ClusterSnapshot>)> {
     let context = || format!("failed to read evidence `{}`", folder.display());
     let index = read_index(folder).with_context(context)?;
@@ -168,6 +175,9 @@ pub(super) fn open(
     }
     subject.storage = subject.storage.take().or(index.subject.storage);
     subject.target = subject.target.take().or(index.subject.target);
+    if folder.join(SETTINGS_FILE).exists() {
+        *settings = read_json(folder, SETTINGS_FILE, MAX_INDEX_BYTES).with_context(context)?;
+    }
 
     let mut inputs = Vec::new();
     for log in index.logs {

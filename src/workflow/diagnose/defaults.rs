@@ -10,7 +10,7 @@ use super::DiagnosisSubject;
 use crate::diagnose::{Cause, Confidence, Diagnosis, Observed, ProbeSummary, Remedy};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
-use crate::model::incident::{Action, Incident};
+use crate::model::incident::Incident;
 use crate::model::observed::BackupState;
 use crate::model::target_entry::TargetType;
 use crate::workflow::declared_clusters::DeclaredClusters;
@@ -19,8 +19,8 @@ use crate::workflow::recovery::storages_in_use;
 /// The results of the search for a recovery target that go into the report.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct TargetAdvice {
-    /// Replaces the usual remedy of the cause, if only volumes are available.
-    pub(super) remedy: Option<Remedy>,
+    /// Whether only volumes are available as targets.
+    pub(super) needs_buffer: bool,
     /// A message that an open incident has already moved backups away from the failing endpoint.
     pub(super) already_recovered: Option<String>,
     pub(super) notes: Vec<String>,
@@ -30,6 +30,7 @@ pub(super) struct TargetAdvice {
 pub(super) fn complete_subject(
     subject: &mut DiagnosisSubject,
     diagnosis: &Diagnosis,
+    remedy: Remedy,
     observed: Option<&Observed>,
     declared: &DeclaredClusters,
 ) -> TargetAdvice {
@@ -49,9 +50,8 @@ pub(super) fn complete_subject(
         observed,
         declared,
     };
-    let needs_target = diagnosis.leading_suspect.advice.remedy.action() == Some(Action::Failover);
 
-    if needs_target
+    if remedy == Remedy::Failover
         && subject.target.is_none()
         && let Some(cluster) = clusters.first()
     {
@@ -79,7 +79,7 @@ pub(super) fn complete_subject(
 
 /// Returns the storage that failed: the only one in use on the endpoint of the diagnosis, or the
 /// only S3 storage in use.
-fn find_failing_storage(clusters: &[&Cluster], diagnosis: &Diagnosis) -> Option<String> {
+pub(super) fn find_failing_storage(clusters: &[&Cluster], diagnosis: &Diagnosis) -> Option<String> {
     let is_suspected = |storage: &Storage| match diagnosis.leading_suspect.endpoint.as_deref() {
         Some(failed_endpoint) => storage.endpoint() == failed_endpoint,
         None => storage.kind() == "s3",
@@ -92,6 +92,9 @@ fn find_failing_storage(clusters: &[&Cluster], diagnosis: &Diagnosis) -> Option<
             .any(is_suspected)
     });
 
+    // Sites can use one name for storages on different endpoints.
+    names.sort_unstable();
+    names.dedup();
     if names.len() == 1 { names.pop() } else { None }
 }
 
@@ -186,7 +189,7 @@ fn choose_target(
 ) -> Option<String> {
     if s3_targets.is_empty() && !volumes.is_empty() {
         // Buffering means writing backups to a volume until S3 is available again.
-        advice.remedy = Some(Remedy::Buffer);
+        advice.needs_buffer = true;
     }
 
     let note = match (s3_targets, volumes) {

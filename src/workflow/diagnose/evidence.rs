@@ -12,7 +12,9 @@ use super::next_command::{URL_PLACEHOLDER, diagnose_log_file};
 use super::probe::{self, StorageSecrets};
 use super::stored_backups::StoredBackupCheck;
 use super::{DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope, live};
-use crate::diagnose::{ClusterSnapshot, Evidence, Log, Observed, failing_storage};
+use crate::diagnose::{
+    ClusterSnapshot, Evidence, Log, Observed, SettingsEvidence, failing_storage,
+};
 use crate::failure::{Failure, refused, usage};
 use crate::model::name::closest_name;
 use crate::suggestion::{ArgumentValue, Hint, placeholder};
@@ -20,6 +22,8 @@ use crate::workflow::declared_clusters::LazyRepository;
 
 pub(super) struct CollectedEvidence {
     pub(super) evidence: Evidence,
+    /// The evidence about settings from probes and bundles. Git has not been read yet.
+    pub(super) settings: SettingsEvidence,
     /// The Kubernetes objects, from the live cluster or from a bundle.
     pub(super) snapshot: Option<ClusterSnapshot>,
     /// The bundle that this run saves. It holds the logs, and the caller has to finish it.
@@ -43,7 +47,8 @@ pub(super) fn collect(
     let started = Instant::now();
     check_request(request)?;
 
-    let (mut inputs, mut snapshot) = open_bundles(request, subject)?;
+    let mut settings = SettingsEvidence::default();
+    let (mut inputs, mut snapshot) = open_bundles(request, subject, &mut settings)?;
     inputs.extend(LogInput::from_user_paths(&request.logs)?);
     let mut bundle = request
         .save_to
@@ -98,7 +103,14 @@ pub(super) fn collect(
         observed = Some(Observed::from_snapshot(snapshot));
     }
 
-    let target_region = probes.iter().find_map(LogInput::target_region);
+    let mut regions =
+        (probes.iter()).filter_map(|probe| Some((probe.name.clone(), probe.expected_region()?)));
+    let target_region = if request.probe.as_target {
+        regions.next().map(|(_, region)| region)
+    } else {
+        settings.expected_regions.extend(regions);
+        None
+    };
     logs.extend(scan_logs(&probes, None, bundle.as_mut())?);
 
     if request.is_stdin_implied && logs.iter().all(|log| log.byte_count == 0) {
@@ -114,6 +126,7 @@ pub(super) fn collect(
 
     Ok(CollectedEvidence {
         evidence,
+        settings,
         snapshot,
         bundle,
         target_region,
@@ -191,11 +204,12 @@ fn check_request(request: &DiagnoseRequest) -> Result<(), Failure> {
 fn open_bundles(
     request: &DiagnoseRequest,
     subject: &mut DiagnosisSubject,
+    settings: &mut SettingsEvidence,
 ) -> anyhow::Result<(Vec<LogInput>, Option<ClusterSnapshot>)> {
     let mut inputs = Vec::new();
     let mut snapshots = Vec::new();
     for folder in &request.bundles {
-        let (logs, snapshot) = bundle::open(folder, subject)?;
+        let (logs, snapshot) = bundle::open(folder, subject, settings)?;
         inputs.extend(logs);
         snapshots.extend(snapshot);
     }

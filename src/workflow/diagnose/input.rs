@@ -88,8 +88,8 @@ impl LogInput {
         }
     }
 
-    /// Returns the region with which a new target was probed.
-    pub(super) fn target_region(&self) -> Option<String> {
+    /// Returns the region that the server of a probe expects.
+    pub(super) fn expected_region(&self) -> Option<String> {
         if let LogReader::Probe(log) = &self.reader {
             log.region.clone()
         } else {

@@ -3,14 +3,17 @@
 //! This workflow collects evidence from log files, the live cluster and S3 probes, and
 //! [`crate::diagnose`] determines the cause. Git supplies the names that the user left out. The
 //! evidence can be saved to a folder, called a bundle. A bundle has to give the same report on
-//! every machine, so Git does not contribute to that report.
+//! every machine, so Git contributes only what the bundle records: the storage's settings and their
+//! history.
 //!
 //! The *subject* is what the diagnosis is about: the names of the clusters, of the failing storage
 //! and of the recovery target. It starts with the user's flags, and each step fills in more.
 
 mod bundle;
+mod declared_storages;
 mod defaults;
 mod evidence;
+mod git_history;
 mod input;
 mod known_hosts;
 mod live;
@@ -25,7 +28,9 @@ mod subject_checks;
 use jiff::Timestamp;
 
 use crate::diagnose::clock::{self, ClockFacts};
-use crate::diagnose::{Cause, Diagnosis, Evidence, Observed};
+use crate::diagnose::{
+    Cause, Decision, Diagnosis, Evidence, Intent, NextStep, Observed, SettingsEvidence, decide,
+};
 use crate::failure::{Failure, external};
 use crate::model::cluster::Cluster;
 use crate::report::{ClockReport, DiagnosisReport};
@@ -47,11 +52,27 @@ pub(crate) struct DiagnoseOutcome {
     pub(crate) failure: Option<Failure>,
 }
 
+impl DiagnoseOutcome {
+    fn new(report: DiagnosisReport, notes: Vec<String>) -> Self {
+        let is_inconclusive = report.leading_suspect.cause == Cause::CannotTell;
+        let failure = is_inconclusive.then(|| Failure {
+            hint: report.next.clone(),
+            ..external(Cause::CannotTell.description())
+        });
+        Self {
+            report,
+            notes,
+            failure,
+        }
+    }
+}
+
 pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<DiagnoseOutcome> {
     let git = LazyRepository::new(&request.repository.path, request.repository.base.as_deref());
     let mut subject = request.subject.clone();
     let CollectedEvidence {
         evidence,
+        mut settings,
         snapshot,
         bundle,
         target_region,
@@ -66,6 +87,7 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
     } else {
         subject_checks::check_names_against_git(request, &git, &mut subject)
     };
+    let may_be_namesake = identity_note.is_some();
     notes.extend(identity_note);
 
     let diagnosis = known_hosts::diagnose_with_git(request, &git, &subject, &evidence);
@@ -80,13 +102,29 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
     // so remember the actual input: the bundle has to reproduce this diagnosis.
     let diagnosed_storage = subject.storage.clone();
     fill_from_live_cluster(&mut subject, &diagnosis);
-    let advice = fill_from_git(
-        request,
-        &git,
-        &mut subject,
-        &diagnosis,
-        evidence.observed.as_ref(),
-    );
+    if request.bundles.is_empty() && !request.probe.as_target && !may_be_namesake {
+        declared_storages::read(
+            request,
+            &git,
+            &subject,
+            &diagnosis,
+            &evidence,
+            now,
+            &mut settings,
+        );
+    }
+    let intent = Intent {
+        has_target: subject.target.is_some(),
+        is_target_test: request.probe.as_target,
+    };
+    let mut decision = decide(&diagnosis, &evidence, &settings, intent);
+
+    let observed = evidence.observed.as_ref();
+    let advice = fill_from_git(request, &git, &mut subject, &diagnosis, &decision, observed);
+    if advice.needs_buffer {
+        decision.fall_back_to_buffer();
+    }
+    fit_subject_to_decision(&mut subject, &decision, &settings, intent);
 
     if let Some(bundle) = bundle {
         bundle.finish(
@@ -95,6 +133,7 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
                 ..subject.clone()
             },
             snapshot.as_ref(),
+            &settings,
         )?;
     }
 
@@ -103,25 +142,24 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
     ));
 
     let cluster = find_declared_cluster(request, &git, &subject);
-    let follow_ups = FollowUps::new(request, cluster, &subject);
-    let cluster_names: Vec<String> = subject
-        .clusters
-        .iter()
-        .filter(|name| *name != CLUSTER_PLACEHOLDER)
-        .cloned()
-        .collect();
+    let follow_ups = FollowUps::new(request, cluster, observed, context.as_deref(), &subject);
 
-    let mut report = DiagnosisReport::new(&diagnosis, &evidence, None);
-    report.set_subject(&cluster_names, subject.storage.as_ref());
-    let next = match (diagnosis.leading_suspect.cause, &evidence.observed) {
-        (Cause::NotRestorable, Some(observed)) => new_backup::suggest(
+    let mut report = DiagnosisReport::new(&diagnosis, &decision, &evidence, None);
+    report.set_subject(&known_clusters(&subject), subject.storage.as_ref());
+    let next = match (&decision.next_step, observed) {
+        (NextStep::TakeBackup, Some(observed)) => new_backup::suggest(
             request,
             &git,
             &subject.clusters,
             observed,
             context.as_deref(),
         ),
-        _ => next_command::choose(&diagnosis, &subject, &follow_ups),
+        _ => next_command::build(
+            &decision,
+            diagnosis.leading_suspect.cause,
+            &subject,
+            &follow_ups,
+        ),
     };
     report.next = next.map(Into::into);
     // The risk clock is the time left until backups or binlogs are lost. A run that saves a bundle
@@ -131,30 +169,23 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
         report.clock = declared_risk_clock(request, &git, cluster, &subject, now);
     }
 
-    report.adapt_to_targets(advice.remedy, advice.notes);
+    report.notes.extend(advice.notes);
     if let Some(region) = target_region {
         report.set_target_result(region);
     }
 
     if let Some(message) = advice.already_recovered {
-        report.mark_already_recovered(
-            message,
-            request
-                .repository
-                .apply_to(SuggestedCommand::leeward(Subcommand::Status)),
-        );
+        let status = SuggestedCommand::leeward(Subcommand::Status);
+        report.mark_already_recovered(message, request.repository.apply_to(status));
     }
 
-    let is_inconclusive = diagnosis.leading_suspect.cause == Cause::CannotTell;
-    let failure = is_inconclusive.then(|| Failure {
-        hint: report.next.clone(),
-        ..external(Cause::CannotTell.description())
-    });
-    Ok(DiagnoseOutcome {
-        report,
-        notes,
-        failure,
-    })
+    Ok(DiagnoseOutcome::new(report, notes))
+}
+
+fn known_clusters(subject: &DiagnosisSubject) -> Vec<String> {
+    let mut names = subject.clusters.clone();
+    names.retain(|name| name != CLUSTER_PLACEHOLDER);
+    names
 }
 
 fn fill_from_live_cluster(subject: &mut DiagnosisSubject, diagnosis: &Diagnosis) {
@@ -169,12 +200,34 @@ fn fill_from_live_cluster(subject: &mut DiagnosisSubject, diagnosis: &Diagnosis)
     }
 }
 
+/// Narrows the subject to the storage and cluster of a repair. Drops a target from Git if the next
+/// step is no recovery, because a bundle would pass it on as the user's choice.
+fn fit_subject_to_decision(
+    subject: &mut DiagnosisSubject,
+    decision: &Decision,
+    settings: &SettingsEvidence,
+    intent: Intent,
+) {
+    if !intent.has_target && !matches!(decision.next_step, NextStep::Recover(_)) {
+        subject.target = None;
+    }
+    if decision.repair.is_none() {
+        return;
+    }
+    subject.storage = decision.storage.clone().or(subject.storage.take());
+    if subject.clusters.is_empty() {
+        let clusters = settings.declared.iter();
+        subject.clusters = clusters.map(|storage| storage.cluster.clone()).collect();
+    }
+}
+
 /// Completes the subject from Git, if the cause calls for a recovery.
 fn fill_from_git(
     request: &DiagnoseRequest,
     git: &LazyRepository<'_>,
     subject: &mut DiagnosisSubject,
     diagnosis: &Diagnosis,
+    decision: &Decision,
     observed: Option<&Observed>,
 ) -> TargetAdvice {
     let needs_recovery = diagnosis.leading_suspect.advice.remedy.action().is_some();
@@ -186,7 +239,13 @@ fn fill_from_git(
     };
 
     let mut completed = subject.clone();
-    let advice = defaults::complete_subject(&mut completed, diagnosis, observed, declared);
+    let advice = defaults::complete_subject(
+        &mut completed,
+        diagnosis,
+        decision.remedy,
+        observed,
+        declared,
+    );
     if request.save_to.is_none() {
         *subject = completed;
         return advice;

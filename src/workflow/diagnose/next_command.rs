@@ -1,9 +1,8 @@
-//! Chooses the command to run after a diagnosis: `leeward plan` if a recovery helps, or else
-//! another diagnosis.
+//! Turns the next step of a [`Decision`] into a command that keeps the user's flags.
 
 use super::subject_checks::CLUSTER_PLACEHOLDER;
 use super::{DiagnoseRequest, DiagnosisSubject, ProbeScope};
-use crate::diagnose::{Cause, Diagnosis, Mismatch, ProbeSummary, Side};
+use crate::diagnose::{Cause, Check, Decision, NextStep, Observed, Side};
 use crate::model::cluster::Cluster;
 use crate::model::incident::Action;
 use crate::suggestion::{ArgumentValue, Arguments, Subcommand, SuggestedCommand, placeholder};
@@ -19,15 +18,20 @@ pub(super) struct FollowUps {
     probe: Option<SuggestedCommand>,
     /// Reads the logs of the backup pods through `kubectl`.
     logs: SuggestedCommand,
+    /// Reads the logs of the backup sidecars through `kubectl`.
+    sidecar_logs: SuggestedCommand,
+    /// Reads the live cluster, whether or not this run did.
+    cluster: SuggestedCommand,
+    network_policies: SuggestedCommand,
     /// Repeats this run without its files.
     rerun: SuggestedCommand,
     /// The `--credentials` flags that name a storage other than the failing one.
     other_credentials: Arguments,
     has_write_probe: bool,
-    /// Whether the probe of a URL was the only evidence.
-    is_url_only: bool,
-    /// Whether this run tested a new target.
-    is_target_test: bool,
+    /// Whether this run had logs or saved evidence, which must not be asked for again.
+    has_files: bool,
+    /// Whether the flags of this run give a probe no keys, and it did not probe.
+    lacks_keys: bool,
     repository: RepositoryOptions,
 }
 
@@ -35,6 +39,8 @@ impl FollowUps {
     pub(super) fn new(
         request: &DiagnoseRequest,
         cluster: Option<&Cluster>,
+        observed: Option<&Observed>,
+        context: Option<&str>,
         subject: &DiagnosisSubject,
     ) -> Self {
         let url = request.probe.url();
@@ -79,15 +85,40 @@ impl FollowUps {
             ),
         };
 
-        let logs = match cluster.and_then(kubectl_backup_logs) {
-            Some(kubectl) => {
-                let command = diagnose_output_of(kubectl)
-                    .append(&cluster_flag)
-                    .optional_flag("--storage", request.subject.storage.as_ref());
-                request.repository.apply_to(command)
-            }
-            None => diagnose_any_pod(),
+        // `--cluster` alone uses the default context. If this run had nothing else, there is none.
+        let needs_context = !has_cluster || (!request.has_files() && url.is_none());
+        let read_cluster = live.clone().unwrap_or_else(|| {
+            let context = needs_context.then(|| placeholder("NAME"));
+            diagnose_with(Arguments::new().optional_flag("--context", context))
+        });
+
+        let names = observed
+            .map(|observed| (&observed.namespace, &observed.name))
+            .or_else(|| Some((cluster?.id.namespace.as_ref()?, &cluster?.id.name)));
+        let kubectl_logs = || SuggestedCommand::kubectl("logs").optional_flag("--context", context);
+        let diagnose_pods = |selector: fn(&str) -> String, containers: Arguments| {
+            let Some((namespace, name)) = names else {
+                let pod = kubectl_logs().append(&containers).switch("--prefix");
+                return diagnose_output_of(pod.operand(placeholder("POD")));
+            };
+            let pods = kubectl_logs()
+                .flag("-n", namespace)
+                .flag("-l", selector(name))
+                .append(&containers)
+                .switch("--prefix")
+                .flag("--tail", -1);
+            let command = diagnose_output_of(pods)
+                .append(&cluster_flag)
+                .optional_flag("--storage", request.subject.storage.as_ref());
+            request.repository.apply_to(command)
         };
+        let logs = diagnose_pods(backup_pods, Arguments::new().switch("--all-containers"));
+        let sidecar_logs = diagnose_pods(database_pods, Arguments::new().flag("-c", "xtrabackup"));
+        let namespace = names.map(|(namespace, _)| namespace);
+        let network_policies = SuggestedCommand::kubectl("describe")
+            .operand("networkpolicies")
+            .flag("-n", ArgumentValue::known_or(namespace, "NAMESPACE"))
+            .optional_flag("--context", context);
 
         let mut other_credentials = Arguments::new();
         for file in &request.probe.credentials {
@@ -103,17 +134,39 @@ impl FollowUps {
             live,
             probe,
             logs,
+            sidecar_logs,
+            cluster: read_cluster,
+            network_policies,
             rerun,
             other_credentials,
             has_write_probe: request.probe.writes,
-            is_url_only: url.is_some() && !is_live && !request.has_files(),
-            is_target_test: request.probe.as_target,
+            has_files: request.has_files(),
+            lacks_keys: request.has_files()
+                && url.is_none()
+                && request.probe.credentials.is_empty()
+                && !request.reads_secrets,
             repository: request.repository.clone(),
         }
     }
 
+    /// Returns the command for evidence that this run did not have, or that may have changed.
     fn more_evidence(&self) -> SuggestedCommand {
-        self.live.as_ref().unwrap_or(&self.logs).clone()
+        if self.live.is_some() || self.has_files {
+            self.cluster.clone()
+        } else {
+            self.logs.clone()
+        }
+    }
+
+    fn collect(&self, check: Check) -> SuggestedCommand {
+        match check {
+            Check::Cluster => self.cluster.clone(),
+            Check::ProbeWithKey => self.rerun_with_keys(),
+            Check::WriteProbe => self.rerun_with_write_probe(),
+            // A live run reads these logs itself.
+            Check::BackupLogs => self.live.as_ref().unwrap_or(&self.logs).clone(),
+            Check::SidecarLog => self.sidecar_logs.clone(),
+        }
     }
 
     /// Returns the command that shows whether `cause` is fixed. A probe can show that only for the
@@ -136,96 +189,59 @@ impl FollowUps {
     }
 
     fn rerun_with_write_probe(&self) -> SuggestedCommand {
-        self.rerun
-            .clone()
-            .switch_if("--write-probe", !self.has_write_probe)
+        let rerun = if self.lacks_keys {
+            self.rerun_with_keys()
+        } else {
+            self.rerun.clone()
+        };
+        rerun.switch_if("--write-probe", !self.has_write_probe)
     }
 }
 
 /// Returns the next command, or `None` if there is nothing to do.
-pub(super) fn choose(
-    diagnosis: &Diagnosis,
-    subject: &DiagnosisSubject,
-    follow_ups: &FollowUps,
-) -> Option<SuggestedCommand> {
-    let most_likely = &diagnosis.leading_suspect;
-    if follow_ups.is_target_test {
-        return match most_likely.cause {
-            Cause::Healthy => None,
-            _ => Some(follow_ups.rerun.clone()),
-        };
-    }
-
-    // The logs blame a storage that has just passed the probe. Check a newer backup before leaving
-    // that storage.
-    if diagnosis
-        .contradiction
-        .is_some_and(|contradiction| contradiction.kind == Mismatch::OnlyTheLogs)
-    {
-        return Some(follow_ups.more_evidence());
-    }
-
-    // If a server responds without errors and the result is still open, the probe had no keys to
-    // test permissions with.
-    let lacks_keys = |probe: &ProbeSummary| {
-        probe.cause == Cause::CannotTell && probe.server_responded && !probe.has_errors
-    };
-    if follow_ups.is_url_only && diagnosis.probes.iter().any(lacks_keys) {
-        return Some(follow_ups.rerun_with_keys());
-    }
-
-    // A rejected signature can mean wrong keys or a proxy. A probe with the keys tells them apart.
-    if most_likely.may_be_a_proxy() {
-        return Some(follow_ups.rerun_with_keys());
-    }
-
-    // The cause rests on a probe from this machine, and is uncertain. Confirm it before a recovery.
-    if most_likely.is_only_possible_from_here() {
-        match most_likely.cause.remedy().action() {
-            // The rejected keys may belong to something else, which is no reason for a rotation.
-            Some(Action::Rotate) => return Some(follow_ups.rerun_with_keys()),
-            Some(_) => return Some(follow_ups.more_evidence()),
-            None if most_likely.cause == Cause::Healthy => {
-                return Some(follow_ups.rerun_with_write_probe());
-            }
-            None => {}
-        }
-    }
-
-    command_for_cause(most_likely.cause, subject, follow_ups)
-}
-
-fn command_for_cause(
+pub(super) fn build(
+    decision: &Decision,
     cause: Cause,
     subject: &DiagnosisSubject,
     follow_ups: &FollowUps,
 ) -> Option<SuggestedCommand> {
-    let Some(action) = cause.remedy().action() else {
-        return match cause {
-            Cause::Healthy => None,
-            Cause::CannotTell => Some(follow_ups.more_evidence()),
-            cause => Some(follow_ups.check_fix(cause)),
-        };
-    };
+    let in_repository = |command| follow_ups.repository.apply_to(command);
+    Some(match &decision.next_step {
+        NextStep::Nothing => return None,
+        NextStep::Recover(Action::Rotate) => {
+            in_repository(plan(subject).flag("--action", Action::Rotate.as_str()))
+        }
+        NextStep::Recover(_) => {
+            let target = ArgumentValue::known_or(subject.target.as_ref(), "TARGET");
+            in_repository(plan(subject).flag("--to", target))
+        }
+        NextStep::Repair(repair) => {
+            let (flag, name) = repair.field.flag();
+            let version = decision.operator_version.map(|version| version.to_string());
+            let command = plan(subject)
+                .flag("--action", "repair")
+                .flag(flag, ArgumentValue::known_or(repair.value.as_ref(), name))
+                .optional_flag("--operator-version", version);
+            in_repository(command)
+        }
+        NextStep::Collect(check) => follow_ups.collect(*check),
+        NextStep::LookFurther => follow_ups.more_evidence(),
+        NextStep::ConfirmFix | NextStep::TakeBackup => follow_ups.check_fix(cause),
+        NextStep::RetestTarget => follow_ups.rerun.clone(),
+        NextStep::ReviewCommit(id) => in_repository(SuggestedCommand::git("show").operand(id)),
+        NextStep::ListNetworkPolicies => follow_ups.network_policies.clone(),
+    })
+}
 
+fn plan(subject: &DiagnosisSubject) -> SuggestedCommand {
     let mut plan = SuggestedCommand::leeward(Subcommand::Plan);
     for name in &subject.clusters {
         plan = plan.flag("--cluster", cluster_argument(name));
     }
-
-    plan = plan.flag(
+    plan.flag(
         "--storage",
         ArgumentValue::known_or(subject.storage.as_ref(), "STORAGE"),
-    );
-    plan = match action {
-        Action::Rotate => plan.flag("--action", action.as_str()),
-        _ => plan.flag(
-            "--to",
-            ArgumentValue::known_or(subject.target.as_ref(), "TARGET"),
-        ),
-    };
-
-    Some(follow_ups.repository.apply_to(plan))
+    )
 }
 
 fn cluster_argument(name: &str) -> ArgumentValue {
@@ -236,32 +252,14 @@ fn cluster_argument(name: &str) -> ArgumentValue {
     }
 }
 
-/// Returns the command that prints the logs of all backup pods, if the cluster's namespace is
-/// known.
-fn kubectl_backup_logs(cluster: &Cluster) -> Option<SuggestedCommand> {
-    let command = SuggestedCommand::kubectl("logs")
-        .flag("-n", cluster.id.namespace.as_ref()?)
-        .flag(
-            "-l",
-            format!(
-                "percona.com/cluster={},percona.com/backup-type=xtrabackup",
-                cluster.id.name
-            ),
-        )
-        .switch("--all-containers")
-        .switch("--prefix")
-        .flag("--tail", -1);
-
-    Some(command)
+/// Returns the label selector for the backup pods of a cluster.
+fn backup_pods(cluster: &str) -> String {
+    format!("percona.com/cluster={cluster},percona.com/backup-type=xtrabackup")
 }
 
-fn diagnose_any_pod() -> SuggestedCommand {
-    diagnose_output_of(
-        SuggestedCommand::kubectl("logs")
-            .switch("--all-containers")
-            .switch("--prefix")
-            .operand(placeholder("POD")),
-    )
+/// Returns the label selector for the database pods of a cluster.
+fn database_pods(cluster: &str) -> String {
+    format!("app.kubernetes.io/instance={cluster},app.kubernetes.io/component=pxc")
 }
 
 pub(super) fn diagnose_output_of(input: SuggestedCommand) -> SuggestedCommand {
@@ -278,16 +276,20 @@ pub(super) fn diagnose_log_file() -> SuggestedCommand {
 mod tests {
     use super::*;
 
+    /// Returns the follow-ups of a run with a log. Each command is its own name.
     fn log_follow_ups() -> FollowUps {
         FollowUps {
             live: None,
             probe: None,
-            logs: diagnose_any_pod(),
-            rerun: diagnose_log_file(),
+            logs: SuggestedCommand::program("logs"),
+            sidecar_logs: SuggestedCommand::program("sidecar"),
+            cluster: SuggestedCommand::program("cluster"),
+            network_policies: SuggestedCommand::program("policies"),
+            rerun: SuggestedCommand::program("rerun"),
             other_credentials: Arguments::new(),
             has_write_probe: false,
-            is_url_only: false,
-            is_target_test: false,
+            has_files: true,
+            lacks_keys: true,
             repository: RepositoryOptions {
                 path: ".".into(),
                 base: None,
@@ -295,68 +297,30 @@ mod tests {
         }
     }
 
-    fn next_line(cause: Cause, subject: &DiagnosisSubject, follow_ups: &FollowUps) -> String {
-        command_for_cause(cause, subject, follow_ups)
-            .map(|command| command.to_string())
-            .unwrap_or_default()
-    }
-
     #[test]
-    fn uses_known_names_and_placeholders_for_the_rest() {
-        let unknown = DiagnosisSubject::default();
-        let known = DiagnosisSubject {
-            clusters: vec!["pxc/cluster1".to_owned()],
-            storage: Some("minio-a".to_owned()),
-            target: Some("minio-b".to_owned()),
-        };
-
-        for (cause, subject, expected) in [
-            (
-                Cause::StorageFull,
-                &unknown,
-                "leeward plan --storage STORAGE --to TARGET",
-            ),
-            (
-                Cause::EndpointUnreachable,
-                &known,
-                "leeward plan --cluster pxc/cluster1 --storage minio-a --to minio-b",
-            ),
-            (
-                Cause::SecretKeyWrong,
-                &known,
-                "leeward plan --cluster pxc/cluster1 --storage minio-a --action rotate",
-            ),
-            (
-                Cause::AccessDenied,
-                &known,
-                "kubectl logs --all-containers --prefix POD | leeward diagnose --log -",
-            ),
-            (Cause::Healthy, &known, ""),
-        ] {
-            assert_eq!(next_line(cause, subject, &log_follow_ups()), expected);
-        }
-    }
-
-    #[test]
-    fn checks_a_fix_with_the_evidence_that_can_show_it() {
-        let subject = DiagnosisSubject::default();
-        let offline = FollowUps {
+    fn checks_a_fix_with_new_evidence_that_can_show_it() {
+        let with_log = FollowUps {
             probe: Some(SuggestedCommand::program("probe")),
-            logs: SuggestedCommand::program("logs"),
             ..log_follow_ups()
         };
-        assert_eq!(next_line(Cause::AccessDenied, &subject, &offline), "probe");
-        for cause in [Cause::SecretMissing, Cause::DatabaseSide, Cause::CannotTell] {
-            assert_eq!(next_line(cause, &subject, &offline), "logs");
+        assert_eq!(with_log.check_fix(Cause::AccessDenied).to_string(), "probe");
+        for cause in [Cause::SecretMissing, Cause::DatabaseSide] {
+            assert_eq!(with_log.check_fix(cause).to_string(), "cluster");
         }
 
-        let live = FollowUps {
-            live: Some(SuggestedCommand::program("live")),
-            ..offline
+        let without_log = FollowUps {
+            has_files: false,
+            ..with_log
         };
-        for cause in [Cause::AccessDenied, Cause::DatabaseSide, Cause::CannotTell] {
-            assert_eq!(next_line(cause, &subject, &live), "live");
-        }
+        assert_eq!(without_log.more_evidence().to_string(), "logs");
+    }
+
+    #[test]
+    fn a_write_probe_after_a_log_asks_for_keys() {
+        assert_eq!(
+            log_follow_ups().collect(Check::WriteProbe).to_string(),
+            "rerun --credentials FILE --write-probe"
+        );
     }
 
     #[test]

@@ -169,7 +169,7 @@ fn a_log_without_a_known_error_exits_with_4() {
     );
     assert!(
         run.stderr
-            .starts_with("error: the evidence names no cause\nhint: kubectl logs "),
+            .starts_with("error: the evidence names no cause\nhint: leeward diagnose --context "),
         "{run:?}"
     );
 }

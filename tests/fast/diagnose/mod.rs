@@ -2,6 +2,7 @@
 //! and cluster objects.
 
 mod corpus;
+mod git_history;
 mod live;
 mod logs;
 mod next_command;

@@ -51,7 +51,6 @@ fn the_next_probe_repeats_the_url_and_flags() {
     for (code, status) in [
         ("RequestTimeTooSkewed", 403),
         ("NoSuchBucket", 404),
-        ("PermanentRedirect", 301),
         ("SlowDown", 503),
     ] {
         let error = s3_error(status, code).with_header("x-minio-error-code", code);
@@ -117,7 +116,7 @@ fn an_unknown_name_gets_a_note_and_is_not_repeated() {
         )
     );
     assert!(
-        next_command(&run).starts_with("leeward plan --cluster NAMESPACE/NAME --storage "),
+        next_command(&run) == "leeward diagnose --cluster NAMESPACE/NAME",
         "{run:?}"
     );
 

@@ -282,9 +282,8 @@ fn a_disagreement_between_logs_and_probe_is_reported() {
         "{run:?}"
     );
     assert!(
-        run.stdout.ends_with(
-            "Next: kubectl logs --all-containers --prefix POD | leeward diagnose --log -\n"
-        ),
+        run.stdout
+            .ends_with("Next: leeward diagnose --context NAME\n"),
         "{run:?}"
     );
     assert_eq!(repo.leeward(&["diagnose", "--evidence", "bundle"]), run);

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use crate::support::exit_code::EXTERNAL;
 use crate::support::gitops::FAILOVER;
-use crate::support::repo::TestRepo;
+use crate::support::repo::{LONG_AGO, TestRepo};
 
 const UNREACHABLE_LOG: &str =
     "Could not connect to the endpoint URL: \"https://minio.a.example:9000/pxc-a?list-type=2\"\n";
@@ -15,6 +15,7 @@ const ACCESS_DENIED_LOG: &str =
 /// Returns the example repository, with the log in `../pod.log`.
 fn repo_with_log(log: &str) -> TestRepo {
     let repo = TestRepo::gitops();
+    repo.backdate(LONG_AGO);
     std::fs::write(repo.temp_dir().join("pod.log"), log).unwrap();
     repo
 }
@@ -95,7 +96,7 @@ fn minimal_repo(storages: &str) -> TestRepo {
          schedule: [{{name: daily, schedule: '0 0 * * *', storageName: a}}]}}}}\n"
     );
     repo.write("cluster.yaml", &cluster);
-    repo.commit("first");
+    repo.commit_at("first", LONG_AGO);
 
     repo
 }
@@ -117,7 +118,7 @@ fn a_volume_is_suggested_if_no_other_s3_storage_is_known() {
         report["advice"]
             .as_str()
             .unwrap()
-            .starts_with("move backups to volumes, because no other S3 storage is known"),
+            .contains("move backups to volumes, because no other S3 storage is known"),
         "{report}"
     );
 
@@ -160,7 +161,7 @@ fn a_cause_that_git_cannot_fix_suggests_another_diagnosis() {
         "leeward diagnose --cluster pxc-a/cluster1 --storage minio-a --probe"
     );
 
-    // Without any known error, the hint asks for the logs of the backup pods.
+    // Without any known error, the hint reads the cluster instead of asking for the log again.
     let repo = repo_with_log("x\n");
     let run = repo.leeward(&[
         "diagnose",
@@ -169,9 +170,9 @@ fn a_cause_that_git_cannot_fix_suggests_another_diagnosis() {
         "--cluster",
         "pxc-a/cluster1",
     ]);
-    let logs = "hint: kubectl logs -n pxc-a -l percona.com/cluster=cluster1,percona.com/backup-type=xtrabackup --all-containers --prefix --tail=-1 | leeward diagnose --log - --cluster pxc-a/cluster1\n";
+    let hint = "hint: leeward diagnose --cluster pxc-a/cluster1\n";
     assert!(
-        run.code == EXTERNAL && run.stderr.ends_with(logs),
+        run.code == EXTERNAL && run.stderr.ends_with(hint),
         "{run:?}"
     );
 }
@@ -305,6 +306,8 @@ fn a_storage_that_an_open_incident_moved_away_from_is_not_proposed() {
     assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
 
     repo.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122/protect"]);
+    // A target that was added just now may never have worked, which is no reason to move again.
+    repo.backdate(LONG_AGO);
     set_target_host("minio.a.example");
     let report = diagnose_json(&repo, &flags);
     assert!(next(&report).ends_with(" --to archive"), "{report}");

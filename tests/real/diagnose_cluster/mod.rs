@@ -212,3 +212,44 @@ pub(crate) fn saved_evidence_gives_the_same_report_offline(testbed: &Testbed) {
     let offline_report = pxc.run_leeward(&["diagnose", "--evidence", &saved, "--format", "json"]);
     assert_eq!(offline_report.stdout, live_report.stdout);
 }
+
+pub(crate) fn tells_a_changed_port_from_an_outage(testbed: &Testbed) {
+    let storages = |address| json!({"storages": {"s0": storage_at(address)}});
+    let mut backup = storages("127.0.0.1:2");
+    backup["backoffLimit"] = 0.into();
+    backup["pitr"] = json!({"enabled": false});
+    let pxc = PxcCluster::create_ready(testbed, &backup);
+    let diagnose_failure = |name: &str, address: &str| {
+        // Backups are ordered by their creation time, which has whole seconds.
+        std::thread::sleep(std::time::Duration::from_secs(1));
+        pxc.create_backup(name, "s0");
+        let log = read_log_fixture("EndpointUnreachable", "aws-refused-1.19");
+        pxc.fail_backup(name, &with_endpoint(address, &log));
+        pxc.operator
+            .wait_for_backup(&pxc.namespace, name, "Failed")
+            .unwrap();
+        let output = pxc.diagnose(&[]);
+        ["/worked_before/answer", "/calls_for", "/repair/value"].map(|field| output.json(field))
+    };
+
+    assert_eq!(
+        json!(diagnose_failure("first", "127.0.0.1:2")),
+        json!(["no", "fix-wiring", null])
+    );
+
+    pxc.create_backup("good", "s0");
+    pxc.complete_backup("good");
+    pxc.patch_backup_spec(&storages("127.0.0.1:3"));
+    pxc.wait_until_reconciled();
+    assert_eq!(
+        json!(diagnose_failure("typo", "127.0.0.1:3")),
+        json!(["changed", "fix-wiring", "http://127.0.0.1:2"])
+    );
+
+    pxc.patch_backup_spec(&storages("127.0.0.1:2"));
+    pxc.wait_until_reconciled();
+    assert_eq!(
+        json!(diagnose_failure("outage", "127.0.0.1:2")),
+        json!(["yes", "failover", null])
+    );
+}

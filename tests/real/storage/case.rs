@@ -138,7 +138,20 @@ impl<'a> StorageCase<'a> {
 
         let next = text("next");
         let plan = "leeward plan --cluster pxc/db --storage minio-a";
+        let record = &result.json["worked_before"];
         match action {
+            // Without Backups or old settings in Git, the error may come from a wrong setting.
+            "failover" if record.is_object() && record["unchanged_since"].is_null() => {
+                assert!(next.contains(" --context NAME"), "{description}: {next}");
+            }
+            "fix-wiring" if result.json["repair"].is_object() => {
+                let repair = format!("{plan} --action repair ");
+                let collects_value = next.starts_with("leeward diagnose ");
+                assert!(
+                    next.starts_with(&repair) || collects_value,
+                    "{description}: {next}"
+                );
+            }
             "failover" => assert_eq!(next, format!("{plan} --to TARGET"), "{description}"),
             "rotate" => assert_eq!(next, format!("{plan} --action rotate"), "{description}"),
             // A read-only probe cannot detect a full storage, so leeward suggests a write probe.

@@ -22,7 +22,9 @@ use super::probe_comparison::{
 };
 use super::suspect::Suspect;
 use super::unrestorable::apply_restorability;
-use super::unused_storages::{is_failed_unused_probe, retired_locations, unused_storage_notes};
+use super::unused_storages::{
+    is_failed_unused_probe, retired_locations, unused_storage_notes, without_unused_endpoints,
+};
 
 /// The result of [`diagnose`].
 #[derive(Debug, Clone, PartialEq)]
@@ -88,17 +90,19 @@ fn diagnose_cluster(evidence: &Evidence, observed: &Observed) -> Diagnosis {
     let object_logs = observed.object_logs();
     let successes = LastSuccesses::new(observed);
     let hosts = StorageHosts::new(&evidence.endpoints, Some(observed));
+    let location = location_to_diagnose(observed, evidence.storage.as_deref());
+    let relevant_logs: Vec<_> = (evidence.logs.iter())
+        .map(|log| without_unused_endpoints(log, observed, location.as_deref()))
+        .collect();
     let logs_for = |location: Option<&str>| -> Vec<DatedLog<'_>> {
-        evidence
-            .logs
+        relevant_logs
             .iter()
+            .map(AsRef::as_ref)
             .chain(&object_logs)
             .filter(|log| may_concern_location(observed, log, location))
             .map(|log| successes.date_log(log))
             .collect()
     };
-
-    let location = location_to_diagnose(observed, evidence.storage.as_deref());
 
     let mut other_failures = Vec::new();
     for other_location in failing_locations(observed) {

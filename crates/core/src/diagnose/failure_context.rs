@@ -11,11 +11,12 @@ use super::observed::{FailedRead, Observed};
 use super::obstacle::find_obstacles;
 use super::suspect::Suspect;
 use super::unused_storages::retired_locations;
+use super::waiting::check_deletions;
 use crate::model::finding::Finding;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 
 /// How long deleting a Backup may take on a healthy storage.
-const DELETION_GRACE: SignedDuration = SignedDuration::from_mins(2);
+pub(super) const DELETION_GRACE: SignedDuration = SignedDuration::from_mins(2);
 
 /// The state of one cluster's backups at the diagnosed location (storage endpoint).
 #[derive(Debug, Clone, PartialEq)]
@@ -109,13 +110,22 @@ impl FailureContext {
         let period = failure_period(observed, &history);
         let is_failing = period.is_some() && leading.cause != Cause::Healthy;
 
+        let pending_deletions = pending_deletions(observed, location, is_failing);
+        // A failure of the storage explains why deletions hang there.
+        let explained: Vec<&str> = (pending_deletions.iter())
+            .filter(|_| leading.cause.side() == Side::Storage)
+            .map(|deletion| deletion.name.as_str())
+            .collect();
+        let mut findings = find_obstacles(observed, &history, leading);
+        findings.extend(check_deletions(observed, &explained));
+
         Self {
             cluster: observed.qualified_name(),
             namespace: observed.namespace.clone(),
             endpoint: has_endpoint.then(|| history.location.clone()),
             last_good_backup: last_good(observed, location),
-            pending_deletions: pending_deletions(observed, location, is_failing),
-            findings: find_obstacles(observed, &history, leading),
+            pending_deletions,
+            findings,
             ruled_out: ruled_out_components(observed, location, leading, period.as_ref()),
             failed_reads: observed.failed_reads.clone(),
             failure_period: period,

@@ -23,6 +23,10 @@ use crate::redact::redact_lines;
 
 /// The label for Backup objects in the list of failed reads.
 pub const BACKUPS_LABEL: &str = "Backups";
+/// The label for the Jobs of backups in the list of failed reads.
+pub const JOBS_LABEL: &str = "Jobs of backups";
+/// The label for the backup lock in the list of failed reads.
+pub const LEASE_LABEL: &str = "the lock of backups";
 
 /// The objects of one database cluster, as the API server returned them.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
@@ -59,6 +63,9 @@ pub struct ClusterSnapshot {
     pub claims: Vec<Value>,
     /// The Lease that keeps backups from running in parallel.
     pub lease: Option<Value>,
+    /// Restores of the namespace. They are read only while the cluster stops, is paused or starts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub restores: Vec<Value>,
     /// The results for the Backups that were checked in their buckets.
     #[serde(default, skip_serializing_if = "CheckedBackups::is_empty")]
     pub checked_backups: CheckedBackups,
@@ -112,6 +119,8 @@ pub struct Observed {
     pub claims: Vec<ClaimState>,
     /// The Lease that keeps backups from running in parallel.
     pub lease: Option<LeaseState>,
+    /// The name of an unfinished restore of the cluster.
+    pub running_restore: Option<String>,
     /// The schedules with a due run for which no Backup was created.
     pub missed_runs: Vec<ScheduleClock>,
     /// The reads that failed.
@@ -134,6 +143,7 @@ impl ClusterSnapshot {
             &mut self.storage_server_pods,
             &mut self.events,
             &mut self.claims,
+            &mut self.restores,
         ];
 
         lists.into_iter().flatten().for_each(redact_object);
@@ -189,6 +199,7 @@ impl Observed {
             events,
             claims: snapshot.claims.iter().map(ClaimState::from_value).collect(),
             lease: snapshot.lease.as_ref().map(LeaseState::from_value),
+            running_restore: find_running_restore(snapshot),
             missed_runs: Vec::new(),
             failed_reads: snapshot.failed_reads.clone(),
         };
@@ -294,6 +305,15 @@ impl Observed {
     pub fn qualified_name(&self) -> String {
         format!("{}/{}", self.namespace, self.name)
     }
+}
+
+fn find_running_restore(snapshot: &ClusterSnapshot) -> Option<String> {
+    let restore = snapshot.restores.iter().find(|restore| {
+        let state = restore["status"]["state"].as_str();
+        restore["spec"]["pxcCluster"] == snapshot.name.as_str()
+            && !matches!(state, None | Some("" | "Succeeded" | "Failed"))
+    })?;
+    restore["metadata"]["name"].as_str().map(str::to_owned)
 }
 
 /// Parses pods and sorts them oldest first.

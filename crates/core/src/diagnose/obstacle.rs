@@ -12,6 +12,7 @@ use super::history::{
 };
 use super::observed::{BACKUPS_LABEL, Observed};
 use super::suspect::Suspect;
+use super::waiting::{check_deadline, check_waiting, is_waiting};
 use crate::model::finding::Finding;
 use crate::model::observed::{BackupObject, BackupState, ContainerState, JobState, LeaseState};
 use crate::suggestion::{Subcommand, SuggestedCommand, placeholder};
@@ -38,6 +39,8 @@ pub(super) fn find_obstacles(
         check_server_image(observed),
         check_collector(observed),
         check_readiness(observed),
+        check_waiting(observed),
+        (history.failing_backups.last()).and_then(|backup| check_deadline(observed, backup)),
         check_has_schedule(observed),
         check_stale_messages(observed),
         check_donors(leading),
@@ -46,6 +49,7 @@ pub(super) fn find_obstacles(
     let overruns = observed
         .backups
         .iter()
+        .filter(|backup| !is_waiting(observed, backup))
         .filter_map(|backup| check_runtime(observed, backup));
     let deleted_pods = history
         .failing_backups
@@ -223,10 +227,16 @@ fn check_has_schedule(observed: &Observed) -> Option<Finding> {
     has_no_schedule.then(|| Finding::warn("no-schedule", message).hint("spec.backup.schedule"))
 }
 
-/// Reports a cluster that is paused or not ready, and so makes no scheduled backups
+/// Reports a cluster that is being restored, paused or not ready, and so makes no scheduled backups
 /// (docs/operator.md 12.14).
 fn check_readiness(observed: &Observed) -> Option<Finding> {
     let cluster = observed.cluster.as_ref()?;
+    if let Some(name) = &observed.running_restore {
+        let message = format!(
+            "restore `{name}` is running: no backup starts until it ends and the operator has resumed the cluster"
+        );
+        return Some(Finding::warn("restore-running", message));
+    }
     if cluster.is_paused {
         return Some(
             Finding::warn("paused", "the cluster is paused: no backup runs")

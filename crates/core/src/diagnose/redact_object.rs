@@ -11,12 +11,16 @@ const MYSQL_CONFIG_PATH: &str = "spec/pxc/configuration";
 const COMMON_PATHS: &str = "apiVersion kind metadata/name metadata/namespace metadata/uid metadata/creationTimestamp \
     metadata/deletionTimestamp metadata/finalizers metadata/generation metadata/labels metadata/ownerReferences";
 /// The further paths to keep for each kind.
-const PATHS_BY_KIND: [(&str, &str); 7] = [
+const PATHS_BY_KIND: [(&str, &str); 8] = [
     (
         "PerconaXtraDBCluster",
         "spec/crVersion spec/pause spec/unsafeFlags spec/backup spec/pxc/size spec/pxc/image spec/pxc/configuration status",
     ),
     ("PerconaXtraDBClusterBackup", "spec status"),
+    (
+        "PerconaXtraDBClusterRestore",
+        "spec/pxcCluster status/state",
+    ),
     (
         "Job",
         "spec/backoffLimit spec/activeDeadlineSeconds spec/suspend status",

@@ -1,16 +1,19 @@
 //! Keeps storages that nothing writes to from deciding the cause. After a failover, the original
 //! storage can stay down, and its failed Backups are never followed by a success there.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use super::cause::Side;
-use super::evidence::{DatedLog, Evidence, Log};
+use super::evidence::{DatedLog, Evidence, Log, LogOrigin, Sighting};
 use super::history::{LocationHistory, all_locations};
 use super::judge::judge_logs;
 use super::line_subject::StorageHosts;
 use super::observed::Observed;
 use super::probe::{is_unused_storage_probe, probed_storage};
-use crate::model::observed::BackupState;
+use super::storage_settings::is_same_server;
+use crate::model::backup::Storage;
+use crate::model::observed::{BackupObject, BackupState};
 
 /// Returns the locations that backups have left: no schedule and no binlog collector writes there,
 /// and a Backup on a storage in use has succeeded since the last one there.
@@ -33,6 +36,50 @@ pub(super) fn retired_locations(observed: &Observed) -> Vec<String> {
         !is_used && backups.all(|backup| backup.meta.created_at < last_success)
     });
     locations
+}
+
+/// Removes the operator's lines about endpoints that nothing writes to, other than `diagnosed`.
+///
+/// The operator keeps trying to delete old Backups at their recorded endpoint, so it logs new errors
+/// long after backups have moved.
+pub(super) fn without_unused_endpoints<'a>(
+    log: &'a Log,
+    observed: &Observed,
+    diagnosed: Option<&str>,
+) -> Cow<'a, Log> {
+    let context = &log.context;
+    let is_from_operator = context.source == LogOrigin::Container
+        && context.backup.is_none()
+        && !context.is_from_collector;
+    let (Some(spec), true) = (&observed.backup_spec, is_from_operator) else {
+        return Cow::Borrowed(log);
+    };
+
+    let used: BTreeSet<String> = (spec.storages.values())
+        .filter(|storage| spec.uses(&storage.name))
+        .map(Storage::endpoint)
+        .chain(diagnosed.map(str::to_owned))
+        .collect();
+    let unused: BTreeSet<String> = (spec.storages.values().map(Storage::endpoint))
+        .chain(observed.backups.iter().filter_map(BackupObject::endpoint))
+        .filter(|endpoint| !used.contains(endpoint))
+        .collect();
+    let old_backups: Vec<String> = (observed.backups.iter())
+        .filter(|backup| backup.endpoint().is_some_and(|at| unused.contains(&at)))
+        .map(|backup| format!("\"{}\"", backup.meta.name))
+        .collect();
+
+    let is_about_unused = |sighting: &Sighting| match sighting.subject.host() {
+        Some(host) => {
+            let is_host = |endpoint: &String| is_same_server(&host, endpoint);
+            unused.iter().any(is_host) && !used.iter().any(is_host)
+        }
+        None => (sighting.sample_lines.iter())
+            .all(|line| old_backups.iter().any(|name| line.text.contains(name))),
+    };
+    let mut log = log.clone();
+    log.sightings.retain(|sighting| !is_about_unused(sighting));
+    Cow::Owned(log)
 }
 
 /// Returns whether `log` is a failed probe of a storage that nothing writes to.

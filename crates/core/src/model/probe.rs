@@ -137,6 +137,7 @@ impl ProbeLog {
                 .map(|(number, finding)| (number + offset, finding)),
         );
         self.lines.extend(other.lines);
+        self.region = other.region.or(self.region);
         self
     }
 

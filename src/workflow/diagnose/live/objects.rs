@@ -7,7 +7,9 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::diagnose::{BACKUPS_LABEL, ClusterSnapshot, FailedRead, Observed, PodRole};
+use crate::diagnose::{
+    BACKUPS_LABEL, ClusterSnapshot, FailedRead, JOBS_LABEL, LEASE_LABEL, Observed, PodRole,
+};
 use crate::failure::refused;
 use crate::kubernetes::{KubeClient, ListRequest, ReadDetail, ReadRequest};
 use crate::model::backup::Storage;
@@ -20,6 +22,7 @@ use crate::workflow::diagnose::next_command::diagnose_log_file;
 
 /// The API group of pods, events and volume claims.
 const CORE_GROUP: &str = "";
+const RESTORE_KIND: &str = "PerconaXtraDBClusterRestore";
 /// Matches the operator's pods, whether they come from its manifests or from its Helm chart.
 const OPERATOR_SELECTOR: &str = "app.kubernetes.io/component=operator,app.kubernetes.io/name in (percona-xtradb-cluster-operator,pxc-operator)";
 
@@ -110,7 +113,7 @@ fn initial_queries(namespace: &str, name: &str) -> Vec<ListQuery> {
         let jobs = labelled("batch", "Job", labels);
         let pods = labelled(CORE_GROUP, "Pod", labels);
         queries.push(ListQuery {
-            description: "Jobs of backups",
+            description: JOBS_LABEL,
             listing: jobs,
             destination: |snapshot| &mut snapshot.jobs,
         });
@@ -165,8 +168,8 @@ fn read_round(
     readings.remove(id?)
 }
 
-/// Runs the second round: volume claims, the pods of in-cluster storages, an operator in another
-/// namespace, and the backup Lease. Each is read only if it can matter.
+/// Runs the second round: volume claims, restores, the pods of in-cluster storages, an operator in
+/// another namespace, and the backup Lease. Each is read only if it can matter.
 fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
     let observed = Observed::from_snapshot(snapshot);
     let mut queries = Vec::new();
@@ -181,6 +184,14 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
             description: "claims of volumes",
             listing,
             destination: |snapshot| &mut snapshot.claims,
+        });
+    }
+
+    if may_be_restoring(&observed) {
+        queries.push(ListQuery {
+            description: "restores",
+            listing: ListRequest::in_namespace(PXC_GROUP, "v1", RESTORE_KIND, &snapshot.namespace),
+            destination: |snapshot| &mut snapshot.restores,
         });
     }
 
@@ -211,9 +222,7 @@ fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
 
     match read_round(client, snapshot, uses_lease.then_some(&lease), queries) {
         Some(ReadResult::Found(object)) => snapshot.lease = Some(object),
-        Some(ReadResult::Unread(error)) => snapshot
-            .failed_reads
-            .push(gap("the lock of backups", error)),
+        Some(ReadResult::Unread(error)) => snapshot.failed_reads.push(gap(LEASE_LABEL, error)),
         Some(ReadResult::Absent(_)) | None => {}
     }
 
@@ -284,6 +293,14 @@ fn storage_namespaces(observed: &Observed) -> BTreeSet<String> {
         .filter(|storage| storage.kind() == "s3")
         .filter_map(namespace)
         .collect()
+}
+
+/// Returns whether the cluster is in one of the states that a restore takes it through.
+fn may_be_restoring(observed: &Observed) -> bool {
+    observed.cluster.as_ref().is_some_and(|cluster| {
+        cluster.is_paused
+            || ["stopping", "paused", "initializing"].contains(&cluster.state.as_str())
+    })
 }
 
 /// Returns whether a backup may wait for a volume.

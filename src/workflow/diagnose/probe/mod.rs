@@ -49,11 +49,10 @@ pub(super) fn probe_url(
     };
     let mut log = send(&request)?;
 
-    // `probe` sets `region` to the one that the server expects. The caller gets a region only for a
-    // new recovery target, which is probed again there so that the report can recommend it.
-    let expected_region = log.region.take();
+    // A new recovery target is probed again in the region that the server expects, so that the
+    // report can recommend it.
     if options.as_target {
-        if let Some(region) = expected_region
+        if let Some(region) = log.region.take()
             && region != request.location.region
         {
             request.location.region = region;

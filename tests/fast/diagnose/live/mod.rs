@@ -8,3 +8,5 @@ mod partial_evidence;
 mod probes;
 mod saved_evidence;
 mod stored_backups;
+mod waiting;
+mod worked_before;

@@ -52,6 +52,8 @@ pub struct BackupObject {
     pub pitr_ready: Option<bool>,
     /// `status.s3`, or null. Restores and deletions use these settings.
     pub s3: Value,
+    /// `spec`, which can override the deadlines of the cluster.
+    pub spec: Value,
     /// `status.verifyTLS`.
     pub verifies_tls: Option<bool>,
 }
@@ -150,6 +152,7 @@ impl BackupObject {
             latest_restorable_time: parse_time(&status["latestRestorableTime"]),
             pitr_ready: is_pitr_ready(status),
             s3: status["s3"].clone(),
+            spec: spec.clone(),
             verifies_tls: status["verifyTLS"].as_bool(),
         }
     }

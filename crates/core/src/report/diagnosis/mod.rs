@@ -13,34 +13,14 @@ use serde::{Deserialize, Serialize};
 use super::clock::ClockReport;
 use super::finding::FindingReport;
 use super::{Report, StyledText, next_step};
-use crate::diagnose::clock::PitrState;
 use crate::diagnose::{
-    Cause, Citation, Confidence, Contradiction, Diagnosis, Evidence, FailureContext, FailurePeriod,
-    LastGoodBackup, Mismatch, Observed, PendingDeletion, ProbeSummary, Remedy, Side, Suspect,
+    Cause, Citation, Confidence, Contradiction, Decision, Diagnosis, Evidence, FailureContext,
+    FailurePeriod, LastGoodBackup, Observed, PendingDeletion, ProbeSummary, Remedy, Side, Suspect,
+    WorkedBefore,
 };
 use crate::model::live::ErrorReason;
 use crate::model::setting::SuggestedSetting;
 use crate::suggestion::Hint;
-
-const ADVICE_OVERDUE_BINLOGS: &str = "if the database has had writes since the backup, find out from the log of the binlog collector why it does not upload";
-const ADVICE_STOPPED_COLLECTOR: &str =
-    "find out from the pod and the log of the binlog collector why it has stopped";
-const ADVICE_OLDER_BACKUP: &str = "a new full backup replaces the damaged one; until then, a restore has to start from an older backup and replay its binlogs";
-/// For a buffer, which keeps backups on persistent volumes until an S3 storage is available.
-const ADVICE_BUFFER: &str = "move backups to volumes, because no other S3 storage is known; point-in-time recovery stays off until \
-                        backups are on S3 again";
-/// The logs blame a storage that leeward's own probe can use.
-const ADVICE_PROBE_SUCCEEDED: &str = "let one backup run and read its log: if it succeeds, the storage works again; if it fails, only the \
-                        cluster cannot use the storage";
-/// Only a client outside the cluster saw the problem.
-const ADVICE_ONLY_PROBE_FAILED: &str = "check scheme, host and port of the endpoint, and any proxy in front of it; no backup logged the \
-                          problem, only another client, which is not enough to move backups";
-/// The storage refused a key that may not be the one that backups use.
-const ADVICE_OTHER_KEY: &str = "try the key that backups use: the refused one may be another";
-/// The storage refused a signature, and no probe has tried the key.
-const ADVICE_POSSIBLE_PROXY: &str = "try the key from here, without a proxy in front of the storage: if it works, the proxy changes the \
-                      requests; if it is refused, give backups the secret key that belongs to the access key";
-const ADVICE_WRITE_UNTESTED: &str = "no write was tried, and a full storage can still be read";
 
 /// The result of `leeward diagnose`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -61,6 +41,10 @@ pub struct DiagnosisReport {
     /// The setting that `--action repair` should change. `calls_for` is then `fix-wiring`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repair: Option<SuggestedSetting>,
+    /// Whether the storage ever worked with its current settings. Present for causes that a wrong
+    /// setting can explain: connection, DNS, TLS, region and bucket.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub worked_before: Option<WorkedBefore>,
     /// Other possible causes, the likeliest first.
     #[serde(rename = "others")]
     pub other_suspects: Vec<SuspectReport>,
@@ -230,11 +214,14 @@ pub struct LogSummary {
 }
 
 impl DiagnosisReport {
-    pub fn new(diagnosis: &Diagnosis, evidence: &Evidence, next: Option<Hint>) -> Self {
+    pub fn new(
+        diagnosis: &Diagnosis,
+        decision: &Decision,
+        evidence: &Evidence,
+        next: Option<Hint>,
+    ) -> Self {
         let leading = &diagnosis.leading_suspect;
         let cause = leading.cause;
-        let (remedy, advice) = choose_remedy(diagnosis);
-        let advice = advice_from_backups(cause, evidence).unwrap_or(advice);
 
         let report_all = |suspects: &[Suspect]| suspects.iter().map(SuspectReport::new).collect();
         let mut leading_suspect = SuspectReport::new(leading);
@@ -252,9 +239,10 @@ impl DiagnosisReport {
             leading_suspect,
             side: cause.side(),
             subject: DiagnosisSubject::default(),
-            remedy,
-            advice: advice.to_owned(),
-            repair: (leading.advice.repair.clone()).filter(|_| remedy == Remedy::FixWiring),
+            remedy: decision.remedy,
+            advice: decision.advice(),
+            repair: decision.repair.clone(),
+            worked_before: decision.worked_before.clone(),
             other_suspects: report_all(&diagnosis.other_suspects),
             resolved_suspects: report_all(&diagnosis.resolved_suspects),
             contradiction: diagnosis.contradiction.map(|found| ExplainedContradiction {
@@ -305,13 +293,8 @@ impl DiagnosisReport {
         };
     }
 
-    /// Records the result of `--as-target`. No backups are on that storage yet, so a failover is
-    /// not the remedy.
+    /// Records the result of `--as-target`.
     pub fn set_target_result(&mut self, region: String) {
-        if matches!(self.remedy, Remedy::Failover | Remedy::Buffer) {
-            self.remedy = Remedy::FixWiring;
-            "repair this storage, or choose another one".clone_into(&mut self.advice);
-        }
         self.target = Some(TargetVerdict {
             works: self.leading_suspect.cause == Cause::Healthy,
             region,
@@ -325,58 +308,6 @@ impl DiagnosisReport {
             self.advice = advice;
             self.next = Some(next.into());
         }
-    }
-
-    /// Replaces a failover with `remedy`, for a repository that has no S3 target, and adds notes.
-    pub fn adapt_to_targets(&mut self, remedy: Option<Remedy>, notes: Vec<String>) {
-        if let Some(remedy) = remedy
-            && self.remedy == Remedy::Failover
-        {
-            self.remedy = remedy;
-            ADVICE_BUFFER.clone_into(&mut self.advice);
-        }
-        self.notes.extend(notes);
-    }
-}
-
-/// Returns the remedy and the advice. If the evidence is too weak to act on, advises a further
-/// check instead of the usual remedy.
-fn choose_remedy(diagnosis: &Diagnosis) -> (Remedy, &str) {
-    let leading = &diagnosis.leading_suspect;
-    let only_logs_fail = diagnosis
-        .contradiction
-        .is_some_and(|contradiction| contradiction.kind == Mismatch::OnlyTheLogs);
-    if only_logs_fail {
-        return (Remedy::LookFurther, ADVICE_PROBE_SUCCEEDED);
-    }
-
-    let is_write_untested =
-        leading.cause == Cause::Healthy && leading.confidence == Confidence::Possible;
-    match leading.advice.remedy {
-        Remedy::Failover if leading.is_only_possible_from_here() => {
-            (Remedy::LookFurther, ADVICE_ONLY_PROBE_FAILED)
-        }
-        Remedy::Rotate if leading.may_be_a_proxy() => (Remedy::LookFurther, ADVICE_POSSIBLE_PROXY),
-        Remedy::Rotate if leading.is_only_possible_from_here() => {
-            (Remedy::LookFurther, ADVICE_OTHER_KEY)
-        }
-        remedy if is_write_untested => (remedy, ADVICE_WRITE_UNTESTED),
-        remedy => (remedy, &leading.advice.text),
-    }
-}
-
-/// Returns the advice that replaces the usual one, given the state of the backups in their buckets.
-fn advice_from_backups(cause: Cause, evidence: &Evidence) -> Option<&'static str> {
-    let clock = evidence.observed.as_ref()?.risk_clock(&[])?;
-    match cause {
-        Cause::Healthy => Some(match clock.overdue_binlogs?.collector_stopped_at {
-            Some(_) => ADVICE_STOPPED_COLLECTOR,
-            None => ADVICE_OVERDUE_BINLOGS,
-        }),
-        Cause::NotRestorable if clock.point_in_time.state == PitrState::RestorableUntil => {
-            Some(ADVICE_OLDER_BACKUP)
-        }
-        _ => None,
     }
 }
 

@@ -3,7 +3,7 @@
 //! A probe is a series of test requests from this machine. Its results have the label `from here`.
 
 use super::{DiagnosisReport, FailedReadReport, SiteReport, SuspectReport, TargetVerdict};
-use crate::diagnose::{Cause, ProbeSummary};
+use crate::diagnose::{Cause, ProbeSummary, Remedy, TrackRecord, WorkedBefore};
 use crate::report::StyledText;
 use crate::report::clock::{self, format_time};
 use crate::report::finding::WHOLE_RUN;
@@ -31,6 +31,10 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
             evidence_lines(leading, if with_details { usize::MAX } else { 1 }),
         );
     }
+    writer.rows(
+        "history",
+        report.worked_before.as_ref().and_then(describe_history),
+    );
     writer.rows("target", report.target.as_ref().map(describe_target));
     writer.rows(
         "but",
@@ -68,15 +72,37 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
     write_leftovers(&mut writer, &report.probes);
     write_read_errors(&mut writer, site.map_or(&[], |site| &site.failed_reads));
     writer.rows(
-        "to do",
-        [format!("{}: {}", report.remedy.as_str(), report.advice)],
+        "unchecked",
+        report
+            .worked_before
+            .iter()
+            .filter_map(|record| record.unchecked.as_ref()),
     );
+    writer.rows("to do", [describe_remedy(report)]);
     if !with_details {
         write_omitted_counts(&mut writer, report);
     }
     writer.next_commands(&report.next);
 
     writer.finish()
+}
+
+/// Describes the storage's track record, unless nothing is known about it.
+fn describe_history(record: &WorkedBefore) -> Option<&str> {
+    let is_informative = record.answer != TrackRecord::Unknown
+        || record.commit.is_some()
+        || record.unchanged_since.is_some();
+    is_informative.then_some(&record.reason)
+}
+
+/// Returns the advice, led by the name of the remedy unless that depends on an open question.
+fn describe_remedy(report: &DiagnosisReport) -> String {
+    let is_open = (report.worked_before.iter()).any(|record| record.answer == TrackRecord::Unknown);
+    if is_open && matches!(report.remedy, Remedy::Failover | Remedy::Buffer) {
+        report.advice.clone()
+    } else {
+        format!("{}: {}", report.remedy.as_str(), report.advice)
+    }
 }
 
 /// Warns about the test objects that the probes could not remove.

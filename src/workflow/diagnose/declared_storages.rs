@@ -1,0 +1,154 @@
+//! Reads the failing storage's settings and their history from Git, for the decision between a
+//! repair and a failover.
+
+use std::net::IpAddr;
+use std::time::{Duration, Instant};
+
+use jiff::Timestamp;
+
+use super::defaults::find_failing_storage;
+use super::git_history::HistorySearch;
+use super::{DiagnoseRequest, DiagnosisSubject};
+use crate::diagnose::{
+    DeclaredStorage, Diagnosis, Evidence, SettingsEvidence, StorageSettings, Suspect,
+    is_same_server, live_storage_name, needs_git_history,
+};
+use crate::git::Repository;
+use crate::model::cluster::Cluster;
+use crate::model::setting::Setting;
+use crate::workflow::declared_clusters::{DeclaredClusters, LazyRepository};
+
+/// The time limit for the searches in Git's history together.
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
+/// The most clusters whose history is searched.
+const MAX_CLUSTERS: usize = 8;
+
+/// Adds what Git declares to `settings`. Adds nothing if the advice does not depend on it, or if
+/// there is no repository with the storage.
+pub(super) fn read(
+    request: &DiagnoseRequest,
+    git: &LazyRepository<'_>,
+    subject: &DiagnosisSubject,
+    diagnosis: &Diagnosis,
+    evidence: &Evidence,
+    now: Timestamp,
+    settings: &mut SettingsEvidence,
+) {
+    let leading = &diagnosis.leading_suspect;
+    let needs_history = needs_git_history(diagnosis, evidence);
+    if !needs_history && leading.advice.repair.is_none() {
+        return;
+    }
+    let Ok(declared) = git.declared() else {
+        return;
+    };
+
+    let mut clusters = declared.select(&subject.clusters);
+    if let Some(observed) = &evidence.observed {
+        clusters.retain(|cluster| {
+            cluster.id.name == observed.name && cluster.id.may_be_in(&observed.namespace)
+        });
+    }
+    let name = match &evidence.observed {
+        Some(_) => live_storage_name(diagnosis, evidence),
+        None => (subject.storage.clone())
+            .or_else(|| collector_storage(&clusters, diagnosis))
+            .or_else(|| find_failing_storage(&clusters, diagnosis)),
+    };
+    let Some(name) = name else {
+        return;
+    };
+
+    clusters.retain(|cluster| cluster.backup.storages.contains_key(&name));
+    if let (None, Some(logged), false) =
+        (&evidence.observed, &leading.endpoint, clusters.is_empty())
+    {
+        clusters.retain(|cluster| {
+            let address = cluster.backup.storages[&name].endpoint();
+            may_be_at(logged, &address) || is_second_host(leading, logged, &address)
+        });
+        if clusters.is_empty() {
+            settings.unchecked = Some(format!(
+                "Git's history: Git has storage `{name}` at another address than `{logged}`"
+            ));
+        }
+    }
+    if clusters.len() > MAX_CLUSTERS {
+        settings.unchecked = Some(format!(
+            "Git's history: {} clusters have storage `{name}`; select one with `--cluster`",
+            clusters.len()
+        ));
+        return;
+    }
+
+    settings.read_at = now;
+    let deadline = Instant::now() + SEARCH_TIMEOUT;
+    for cluster in clusters {
+        let Some(mut storage) = describe(declared, cluster, &name) else {
+            continue;
+        };
+        if needs_history {
+            let search = || {
+                let repository = Repository::open(&request.repository.path)?;
+                let base = repository.base(request.repository.base.as_deref())?;
+                let search = HistorySearch {
+                    repository: &repository,
+                    cluster: &cluster.id,
+                    storage: &name,
+                    current: &storage.settings,
+                    cause: leading.cause,
+                    now,
+                    deadline,
+                };
+                search.run(&base.commit)
+            };
+            match search() {
+                Ok(history) => storage.history = Some(history),
+                Err(error) => {
+                    settings.unchecked = Some(format!("Git's history: {}", error.root_cause()));
+                }
+            }
+        }
+        settings.declared.push(storage);
+    }
+}
+
+fn describe(declared: &DeclaredClusters, cluster: &Cluster, name: &str) -> Option<DeclaredStorage> {
+    let schedules = cluster.backup.schedules_on(name);
+    Some(DeclaredStorage {
+        cluster: declared.display_name(&cluster.id),
+        name: name.to_owned(),
+        settings: StorageSettings::from_spec(&cluster.backup, name)?,
+        crons: schedules.map(|schedule| schedule.cron.clone()).collect(),
+        operator_version: declared.operator_version(cluster).map(str::to_owned),
+        cr_version: cluster.cr_version.clone(),
+        history: None,
+    })
+}
+
+/// Returns the storage of the binlog collector, if the repair concerns the collector and all
+/// clusters use the same name.
+fn collector_storage(clusters: &[&Cluster], diagnosis: &Diagnosis) -> Option<String> {
+    let field = diagnosis.leading_suspect.advice.repair.as_ref()?.field;
+    let mut names = (clusters.iter()).filter_map(|cluster| cluster.backup.active_pitr_storage());
+    let first = names.next()?;
+    let is_for_collector = matches!(field, Setting::CollectorTimeout | Setting::UploadInterval);
+    (is_for_collector && names.all(|name| name == first)).then(|| first.to_owned())
+}
+
+/// Returns whether the `host:port` of a log line may be `address`. An IP address can be that of any
+/// host name.
+fn may_be_at(logged: &str, address: &str) -> bool {
+    let is_ip = |host: &str| host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok();
+    let may_resolve_to_logged = (logged.rsplit_once(':').zip(address.rsplit_once(':')))
+        .is_some_and(|((logged_host, logged_port), (host, port))| {
+            is_ip(logged_host) && !is_ip(host) && logged_port == port
+        });
+    is_same_server(logged, address) || may_resolve_to_logged
+}
+
+/// Returns whether the cited lines are also about `address`, on another host than `logged`.
+fn is_second_host(suspect: &Suspect, logged: &str, address: &str) -> bool {
+    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+    !logged.contains(host) && (suspect.citations.iter()).any(|line| line.text.contains(host))
+}

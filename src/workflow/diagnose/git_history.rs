@@ -1,0 +1,187 @@
+//! Finds the commit that gave a storage its current settings.
+//!
+//! The search follows the first parents of the base, so a merged change has the date and the id of
+//! its merge. It compares built clusters, because a setting can come from a base, a patch or a
+//! variable. Only commits that touch an input of the build are built.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Instant;
+
+use jiff::{SignedDuration, Timestamp};
+
+use crate::diagnose::{Cause, CommitSummary, EarlierSettings, SettingsHistory, StorageSettings};
+use crate::discovery;
+use crate::git::{Commit, Repository};
+use crate::kustomize::files::{Entry, Files, ReadError};
+use crate::model::cluster::ClusterId;
+use crate::workflow::BuildOptions;
+use crate::workflow::roots::load_root_clusters;
+
+const MAX_COMMITS: usize = 2000;
+const MAX_AGE_DAYS: i64 = 90;
+
+/// A search in the history of one storage.
+pub(super) struct HistorySearch<'a> {
+    pub(super) repository: &'a Repository,
+    pub(super) cluster: &'a ClusterId,
+    pub(super) storage: &'a str,
+    /// The settings at the start of the search.
+    pub(super) current: &'a StorageSettings,
+    /// Only the settings that can explain this cause are compared.
+    pub(super) cause: Cause,
+    pub(super) now: Timestamp,
+    pub(super) deadline: Instant,
+}
+
+/// A storage at one commit.
+enum Revision {
+    /// It has the current settings, which the build takes from these inputs.
+    Same(BuildInputs),
+    Other(EarlierSettings),
+}
+
+/// The paths on which a build depends.
+#[derive(Default)]
+struct BuildInputs {
+    paths: RefCell<BTreeSet<String>>,
+    /// The folders whose listing was read.
+    folders: RefCell<BTreeSet<String>>,
+    /// Whether a file may use a variable of Flux, whose value can be anywhere in the repository.
+    has_variables: Cell<bool>,
+}
+
+/// Records the inputs of a build.
+struct RecordingFiles<'a> {
+    files: &'a dyn Files,
+    inputs: &'a BuildInputs,
+}
+
+impl HistorySearch<'_> {
+    /// Searches backwards from `tip`.
+    pub(super) fn run(&self, tip: &Commit) -> anyhow::Result<SettingsHistory> {
+        let mut commit = tip.clone();
+        let before = match self.walk(&mut commit) {
+            Ok(before) => before,
+            Err(_) => unchecked("its parent cannot be read or built"),
+        };
+        let committed_at = self.repository.commit_time(&commit)?;
+        Ok(SettingsHistory {
+            commit: CommitSummary::new(&commit.id, committed_at, &commit.summary),
+            before,
+        })
+    }
+
+    /// Moves `commit` back while its parent has the same settings.
+    fn walk(&self, commit: &mut Commit) -> anyhow::Result<EarlierSettings> {
+        let max_age = SignedDuration::from_hours(MAX_AGE_DAYS * 24);
+        // The inputs are unknown until the first build.
+        let mut inputs: Option<BuildInputs> = None;
+
+        for _ in 0..MAX_COMMITS {
+            let age = (self.now).duration_since(self.repository.commit_time(commit)?);
+            if age > max_age {
+                return Ok(unchecked(&format!("it is over {MAX_AGE_DAYS} days old")));
+            }
+            let Some(parent) = self.repository.previous_commit(commit)? else {
+                return Ok(if self.repository.is_shallow() {
+                    unchecked("the clone is shallow, so run `git fetch --unshallow`")
+                } else {
+                    EarlierSettings::NoCluster
+                });
+            };
+            if Instant::now() >= self.deadline {
+                return Ok(unchecked("the search took too long"));
+            }
+
+            let changed = self.repository.changed_paths(&parent, commit)?;
+            if (inputs.as_ref()).is_none_or(|inputs| inputs.include_any(&changed)) {
+                match self.build(&parent)? {
+                    Revision::Same(parent_inputs) => inputs = Some(parent_inputs),
+                    Revision::Other(before) => return Ok(before),
+                }
+            }
+            *commit = parent;
+        }
+
+        Ok(unchecked(&format!(
+            "the search ends after {MAX_COMMITS} commits"
+        )))
+    }
+
+    fn build(&self, commit: &Commit) -> anyhow::Result<Revision> {
+        let tree = self.repository.tree(commit)?;
+        let discovered = discovery::discover(&tree, &tree.walk()?, &tree.remote_addresses()?)?;
+        let mut roots = discovered.roots.iter();
+        let Some(root) = roots.find(|root| root.path == self.cluster.root) else {
+            return Ok(Revision::Other(EarlierSettings::NoCluster));
+        };
+
+        let inputs = BuildInputs::default();
+        let files = RecordingFiles {
+            files: &tree,
+            inputs: &inputs,
+        };
+        let clusters = load_root_clusters(&files, root, &BuildOptions::default().create_builder())?;
+        let Some(cluster) = clusters.iter().find(|cluster| cluster.id == *self.cluster) else {
+            return Ok(Revision::Other(EarlierSettings::NoCluster));
+        };
+        let Some(settings) = StorageSettings::from_spec(&cluster.backup, self.storage) else {
+            return Ok(Revision::Other(EarlierSettings::NoStorage));
+        };
+        if !self.current.changes_since(&settings, self.cause).is_empty() {
+            return Ok(Revision::Other(EarlierSettings::Different(settings)));
+        }
+
+        match &root.owner {
+            Some(owner) => inputs.add_path(owner.file.as_str()),
+            None => inputs.has_variables.set(false),
+        }
+        Ok(Revision::Same(inputs))
+    }
+}
+
+impl BuildInputs {
+    fn add_path(&self, path: &str) {
+        self.paths.borrow_mut().insert(path.to_owned());
+    }
+
+    fn include_any(&self, changed_paths: &[String]) -> bool {
+        let (paths, folders) = (self.paths.borrow(), self.folders.borrow());
+        let is_input = |path: &String| {
+            let folder = path.rsplit_once('/').map_or("", |(folder, _)| folder);
+            self.has_variables.get() || paths.contains(path) || folders.contains(folder)
+        };
+        changed_paths.iter().any(is_input)
+    }
+}
+
+impl Files for RecordingFiles<'_> {
+    fn entry(&self, path: &str) -> Result<Option<Entry>, ReadError> {
+        self.inputs.add_path(path);
+        self.files.entry(path)
+    }
+
+    fn read(&self, path: &str) -> Result<Arc<[u8]>, ReadError> {
+        self.inputs.add_path(path);
+        let bytes = self.files.read(path)?;
+        if bytes.windows(2).any(|pair| pair == b"${") {
+            self.inputs.has_variables.set(true);
+        }
+        Ok(bytes)
+    }
+
+    fn list(&self, path: &str) -> Result<Vec<(String, Entry)>, ReadError> {
+        self.inputs.folders.borrow_mut().insert(path.to_owned());
+        self.files.list(path)
+    }
+
+    fn size(&self, path: &str) -> Result<Option<u64>, ReadError> {
+        self.files.size(path)
+    }
+}
+
+fn unchecked(reason: &str) -> EarlierSettings {
+    EarlierSettings::Unchecked(reason.to_owned())
+}
