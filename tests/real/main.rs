@@ -35,6 +35,7 @@ mod preview;
 mod pull_request;
 mod requirement;
 mod restore;
+mod s3_clients;
 mod sites;
 mod smoke;
 mod storage;
@@ -69,6 +70,9 @@ const VERSITYGW: Requirement = Requirement::Programs(&["versitygw", "mc"]);
 const SEAWEEDFS: Requirement = Requirement::Programs(&["weed", "mc"]);
 const GARAGE: Requirement = Requirement::Programs(&["garage", "mc"]);
 const RCLONE: Requirement = Requirement::Programs(&["rclone"]);
+const MC: Requirement = Requirement::Programs(&["mc"]);
+const AWS_CLI: Requirement = Requirement::Programs(&["aws"]);
+const PITR: Requirement = Requirement::IsolatedPrograms(&["pitr"]);
 const SOPS: Requirement = Requirement::Programs(&["sops", "age-keygen"]);
 const SEALED_SECRETS: Requirement = Requirement::Programs(&["kubeseal", "sealed-secrets"]);
 const MYSQL: Requirement =
@@ -302,6 +306,10 @@ const TESTS: &[RealTest] = &[
         backups::benchmark::times_verification_against_rclone,
         [MINIO, RCLONE]
     ),
+    test!(s3_clients::mc_prints_the_assumed_errors, [MC]),
+    test!(s3_clients::aws_cli_prints_the_assumed_errors, [AWS_CLI]),
+    test!(s3_clients::aws_sdk_prints_the_assumed_errors, [RCLONE]),
+    test!(s3_clients::pitr_prints_the_assumed_errors, [OPERATOR, PITR]),
     test!(stores::minio_matches_the_documented_table, [MINIO]),
     test!(stores::versitygw_matches_the_documented_table, [VERSITYGW]),
     test!(stores::seaweedfs_matches_the_documented_table, [SEAWEEDFS]),

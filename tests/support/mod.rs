@@ -23,6 +23,8 @@ pub(crate) mod random;
 pub(crate) mod refusal;
 pub(crate) mod repo;
 pub(crate) mod s3;
+pub(crate) mod s3_client_output;
+pub(crate) mod s3_errors;
 pub(crate) mod schema_diff;
 pub(crate) mod script;
 pub(crate) mod stored_backup;

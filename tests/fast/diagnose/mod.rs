@@ -12,6 +12,7 @@ mod probe;
 mod probe_limits;
 mod public_reports;
 mod repository;
+mod s3_errors;
 mod saved_evidence;
 mod storages;
 mod tls_algorithms;

@@ -31,6 +31,7 @@ case $name in
     gitea) package=gitea=1.25.5 ;;
     mc) package=minio-client=2025.08.13.08.35.41 ;;
     rclone) package=rclone=1.73.3 ;;
+    aws) package=awscli=2.36.47 ;;
     sops) package=go-sops=3.13.1 ;;
     age-keygen) package=age=1.3.1 ;;
     weed) package=seaweedfs=4.18 ;;
@@ -42,7 +43,7 @@ esac
 
 case $name in
     # These have no pinned build.
-    shellcheck | weed | mysqld | mysql) ;;
+    aws | shellcheck | weed | mysqld | mysql) ;;
     *) [ "${LEEWARD_TESTBED_PINNED-}" != 1 ] || package='' ;;
 esac
 
