@@ -202,6 +202,10 @@ pub(crate) fn mc(
             format!("Object `{OBJECT}` already exists as directory."),
             error.causes,
         ),
+        (Operation::Deletion, _) if error.message.contains("WORM protected") => ClientOutput::new(
+            "Object, ' (Version ID=)' is WORM protected and cannot be overwritten",
+            error.causes,
+        ),
         _ => minio_go(error),
     };
 
@@ -250,6 +254,10 @@ pub(crate) fn aws_sdk_v2(
     let attempts = attempts.map_or_else(String::new, |count| {
         format!("exceeded maximum number of attempts, {count}, ")
     });
+    let clock_hint = match error.code {
+        "RequestTimeTooSkewed" => "Probable clock skew error: ",
+        _ => "",
+    };
     // The SDK has types of its own for these errors, which drop the message.
     let (reason, causes) = match (operation, error.code) {
         (Operation::Listing, "NoSuchBucket") => ("NoSuchBucket: ".to_owned(), error.causes),
@@ -261,7 +269,7 @@ pub(crate) fn aws_sdk_v2(
     };
 
     let text = format!(
-        "operation error S3: {}, {attempts}https response error StatusCode: {}, \
+        "operation error S3: {}, {attempts}{clock_hint}https response error StatusCode: {}, \
          RequestID: {REQUEST_ID}, HostID: {HOST_ID}, {reason}",
         operation.api_name(),
         error.status,
