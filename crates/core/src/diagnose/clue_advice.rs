@@ -1,6 +1,6 @@
 //! Derives the advice for a cause from the error that shows it best.
 
-use super::advice::Advice;
+use super::advice::{Advice, Check};
 use super::cause::{Cause, Remedy, Side};
 use super::endpoint_mistakes::advice_for_address;
 use super::line_subject::Relevance;
@@ -10,8 +10,8 @@ use super::signature::LineMeaning;
 use crate::model::region::expected_region;
 use crate::model::setting::Setting;
 
-const ADVICE_GATEWAY_TIMEOUT: &str = "a proxy or load balancer timed out after the storage had accepted parts of this \
-     upload, so the storage is up. Raise the proxy's timeout";
+/// The id of the signature for the error of a proxy in front of the storage.
+const GATEWAY_SIGNATURE: &str = "gateway";
 
 /// Returns the advice for `clue`, which is the strongest of `all_clues` for its cause.
 pub(super) fn advise(clue: &Clue<'_>, all_clues: &[Clue<'_>]) -> Advice {
@@ -47,12 +47,8 @@ fn specific_advice(clue: &Clue<'_>) -> Option<Advice> {
     };
 
     match (cause, clue.meaning.relevance) {
-        (Cause::ConnectionLost, _) if sighting.latest_line.fields.status.is_some() => {
-            Some(Advice {
-                remedy: Remedy::FixWiring,
-                text: ADVICE_GATEWAY_TIMEOUT.to_owned(),
-                ..cause.into()
-            })
+        (Cause::ConnectionLost, _) if sighting.signature.id == GATEWAY_SIGNATURE => {
+            Some(gateway_advice(sighting.latest_line.fields.status))
         }
         // The earlier uploads already show what a check would.
         (Cause::ConnectionLost, _) => from_signature.filter(|advice| advice.check.is_none()),
@@ -65,5 +61,29 @@ fn specific_advice(clue: &Clue<'_>) -> Option<Advice> {
             ..cause.into()
         }),
         _ => None,
+    }
+}
+
+/// Returns the advice for an error of a proxy in the middle of an upload.
+fn gateway_advice(status: Option<u16>) -> Advice {
+    let (remedy, text, check) = if status == Some(504) {
+        (
+            Remedy::FixWiring,
+            "a proxy or load balancer timed out after the storage had accepted parts of this upload. Raise the proxy's timeout",
+            None,
+        )
+    } else {
+        (
+            Remedy::LookFurther,
+            "a proxy or load balancer lost the storage behind it during the upload. Probe whether the storage is down now; \
+             if it works, read the logs of the proxy and the server",
+            Some(Check::WriteProbe),
+        )
+    };
+    Advice {
+        remedy,
+        text: text.to_owned(),
+        repair: None,
+        check,
     }
 }

@@ -75,8 +75,8 @@ pub(super) fn advice_for_address(cause: Cause, sighting: &Sighting) -> Option<Ad
         )),
         Cause::DnsFailure | Cause::EndpointUnreachable if is_public_cloud => Some(Advice {
             remedy: Remedy::LookFurther,
-            text: "a public cloud storage is rarely down. Check the endpoint's name and the pod's way out: network \
-                   policies, the egress firewall, NAT, a proxy and DNS. Move the backups only if the provider has an outage"
+            text: "a public cloud storage is rarely down. Check the endpoint's name and the pod's egress: network \
+                   policies, firewalls, NAT, a proxy and DNS. Move the backups only if the provider has an outage"
                 .to_owned(),
             repair: None,
             check: Some(Check::Cluster),

@@ -12,7 +12,7 @@ use super::line_subject::LineSubject;
 use super::log_time::LogTime;
 use super::observed::Observed;
 use super::parse::ErrorFields;
-use super::signature::{LineMeaning, Signature};
+use super::signature::{LineMeaning, Signature, Specificity};
 
 /// All input of one diagnosis.
 #[derive(Debug, Clone, Default)]
@@ -204,6 +204,23 @@ impl Log {
         self.sightings
             .iter()
             .any(|sighting| sighting.signature.meaning == wanted)
+    }
+
+    /// Drops the closing lines that claim a success, for each pod that also gave up an upload.
+    pub(super) fn drop_false_successes(&mut self) {
+        let failed_pods: Vec<Option<String>> = (self.sightings.iter())
+            .filter(|sighting| sighting.signature.meaning == LineMeaning::UploadAbandoned)
+            .map(|sighting| sighting.writer_pod.clone())
+            .collect();
+        self.sightings.retain(|sighting| {
+            let Signature {
+                meaning,
+                specificity,
+                ..
+            } = *sighting.signature;
+            (meaning, specificity) != (LineMeaning::Succeeded, Specificity::Closing)
+                || !failed_pods.contains(&sighting.writer_pod)
+        });
     }
 
     /// Records that line `number` is `found`, and returns the index of its sighting.

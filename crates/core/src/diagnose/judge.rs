@@ -6,6 +6,7 @@
 //! A sighting is a group of lines that match one known message (signature). Together with its
 //! interpretation it is a clue, and all clues for one cause make a suspect.
 
+use super::advice::Check;
 use super::cause::Confidence;
 use super::chronology::mark_outdated;
 use super::evidence::{DatedLog, Log, LogOrigin, Sighting};
@@ -13,7 +14,9 @@ use super::line_subject::{Relevance, StorageHosts};
 use super::meaning::{
     Meaning, Resolution, interpret, is_explained_closing_line, relevance, resolution,
 };
-use super::outcome::{healthy_or_unknown, log_caveats, unexplained_error_note};
+use super::outcome::{
+    has_start_of_backup, healthy_or_unknown, log_caveats, unexplained_error_note,
+};
 use super::ranking::{Clue, CluesByCause, Ranking};
 use super::suspect::Suspect;
 
@@ -107,11 +110,16 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
             .chain(other_host_notes(&current_logs, hosts)),
     );
 
-    let leading = if has_relevant_cause {
+    let mut leading = if has_relevant_cause {
         suspects.remove(0)
     } else {
         healthy_or_unknown(&current_logs, &resolved, has_unordered_error)
     };
+    if leading.advice.check == Some(Check::BackupLogs)
+        && current_logs.iter().any(|log| has_start_of_backup(log))
+    {
+        leading.advice.check = Some(Check::Cluster);
+    }
     if has_relevant_cause {
         notes.extend(unexplained_error_note(&current_logs));
     }

@@ -11,11 +11,12 @@ use regex::Regex;
 
 use super::cause::{Cause, Confidence, Side};
 use super::chronology::SUPERSEDE_AFTER;
+use super::classify::WAITING_STATES;
 use super::endpoint_mistakes::has_unknown_aws_region;
 use super::evidence::{Log, LogOrigin, MatchedLine, Sighting};
 use super::line_subject::{Relevance, StorageHosts};
 use super::line_text::regex;
-use super::parse::Client;
+use super::parse::{Client, Step};
 use super::probe::{is_probe, max_confidence};
 use super::signature::{LineMeaning, Specificity};
 
@@ -234,6 +235,11 @@ fn is_endpoint_unresolvable(log: &Log, dns_errors: &Sighting) -> bool {
 /// Returns whether the storage accepted parts of an upload before the connection broke, which shows
 /// that it is up.
 fn accepted_earlier_parts(log: &Log, sighting: &Sighting) -> bool {
+    // The bucket check starts a new run.
+    if sighting.latest_line.fields.step == Some(Step::CheckBucket) {
+        return false;
+    }
+
     let last_upload = if sighting.is_from_collector {
         log.last_binlog_upload
     } else {
@@ -327,7 +333,11 @@ pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolu
             other.writer_pod == sighting.writer_pod && other.last_position > sighting.last_position
         });
 
-    if has_succeeded || has_connected || (uploads_resumed && is_same_pod) {
+    let has_stopped_waiting = WAITING_STATES.contains(&sighting.signature.id)
+        && sightings_of(LineMeaning::WaitEnded)
+            .any(|other| other.last_position > sighting.last_position);
+
+    if has_succeeded || has_connected || has_stopped_waiting || (uploads_resumed && is_same_pod) {
         Resolution::Resolved
     } else if is_order_unknown {
         Resolution::Unknown

@@ -42,6 +42,7 @@ mod probe;
 mod probe_comparison;
 #[cfg(test)]
 mod properties;
+mod quote;
 mod ranking;
 mod redact_object;
 mod repair;

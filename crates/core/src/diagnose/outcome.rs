@@ -58,7 +58,7 @@ pub(super) fn healthy_or_unknown(
     let advice = cited
         .iter()
         .find_map(|(_, sighting)| sighting.signature.advice.map(Advice::from))
-        .unwrap_or_else(|| default_advice(cause, !cited.is_empty(), resolved));
+        .unwrap_or_else(|| default_advice(cause, cited.first().map(|(log, _)| *log), resolved));
     let citations: Vec<Citation> = cited
         .iter()
         .take(MAX_CITATIONS)
@@ -80,9 +80,14 @@ pub(super) fn healthy_or_unknown(
 }
 
 /// Returns the advice if no cited line has any.
-fn default_advice(cause: Cause, has_failure: bool, resolved: &[Suspect]) -> Advice {
+fn default_advice(cause: Cause, failed_log: Option<&Log>, resolved: &[Suspect]) -> Advice {
     match (cause, resolved.first()) {
-        (Cause::CannotTell, _) if has_failure => Advice {
+        (Cause::CannotTell, _) if failed_log.is_some_and(has_start_of_backup) => Advice {
+            text: "the log reports the failure, but no error of the storage. Read the donor node's log and its \
+                   `/var/lib/mysql/innobackup.backup.log`, and check the pod's events".to_owned(),
+            ..cause.into()
+        },
+        (Cause::CannotTell, _) if failed_log.is_some() => Advice {
             text: "this line reports the failure, but not its reason. That is earlier in the log of the pod that failed"
                 .to_owned(),
             check: Some(Check::BackupLogs),
@@ -90,7 +95,7 @@ fn default_advice(cause: Cause, has_failure: bool, resolved: &[Suspect]) -> Advi
         },
         (Cause::CannotTell, Some(earlier)) => Advice {
             text: format!(
-                "uploads continued after the last error ({}), but the log shows no completed backup. If that error \
+                "the last error ({}) is over, but the log shows no completed backup. If that error \
                  returns: {}",
                 earlier.cause.name(),
                 earlier.advice.text
@@ -99,6 +104,11 @@ fn default_advice(cause: Cause, has_failure: bool, resolved: &[Suspect]) -> Advi
         },
         _ => cause.into(),
     }
+}
+
+/// Returns whether a log is more than an excerpt, so that asking for it again would not help.
+pub(super) fn has_start_of_backup(log: &Log) -> bool {
+    log.has_line_meaning(LineMeaning::Connected) || log.has_line_meaning(LineMeaning::ScriptCommand)
 }
 
 /// Returns the sightings that satisfy `predicate`, the newest first.

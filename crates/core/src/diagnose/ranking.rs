@@ -41,6 +41,8 @@ pub(super) struct CluesByCause<'a>(BTreeMap<Cause, Vec<Clue<'a>>>);
 struct Rank {
     priority: HostPriority,
     confidence: Confidence,
+    /// A cause ranks lower if another one supersedes or explains it.
+    is_independent: bool,
     /// Database errors rank lower, because they are often a consequence of another cause.
     is_outside_database: bool,
     log_count: usize,
@@ -58,12 +60,13 @@ enum HostPriority {
 }
 
 impl Rank {
-    fn new(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Self {
+    fn new(cause: Cause, confidence: Confidence, is_independent: bool, clues: &[Clue<'_>]) -> Self {
         let mut logs: Vec<usize> = clues.iter().map(|clue| clue.log_index).collect();
         logs.dedup();
         Self {
             priority: host_priority(clues),
             confidence,
+            is_independent,
             is_outside_database: cause.side() != Side::Database,
             log_count: logs.len(),
             last_position: clues
@@ -118,7 +121,7 @@ impl<'a> CluesByCause<'a> {
             };
 
             ranked.push((
-                Rank::new(*cause, confidence, clues),
+                Rank::new(*cause, confidence, !is_downgraded, clues),
                 build_suspect(*cause, confidence, clues),
             ));
         }

@@ -103,6 +103,7 @@ impl Scanner {
                 sighting.latest_line.text = found.excerpt;
             }
         }
+        self.log.drop_false_successes();
         self.log.order_by_time(self.uploads);
         self.log
     }

@@ -25,6 +25,8 @@ pub enum LineMeaning {
     UnresolvedBucketHost,
     /// xbcloud has reached the storage, after trying several forms of its address.
     Connected,
+    /// The operator has started or resumed a backup, so it no longer waits.
+    WaitEnded,
     /// A probe confirmed a level of access.
     Proves(AccessLevel),
     /// A probe used the user's own keys, which may not be those of the storage.
@@ -55,7 +57,7 @@ pub enum AccessLevel {
 /// How much a line says in comparison with the lines around it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Specificity {
-    /// A backup script or a Job prints the line after an earlier error, whatever that was.
+    /// A backup script or a Job prints the line at its end, whatever happened before.
     Closing,
     /// A client prints the line after each of its errors.
     Summary,
@@ -71,7 +73,7 @@ pub(super) mod source {
     pub(crate) const OPERATOR_DOCS: &str = "operator.md 7";
     /// Public bug reports that extend that table.
     pub(crate) const BUG_REPORTS: &str = "operator.md 7, public reports";
-    /// The errors of S3 servers, in docs/s3.md 2.
+    /// The errors of S3 servers, in docs/s3.md 2. The value is the released name of that page.
     pub(crate) const S3_ERRORS: &str = "conventions.md 5.2";
     /// The operator's code.
     pub(crate) const OPERATOR_CODE: &str = "operator.md 12";

@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 use super::advice::Advice;
 use super::cause::{Cause, Confidence};
 use super::evidence::{Log, LogOrigin, MatchedLine, Sighting};
-use super::line_text::truncate_for_display;
 use super::parse::ErrorFields;
 use super::probe::PROBE_LOG_NAME;
+use super::quote::quote_error;
 
 /// How many lines are cited for a cause.
 pub(super) const MAX_CITATIONS: usize = 3;
@@ -90,7 +90,7 @@ impl Citation {
         Self {
             source: log.name.clone(),
             line: (log.context.source != LogOrigin::ObjectStatus).then_some(line.number),
-            text: truncate_for_display(&line.text),
+            text: quote_error(&line.text),
             signature: sighting.signature.id.to_owned(),
             documented_in: sighting.signature.source.to_owned(),
             error: line.fields.clone(),

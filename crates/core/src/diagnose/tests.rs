@@ -558,3 +558,54 @@ fn success_of_another_pod_resolves_an_error_only_if_clearly_later() {
         Cause::Healthy
     );
 }
+
+#[test]
+fn the_inner_scripts_last_line_does_not_resolve_an_abandoned_upload() {
+    let log = "xbcloud: S3 error message: Access Denied.\nxbcloud: Upload failed.\n[INFO] Backup finished\n";
+    assert_eq!(leading_suspect(&[log]).cause, Cause::AccessDenied);
+}
+
+#[test]
+fn a_waiting_state_ends_when_the_operator_proceeds() {
+    let line =
+        |message: &str| format!("INFO\t{message}\t{{\"controller\": \"pxcbackup-controller\"}}\n");
+    let waiting = line("Another backup is holding the lock");
+    assert_eq!(leading_suspect(&[&waiting]).cause, Cause::BackupWaiting);
+
+    let diagnosis = diagnose_logs(&[&(waiting + &line("Created a new backup job"))]);
+    assert_eq!(diagnosis.leading_suspect.cause, Cause::CannotTell);
+    assert_eq!(diagnosis.resolved_suspects[0].cause, Cause::BackupWaiting);
+}
+
+#[test]
+fn an_idle_round_of_the_collector_resolves_its_earlier_error() {
+    let error = "2026/11/22 03:00:01 ERROR: new collector: Head \"https://minio/b/\": dial tcp: connection refused\n";
+    assert_eq!(leading_suspect(&[error]).cause, Cause::EndpointUnreachable);
+    let log = format!("{error}2026/11/22 03:05:00 no binlogs to upload\n");
+    assert_eq!(leading_suspect(&[&log]).cause, Cause::CannotTell);
+}
+
+#[test]
+fn an_address_that_suggests_a_mistake_does_not_call_for_a_failover() {
+    let advice = |url: &str| {
+        leading_suspect(&[&format!(
+            "Head \"{url}\": dial tcp: lookup host: no such host\n"
+        )])
+        .advice
+    };
+    let setting = |url: &str| advice(url).repair.map(|repair| repair.field.as_str());
+
+    assert_eq!(advice("https://minio.example/b/").remedy, Remedy::Failover);
+    assert_eq!(
+        advice("https://b.s3.eu-west-1.amazonaws.com/").remedy,
+        Remedy::LookFurther
+    );
+    assert_eq!(
+        setting("https://b.s3.minio.amazonaws.com/"),
+        Some("s3.region")
+    );
+    assert_eq!(
+        setting("https://b.minio.example/"),
+        Some("s3.forcePathStyle")
+    );
+}

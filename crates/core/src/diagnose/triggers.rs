@@ -12,7 +12,9 @@ use super::line_subject::SERVICES;
 use super::parse::{ERROR_MARKERS, response_phrases};
 use super::uploads::UploadKind;
 
-const UPLOAD_PHRASES: [(&str, UploadKind); 3] = [
+const UPLOAD_PHRASES: [(&str, UploadKind); 4] = [
+    // The collector has read the storage, and found nothing missing.
+    ("no binlogs to upload", UploadKind::Binlog),
     ("successfully wrote binlog file", UploadKind::Binlog),
     ("successfully uploaded chunk", UploadKind::Chunk),
     ("upload completed", UploadKind::Chunk),
@@ -85,6 +87,11 @@ pub(super) fn find_upload(line: &[u8]) -> Option<UploadKind> {
 pub(super) fn find_reason(line: &str) -> Option<usize> {
     let known = SPECIFIC_PHRASES.find(line).map(|hit| hit.start());
     known.or_else(|| Some(find_trigger(line.as_bytes(), 0)?.offset))
+}
+
+/// Returns the offset at which the last known phrase of a line ends.
+pub(super) fn find_last_known_phrase(line: &str) -> Option<usize> {
+    SPECIFIC_PHRASES.find_iter(line).last().map(|hit| hit.end())
 }
 
 /// Joins two parts of a line with `separator`, and returns whether a known phrase spans the join.

@@ -23,13 +23,22 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .phrases(DISK_FULL)
         .with("[my-0|[my-1|/var/lib/mysql|mysqld|innodb")
         .advise(LookAtDatabase, ADVICE_DATABASE_DISK),
+    // A donor whose disk is busy answers its probe too late.
+    cause("killed-by-probe", DatabaseSide, Likely, BUG_REPORTS)
+        .phrases("liveness probe failed|failed liveness probe")
+        .with("pxc|mysql")
+        .advise(
+            LookAtDatabase,
+            "a database node is restarted by its liveness probe, often while it is the donor of a backup. Raise \
+             `timeoutSeconds` and `failureThreshold` in `pxc.livenessProbes`",
+        ),
     cause("no-space", BufferFull, Certain, OPERATOR_DOCS).phrases(DISK_FULL),
     cause("ephemeral", BufferFull, Likely, LIBRARIES)
         .phrases("low on resource: ephemeral-storage|ephemeral local storage|local ephemeral storage|usage of emptydir"),
     cause("no-secret", SecretMissing, Certain, OPERATOR_DOCS)
         .phrases("secret \"|secrets \"|secret/|secret '|: secrets ")
         .with(NOT_FOUND)
-        .without("webhook"),
+        .without("calling webhook"),
     cause("no-key", SecretMissing, Certain, OPERATOR_DOCS)
         .phrases("couldn't find key|non-existent secret key|non-existent config key")
         .without("configmap"),
@@ -49,15 +58,14 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .advise(
             FixWiring,
             "a ResourceQuota of the namespace rejects the backup's pod or volume. Raise it, or set the storage's \
-             `resources` to what it demands",
+             `resources` to what it requires",
         ),
     cause("no-volume-claim", VolumeUnschedulable, Certain, LIBRARIES)
         .phrases("persistentvolumeclaim \"")
         .with("not found|pending|is being deleted"),
     cause("storage-name", ClusterWiring, Certain, OPERATOR_DOCS)
         .phrases(NOT_FOUND)
-        .with("storage |backupsource|pxccluster|perconaxtradbcluster|serviceaccount \"|configmap \"")
-        .without("bucket|object|key|secret|volume|storageclass|storage manager|container")
+        .with("storage name does|backupsource|pxccluster|perconaxtradbclusters.|pxc.percona.com \"|serviceaccount \"|configmap \"")
         .advise(
             FixWiring,
             "an object or storage that the backup refers to does not exist. Correct its name or namespace in Git",
@@ -66,7 +74,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
         "wrong pxc options|validate cr:|unknown field \"|unsupported type filesystem|unsupported storage type|\
          unknown storage type|unknown storage_type|volume.resources.storage can't be empty|backup.image can't be empty|\
          pvc backups are not supported|strict decoding error|invalid storage name|can't parse cronjob schedule|\
-         backup image should be set|storage is not specified",
+         backup image should be set|storage is not specified|get config: env:",
     ),
     cause("webhook", ClusterWiring, Certain, OPERATOR_DOCS)
         .phrases("failed calling webhook|denied the request")
@@ -102,10 +110,10 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .advise(
             FixWiring,
             "the namespace's security policy rejects the pod. Set the storage's `containerSecurityContext` and \
-             `podSecurityContext` to what the message demands",
+             `podSecurityContext` to what the message requires",
         ),
     cause("memory", ClusterWiring, Likely, OPERATOR_CODE)
-        .phrases("oomkilled|out of memory|cannot allocate memory")
+        .phrases("oomkilled|out of memory|low on resource: memory|cannot allocate memory")
         .advise(
             FixWiring,
             "a container ran out of memory. Raise its limit: the storage's `resources` for a backup, `pitr.resources` \
@@ -169,7 +177,7 @@ pub(super) static CLIENT_SETTINGS: &[Signature] = &[
         .codes("InvalidBucketName")
         .phrases(
             "invalid bucket name|parameter validation failed|is not a valid bucket|bucket name cannot|\
-             bucket name contains invalid|bucket is not specified",
+             bucket name contains invalid|bucket name name not valid|bucket is not specified",
         )
         .advise(
             FixWiring,

@@ -23,7 +23,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .phrases("can't find host")
         .advise(
             LookAtDatabase,
-            "the binlog collector found no `Synced` database node. That passes by itself if the only node is the \
+            "the binlog collector found no `Synced` database node. That resolves itself if the only node is the \
              donor of a running backup; otherwise, check the state of the nodes",
         ),
     cause("mysql", DatabaseSide, Certain, LIBRARIES)
@@ -82,20 +82,11 @@ pub(super) static SIGNATURES: &[Signature] = &[
     cause("xtrabackup", DatabaseSide, Certain, LIBRARIES)
         .phrases("innodb: operating system error|database page corruption|failed to execute query"),
     cause("keyring", DatabaseSide, Likely, BUG_REPORTS)
-        .phrases("keyring")
-        .with("could not|failed|error|cannot|unable")
+        .phrases("keyring_vault|component_keyring|keyring plugin|keyring component")
+        .with("could not connect|curl|failed|cannot|unable")
         .advise(
             LookAtDatabase,
             "the database or `xtrabackup` cannot use its keyring. Check Vault, its token and the cluster's `vaultSecretName`",
-        ),
-    // A donor whose disk is busy answers its probe too late.
-    cause("killed-by-probe", DatabaseSide, Likely, BUG_REPORTS)
-        .phrases("liveness probe failed|failed liveness probe")
-        .with("pxc|mysql")
-        .advise(
-            LookAtDatabase,
-            "a database node is restarted by its liveness probe, often while it is the donor of a backup. Raise \
-             `timeoutSeconds` and `failureThreshold` in `pxc.livenessProbes`",
         ),
     cause("gap", DatabaseSide, Possible, OPERATOR_DOCS)
         .phrases("gap detected in|couldn't find the binlog that contains gtid set")

@@ -17,6 +17,7 @@ mod unknown;
 
 use super::parse::{ParsedLine, Peer};
 use super::signature::Signature;
+pub(super) use operator::WAITING_STATES;
 
 static ALL_TABLES: [&[Signature]; 11] = [
     script::NORMAL_LINES,
@@ -34,6 +35,13 @@ static ALL_TABLES: [&[Signature]; 11] = [
 
 /// Returns the signature of a line, or `None` if the line does not matter for a diagnosis.
 pub(super) fn classify(line: &ParsedLine) -> Option<&'static Signature> {
+    // A command may contain any text, such as the error that it prints or searches for.
+    if line.is_command && line.response.is_none() {
+        return script::NORMAL_LINES
+            .iter()
+            .find(|signature| signature.pattern.matches(line));
+    }
+
     let for_peer: &[&[Signature]] = match line.peer {
         Peer::Storage => &[
             cluster::CLIENT_SETTINGS,

@@ -4,11 +4,19 @@ use crate::diagnose::advice::Check;
 use crate::diagnose::cause::Cause::{BackupWaiting, DatabaseSide};
 use crate::diagnose::cause::Confidence::{Certain, Likely, Possible};
 use crate::diagnose::cause::Remedy::{LookAtDatabase, Wait};
-use crate::diagnose::signature::LineMeaning::Failed;
+use crate::diagnose::parse::Client;
+use crate::diagnose::signature::LineMeaning::{Failed, WaitEnded};
 use crate::diagnose::signature::source::{OPERATOR_CODE, OPERATOR_DOCS};
 use crate::diagnose::signature::{Signature, cause, signature};
 
+/// The ids of the states that end when the operator starts or resumes a backup.
+pub(in crate::diagnose) const WAITING_STATES: [&str; 3] =
+    ["not-ready", "suspended", "waits-for-lock"];
+
 pub(super) static SIGNATURES: &[Signature] = &[
+    signature("proceeds", WaitEnded, OPERATOR_CODE)
+        .phrases("resuming backup job|created a new backup job|backup succeeded")
+        .client(Client::Operator),
     cause("not-ready", DatabaseSide, Certain, OPERATOR_CODE)
         .phrases(
             "cluster is not ready|scheduled backup is not created|no ready pxc|\
@@ -16,7 +24,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
         )
         .advise(
             LookAtDatabase,
-            "the operator starts no backup until the cluster is `ready`. Find the pod that is not: a database node, a \
+            "the operator starts no backup until the cluster is `ready`. Find the pod that is not ready: a database node, a \
              proxy or the binlog collector. `unsafeFlags.backupIfUnhealthy` allows a backup from one ready node",
         ),
     cause("suspended", DatabaseSide, Likely, OPERATOR_CODE)

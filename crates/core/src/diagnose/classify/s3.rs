@@ -94,7 +94,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
     cause("unknown-key", AccessKeyUnknown, Certain, S3_ERRORS)
         .codes("InvalidAccessKeyId|InvalidClientTokenId|UserSuspended|XAdminUserNotFound|InvalidSecurity")
         .phrases("no such access key|access key not found|access key does not exist|forbidden: no such key")
-        .keywords("access key id|accesskeyid|access key is|access key has|credentials are not valid"),
+        .keywords("access key id|access key is|access key has|credentials are not valid"),
     cause("unknown-key", AccessKeyUnknown, Likely, S3_ERRORS).keywords("the key '").with("is not valid"),
     cause("no-credentials", SecretMissing, Likely, S3_ERRORS).keywords("anonymous|no awsaccesskey"),
     cause("signature-of-write", S3Dialect, Likely, BUG_REPORTS)
@@ -125,10 +125,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
     cause("no-such-bucket", BucketMissing, Certain, S3_ERRORS)
         .codes("NoSuchBucket|ContainerNotFound")
         .phrases("bucket not found"),
-    cause("bucket-gone", BucketMissing, Certain, OPERATOR_DOCS)
-        .phrases(" does not exist| doesn't exist")
-        .with("bucket ")
-        .without("object|specified key|nosuchkey|user |access key"),
+    cause("bucket-gone", BucketMissing, Certain, OPERATOR_DOCS).phrases("bucket name does not exist|bucket name doesn't exist"),
     // The server should return an empty list. The script then assumes that the backup exists.
     cause("list-without-key", S3Dialect, Certain, BUG_REPORTS)
         .codes("NoSuchKey")
@@ -142,7 +139,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
     cause("head-bucket", BucketMissing, Certain, LIBRARIES)
         .statuses(&[404])
         .with("headbucket|listobjects")
-        .without(HTML_TAGS),
+        .without("nosuch|<html|<title"),
     cause("missing-object", RequestRefused, Possible, S3_ERRORS)
         .codes("NoSuchKey|BlobNotFound")
         .phrases("(404) when calling the headobject")
@@ -192,7 +189,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
         )
         .check(Check::ProbeWithKey),
     cause("locked-object", RequestRefused, Likely, S3_ERRORS)
-        .keywords("worm protected|object lock|legal hold|immutab|retention")
+        .keywords("worm protected|object lock|object is locked|legal hold|immutab|retention")
         .without("content-md5")
         .advise(
             FixWiring,
@@ -222,7 +219,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .phrases("kms is not configured|kms not configured")
         .advise(
             FixWiring,
-            "the server-side encryption settings of the request, the bucket and the server's KMS do not fit. Repair the \
+            "the server-side encryption settings of the request, the bucket and the server's KMS do not match. Repair the \
              KMS key, or change the SSE option of the client or the bucket",
         ),
     cause("header", S3Dialect, Certain, BUG_REPORTS)
@@ -297,13 +294,13 @@ pub(super) static SIGNATURES: &[Signature] = &[
         "bad gateway|gateway time-out|gateway timeout|service temporarily unavailable|no available server|\
          no server is available|no healthy upstream|upstream connect error",
     ),
-    // xbcloud prints this for an error status without a body.
+    // xbcloud and the AWS CLI print these for an error without a body or a message.
     cause("unparsed", RequestRefused, Possible, OPERATOR_DOCS)
-        .phrases("failed to parse xml response")
+        .phrases("failed to parse xml response|'nonetype' is not iterable")
         .specificity(General)
         .advise_check(
             Check::WriteProbe,
-            "the storage or a proxy returned an error without a body, and xbcloud does not print its status. A probe \
+            "the storage or a proxy returned an error without a message, and the client does not print its status. A probe \
              that writes shows it",
         ),
     cause("unparsed", S3Dialect, Possible, OPERATOR_DOCS)

@@ -2,9 +2,9 @@
 //! its reason.
 
 use crate::diagnose::advice::Check;
-use crate::diagnose::cause::Cause::{BufferFull, DatabaseSide};
+use crate::diagnose::cause::Cause::{BufferFull, ClusterWiring, DatabaseSide};
 use crate::diagnose::cause::Confidence::{Likely, Possible};
-use crate::diagnose::cause::Remedy::LookAtDatabase;
+use crate::diagnose::cause::Remedy::{FixWiring, LookAtDatabase};
 use crate::diagnose::signature::LineMeaning::{
     Connected, Failed, FalseAlarm, ManualCommand, ScriptCommand, Succeeded, UploadAbandoned,
 };
@@ -20,7 +20,7 @@ pub(super) static NORMAL_LINES: &[Signature] = &[
          streaming ./|] done:|streaming <stdin>",
     ),
     // The scripts run with `set -x`, so their commands appear in the log.
-    signature("trace", FalseAlarm, LIBRARIES).phrases("+ grep |+ sed |+ trap "),
+    signature("trace", FalseAlarm, LIBRARIES).phrases("+ grep |+ echo "),
     signature("scripted", ScriptCommand, OPERATOR_DOCS).phrases("+ mc -c |+ aws "),
     signature("typed", ManualCommand, LIBRARIES)
         .phrases("aws s3 |aws s3api |aws --endpoint|aws --profile")
@@ -34,7 +34,7 @@ pub(super) static NORMAL_LINES: &[Signature] = &[
         ),
     // The collector and the scripts ask for objects that need not exist.
     signature("expected", FalseAlarm, OPERATOR_DOCS)
-        .phrases("warning: cache file|object does not exist|error: context canceled"),
+        .phrases("warning: cache file|object does not exist|keyring_vault.conf: no such file|error: context canceled"),
     // The operator retries after a conflicting update.
     signature("expected", FalseAlarm, OPERATOR_CODE).phrases("the object has been modified"),
     signature("first-consumer", FalseAlarm, OPERATOR_CODE)
@@ -43,7 +43,9 @@ pub(super) static NORMAL_LINES: &[Signature] = &[
     signature("connected", Connected, OPERATOR_DOCS).phrases("xbcloud: successfully connected"),
     // `Upload completed` is no success, because `sst_info` is uploaded before the data.
     signature("succeeded", Succeeded, OPERATOR_CODE)
-        .phrases("backup was finished successfully|[info] backup finished|backup created successfully"),
+        .phrases("backup was finished successfully|backup created successfully"),
+    // The inner script prints this whatever its exit code.
+    signature("succeeded", Succeeded, OPERATOR_CODE).phrases("[info] backup finished").specificity(Closing),
 ];
 
 const ADVICE_BROKEN_TRANSFER: &str = "the transfer from the donor node broke, and the storage reported no error. Check the \
@@ -99,10 +101,22 @@ pub(super) static CLOSING_LINES: &[Signature] = &[
             "the script found no backup data, which follows any failed transfer or upload. Look for an error earlier \
              in the log; if the backup goes to a volume, check its free space",
         ),
+    // A failed listing also leads to these, because the script then tries to delete the backup.
+    cause("backup-not-found", ClusterWiring, Possible, OPERATOR_CODE)
+        .phrases(
+            "doesn't exists!|backup not found|backup files not found|download failed. cannot list|no binlogs to recover|\
+             nor xtrabackup_info objects found",
+        )
+        .specificity(Closing)
+        .advise(
+            FixWiring,
+            "the backup or its binlogs are not at this location. Check the destination, bucket and prefix; `leeward backups \
+             --verify` lists what the storage has",
+        ),
     signature("unsuccessful", Failed, OPERATOR_CODE)
         .phrases(
             "backup was unsuccessful|backup was finished unsuccess|process completed with error|\
-             exception in creating receive loop|state: failed|command terminated with exit code",
+             exception in creating receive loop|state: failed|backup failed\t|\"backup failed\"|backup failed {",
         )
         .specificity(Closing),
 ];
@@ -110,7 +124,7 @@ pub(super) static CLOSING_LINES: &[Signature] = &[
 /// The lines with which a client or the operator reports an error, if they lack its reason.
 pub(super) static SUMMARIES: &[Signature] = &[
     signature("gave-up", UploadAbandoned, OPERATOR_DOCS)
-        .phrases("failed to upload chunk|no more retries for")
+        .phrases("failed to upload chunk|no more retries for|error uploading md5")
         .specificity(Summary)
         .advise_check(
             Check::WriteProbe,

@@ -115,3 +115,58 @@ fn the_operators_waiting_states_are_named() {
         assert_eq!(signature_id(message), Some(id), "{message}");
     }
 }
+
+#[test]
+fn the_names_of_buckets_objects_and_clusters_do_not_change_the_class() {
+    let lines = [
+        "2026/11/22 03:00:01 ERROR: new collector: new storage manager: bucket NAME does not exist",
+        "2026/11/22 03:00:01 ERROR: collect binlog files: put object NAME/binlog_1: Access Denied.",
+        r#"xbcloud: S3 error message: User: arn:aws:iam::1:user/NAME is not authorized to perform: s3:PutObject on resource: "arn:aws:s3:::NAME""#,
+        "mc: <ERROR> Unable to list folder. Bucket `NAME` does not exist.",
+        "<Error><Code>AccessDenied</Code><Message>Access Denied</Message><Key>NAME</Key></Error>",
+        r#"ERROR Reconciler error {"name": "NAME", "error": "storage NAME doesn't exist"}"#,
+    ];
+    for line in lines {
+        let expected = signature_id(&line.replace("NAME", "plain"));
+        assert!(
+            expected.is_some_and(|id| id != "unexplained" && id != "headline"),
+            "{line}"
+        );
+        for name in [
+            "quota-db",
+            "galera",
+            "webhook",
+            "immutable",
+            "kms",
+            "object-key",
+            "checksum",
+            "mysqld",
+        ] {
+            assert_eq!(
+                signature_id(&line.replace("NAME", name)),
+                expected,
+                "{name} in {line}"
+            );
+        }
+    }
+}
+
+#[test]
+fn an_event_is_about_the_cluster_even_if_it_quotes_an_http_error() {
+    for (line, id) in [
+        (
+            r#"Failed to pull image "x": failed to resolve reference: 429 Too Many Requests"#,
+            "image",
+        ),
+        (
+            "ProvisioningFailed: UnauthorizedOperation, status code: 403, request id: 1",
+            "unschedulable",
+        ),
+        (
+            r#"Readiness probe failed: Get "http://10.0.0.5:8080/": dial tcp: connection refused"#,
+            "kubernetes-api",
+        ),
+    ] {
+        assert_eq!(signature_id(line), Some(id), "{line}");
+    }
+}

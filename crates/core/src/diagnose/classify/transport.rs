@@ -20,6 +20,7 @@ const ADVICE_CONNECTION_CLOSED: &str = "something accepted the connection and th
      That may be a proxy, a firewall, `http` on an `https` port, or a server that is failing. Probe the storage before you \
      move backups";
 
+const CURL_DNS_ERROR: &str = "couldn't resolve host name|could not resolve hostname";
 /// Phrases that identify an HTTP client. Without one, a network error may concern anything.
 const HTTP_CLIENTS: &str = "dial tcp|://|read tcp|write tcp|errno |urllib3|httpconnection|curl|xbcloud|http request failed";
 
@@ -28,7 +29,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
     cause("proxy", ClusterWiring, Likely, LIBRARIES)
         .phrases(
             "failed to connect to proxy|resolve proxy name|resolve proxy:|tunnel connection failed|\
-             proxy authentication required|proxyconnect tcp:|proxyerror(",
+             proxy authentication required|proxyconnect tcp:|proxyerror(|://url\": forbidden|://url\": service unavailable",
         )
         .advise(
             FixWiring,
@@ -45,11 +46,13 @@ pub(super) static SIGNATURES: &[Signature] = &[
              network policies allow port 53",
         ),
     cause("no-such-host", DnsFailure, Certain, OPERATOR_DOCS).phrases("no such host|server misbehaving"),
+    // xbcloud prints `Operation failed` during an upload, after it has chosen the form of the host.
+    cause("resolver", DnsFailure, Likely, LIBRARIES).phrases(CURL_DNS_ERROR).with("operation failed"),
     signature("bucket-host", UnresolvedBucketHost, OPERATOR_DOCS)
-        .phrases("couldn't resolve host name|could not resolve hostname"),
+        .phrases(CURL_DNS_ERROR),
     cause("resolver", DnsFailure, Certain, LIBRARIES).phrases(
         "name or service not known|temporary failure in name resolution|nodename nor servname provided|\
-         nameresolutionerror|no address associated with hostname|could not resolve host|failed to resolve|gaierror|\
+         nameresolutionerror|no address associated with hostname|could not resolve host|failed to resolve '|gaierror|\
          nxdomain|unknownhostexception|enotfound",
     ),
     // TLS.

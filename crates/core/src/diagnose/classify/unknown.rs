@@ -52,8 +52,8 @@ static KUBERNETES_ERROR: Signature = signature("kubernetes-api", Failed, LIBRARI
     .specificity(General)
     .advise_check(
         Check::Cluster,
-        "a request to the Kubernetes API failed, and no storage was involved. If that repeats, check the API server and \
-         the network path to it",
+        "this error comes from Kubernetes, and no storage was involved. If it repeats, check the pod or node that it \
+         names, or the API server and the network path to it",
     );
 static OPERATOR_ERROR: Signature = signature("unexplained", Failed, OPERATOR_CODE)
     .specificity(General)

@@ -37,7 +37,7 @@ const FORMATS: [(Client, &str); 7] = [
     ),
     (
         Client::Mysql,
-        "[my-0|[my-1|xtrabackup: |innodb:|mysqlbinlog: |access denied for user|wsrep_sst|[mysql]|gcomm|gcs/src|galera",
+        "[my-0|[my-1|xtrabackup: |innodb:|mysqlbinlog: |access denied for user|wsrep_sst|[mysql]|gcomm|gcs/src|[galera]|galera/src",
     ),
     (
         Client::Operator,

@@ -4,6 +4,7 @@
 //! Parsing states only what the line says. [`super::classify`] decides what that means.
 
 mod client;
+mod names;
 mod response;
 mod s3_messages;
 mod severity;
@@ -27,8 +28,13 @@ const STACK_TRACE_FIELDS: [&str; 2] = ["\"errorVerbose\"", "\"stacktrace\""];
 const DATABASE_MARKERS: &str = ":3306|:33060|:33062|:4444|:4567|:4568|gcomm|garbd|gu_|tcp://|asio|wsrep|socat[|ssl_accept|\
      -pxc-unready|-pxc-0|-pxc-1|-pxc-2|-pxc-3|-pxc-4|@tcp(|mysqld|mysql server|to mysql|lock tables";
 /// Phrases that identify the Kubernetes API, the kubelet or a webhook.
-const KUBERNETES_MARKERS: &str = "/api/v1|/apis/|kubernetes.default|webhook|leader election|leaderelection|:10250|:6443|\
+const KUBERNETES_MARKERS: &str = "/api/v1|/apis/|kubernetes.default|calling webhook|admission webhook|leader election|leaderelection|:10250|:6443|\
      is forbidden:|error from server|etcdserver:";
+
+/// Phrases that identify an event about a pod or a volume. It may quote the error of a registry or a
+/// cloud API, which looks like that of a storage.
+const EVENT_MARKERS: &str = "pull image|errimagepull|imagepullbackoff|probe failed:|podsandbox|pod sandbox|failedscheduling|\
+     provisioningfailed|provision volume|failedmount|mountvolume.|attachvolume";
 
 /// The structured parts of an error. A part is absent if the line does not have it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -74,6 +80,8 @@ pub(super) struct ParsedLine {
     pub(super) response: Option<String>,
     /// Whether the line reports a failure, by its log level or its wording.
     pub(super) is_error: bool,
+    /// Whether the line is a command that a script printed before it ran it.
+    pub(super) is_command: bool,
     /// Whether the binlog collector wrote the line, which may quote another client's error.
     pub(super) is_from_collector: bool,
 }
@@ -81,13 +89,14 @@ pub(super) struct ParsedLine {
 impl ParsedLine {
     pub(super) fn parse(line: &str) -> Self {
         let original = without_names(&strip_metadata(without_stack_trace(line)));
+        let original = names::replace_names(&original);
         // ASCII case mapping keeps the byte offsets of both strings equal.
         let text = original.to_ascii_lowercase();
 
         let client = Client::detect(&original, &text);
         let failed_step = FailedStep::find(&original, &text);
         let step = failed_step.map(|found| found.step);
-        let mut peer = identify_peer(&text, client, step);
+        let mut peer = identify_peer(&text, client, failed_step);
 
         let mut fields = ErrorFields {
             client,
@@ -99,11 +108,13 @@ impl ParsedLine {
             && let Some(found) = response::parse(&original, &text, client, failed_step)
         {
             (fields.status, fields.code) = (found.status, found.code);
-            response = Some(text[found.message_start..].to_owned());
+            let message = text[found.message_start..].split("</message>").next();
+            response = message.map(str::to_owned);
             peer = Peer::Storage;
         }
 
         Self {
+            is_command: severity::is_traced_command(&original),
             is_error: severity::is_error(&original, &text),
             is_from_collector: client::is_collector_line(&original, &text),
             fields,
@@ -120,7 +131,8 @@ pub(super) fn response_phrases() -> impl Iterator<Item = String> {
     s3_messages::phrases().chain(response::phrases())
 }
 
-fn without_stack_trace(line: &str) -> &str {
+/// Returns a line of the operator without the stack trace at its end.
+pub(super) fn without_stack_trace(line: &str) -> &str {
     let starts = STACK_TRACE_FIELDS
         .iter()
         .filter_map(|field| line.find(field));
@@ -132,15 +144,19 @@ fn without_stack_trace(line: &str) -> &str {
 }
 
 /// A client's own format is the strongest evidence, then the failed step, then an address.
-fn identify_peer(text: &str, client: Option<Client>, step: Option<Step>) -> Peer {
-    let has_url = text.contains("http://") || text.contains("https://");
-    match (client, step) {
+fn identify_peer(text: &str, client: Option<Client>, failed_step: Option<FailedStep>) -> Peer {
+    let has_url = |text: &str| text.contains("http://") || text.contains("https://");
+    let is_query = |failed: FailedStep| {
+        failed.step == Step::QueryDatabase && !has_url(&text[failed.name_end..])
+    };
+    match (client, failed_step) {
+        _ if contains_any(text, EVENT_MARKERS) => Peer::Kubernetes,
         (Some(client), _) if client.is_storage_client() => Peer::Storage,
         _ if contains_any(text, KUBERNETES_MARKERS) => Peer::Kubernetes,
         (Some(Client::Mysql), _) => Peer::Database,
-        (_, Some(Step::QueryDatabase)) if !has_url => Peer::Database,
+        (_, Some(failed)) if is_query(failed) => Peer::Database,
         (_, Some(_)) => Peer::Storage,
-        _ if has_url => Peer::Storage,
+        _ if has_url(text) => Peer::Storage,
         _ if contains_any(text, DATABASE_MARKERS) => Peer::Database,
         _ => Peer::Unknown,
     }

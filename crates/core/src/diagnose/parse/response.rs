@@ -41,9 +41,18 @@ const REASON_PHRASES: [(u16, &str); 23] = [
 static MESSAGE_PREFIX: LazyLock<Regex> = LazyLock::new(|| {
     regex(r"error message: ?|when calling the \w+ operation(?: \([^)]*\))?: |<message>")
 });
-/// The errors of Go's HTTP client that start with a capital letter, like a server's message.
-static GO_TRANSPORT_ERROR: LazyLock<Regex> =
-    LazyLock::new(|| regex(r#"^(?:EOF|RequestError|(?:Get|Head|Put|Post|Delete) "?http)"#));
+/// The text with which the operator's storage package and mc wrap an error of minio-go.
+static MINIO_GO_STEP: LazyLock<Regex> = LazyLock::new(|| {
+    regex(
+        r"(?:(?:put|get|read|list|remove) object(?: name| )?|check if bucket exists): |mc: <error> [^.]*\. ",
+    )
+});
+/// The start of an error that arises in the client. The text is in lower case.
+static LOCAL_ERROR: LazyLock<Regex> = LazyLock::new(|| {
+    regex(
+        r"^(?:context |(?:unexpected )?eof|(?:read|write|dial|open|put|get|failed|short|xml) |(?:io|tls|x509|http2?|net/\w+): )",
+    )
+});
 /// An error code in the formats of the AWS CLI, the SDKs, XML and JSON.
 static LABELLED_CODE: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
@@ -79,7 +88,7 @@ pub(super) fn parse(
     let delimited_message = MESSAGE_PREFIX
         .find(lowercase)
         .map(|prefix| prefix.end())
-        .or_else(|| find_unlabelled_message(line, client, step?));
+        .or_else(|| find_unlabelled_message(lowercase, client, step?));
     let message_start = delimited_message.unwrap_or_default();
 
     let code = find_code(line).or_else(|| {
@@ -117,13 +126,24 @@ pub(super) fn phrases() -> impl Iterator<Item = String> {
 }
 
 /// Finds the server's message in an error of minio-go or mc, which print it without a label.
-fn find_unlabelled_message(line: &str, client: Option<Client>, step: FailedStep) -> Option<usize> {
+fn find_unlabelled_message(
+    lowercase: &str,
+    client: Option<Client>,
+    step: FailedStep,
+) -> Option<usize> {
     // These clients label every message, so any other sentence is their own.
     if matches!(client, Some(Client::Xbcloud | Client::AwsCli)) {
         return None;
     }
-    step.sentence_start
-        .filter(|start| !GO_TRANSPORT_ERROR.is_match(&line[*start..]))
+
+    let after_minio_go_step = || {
+        let start = MINIO_GO_STEP.find_iter(lowercase).last()?.end();
+        (!LOCAL_ERROR.is_match(&lowercase[start..])).then_some(start)
+    };
+    let start = after_minio_go_step().or(step.sentence_start)?;
+    // Go names the URL of a request only if no response came.
+    let quotes_request = |text: &str| text.contains("\"http://") || text.contains("\"https://");
+    (!quotes_request(&lowercase[step.name_end..])).then_some(start)
 }
 
 /// Finds an error code that has a label, or else a known one anywhere in the line.
@@ -146,7 +166,8 @@ fn find_status(line: &str, message: &str) -> Option<u16> {
     let parse_number = |found: Captures<'_>| found.get(1).or(found.get(2))?.as_str().parse().ok();
     let by_reason = || {
         let is_quoted = |(status, reason): &&(u16, &str)| {
-            line.contains(&format!("{status} {reason}")) || message.trim_end_matches('.') == *reason
+            line.contains(&format!("{status} {reason}"))
+                || message.trim_end_matches(['.', '"', '}']) == *reason
         };
         REASON_PHRASES
             .iter()

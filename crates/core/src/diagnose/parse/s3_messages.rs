@@ -39,9 +39,11 @@ const S3_ERRORS: &[S3Error] = s3_errors! {
     400 InvalidArgument;
     400 InvalidBucketName "specified bucket is not valid";
     400 InvalidDigest "content-md5 you specified";
+    400 InvalidLocationConstraint;
     400 InvalidPart "specified parts could not be found";
     400 InvalidPartOrder "parts was not in ascending order";
     400 InvalidRegion "region does not match";
+    400 InvalidRegionName;
     400 InvalidRequest;
     400 InvalidStorageClass "storage class you specified is not valid|invalid storage class";
     400 InvalidToken "token is malformed or otherwise invalid";
@@ -55,9 +57,13 @@ const S3_ERRORS: &[S3Error] = s3_errors! {
     400 XAmzContentChecksumMismatch;
     400 XAmzContentSHA256Mismatch "header does not match what was computed";
     400 XMinioAdminBucketQuotaExceeded "bucket quota exceeded";
+    400 XMinioBackendDown;
+    400 XMinioInsecureClientRequest;
+    401 Unauthorized;
 
     403 InvalidAccessKeyId "access key id you provided does not exist|your account is disabled|malformed access key id";
     403 InvalidClientTokenId;
+    403 InvalidSecurity;
     403 InvalidTokenId "token included in the request is invalid";
     403 RequestTimeTooSkewed "difference between the request time and the";
     403 SignatureDoesNotMatch "request signature we calculated does not match";
@@ -70,6 +76,7 @@ const S3_ERRORS: &[S3Error] = s3_errors! {
     403 InvalidObjectState "not valid for the object's storage class|not valid for the current state of the object";
     403 NotSignedUp "not signed up for the";
     403 QuotaExceeded;
+    403 RetentionPolicyNotMet;
     403 SecondLevelDomainForbidden;
     403 UserSuspended;
     403 AccessDenied "access denied|is not authorized to perform|insufficient permissions";

@@ -22,6 +22,7 @@ static LOG_LEVEL: LazyLock<Regex> = LazyLock::new(|| {
         r#"|level"?[=:] ?"?(?:info|debug|warn)"#,
     ))
 });
+static ERROR_FIELD: LazyLock<Regex> = LazyLock::new(|| regex(r#""error": ?"[^"]"#));
 /// The wording of a failure, for lines without a level.
 static FAILURE_WORDING: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
@@ -32,14 +33,21 @@ static FAILURE_WORDING: LazyLock<Regex> = LazyLock::new(|| {
 
 /// Returns whether a line reports a failure. `lowercase` is the same line in lower case.
 pub(super) fn is_error(line: &str, lowercase: &str) -> bool {
-    let start = line.rfind(SCRIPT_PREFIX).unwrap_or_default();
-    let message = line[start..].trim_start_matches(SCRIPT_PREFIX).trim_start();
-    // `set -x` prints each command after plus signs.
-    if message.starts_with('+') {
-        return false;
-    }
-    match LOG_LEVEL.captures(&line[start..]) {
-        Some(level) => level.get(1).is_some(),
-        None => FAILURE_WORDING.is_match(&lowercase[start..]),
-    }
+    let start = message_start(line);
+    // The operator logs some errors at level `INFO`.
+    ERROR_FIELD.is_match(line)
+        || match LOG_LEVEL.captures(&line[start..]) {
+            Some(level) => level.get(1).is_some(),
+            None => FAILURE_WORDING.is_match(&lowercase[start..]),
+        }
+}
+
+/// Returns whether `set -x` printed the line.
+pub(super) fn is_traced_command(line: &str) -> bool {
+    line[message_start(line)..].trim_start().starts_with('+')
+}
+
+fn message_start(line: &str) -> usize {
+    line.rfind(SCRIPT_PREFIX)
+        .map_or(0, |start| start + SCRIPT_PREFIX.len())
 }

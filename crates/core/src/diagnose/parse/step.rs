@@ -14,6 +14,10 @@ use crate::diagnose::line_text::regex;
 /// The start of a sentence. By convention, Go's own errors start with a lower-case letter.
 static SENTENCE_START: LazyLock<Regex> = LazyLock::new(|| regex(r"[:.] [A-Z]"));
 
+/// The errors of Go's HTTP client that start with a capital letter, like a server's message.
+static GO_TRANSPORT_ERROR: LazyLock<Regex> =
+    LazyLock::new(|| regex(r#"^(?:EOF|RequestError|(?:Get|Head|Put|Post|Delete) "?http)"#));
+
 /// The names that clients use for each step.
 const STEP_NAMES: [(Step, &str); 7] = [
     (
@@ -78,6 +82,8 @@ pub enum Step {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct FailedStep {
     pub(super) step: Step,
+    /// The offset at which the step's name ends.
+    pub(super) name_end: usize,
     /// The offset of the first sentence after the step, which is the reason for its failure.
     pub(super) sentence_start: Option<usize>,
 }
@@ -90,15 +96,17 @@ impl FailedStep {
             .min()?;
         // A sentence may mention other operations, so it ends the chain.
         let sentence_start = SENTENCE_START
-            .find_at(line, first_name_end)
-            .map(|found| found.end() - 1);
+            .find_iter(&line[first_name_end..])
+            .map(|found| first_name_end + found.end() - 1)
+            .find(|start| !GO_TRANSPORT_ERROR.is_match(&line[*start..]));
         let chain = &lowercase[..sentence_start.unwrap_or(lowercase.len())];
 
-        let (step, _) = step_names()
+        let (step, name_end) = step_names()
             .filter_map(|(step, name)| Some((step, chain.rfind(name)? + name.len())))
             .max_by_key(|(_, name_end)| *name_end)?;
         Some(Self {
             step,
+            name_end,
             sentence_start,
         })
     }

@@ -138,10 +138,15 @@ fn the_log_level_outranks_the_wording() {
             "2026-11-22T03:00:01Z 0 [Note] [MY-000000] [Galera] error: none",
             false,
         ),
-        ("+ echo 'ERROR: something'", false),
-        ("2026-11-22 03:00:01 INFO: [SST script] ++ FAILED=0", false),
+        (r#"INFO failed to delete {"error": "something new"}"#, true),
         ("0 errors", false),
     ] {
         assert_eq!(ParsedLine::parse(line).is_error, is_error, "{line}");
     }
+}
+
+#[test]
+fn a_traced_command_is_recognized_behind_the_prefix_of_garbd() {
+    assert!(ParsedLine::parse("2026-11-22 03:00:01 INFO: [SST script] ++ FAILED=0").is_command);
+    assert!(!ParsedLine::parse("2026-11-22 03:00:01 ERROR: a + b").is_command);
 }
