@@ -11,7 +11,7 @@ use super::flag_rules::{
     find_on_command_line, find_variable_to_ignore, is_on_command_line, is_set, long_name,
     missing_flag_error,
 };
-use super::repair_rules::may_repair;
+use super::repair_rules::may_propose_repair;
 use super::{ApiServerArgs, Cli, CliCommand, DiagnoseArgs, PlanArgs, ProposeArgs, RecoveryArgs};
 use crate::model::incident::Stage;
 
@@ -199,7 +199,7 @@ fn resolve_propose(args: &mut ProposeArgs, matches: &ArgMatches) -> Result<(), c
     let incident = &mut args.recovery.incident;
     // Except in a repair, the first stage uses an API server only for the preview in the pull request.
     if !pull.pr
-        && !may_repair("propose", matches)
+        && !may_propose_repair(matches)
         && incident.stage == Stage::Protect
         && let Some(flag) = find_on_command_line(matches, SERVER_FLAGS)
     {

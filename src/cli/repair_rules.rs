@@ -41,7 +41,7 @@ pub(super) fn is_repair(command: &str, matches: &ArgMatches) -> bool {
 }
 
 /// Like [`is_repair`], but also true if only the content of the diagnosis can tell.
-pub(super) fn may_repair(command: &str, matches: &ArgMatches) -> bool {
+fn may_repair(command: &str, matches: &ArgMatches) -> bool {
     if !matches!(command, "plan" | "propose") {
         return false;
     }
@@ -49,10 +49,20 @@ pub(super) fn may_repair(command: &str, matches: &ArgMatches) -> bool {
     if let Some(action) = matches.get_one::<Action>("action") {
         return *action == Action::Repair;
     }
-    let has_target = ["to", "bucket", "size"]
+    is_set(matches, "diagnosis") && !has_target(matches)
+}
+
+/// Returns whether `propose` opens or continues a repair, as far as its flags can tell.
+pub(super) fn may_propose_repair(matches: &ArgMatches) -> bool {
+    let names_only_incident =
+        is_set(matches, "incident") && !is_set(matches, "action") && !has_target(matches);
+    names_only_incident || may_repair("propose", matches)
+}
+
+fn has_target(matches: &ArgMatches) -> bool {
+    ["to", "bucket", "size", "credentials_secret"]
         .iter()
-        .any(|flag| is_set(matches, flag));
-    is_set(matches, "diagnosis") && !has_target
+        .any(|flag| is_set(matches, flag))
 }
 
 /// Returns a flag whose variable is meant for another action.

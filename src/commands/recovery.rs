@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::Context as _;
 
 use super::CommandOutput;
-use super::repair::parse_repair;
+use super::repair::{may_continue_repair, parse_repair};
 use crate::cli::{Activation, Format, IncidentArgs, RecoveryArgs, TargetArgs, repeat_flags};
 use crate::failure::Failure;
 use crate::model::incident::{Action, Stage};
@@ -123,7 +123,7 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
             credentials: keys.credentials.clone(),
             ca_file: keys.ca_file.clone(),
         },
-        flags: repeat_recovery_flags(args, is_repair),
+        flags: repeat_recovery_flags(args, is_repair || may_continue_repair(args)),
     })
 }
 
@@ -153,7 +153,7 @@ fn read_verdict_file(path: &Path) -> anyhow::Result<SavedVerdict> {
 /// - `stage`: `--stage`, and the flags that prove that a backup succeeded.
 ///
 /// `clusters` and `stage` are what `settings` leaves of the selection and incident flags.
-fn repeat_recovery_flags(args: &RecoveryArgs, is_repair: bool) -> RecoveryFlags {
+fn repeat_recovery_flags(args: &RecoveryArgs, may_repair: bool) -> RecoveryFlags {
     let reason = args.incident.reason.as_deref().map(sanitize_line);
     let incident = repeat_flags(
         Subcommand::Propose,
@@ -182,7 +182,7 @@ fn repeat_recovery_flags(args: &RecoveryArgs, is_repair: bool) -> RecoveryFlags 
 
     let mut stage = incident.without(&setting_names);
     // A repair, and the stages after the first (`protect`), read the API server and buckets.
-    let reads_cluster = is_repair || args.incident.stage != Stage::Protect;
+    let reads_cluster = may_repair || args.incident.stage != Stage::Protect;
     if let Some(api_server) = &args.incident.api_server
         && reads_cluster
     {

@@ -7,7 +7,6 @@ use crate::failure::{Failure, usage};
 use crate::model::incident::{Action, Stage};
 use crate::model::repair::RepairSettings;
 use crate::model::setting::{Setting, SuggestedSetting};
-use crate::suggestion::Hint;
 use crate::workflow::recovery::{RepairOptions, SavedDiagnosis};
 
 /// Returns `None` unless the flags or the diagnosis ask for a repair.
@@ -21,10 +20,9 @@ pub(super) fn parse_repair(
     let flags = given_values(target, &args.repair);
     let suggested = diagnosis.and_then(SavedDiagnosis::suggested_setting);
 
-    let has_target = target.to.is_some() || target.bucket.is_some() || target.size.is_some();
     let is_repair = match incident.action {
         Some(action) => action == Action::Repair,
-        None if has_target || diagnosis.is_none() => false,
+        None if has_target(target) || diagnosis.is_none() => false,
         None => !flags.is_empty() || (suggested.is_some() && incident.stage == Stage::Protect),
     };
     if !is_repair {
@@ -46,6 +44,25 @@ pub(super) fn parse_repair(
         add_suggested(&mut options, suggested)?;
     }
     Ok(Some(options))
+}
+
+/// Returns whether the run may be a repair although its flags do not say so, because it only names
+/// an incident.
+pub(super) fn may_continue_repair(args: &RecoveryArgs) -> bool {
+    args.incident.incident.is_some() && args.incident.action.is_none() && !has_target(&args.target)
+}
+
+fn has_target(target: &TargetArgs) -> bool {
+    let TargetArgs {
+        to,
+        bucket,
+        size,
+        credentials_secret,
+        ..
+    } = target;
+    [to, bucket, size, credentials_secret]
+        .iter()
+        .any(|value| value.is_some())
 }
 
 fn given_values<'a>(target: &'a TargetArgs, repair: &'a RepairArgs) -> Vec<(Setting, &'a str)> {
@@ -108,17 +125,17 @@ fn refuse_flags_of_other_actions(target: &TargetArgs) -> Result<(), Failure> {
         ("--to", target.to.is_some()),
     ]) {
         let message = format!(
-            "a repair keeps the backups where they are: with `{flag}`, it would leave the existing ones behind"
+            "a repair keeps the backups where they are: with `{flag}`, it would leave the existing ones behind. That takes `--action move` or a failover"
         );
-        return Err(usage(message).hint(Hint::flag("--action", Action::Move.as_str())));
+        return Err(usage(message).hint(format!("leave out {flag}")));
     }
 
     if let Some(flag) = first_given(&[
         ("--credentials-secret", target.credentials_secret.is_some()),
         ("--key-expires", target.key_expires.is_some()),
     ]) {
-        let message = format!("a repair keeps the keys: `{flag}` belongs to a rotation");
-        return Err(usage(message).hint(Hint::flag("--action", Action::Rotate.as_str())));
+        let message = format!("a repair keeps the keys: `{flag}` belongs to `--action rotate`");
+        return Err(usage(message).hint(format!("leave out {flag}")));
     }
 
     match first_given(&[

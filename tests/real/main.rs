@@ -69,6 +69,7 @@ const MINIO: Requirement = Requirement::Programs(&["minio", "mc"]);
 const VERSITYGW: Requirement = Requirement::Programs(&["versitygw", "mc"]);
 const SEAWEEDFS: Requirement = Requirement::Programs(&["weed", "mc"]);
 const GARAGE: Requirement = Requirement::Programs(&["garage", "mc"]);
+const KUSTOMIZE: Requirement = Requirement::Programs(&["kustomize"]);
 const RCLONE: Requirement = Requirement::Programs(&["rclone"]);
 const MC: Requirement = Requirement::Programs(&["mc"]);
 const AWS_CLI: Requirement = Requirement::Programs(&["aws"]);
@@ -168,6 +169,10 @@ const TESTS: &[RealTest] = &[
     test!(
         restore::failover::restores_every_row_after_failover_and_failback,
         [OPERATOR, FLUX, MINIO, MYSQL]
+    ),
+    test!(
+        restore::repair::makes_the_collector_upload_for_each_refused_setting,
+        [OPERATOR, MINIO, VERSITYGW, MYSQL, KUSTOMIZE]
     ),
     test!(
         restore::expired_binlogs::counts_the_gap_of_a_late_resume,

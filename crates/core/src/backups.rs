@@ -6,7 +6,7 @@
 use jiff::Timestamp;
 
 use crate::failure::Failure;
-use crate::model::backup::{BackupSpec, Storage};
+use crate::model::backup::BackupSpec;
 use crate::model::cron::Cron;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::model::version::{Quirk, Version, VersionRules};
@@ -129,28 +129,6 @@ pub fn list_retained(
     }
 
     Ok(retained)
-}
-
-/// Returns the storage of a Backup with the settings in its status. The cluster's entry may have
-/// changed since.
-pub fn recorded_storage(backup: &BackupObject, spec: &BackupSpec) -> Storage {
-    let mut storage = match spec.storages.get(&backup.storage) {
-        Some(storage) => storage.clone(),
-        None => Storage {
-            name: backup.storage.clone(),
-            value: serde_json::json!({}),
-        },
-    };
-    if !backup.s3.is_null() {
-        storage.value["type"] = "s3".into();
-        storage.value["s3"] = backup.s3.clone();
-    }
-
-    if let Some(verifies_tls) = backup.verifies_tls {
-        storage.value["verifyTLS"] = verifies_tls.into();
-    }
-
-    storage
 }
 
 /// Returns why a Backup is retained, and the number of successful runs until it is deleted.

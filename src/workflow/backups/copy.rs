@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 
 use super::{BackupsRequest, target};
-use crate::backups::{RetainedBackup, recorded_storage};
+use crate::backups::RetainedBackup;
 use crate::failure::refused;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::name::parse_object_name;
@@ -109,7 +109,7 @@ pub(super) fn plan_copies(
     };
 
     for entry in retained {
-        if planner.is_source(&request.storages, &recorded_storage(&entry.backup, spec)) {
+        if planner.is_source(&request.storages, &entry.backup.recorded_storage(spec)) {
             planner.add_backup(entry, spec)?;
         }
     }
@@ -249,7 +249,7 @@ impl CopyPlanner<'_> {
             return Ok(());
         }
 
-        let storage = recorded_storage(backup, spec);
+        let storage = backup.recorded_storage(spec);
         let source = split_destination(&backup.destination)
             .and_then(|parts| Ok((self.add_remote(&storage)?, parts)));
         let (remote, (from, object_prefix)) = match source {

@@ -14,7 +14,7 @@ use std::path::Path;
 
 use jiff::Timestamp;
 
-use crate::backups::{RetainedBackup, list_retained, recorded_storage};
+use crate::backups::{RetainedBackup, list_retained};
 use crate::failure::{Failure, external, refused};
 use crate::integrity::StoredBackup;
 use crate::kubernetes::KubeOptions;
@@ -207,11 +207,7 @@ fn measure_sizes(
             continue;
         };
 
-        let bucket = checker.open(
-            cluster,
-            &recorded_storage(backup, spec),
-            &destination.bucket,
-        );
+        let bucket = checker.open(cluster, &backup.recorded_storage(spec), &destination.bucket);
         match bucket.and_then(|bucket| bucket.list(&destination.path)) {
             Ok(objects) => {
                 sizes.bytes.insert(

@@ -7,7 +7,6 @@ use std::time::Instant;
 use jiff::Timestamp;
 
 use super::{BinlogFolder, CheckOptions, InspectedBackup, StorageKeys};
-use crate::backups::recorded_storage;
 use crate::integrity::{Completeness, Recoverer, Restorability, Unchecked};
 use crate::kubernetes::KubeClient;
 use crate::model::backup::{BackupSpec, Storage};
@@ -186,7 +185,7 @@ impl BackupChecker {
             return unchecked(Unchecked::new(ErrorReason::NotModelled, message));
         };
 
-        let storage = recorded_storage(backup, cluster.spec);
+        let storage = backup.recorded_storage(cluster.spec);
         let bucket = match self.open(cluster, &storage, &destination.bucket) {
             Ok(bucket) => bucket,
             Err(error) => return unchecked(error.into()),

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::{BackupChecker, ClusterStorages};
-use crate::backups::recorded_storage;
 use crate::integrity::{CheckedBackup, CheckedBackups};
 use crate::model::observed::{BackupObject, BackupState};
 
@@ -38,7 +37,7 @@ impl BackupChecker {
         let mut finished_endpoints = BTreeSet::new();
         let mut endpoints_with_errors = BTreeSet::new();
         let check = |backup: &BackupObject| {
-            let endpoint = recorded_storage(backup, cluster.spec).endpoint();
+            let endpoint = backup.recorded_storage(cluster.spec).endpoint();
             if finished_endpoints.contains(&endpoint) {
                 return None;
             }

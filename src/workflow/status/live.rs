@@ -287,6 +287,7 @@ fn find_confirming_backup<'a>(
         merged_at: bounds.merged_at,
         change_digest: &bounds.change_digest,
         spec: &cluster.backup,
+        settings: incident.settings_in_use(),
     };
 
     let is_on_buffer = incident.action == Action::Buffer && incident.writes_to_target();

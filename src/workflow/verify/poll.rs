@@ -357,6 +357,14 @@ impl Poll<'_> {
         let read_result = reader.get(&id);
         reader.watch_cached(&id);
 
+        if let (ReadResult::Found(deployment), ExpectedCollector::UploadsTo(storage)) =
+            (&read_result, expected)
+            && let Some(outdated) =
+                verify::check_collector_settings(&name, change.incident, storage, deployment)
+        {
+            return Some(outdated);
+        }
+
         let actual = match (&read_result, expected) {
             (ReadResult::Found(deployment), ExpectedCollector::UploadsTo(_)) => {
                 let run = &mut history.collector_run;

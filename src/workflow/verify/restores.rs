@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use crate::backups::recorded_storage;
 use crate::kubernetes::KubeClient;
 use crate::model::observed::BackupObject;
 use crate::render::restore::render_restores;
@@ -86,7 +85,7 @@ fn check_newest_backups<'a>(
     let to_candidate = |backup: &'a BackupObject| {
         Some(RestoreCandidate {
             backup,
-            endpoint: recorded_storage(backup, cluster.spec).endpoint(),
+            endpoint: backup.recorded_storage(cluster.spec).endpoint(),
             restorability: checked.get(&backup.meta.name)?.clone(),
         })
     };

@@ -12,6 +12,7 @@ mod foreign_content;
 mod overlay_drift;
 mod planned_move;
 pub(crate) mod push;
+mod repair;
 mod resume;
 mod resume_live;
 mod sites;

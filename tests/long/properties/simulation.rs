@@ -141,10 +141,11 @@ fn simulate_operator(objects: &mut Objects, state: &mut OperatorState) {
 
     let pitr = &backup_spec["pitr"];
     let available_replicas = 1;
-    let deployment = collector_deployment(
-        &backup_spec["storages"][pitr["storageName"].as_str().unwrap()]["s3"],
-        available_replicas,
-    );
+    let s3 = &backup_spec["storages"][pitr["storageName"].as_str().unwrap()]["s3"];
+    let mut deployment = collector_deployment(s3, available_replicas);
+    let variables = &mut deployment["spec"]["template"]["spec"]["containers"][0]["env"];
+    let region = json!({"name": "DEFAULT_REGION", "value": s3["region"]});
+    variables.as_array_mut().unwrap().push(region);
     let path = object_path(&deployment);
     if pitr["enabled"] == true {
         objects.insert(path, deployment);

@@ -17,8 +17,11 @@ use crate::support::repo::{Run, TestRepo};
 use crate::support::suggestions::{apply_flag_hint, parse_leeward_args};
 
 /// The number of different [`StartState`]s.
-const ALL_STATES: u64 = 36;
-/// The number of seeds that cover every pair of values of any two fields of [`StartState`].
+const ALL_STATES: u64 = 48;
+/// The states from this seed on start with [`REPAIR`], and the earlier ones with [`FIRST_RECOVERIES`].
+const FIRST_REPAIR_STATE: usize = 36;
+/// The number of seeds that cover every pair of values of any two fields of [`StartState`], except
+/// for the repair.
 const PAIRWISE_STATES: u64 = 9;
 /// A user who needs more commands than this is going in circles.
 const MAX_COMMANDS: usize = 60;
@@ -55,6 +58,12 @@ const FIRST_RECOVERIES: [FirstRecovery; 3] = [
     },
 ];
 
+const REPAIR: FirstRecovery = FirstRecovery {
+    flags: "--action repair --region eu-1",
+    storage: "minio-a",
+    endpoint: ORIGINAL_ENDPOINT,
+};
+
 /// The progress of a failover to `minio-c`, after the storage of the first recovery has failed too.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 enum SecondOutage {
@@ -76,6 +85,20 @@ struct StartState {
 impl StartState {
     fn from_seed(seed: u64) -> Self {
         let index = usize::try_from(seed % ALL_STATES).unwrap();
+        let second_outages = [
+            SecondOutage::None,
+            SecondOutage::Proposed,
+            SecondOutage::CleanedUp,
+        ];
+        if let Some(index) = index.checked_sub(FIRST_REPAIR_STATE) {
+            return Self {
+                first: REPAIR,
+                second: second_outages[index % 3],
+                is_merged: (index / 3).is_multiple_of(2),
+                has_pitr: index < 6,
+            };
+        }
+
         let first = index % 3;
         let second = index / 3 % 3;
 
@@ -93,11 +116,7 @@ impl StartState {
         };
         Self {
             first: FIRST_RECOVERIES[first],
-            second: [
-                SecondOutage::None,
-                SecondOutage::Proposed,
-                SecondOutage::CleanedUp,
-            ][second],
+            second: second_outages[second],
             is_merged,
             has_pitr,
         }
@@ -227,7 +246,8 @@ impl SimulatedUser {
         let objects = build_root(&self.simulation.repo, "main", ROOT);
         let mut backup = objects["PerconaXtraDBCluster pxc-a/cluster1"]["spec"]["backup"].clone();
         for (name, storage) in backup["storages"].as_object_mut().unwrap() {
-            // A rotation may change these.
+            // A rotation or a repair may change these.
+            storage["s3"]["region"].take();
             storage["s3"]["credentialsSecret"].take();
             storage["annotations"].take();
             let first_seen = self
@@ -362,12 +382,18 @@ fn suggestions_close_all_incidents_from_a_pairwise_sample_of_states() {
 #[test]
 #[ignore = "slow; CI runs it with --include-ignored"]
 fn suggestions_close_all_incidents_from_the_remaining_states() {
-    for_each_seed(PAIRWISE_STATES..ALL_STATES, check_recovery);
+    for_each_seed(PAIRWISE_STATES..FIRST_REPAIR_STATE as u64, check_recovery);
+}
+
+#[test]
+#[ignore = "slow; CI runs it with --include-ignored"]
+fn suggestions_close_all_incidents_that_start_with_a_repair() {
+    for_each_seed(FIRST_REPAIR_STATE as u64..ALL_STATES, check_recovery);
 }
 
 #[test]
 fn the_seeds_cover_every_state() {
     let states: HashSet<StartState> = (0..ALL_STATES).map(StartState::from_seed).collect();
 
-    assert_eq!(states.len(), FIRST_RECOVERIES.len() * 3 * 2 * 2);
+    assert_eq!(states.len(), (FIRST_RECOVERIES.len() + 1) * 3 * 2 * 2);
 }

@@ -64,6 +64,13 @@ impl PitrContainer {
         Self { root, variables }
     }
 
+    /// Adds a file below `/etc`, as a volume of the pod does.
+    pub(super) fn add_file(&self, path: &str, content: &str) {
+        let file = self.root.path().join(path.trim_start_matches('/'));
+        std::fs::create_dir_all(file.parent().unwrap()).unwrap();
+        std::fs::write(file, content).unwrap();
+    }
+
     /// Returns the folder that the container sees as `/tmp`.
     pub(super) fn tmp_folder(&self) -> PathBuf {
         self.root.path().join("tmp")
@@ -84,7 +91,9 @@ impl PitrContainer {
         for name in endpoints {
             let endpoint = self.variables.get(*name);
             assert!(
-                endpoint.is_some_and(|url| url.starts_with("http://127.0.0.1:")),
+                endpoint.is_some_and(|url| {
+                    url.starts_with("http://127.0.0.1:") || url.starts_with("https://127.0.0.1:")
+                }),
                 "{name} is {endpoint:?}"
             );
         }

@@ -15,6 +15,7 @@ mod jobs;
 mod kubelet;
 pub(crate) mod long;
 mod mysql;
+pub(crate) mod repair;
 mod report;
 mod workload;
 mod xbcloud;

@@ -39,6 +39,7 @@ impl ExpectedChange<'_> {
             merged_at: self.merged_at,
             change_digest: self.digest,
             spec: self.backup_spec(),
+            settings: self.incident.settings_in_use(),
         }
     }
 

@@ -12,6 +12,7 @@ mod argo;
 mod backup;
 mod binlogs;
 mod collector;
+mod collector_settings;
 mod controller_lookup;
 mod desired_cluster;
 mod expected_change;
@@ -42,6 +43,7 @@ pub use collector::{
     CollectorDeployment, CollectorFailure, CollectorPod, ExpectedCollector, MIN_COLLECTOR_UPTIME,
     check_collector, has_reached_storage,
 };
+pub use collector_settings::check_collector_settings;
 pub use controller_lookup::{find_controller, flux_source_ids, is_controller_object};
 pub use desired_cluster::DesiredCluster;
 pub use expected_change::ExpectedChange;

@@ -11,6 +11,7 @@ use jiff::Timestamp;
 use super::location::location_mismatch;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::observed::{BackupObject, BackupState};
+use crate::model::repair::RepairedSetting;
 
 /// The conditions under which a backup proves a change.
 #[derive(Debug, Clone, Copy)]
@@ -25,6 +26,8 @@ pub struct ProofCriteria<'a> {
     pub change_digest: &'a str,
     /// The cluster's `spec.backup` in Git.
     pub spec: &'a BackupSpec,
+    /// The settings that a repair has changed.
+    pub settings: &'a [RepairedSetting],
 }
 
 impl ProofCriteria<'_> {
@@ -113,7 +116,7 @@ impl ProofCriteria<'_> {
         self.outdated_reason(backup)
     }
 
-    /// Detects a backup that used another Secret, tested another version of the change, or predates
+    /// Detects a backup that used another Secret or setting, tested another version of the change, or predates
     /// it.
     fn outdated_reason(&self, backup: &BackupObject) -> Option<String> {
         let storage = self.spec.storages.get(&backup.storage);
@@ -125,6 +128,16 @@ impl ProofCriteria<'_> {
             && used != expected
         {
             return Some(format!("used Secret `{used}`, not `{expected}`"));
+        }
+
+        // The controller applies a repair some time after its merge.
+        let recorded = backup.recorded_storage(self.spec);
+        let missing = self.settings.iter().find(|setting| {
+            setting.storages.contains(&backup.storage)
+                && !setting.field.is_set_in_storage(&recorded, &setting.value)
+        });
+        if let Some(RepairedSetting { field, value, .. }) = missing {
+            return Some(format!("ran without `{}: {value}`", field.as_str()));
         }
 
         // For a test backup of this incident, the label alone decides, so clock skew cannot matter.
@@ -187,6 +200,7 @@ mod tests {
             merged_at: since,
             change_digest: "0a",
             spec: &spec,
+            settings: &[],
         };
 
         let mut backup = json!({

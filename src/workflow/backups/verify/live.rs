@@ -7,7 +7,6 @@ use serde_json::json;
 
 use super::clusters::{self, SelectedCluster};
 use super::{LiveSource, VerificationOutcome, VerificationRequest};
-use crate::backups::recorded_storage;
 use crate::failure::{Failure, refused};
 use crate::integrity::Restorability;
 use crate::kubernetes::{KubeClient, ReadDetail, ReadRequest};
@@ -122,7 +121,7 @@ fn find_key_owners(
         let spec = &cluster.spec;
         let of_backups = (cluster.backups.iter().rev())
             .filter(|backup| backup.is_restorable())
-            .map(|backup| recorded_storage(backup, spec));
+            .map(|backup| backup.recorded_storage(spec));
         let of_binlogs = (spec.active_pitr_storage())
             .filter(|_| source.storages.is_empty())
             .and_then(|name| spec.storages.get(name).cloned());

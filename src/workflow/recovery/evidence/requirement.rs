@@ -194,6 +194,7 @@ impl BackupRequirement<'_> {
             merged_at: self.bounds.merged_at,
             change_digest: &self.bounds.change_digest,
             spec: &self.cluster.backup,
+            settings: self.incident().settings_in_use(),
         };
 
         // The planner keeps the binlogs where they are if the proof is on a volume.

@@ -10,6 +10,7 @@ use crate::failure::{Failure, refused};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::Action;
+use crate::model::live::ErrorReason;
 use crate::model::repair::RepairSettings;
 use crate::model::setting::{Setting, SuggestedSetting};
 use crate::plan::{ClusterReadiness, ReadinessSource, storage_endpoint};
@@ -130,9 +131,12 @@ impl SavedDiagnosis {
 
         let is_failing =
             (site.findings.iter()).any(|finding| NOT_READY_FINDINGS.contains(&finding.id.as_str()));
+        // An object that could not be read may be the cluster or its collector.
+        let has_read_all =
+            (site.failed_reads.iter()).all(|read| read.reason == ErrorReason::Absent);
         if is_failing {
             ClusterReadiness::Failing(ReadinessSource::Diagnosis)
-        } else if site.failed_reads.is_empty() {
+        } else if has_read_all {
             ClusterReadiness::Ready(ReadinessSource::Diagnosis)
         } else {
             ClusterReadiness::Unknown
@@ -181,7 +185,10 @@ impl SavedDiagnosis {
         let finding = Finding::warn("diagnosis-contradicts", message);
 
         if self.suggested_setting().is_some() {
-            return Some(finding.hint(Hint::flag("--action", Action::Repair.as_str())));
+            let repair = SuggestedCommand::leeward(Subcommand::Plan)
+                .flag("--action", Action::Repair.as_str())
+                .flag("--diagnosis", placeholder("FILE"));
+            return Some(finding.hint(repair));
         }
         Some(match remedy.action() {
             Some(Action::Rotate) => finding.hint(Hint::flag("--action", "rotate")),

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::workload::{BACKUP_NAME_LABEL, JOB_NAME_LABEL, LEGACY_BACKUP_NAME_LABEL};
 use super::{Meta, find_condition, parse_time, string_or_empty};
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::location::canonical_endpoint_in_region;
 use crate::model::version::{Quirk, Version, VersionRules};
 
@@ -104,6 +105,27 @@ impl fmt::Display for BackupState {
 }
 
 impl BackupObject {
+    /// Returns the Backup's storage in `spec`, with the settings that its status records.
+    pub fn recorded_storage(&self, spec: &BackupSpec) -> Storage {
+        let mut storage = match spec.storages.get(&self.storage) {
+            Some(storage) => storage.clone(),
+            None => Storage {
+                name: self.storage.clone(),
+                value: serde_json::json!({}),
+            },
+        };
+        if !self.s3.is_null() {
+            storage.value["type"] = "s3".into();
+            storage.value["s3"] = self.s3.clone();
+        }
+
+        if let Some(verifies_tls) = self.verifies_tls {
+            storage.value["verifyTLS"] = verifies_tls.into();
+        }
+
+        storage
+    }
+
     /// Returns the position of the finalizer that makes the operator delete the data with the
     /// object. Without `rules`, the finalizer of any operator version counts.
     pub fn data_finalizer(&self, rules: Option<&VersionRules>) -> Option<usize> {

@@ -156,7 +156,10 @@ fn check_effect(context: &GuardContext, setting: &RepairedSetting) -> Option<Fin
                 "is ignored with crVersion {}, whose collector takes `pitr.timeBetweenUploads` as its time limit",
                 rules.cr_version
             );
-            Some(warn(&reason).hint(Hint::flag("--upload-interval", seconds)))
+            let mut settings = context.desired.incident.settings.iter();
+            let sets_interval = settings.any(|other| other.field == Setting::UploadInterval);
+            let hint = (!sets_interval).then(|| Hint::flag("--upload-interval", seconds));
+            Some(warn(&reason).optional_hint(hint))
         }
         (Setting::CollectorTimeout, _) if rules.has_quirk(Quirk::CollectorSkipsStorageCheck) => {
             Some(warn(&format!(

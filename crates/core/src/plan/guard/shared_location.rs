@@ -12,7 +12,8 @@ use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::cron;
 use crate::model::finding::{Finding, Level};
-use crate::plan::ClusterPlan;
+use crate::model::incident::Action;
+use crate::plan::{BackupChange, ClusterPlan};
 
 /// Limits how many clusters each cluster is compared with, because a whole fleet may share one
 /// location.
@@ -41,6 +42,8 @@ type WritersByCluster<'a> = BTreeMap<usize, Vec<LocationWriter<'a>>>;
 /// The writers that one cluster has at one location, before and after the change.
 struct ClusterWriters<'a> {
     cluster_index: usize,
+    /// Whether the plan repairs the cluster. Such clusters shared their server before, too.
+    is_repaired: bool,
     before: &'a [LocationWriter<'a>],
     after: &'a [LocationWriter<'a>],
 }
@@ -68,6 +71,10 @@ struct ClashFinding {
 /// Reports the conflicts that involve at least one planned cluster.
 pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFinding> {
     let before = writers_by_location(plans, others, |plan| {
+        // The base has the address from an earlier stage of the repair already.
+        if is_repair(plan) && !changes_address(plan) {
+            return (&plan.desired_spec, planned_binlogs(plan));
+        }
         (
             &plan.cluster.backup,
             plan.cluster.backup.active_pitr_storage(),
@@ -86,6 +93,7 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
                 .and_then(|clusters| clusters.get(&cluster));
             sharers.push(ClusterWriters {
                 cluster_index: cluster,
+                is_repaired: plans.get(cluster).is_some_and(is_repair),
                 before: previous.map(Vec::as_slice).unwrap_or_default(),
                 after: writers,
             });
@@ -102,6 +110,19 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
             finding: clash.finding,
         })
         .collect()
+}
+
+fn is_repair(plan: &ClusterPlan) -> bool {
+    let incident = plan.incident.as_ref();
+    incident.is_some_and(|incident| incident.action == Action::Repair)
+}
+
+/// Returns whether the merge can change the endpoint of a storage. On Amazon S3, the region does.
+fn changes_address(plan: &ClusterPlan) -> bool {
+    plan.changes_on_merge.iter().any(|change| {
+        matches!(change, BackupChange::SetStorageField { field, .. }
+            if field[1..] == ["endpointUrl"] || field[1..] == ["region"])
+    })
 }
 
 /// Compares each planned cluster in `sharers` with itself and with the clusters after it.
@@ -178,7 +199,8 @@ fn compare_clusters(
     let mut findings = Vec::new();
     for clash in &after {
         // The plan renames schedules, so compare the number of clashes instead of their writers.
-        let is_new = count(&after, clash.kind) > count(&before, clash.kind);
+        let is_new = count(&after, clash.kind) > count(&before, clash.kind)
+            && !(first.is_repaired && second.is_repaired);
         let level = match clash.kind {
             _ if is_new => Level::Refuse,
             ClashKind::Overwrite => Level::Warn,

@@ -11,12 +11,14 @@ use crate::model::incident::{Action, IncidentCause, Stage};
 use crate::model::name::IncidentId;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
+use crate::model::setting::Setting;
 use crate::model::target::Target;
 use crate::model::target_entry::{TargetEntry, TargetSyntax};
 use crate::model::version::{Version, VersionRules};
 use crate::model::yaml;
 use crate::plan::{
-    BackupProof, BinlogEvidence, ClusterPlan, PlanSubject, StageRequest, StorageScope, plan,
+    BackupProof, BinlogEvidence, ClusterPlan, PlanSubject, RepairFacts, StageRequest, StorageScope,
+    plan,
 };
 
 /// A cluster with one storage that fails, one that does not, a schedule on each, and point-in-time
@@ -82,6 +84,13 @@ impl PlanCase {
         case
     }
 
+    /// Returns a repair of one setting of `minio-a`.
+    pub(super) fn repair(setting: Setting, value: &str) -> Self {
+        let mut case = Self::new(Action::Repair, None);
+        case.subject.repair.settings.insert(setting, value).unwrap();
+        case
+    }
+
     /// Returns stage resume of a failover whose stage protect is in the base, confirmed by a
     /// Backup.
     pub(super) fn resume() -> Self {
@@ -103,7 +112,7 @@ impl PlanCase {
             without_overlay,
             storage: "minio-a".to_owned(),
             target,
-            repair: crate::plan::RepairFacts::default(),
+            repair: RepairFacts::default(),
             target_names: Vec::new(),
             local_config_path: None,
             rules: rules("1.20.0"),

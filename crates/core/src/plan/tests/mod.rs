@@ -9,6 +9,7 @@ mod ids;
 mod integrity;
 mod operator;
 mod pitr;
+mod repair;
 mod repository;
 mod resume;
 mod schedule;

@@ -50,6 +50,7 @@ fn with_settings<T>(run: impl FnOnce(&TestBackup<'_>) -> T) -> T {
         merged_at: since,
         change_digest: "0a",
         spec: &spec,
+        settings: &[],
     };
 
     run(&TestBackup {

@@ -1,0 +1,83 @@
+//! The part of the `collector` check that is specific to a repair: does the binlog collector's
+//! Deployment have the repaired settings?
+//!
+//! A collector with the old settings can run well enough to pass the rest of the check.
+
+use serde_json::Value;
+
+use super::verdict::{Check, CheckName};
+use crate::model::backup::Storage;
+use crate::model::incident::{Incident, Stage};
+use crate::model::repair::RepairedSetting;
+use crate::model::setting::Setting;
+use crate::suggestion::{Subcommand, SuggestedCommand, placeholder};
+
+/// Returns a waiting check if the Deployment `name`, which uploads to `storage`, lacks a setting.
+pub fn check_collector_settings(
+    name: &str,
+    incident: &Incident,
+    storage: &Storage,
+    deployment: &Value,
+) -> Option<Check> {
+    let pod = &deployment["spec"]["template"]["spec"];
+    let outdated = incident
+        .settings_in_use()
+        .iter()
+        .filter(|setting| {
+            setting.field.is_of_collector() || setting.storages.contains(&storage.name)
+        })
+        .find(|setting| !has_setting(pod, setting))?;
+
+    let message = format!(
+        "`{name}` lacks `{}: {}`: the operator updates it only while the cluster is ready",
+        outdated.field.as_str(),
+        outdated.value
+    );
+    // If the cluster is in `error`, this adds a pause of point-in-time recovery.
+    let propose_again = SuggestedCommand::leeward(Subcommand::Propose)
+        .flag("--incident", &incident.id)
+        .flag("--cluster", incident.cluster.to_selector())
+        .flag("--context", placeholder("NAME"));
+    let hint = (incident.stage == Stage::Protect).then_some(propose_again);
+    Some(Check::waiting(CheckName::Collector, message).optional_hint(hint))
+}
+
+/// Compares a setting with the pod template, in the form that the operator gives it.
+fn has_setting(pod: &Value, setting: &RepairedSetting) -> bool {
+    let value = setting.value.as_str();
+    let variable = |name: &str| {
+        let mut variables =
+            items(&pod["containers"]).flat_map(|container| items(&container["env"]));
+        variables.find(|variable| variable["name"] == name)?["value"].as_str()
+    };
+    // Older operators do not pass every setting, so there is nothing to wait for.
+    let has_seconds = |name: &str| {
+        variable(name).is_none_or(|seconds| seconds.strip_suffix(".00").unwrap_or(seconds) == value)
+    };
+
+    match setting.field {
+        Setting::Region => variable("DEFAULT_REGION") == Some(value),
+        Setting::Endpoint => {
+            variable("ENDPOINT").map(|url| url.trim_end_matches('/')) == Some(value)
+        }
+        Setting::ChecksumAlgorithm => variable("S3_CHECKSUM_ALGORITHM") == Some(value),
+        Setting::PathStyle => variable("S3_FORCE_PATH").unwrap_or("false") == value,
+        Setting::SkipBucketCheck => {
+            variable("S3_SKIP_BUCKET_EXISTS_CHECK").unwrap_or("false") == value
+        }
+        Setting::VerifyTls => variable("VERIFY_TLS").is_none_or(|verifies| verifies == value),
+        Setting::CaBundle => items(&pod["volumes"]).any(|volume| {
+            let secret = &volume["secret"];
+            let reference = secret["secretName"]
+                .as_str()
+                .zip(secret["items"][0]["key"].as_str());
+            reference == value.split_once('/')
+        }),
+        Setting::CollectorTimeout => has_seconds("TIMEOUT_SECONDS"),
+        Setting::UploadInterval => has_seconds("COLLECT_SPAN_SEC"),
+    }
+}
+
+fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
