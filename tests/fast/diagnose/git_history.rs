@@ -97,6 +97,26 @@ fn the_commit_that_changed_the_port_is_named_and_undone() {
 }
 
 #[test]
+fn a_failover_after_a_changed_port_gets_a_warning() {
+    let repo = two_sites();
+    change_site_a(&repo, "endpointUrl", NEW_URL, YESTERDAY);
+    let report = diagnose(&repo, &unreachable(NEW_URL), &[]);
+    std::fs::write(repo.temp_dir().join("diagnosis.json"), report.to_string()).unwrap();
+
+    let flags = [
+        "--action",
+        "buffer",
+        "--size",
+        "1Gi",
+        "--diagnosis",
+        "../diagnosis.json",
+    ];
+    let run = repo.leeward(&[&["plan", "--cluster", SITE_A][..], &flags].concat());
+    let warning = "which calls for fix wiring, not for a buffer: set `s3.endpointUrl` back";
+    assert!(one_line(&run.stdout).contains(warning), "{run:?}");
+}
+
+#[test]
 fn a_change_at_one_site_does_not_explain_a_failure_at_the_other() {
     let repo = two_sites();
     change_site_a(&repo, "endpointUrl", NEW_URL, YESTERDAY);

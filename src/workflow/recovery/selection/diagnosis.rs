@@ -157,9 +157,17 @@ impl SavedDiagnosis {
 
         let cause = self.report.leading_suspect.cause;
         let confidence = self.report.leading_suspect.confidence.as_str();
-        let remedy = cause.remedy();
+        let (remedy, advice) = match self.report.remedy {
+            // The diagnosis asked for a check, which the user may have made since.
+            Remedy::LookFurther if cause.remedy().action().is_some() => {
+                (cause.remedy(), cause.advice())
+            }
+            remedy => (remedy, self.report.advice.as_str()),
+        };
         let is_recommended = match remedy {
-            Remedy::Failover => matches!(action, Action::Failover | Action::Buffer),
+            Remedy::Failover | Remedy::Buffer => {
+                matches!(action, Action::Failover | Action::Buffer)
+            }
             // Nothing is broken, so only a planned move makes sense.
             Remedy::Nothing => action == Action::Move,
             Remedy::FixWiring if action == Action::Repair => may_fix(settings, cause),
@@ -176,11 +184,10 @@ impl SavedDiagnosis {
         }
 
         let message = format!(
-            "the diagnosis is {} ({confidence}), which calls for {}, not for a {}: {}",
+            "the diagnosis is {} ({confidence}), which calls for {}, not for a {}: {advice}",
             cause.name(),
             remedy.as_str(),
             action.as_str(),
-            cause.advice()
         );
         let finding = Finding::warn("diagnosis-contradicts", message);
 
@@ -192,6 +199,11 @@ impl SavedDiagnosis {
         }
         Some(match remedy.action() {
             Some(Action::Rotate) => finding.hint(Hint::flag("--action", "rotate")),
+            Some(Action::Buffer) => finding.hint(
+                Arguments::new()
+                    .flag("--action", Action::Buffer.as_str())
+                    .flag("--size", placeholder("QUANTITY")),
+            ),
             Some(other) => finding.hint(
                 Arguments::new()
                     .flag("--action", other.as_str())
