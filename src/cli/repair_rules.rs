@@ -68,8 +68,8 @@ fn has_target(matches: &ArgMatches) -> bool {
 /// Returns a flag whose variable is meant for another action.
 ///
 /// # Errors
-/// Fails if a flag of a repair is typed for another action, or if a variable would turn off the
-/// verification of certificates.
+/// Fails if a flag of a repair is typed for another action, or if a variable would turn off TLS or
+/// the verification of certificates.
 pub(super) fn find_variable_to_ignore(
     command: &str,
     matches: &ArgMatches,
@@ -104,6 +104,13 @@ pub(super) fn find_variable_to_ignore(
     // With `LEEWARD_ACTION=repair`, the other variables describe that repair too.
     let is_action_from_variable = find_variable(&["action"]).is_some();
     if is_action_from_variable {
+        let is_plain_http = (matches.get_one::<String>("endpoint"))
+            .is_some_and(|url| url.to_ascii_lowercase().starts_with("http:"));
+        if is_plain_http && !is_on_command_line(matches, "endpoint") {
+            let message =
+                "LEEWARD_ENDPOINT cannot select plain http for a repair: use '--endpoint'";
+            return Err(clap::Error::raw(ErrorKind::InvalidValue, message));
+        }
         return Ok(None);
     }
     Ok(find_variable(SHARED_FLAGS).or_else(|| find_variable(TARGET_FLAGS)))

@@ -104,7 +104,7 @@ impl StoredSites {
         self.apply();
     }
 
-    fn apply(&self) {
+    pub(crate) fn apply(&self) {
         for (site, api) in SITES.iter().zip(&self.apis) {
             api.put(json!({
                 "apiVersion": "pxc.percona.com/v1",

@@ -39,9 +39,18 @@ pub(super) fn complete_subject(
     {
         subject.clusters.push(declared.display_name(&only.id));
     }
-    let clusters = declared.select(&subject.clusters);
+    let mut clusters = declared.select(&subject.clusters);
     if subject.storage.is_none() {
         subject.storage = find_failing_storage(&clusters, diagnosis);
+    }
+    if subject.clusters.is_empty()
+        && let Some(failing) = select_by_endpoint(&clusters, subject.storage.as_deref(), diagnosis)
+    {
+        subject.clusters = failing
+            .iter()
+            .map(|cluster| declared.display_name(&cluster.id))
+            .collect();
+        clusters = failing;
     }
 
     let mut advice = TargetAdvice::default();
@@ -75,6 +84,20 @@ pub(super) fn complete_subject(
     }
 
     advice
+}
+
+/// Returns the clusters whose `storage` is on the endpoint of the diagnosis, if other sites use the
+/// same name for another endpoint.
+fn select_by_endpoint<'a>(
+    clusters: &[&'a Cluster],
+    storage: Option<&str>,
+    diagnosis: &Diagnosis,
+) -> Option<Vec<&'a Cluster>> {
+    let (name, failed_endpoint) = storage.zip(diagnosis.leading_suspect.endpoint.as_ref())?;
+    let (failing, others): (Vec<&Cluster>, Vec<&Cluster>) = (clusters.iter().copied())
+        .filter(|cluster| cluster.backup.storages.contains_key(name))
+        .partition(|cluster| cluster.backup.storages[name].endpoint() == *failed_endpoint);
+    (!failing.is_empty() && !others.is_empty()).then_some(failing)
 }
 
 /// Returns the storage that failed: the only one in use on the endpoint of the diagnosis, or the

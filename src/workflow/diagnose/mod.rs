@@ -216,8 +216,20 @@ fn fit_subject_to_decision(
     }
     subject.storage = decision.storage.clone().or(subject.storage.take());
     if subject.clusters.is_empty() {
-        let clusters = settings.declared.iter();
-        subject.clusters = clusters.map(|storage| storage.cluster.clone()).collect();
+        subject.clusters = match settings.declared.as_slice() {
+            // The evidence fits storages on several servers, and only one of them has failed.
+            [first, others @ ..]
+                if others
+                    .iter()
+                    .any(|other| !other.settings.has_same_address(&first.settings)) =>
+            {
+                vec![CLUSTER_PLACEHOLDER.to_owned()]
+            }
+            storages => storages
+                .iter()
+                .map(|storage| storage.cluster.clone())
+                .collect(),
+        };
     }
 }
 

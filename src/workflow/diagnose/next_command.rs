@@ -32,6 +32,8 @@ pub(super) struct FollowUps {
     has_files: bool,
     /// Whether the flags of this run give a probe no keys, and it did not probe.
     lacks_keys: bool,
+    /// Whether this run read the cluster and probed its storages without keys.
+    is_live_without_keys: bool,
     repository: RepositoryOptions,
 }
 
@@ -145,6 +147,10 @@ impl FollowUps {
                 && url.is_none()
                 && request.probe.credentials.is_empty()
                 && !request.reads_secrets,
+            is_live_without_keys: is_live
+                && request.probe.scope != ProbeScope::Off
+                && request.probe.credentials.is_empty()
+                && !request.reads_secrets,
             repository: request.repository.clone(),
         }
     }
@@ -224,6 +230,12 @@ pub(super) fn build(
                 .optional_flag("--operator-version", version);
             in_repository(command)
         }
+        // The same run would give the same result, but a probe with keys can show more.
+        NextStep::Collect(Check::Cluster | Check::BackupLogs) | NextStep::LookFurther
+            if cause == Cause::CannotTell && follow_ups.is_live_without_keys =>
+        {
+            follow_ups.cluster.clone().switch("--read-secrets")
+        }
         NextStep::Collect(check) => follow_ups.collect(*check),
         NextStep::LookFurther => follow_ups.more_evidence(),
         NextStep::ConfirmFix | NextStep::TakeBackup => follow_ups.check_fix(cause),
@@ -290,6 +302,7 @@ mod tests {
             has_write_probe: false,
             has_files: true,
             lacks_keys: true,
+            is_live_without_keys: false,
             repository: RepositoryOptions {
                 path: ".".into(),
                 base: None,

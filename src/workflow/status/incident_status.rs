@@ -210,9 +210,9 @@ impl StatusSources<'_> {
             BinlogExpiry::from_cluster(&live.value)
         });
         let binlog_expiry = self.request.binlog_expiry.unwrap_or(configured_expiry);
-        // A move is a planned migration, and a failback returns to a repaired storage.
-        let original_storage_works =
-            incident.action == Action::Move || incident.stage == Stage::Failback;
+        // A move is planned, a repair keeps its storage, and a failback returns to one that works.
+        let original_storage_works = matches!(incident.action, Action::Move | Action::Repair)
+            || incident.stage == Stage::Failback;
 
         let facts = ClockFacts {
             failed_storages: if original_storage_works {

@@ -117,6 +117,76 @@ fn a_failover_after_a_changed_port_gets_a_warning() {
 }
 
 #[test]
+fn a_certificate_error_is_not_repaired_by_returning_to_plain_http() {
+    let repo = two_sites();
+    change_site_a(
+        &repo,
+        "endpointUrl",
+        "http://minio.a.example:9000",
+        "2026-10-02T09:00:00Z",
+    );
+    change_site_a(&repo, "endpointUrl", OLD_URL, YESTERDAY);
+    let log = format!("Head \"{OLD_URL}/pxc-a/\": x509: certificate signed by unknown authority\n");
+
+    let report = diagnose(&repo, &log, &["--cluster", SITE_A]);
+    assert_eq!(verdict(&report), json!(["changed", "fix-wiring"]));
+    assert_eq!(
+        report["repair"],
+        json!({"field": "s3.caBundle", "value": null})
+    );
+}
+
+#[test]
+fn sites_with_one_storage_name_on_two_servers_are_not_mixed_up() {
+    let repo = two_sites();
+    let (url_a, url_b) = ("https://minio.c.example:9000", OLD_URL);
+    change_site_a(&repo, "endpointUrl", url_a, LONG_AGO);
+    let plan_from = |report: &Value| {
+        std::fs::write(repo.temp_dir().join("diagnosis.json"), report.to_string()).unwrap();
+        repo.leeward(&[
+            "plan",
+            "--diagnosis",
+            "../diagnosis.json",
+            "--format",
+            "json",
+        ])
+    };
+    let region_error = "An error occurred (AuthorizationHeaderMalformed) when calling the ListObjectsV2 operation: \
+        the region is wrong; expecting 'eu-lab'\n";
+
+    // The host in the log selects the site.
+    let outage = diagnose(&repo, &unreachable(url_b), &[]);
+    assert_eq!(
+        outage["next"],
+        format!("leeward plan --cluster {SITE_B} --storage minio-a --to minio-b")
+    );
+
+    // Without a host, only the user knows the site.
+    let ambiguous = diagnose(&repo, region_error, &["--storage", "minio-a"]);
+    assert_eq!(
+        ambiguous["next"],
+        "leeward plan --cluster NAMESPACE/NAME --storage minio-a --action repair --region eu-lab"
+    );
+    let refusal = plan_from(&ambiguous);
+    assert!(
+        refusal.code != 0 && refusal.stderr.contains("name its cluster"),
+        "{refusal:?}"
+    );
+
+    // Site A comes first in the repository.
+    let of_site_b = diagnose(
+        &repo,
+        region_error,
+        &["--storage", "minio-a", "--cluster", SITE_B],
+    );
+    let clusters = plan_from(&of_site_b).success().json()["clusters"].clone();
+    assert_eq!(
+        (clusters.as_array().unwrap().len(), &clusters[0]["root"]),
+        (1, &json!("sites/b"))
+    );
+}
+
+#[test]
 fn a_change_at_one_site_does_not_explain_a_failure_at_the_other() {
     let repo = two_sites();
     change_site_a(&repo, "endpointUrl", NEW_URL, YESTERDAY);
@@ -196,7 +266,14 @@ fn a_shallow_clone_does_not_pass_for_unchanged_settings() {
     assert!(unchecked.contains("git fetch --unshallow"), "{unchecked}");
     assert_eq!(
         report["next"],
-        format!("leeward diagnose --cluster {SITE_A} --storage minio-a")
+        format!("leeward plan --cluster {SITE_A} --storage minio-a --to minio-b")
+    );
+    assert!(
+        report["advice"]
+            .as_str()
+            .unwrap()
+            .starts_with("first find out"),
+        "{report}"
     );
 }
 
@@ -225,7 +302,7 @@ fn a_log_alone_leads_to_a_failover_only_with_a_target_or_an_earlier_upload() {
     assert_eq!(report["next"], "leeward diagnose --context NAME");
     let text = repo.leeward(&["diagnose", "../pod.log"]).stdout;
     assert!(
-        text.contains("to do     first tell an outage from a mistake"),
+        text.contains("to do     first find out whether a backup"),
         "{text}"
     );
 

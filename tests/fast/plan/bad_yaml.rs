@@ -245,7 +245,7 @@ fn refuses_a_broken_incident() {
         "error: failed to read `clusters/prod-a/pxc/recovery/old/incident.yaml`\n\
         caused by: unknown field `colour`, expected one of `apiVersion`, `kind`, `id`, `stage`, \
         `action`, `cause`, `opened_at`, `cluster`, `from`, `to`, `schedules`, `pitr`, \
-        `confirmed_backup`, `binlogs_remain_on`, `needs_full_backup` at line 4 column 1\n",
+        `settings`, `confirmed_backup`, `binlogs_remain_on`, `needs_full_backup` at line 4 column 1\n",
     );
 }
 

@@ -16,10 +16,6 @@ const RELEASE: &str = "a4733b46";
 /// The JSON fields whose text is for people. They have to exist, but their wording may change.
 const TEXT_FIELDS: [&str; 4] = ["advice", "error", "fact", "hint"];
 
-/// A log alone leads to a failover only if the storage has been in Git long enough to have had
-/// backups. The recorded repository is an hour old.
-const DIAGNOSIS_TIME: &str = "2026-12-22T10:00:00Z";
-
 /// One run of the released program.
 #[derive(Deserialize)]
 struct RecordedStep {
@@ -113,11 +109,7 @@ fn replay(scenario: &str) {
         repo.git(&["reset", "-q", "--hard", &step.base]);
 
         let args: Vec<&str> = step.args.split(' ').chain(["--format", "json"]).collect();
-        let run = if args[0] == "diagnose" {
-            repo.leeward_with_env(&args, &[("LEEWARD_NOW", DIAGNOSIS_TIME)])
-        } else {
-            repo.leeward(&args)
-        };
+        let run = repo.leeward(&args);
         assert_eq!(run.code, step.exit_code, "{args:?}: {}", run.stderr);
         let lost = find_lost_value(&step.output, &run.json(), "");
         assert_eq!(lost, None, "{args:?}: {}", run.stdout);

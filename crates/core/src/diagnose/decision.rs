@@ -49,11 +49,11 @@ const NEVER_CONNECTED: &str = "check the host, port and region of the storage, a
     nothing shows an outage, so do not move backups";
 const NEVER_CONNECTED_FROM_PODS: &str = "the storage answers from here, but never has for the pods: check their NetworkPolicies, egress \
     rules and DNS; do not move backups";
-/// These three precede the advice to fail over.
-const IF_OUTAGE: &str = "first tell an outage from a mistake: did a backup to this address ever succeed, and has the endpoint, its \
-    port or a NetworkPolicy changed since? `leeward diagnose --context NAME` reads the Backups. Correct a mistake; only in an outage";
-const IF_OUTAGE_LIVE: &str = "first tell an outage from a mistake: did a backup to this address ever succeed, and has the endpoint, \
-    its port or a NetworkPolicy changed since? Correct a mistake; only in an outage";
+/// The `IF_OUTAGE` texts are conditions, which precede the advice to fail over.
+const IF_OUTAGE: &str = "first find out whether a backup to this address ever succeeded (`leeward diagnose --context NAME`). If none \
+    did, or if the endpoint, its port or a NetworkPolicy has changed since, correct that. Only if this is an outage";
+const IF_OUTAGE_LIVE: &str = "first find out whether a backup to this address ever succeeded. If none did, or if the endpoint, its \
+    port or a NetworkPolicy has changed since, correct that. Only if this is an outage";
 const IF_OUTAGE_UNCHANGED: &str = "if backups to this address used to succeed and no NetworkPolicy has changed, this is an outage";
 
 /// What the user has already said about the next step.
@@ -183,7 +183,7 @@ pub fn decide(
 
     let mut decision = Decision::new(advice, leading.cause);
     if let Some(record) = &record {
-        apply_track_record(&mut decision, record, diagnosis, evidence, intent);
+        apply_track_record(&mut decision, record, &storage, diagnosis, evidence, intent);
     }
     let differing_versions = storage.rules.filter(|rules| {
         rules.operator_source == VersionSource::Given
@@ -225,7 +225,7 @@ fn advice_for_mistake(diagnosis: &Diagnosis, record: &WorkedBefore) -> Option<Ad
     }
 
     match (record.answer, record.changes.first()) {
-        (TrackRecord::Changed, Some(change)) if !change.is_tls_verification() => {
+        (TrackRecord::Changed, Some(change)) if !change.undo_weakens_tls(leading.cause) => {
             let repair = change.undo();
             let undo = match (&change.from, &record.commit) {
                 (Some(value), _) => format!("set `{}` back to `{value}`", change.field),
@@ -311,6 +311,7 @@ fn advice_from_objects(diagnosis: &Diagnosis, observed: &Observed) -> Option<Adv
 fn apply_track_record(
     decision: &mut Decision,
     record: &WorkedBefore,
+    storage: &FailingStorage<'_>,
     diagnosis: &Diagnosis,
     evidence: &Evidence,
     intent: Intent,
@@ -331,7 +332,10 @@ fn apply_track_record(
                 (IF_OUTAGE, NextStep::Collect(Check::Cluster))
             };
             decision.condition = Some(condition);
-            if !intent.has_target {
+            // Programs follow the next command, so it stays the plan unless there is nothing to plan
+            // for, or a recent commit may be at fault.
+            let is_identified = observed.is_some() || !storage.declared.is_empty();
+            if !intent.has_target && (!is_identified || record.commit.is_some()) {
                 decision.next_step = check;
             }
         }

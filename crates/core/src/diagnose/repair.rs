@@ -87,8 +87,7 @@ fn has_effect(field: Setting, rules: &VersionRules) -> bool {
     if field == Setting::CollectorTimeout {
         return rules.cr_version.minor >= FIRST_COLLECTOR_TIMEOUT;
     }
-    let name = field.as_str().rsplit('.').next().unwrap_or_default();
-    rules.honours_field(name)
+    rules.honours_field(field.key())
 }
 
 /// Returns whether a time limit is already as high as `suggested`.

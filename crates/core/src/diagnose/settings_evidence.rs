@@ -104,7 +104,12 @@ impl CommitSummary {
 impl fmt::Display for CommitSummary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let time = format_time(self.committed_at);
-        write!(f, "commit {} ({time}, `{}`)", self.short_id(), self.subject)
+        write!(
+            f,
+            "commit {} ({time}, `{}`)",
+            self.short_id(),
+            self.subject.replace('`', "'")
+        )
     }
 }
 

@@ -53,27 +53,32 @@ impl StorageSettings {
     }
 
     fn new(storage: &Storage, pitr: &Value) -> Self {
-        let s3 = &storage.value["s3"];
-        let text = |field| storage.string_field(field).map(str::to_owned);
-        let switch = |field: &str| Some((s3[field] == true).to_string());
-        let seconds = |field: &str| pitr[field].as_f64().map(|seconds| seconds.to_string());
-        let ca_bundle = (s3["caBundle"]["name"].as_str())
-            .zip(s3["caBundle"]["key"].as_str())
-            .map(|(name, key)| format!("{name}/{key}"));
-        let endpoint = storage.string_field("endpointUrl").map(mask_user_info);
-
-        let values = [
-            (Setting::Endpoint, endpoint),
-            (Setting::Region, text("region")),
-            (Setting::ChecksumAlgorithm, text("checksumAlgorithm")),
-            (Setting::PathStyle, switch("forcePathStyle")),
-            (Setting::SkipBucketCheck, switch("skipBucketExistsCheck")),
-            (Setting::CaBundle, ca_bundle),
-            (Setting::VerifyTls, Some(storage.verifies_tls().to_string())),
-            (Setting::CollectorTimeout, seconds("timeoutSeconds")),
-            (Setting::UploadInterval, seconds("timeBetweenUploads")),
+        let seconds = |setting: Setting| {
+            pitr[setting.key()]
+                .as_f64()
+                .map(|seconds| seconds.to_string())
+        };
+        let of_storage = [
+            Setting::Region,
+            Setting::ChecksumAlgorithm,
+            Setting::PathStyle,
+            Setting::SkipBucketCheck,
+            Setting::CaBundle,
+            Setting::VerifyTls,
         ];
-        let values = (values.into_iter())
+        let endpoint = Setting::Endpoint
+            .value_in(storage)
+            .map(|url| mask_user_info(&url));
+
+        let values = (of_storage
+            .map(|setting| (setting, setting.value_in(storage)))
+            .into_iter())
+        .chain(
+            [Setting::CollectorTimeout, Setting::UploadInterval]
+                .map(|setting| (setting, seconds(setting))),
+        )
+        .chain([(Setting::Endpoint, endpoint)]);
+        let values = values
             .map(|(setting, value)| (setting.as_str(), value))
             .chain([(BUCKET_FIELD, storage.bucket().map(str::to_owned))])
             .filter_map(|(field, value)| Some((field.to_owned(), value?)));
@@ -82,6 +87,10 @@ impl StorageSettings {
             address: storage.endpoint(),
             values: values.collect(),
         }
+    }
+
+    pub fn has_same_address(&self, other: &Self) -> bool {
+        self.address == other.address
     }
 
     pub(super) fn get(&self, setting: Setting) -> Option<&str> {
@@ -125,8 +134,19 @@ impl SettingChange {
         })
     }
 
-    pub(super) fn is_tls_verification(&self) -> bool {
-        self.field == Setting::VerifyTls.as_str()
+    /// Returns whether undoing the change would avoid `cause` by giving up TLS or its verification.
+    pub(super) fn undo_weakens_tls(&self, cause: Cause) -> bool {
+        let uses_tls =
+            |url: &Option<String>| url.as_deref().is_some_and(|url| scheme_and_address(url).0);
+        let has_enabled_tls = self.field == Setting::Endpoint.as_str()
+            && uses_tls(&self.to)
+            && self.from.is_some()
+            && !uses_tls(&self.from);
+        let is_about_certificate = matches!(
+            cause,
+            Cause::TlsUnknownCa | Cause::TlsExpired | Cause::TlsNameMismatch
+        );
+        self.field == Setting::VerifyTls.as_str() || (has_enabled_tls && is_about_certificate)
     }
 }
 

@@ -42,8 +42,8 @@ pub use guard::shared_root::{ClusterInstance, check_instances, describe_instance
 pub use hints::{new_incident_command, protect_command, repair_command};
 pub use incident_id::{find_open_incident, generate_incident_id};
 pub use repair::{
-    AddressEvidence, ClusterReadiness, ReadinessSource, RepairFacts, depends_on_bucket,
-    would_change,
+    AddressEvidence, ClusterReadiness, OtherServer, ReadinessSource, RepairFacts,
+    depends_on_bucket, find_other_server, has_same_host, shares_setting, would_change,
 };
 pub use request::{
     BackupProof, ForeignSecret, PlanSubject, PriorStorageFailure, RenamedSecret, StageRequest,
@@ -217,7 +217,8 @@ fn check_cluster(
         subject,
         desired,
     };
-    let mut findings = match request.stage {
+    let mut findings = guard::check_repair(&context);
+    findings.extend(match request.stage {
         Stage::Protect | Stage::Resume => guard::check(&context),
         Stage::Failback => {
             let mut findings = stage::failback::check(subject, desired);
@@ -225,7 +226,7 @@ fn check_cluster(
             findings
         }
         Stage::Cleanup => stage::cleanup::check(request, subject, desired),
-    };
+    });
 
     findings.extend(guard::integrity::check(&context));
     if let Some(switch) = BinlogSwitch::find(request.stage, subject) {

@@ -187,6 +187,13 @@ impl BaseState<'_> {
         Ok(before)
     }
 
+    pub(crate) fn count_clusters(&self, predicate: impl Fn(&ClusterId) -> bool) -> usize {
+        self.clusters
+            .iter()
+            .filter(|cluster| predicate(&cluster.id))
+            .count()
+    }
+
     pub(crate) fn clusters_except(&self, excluded: &BTreeSet<ClusterId>) -> Vec<Cluster> {
         self.clusters
             .iter()

@@ -6,6 +6,7 @@ pub(super) mod bounds;
 pub(super) mod collect;
 pub(super) mod failed_storages;
 pub(super) mod live_backups;
-pub(super) mod repair;
+pub(super) mod new_endpoint;
+mod repair;
 mod requirement;
 pub(super) mod storage_reader;

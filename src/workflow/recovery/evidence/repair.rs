@@ -1,23 +1,18 @@
-//! Collects the evidence for the first stage of a repair: whether the cluster is ready, its Backups,
+//! Collects the evidence for a repair: whether the cluster is ready, its Backups,
 //! and whether a new endpoint has the existing backups.
 
 use jiff::Timestamp;
 
 use super::live_backups::{BackupLookup, LiveBackups};
-use crate::integrity::{FolderContents, cluster_in_name};
+use super::new_endpoint::EndpointCheck;
 use crate::kubernetes::KubeClient;
-use crate::model::backup::Storage;
 use crate::model::incident::{Action, Stage};
-use crate::model::live::{ErrorReason, RequestError};
 use crate::model::location::canonical_endpoint;
-use crate::model::observed::{BackupState, ClusterState};
-use crate::model::repair::RepairSettings;
+use crate::model::observed::ClusterState;
 use crate::model::setting::Setting;
-use crate::plan::{AddressEvidence, ClusterReadiness, PlanSubject, ReadinessSource};
-use crate::s3::Bucket;
+use crate::plan::{ClusterReadiness, PlanSubject, ReadinessSource};
 use crate::suggestion::Hint;
-use crate::verify::BackupDestination;
-use crate::workflow::integrity::{ClusterStorages, StorageKeys};
+use crate::workflow::integrity::StorageKeys;
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 use crate::workflow::sites::access_for;
@@ -34,7 +29,9 @@ pub(crate) fn attach_repair_facts(
     incident: &ResolvedIncident,
     now: Timestamp,
 ) -> anyhow::Result<()> {
-    if incident.action != Action::Repair || incident.stage != Stage::Protect {
+    if incident.action != Action::Repair
+        || !matches!(incident.stage, Stage::Protect | Stage::Cleanup)
+    {
         return Ok(());
     }
 
@@ -47,16 +44,29 @@ pub(crate) fn attach_repair_facts(
         })
         .transpose()?;
 
+    let requested = &state.request.repair;
+    let is_endpoint_trusted = requested.settings.get(Setting::Endpoint).is_some()
+        && requested.diagnosed != Some(Setting::Endpoint);
+
     for subject in subjects {
         let id = subject.current.id.clone();
         subject.repair.settings = incident.settings.clone();
         if let BackupLookup::Found(backups) = live.find(&id)? {
             subject.repair.backups = Some(backups.to_vec());
         }
+        let access = access_for(&state.config, &id, &live.access());
+        subject.repair.context.clone_from(&access.context);
+        if incident.stage == Stage::Cleanup {
+            continue;
+        }
+
         subject.repair.readiness = match (live.find_cluster(&id)?, &state.request.diagnosis) {
             (Some(cluster), _) => live_readiness(cluster),
-            (None, Some(diagnosis)) => diagnosis.readiness(&id),
-            (None, None) => ClusterReadiness::Unknown,
+            // A name without a root may fit a cluster on each of several sites.
+            (None, Some(diagnosis)) if state.count_clusters(|id| diagnosis.is_about(id)) == 1 => {
+                diagnosis.readiness(&id)
+            }
+            (None, _) => ClusterReadiness::Unknown,
         };
         subject.repair.target_on_endpoint =
             new_url.and_then(|url| find_target(state, subject, url));
@@ -64,9 +74,17 @@ pub(crate) fn attach_repair_facts(
         if let Some(keys) = &keys {
             // Secrets are read only from an API server that is known to run this cluster.
             let client = (options.reads_secrets && subject.repair.backups.is_some())
-                .then(|| KubeClient::connect(&access_for(&state.config, &id, &live.access())))
+                .then(|| KubeClient::connect(&access))
                 .transpose()?;
-            subject.repair.address = compare_addresses(subject, keys, client.as_ref(), now);
+            let check = EndpointCheck {
+                subject,
+                scope: state.request.selection.scope,
+                is_endpoint_trusted,
+                keys,
+                client: client.as_ref(),
+                now,
+            };
+            subject.repair.address = check.run();
         }
     }
 
@@ -91,86 +109,4 @@ fn find_target(state: &BaseState, subject: &PlanSubject, url: &str) -> Option<St
         entry.is_some_and(|entry| entry.canonical_endpoint().as_ref() == Some(&endpoint))
     };
     subject.target_names.iter().find(is_on_endpoint).cloned()
-}
-
-/// Looks for the newest backup of the selected storage at the new endpoint.
-fn compare_addresses(
-    subject: &PlanSubject,
-    keys: &StorageKeys,
-    client: Option<&KubeClient>,
-    now: Timestamp,
-) -> AddressEvidence {
-    let spec = &subject.current.backup;
-    let settings: &RepairSettings = &subject.repair.settings;
-    let Some(selected) = spec.storages.get(&subject.storage) else {
-        return AddressEvidence::NotRequested;
-    };
-    // The selected storage may hold only binlogs. Another one on its server then has the backups.
-    let old = spec
-        .storages
-        .values()
-        .filter(|other| other.endpoint() == selected.endpoint())
-        .filter(|other| spec.schedules_on(&other.name).next().is_some())
-        .min_by_key(|other| other.name != selected.name)
-        .unwrap_or(selected);
-    let new = settings.apply_to(old);
-
-    let cluster = client.map(|client| ClusterStorages {
-        client,
-        namespace: subject.current.id.namespace.as_deref().unwrap_or_default(),
-        spec,
-    });
-    let keys = keys.clone().for_storages([old, &new]);
-    let (bucket, folder) = old.bucket_and_prefix();
-    let list = |storage: &Storage| {
-        let bucket = keys.open(cluster, storage, &bucket, now)?;
-        Ok(list_backups(&bucket, &folder, &subject.current.id.name))
-    };
-
-    let listing: Result<_, RequestError> = list(&new);
-    let at_new = match listing {
-        Ok(Ok(paths)) => paths,
-        Ok(Err(error)) if error.reason == ErrorReason::Absent => {
-            return AddressEvidence::BucketMissing(bucket);
-        }
-        Ok(Err(error)) | Err(error) => return AddressEvidence::Unread(error),
-    };
-
-    // The old address is asked last, because it often does not answer.
-    let expected = newest_recorded_backup(subject, &old.name, &bucket, &folder)
-        .or_else(|| list(old).ok()?.ok()?.pop());
-    match expected.or_else(|| at_new.last().cloned()) {
-        Some(path) if at_new.contains(&path) => AddressEvidence::BackupFound(path),
-        Some(path) => AddressEvidence::BackupMissing(path),
-        None => AddressEvidence::NoBackups,
-    }
-}
-
-/// Returns the paths of a cluster's backups in a folder, the oldest first.
-fn list_backups(bucket: &Bucket, folder: &str, cluster: &str) -> Result<Vec<String>, RequestError> {
-    let listing = bucket.list_folder(folder)?;
-    let contents = FolderContents::from_listing(&listing.objects, &listing.subfolders);
-    let is_own =
-        |path: &String| cluster_in_name(path.rsplit('/').next().unwrap_or(path)) == cluster;
-    Ok(contents.backups.into_iter().filter(is_own).collect())
-}
-
-/// Returns the path of the newest successful Backup that a storage has in a folder.
-fn newest_recorded_backup(
-    subject: &PlanSubject,
-    storage: &str,
-    bucket: &str,
-    folder: &str,
-) -> Option<String> {
-    let backups = subject.repair.backups.iter().flatten();
-    backups
-        .filter(|backup| backup.storage == storage && backup.state == BackupState::Succeeded)
-        .filter(|backup| backup.meta.deletion_requested_at.is_none())
-        .filter_map(|backup| BackupDestination::parse(&backup.destination))
-        .filter(|destination| {
-            let (parent, _) = destination.path.rsplit_once('/').unwrap_or_default();
-            destination.bucket == bucket && parent == folder
-        })
-        .map(|destination| destination.path)
-        .max()
 }

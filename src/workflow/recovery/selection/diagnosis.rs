@@ -1,14 +1,17 @@
 //! A saved report of `leeward diagnose`. Its cause and evidence are recorded in the incident, and
 //! the plan gets a warning if it does not fit the diagnosis.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use super::clusters::SelectedCluster;
 use super::outage::Outage;
 use crate::diagnose::{Cause, Remedy};
 use crate::failure::{Failure, refused};
+use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, Level};
 use crate::model::incident::Action;
 use crate::model::live::ErrorReason;
 use crate::model::repair::RepairSettings;
@@ -71,24 +74,51 @@ impl SavedDiagnosis {
     }
 
     /// Finds the diagnosed storage in `clusters`, by name or else by endpoint.
-    pub(crate) fn outage(&self, clusters: &[&Cluster]) -> Option<Outage> {
-        let all_storages = || clusters.iter().flat_map(|cluster| &cluster.backup.storages);
-        let named = self
-            .report
-            .subject
-            .storages
-            .iter()
-            .find_map(|name| all_storages().find(|(candidate, _)| *candidate == name));
-        let on_endpoint = || {
-            let endpoint = self.report.leading_suspect.endpoint.as_ref()?;
-            all_storages().find(|(_, storage)| is_host_of(endpoint, &storage.endpoint()))
+    ///
+    /// # Errors
+    /// Refuses if sites have that name on different endpoints, and the diagnosis fits several.
+    pub(crate) fn outage(&self, clusters: &[&Cluster]) -> Result<Option<Outage>, Failure> {
+        let mut clusters = clusters.to_vec();
+        if clusters.iter().any(|cluster| self.is_about(&cluster.id)) {
+            clusters.retain(|cluster| self.is_about(&cluster.id));
+        }
+        let all_storages = || {
+            clusters
+                .iter()
+                .flat_map(|cluster| cluster.backup.storages.values())
         };
-        let (name, storage) = named.or_else(on_endpoint)?;
-
-        Some(Outage {
-            storage: name.clone(),
+        let is_on_endpoint = |storage: &&Storage| {
+            let endpoint = self.report.leading_suspect.endpoint.as_ref();
+            endpoint.is_some_and(|endpoint| is_host_of(endpoint, &storage.endpoint()))
+        };
+        let to_outage = |storage: &Storage| Outage {
+            storage: storage.name.clone(),
             endpoint: Some(storage.endpoint()),
-        })
+        };
+
+        let names = &self.report.subject.storages;
+        let Some(name) = names
+            .iter()
+            .find(|name| all_storages().any(|storage| storage.name == **name))
+        else {
+            return Ok(all_storages().find(is_on_endpoint).map(to_outage));
+        };
+        let mut named = all_storages().filter(|storage| storage.name == *name);
+        if let Some(storage) = named.clone().find(is_on_endpoint) {
+            return Ok(Some(to_outage(storage)));
+        }
+
+        let endpoints: BTreeSet<String> = named.clone().map(Storage::endpoint).collect();
+        if endpoints.len() > 1 {
+            let message = format!(
+                "the diagnosis does not show which storage `{name}` failed, the one on `{}`: name its cluster",
+                Vec::from_iter(endpoints).join("` or on `")
+            );
+            return Err(
+                refused(message).hint(Hint::flag("--cluster", placeholder("ROOT:NAMESPACE/NAME")))
+            );
+        }
+        Ok(named.next().map(to_outage))
     }
 
     /// Returns the deadlines, such as the expiry of binlogs, as of the time of the diagnosis.
@@ -157,12 +187,16 @@ impl SavedDiagnosis {
 
         let cause = self.report.leading_suspect.cause;
         let confidence = self.report.leading_suspect.confidence.as_str();
-        let (remedy, advice) = match self.report.remedy {
+        let remedy = match self.report.remedy {
             // The diagnosis asked for a check, which the user may have made since.
-            Remedy::LookFurther if cause.remedy().action().is_some() => {
-                (cause.remedy(), cause.advice())
-            }
-            remedy => (remedy, self.report.advice.as_str()),
+            Remedy::LookFurther if cause.remedy().action().is_some() => cause.remedy(),
+            remedy => remedy,
+        };
+        // Redaction masks the placeholders in the saved advice, so prefer the original text.
+        let advice = if remedy == cause.remedy() {
+            cause.advice()
+        } else {
+            &self.report.advice
         };
         let is_recommended = match remedy {
             Remedy::Failover | Remedy::Buffer => {
@@ -248,7 +282,8 @@ fn may_fix(settings: &RepairSettings, cause: Cause) -> bool {
     settings.is_empty() || settings.iter().any(|(field, _)| fitting.contains(&field))
 }
 
-/// Warns if a diagnosis is about a different cluster, storage or endpoint than the run.
+/// Warns if a diagnosis is about a different cluster, storage or endpoint than the run. Refuses a
+/// repair that takes its value from it.
 pub(crate) fn check_diagnosis_subject(
     diagnosis: &SavedDiagnosis,
     state: &BaseState,
@@ -265,7 +300,13 @@ pub(crate) fn check_diagnosis_subject(
             "the diagnosis is about {}, not about {planned}: it does not support this plan",
             redact::redact_url_credentials(diagnosed)
         );
-        Finding::warn("diagnosis-foreign", message).hint(hint.clone())
+        // A value for another storage would break this one.
+        let level = if state.request.repair.diagnosed.is_some() {
+            Level::Refuse
+        } else {
+            Level::Warn
+        };
+        Finding::new("diagnosis-foreign", level, message).hint(hint.clone())
     };
 
     let is_diagnosed = |selected_cluster: &&SelectedCluster| {

@@ -75,12 +75,9 @@ impl Outage {
         state: &BaseState,
         clusters: &[&Cluster],
     ) -> Result<(Self, Option<Question>), Failure> {
-        let diagnosed = state
-            .request
-            .diagnosis
-            .as_ref()
-            .and_then(|diagnosis| diagnosis.outage(clusters));
-        if let Some(outage) = diagnosed {
+        if let Some(diagnosis) = &state.request.diagnosis
+            && let Some(outage) = diagnosis.outage(clusters)?
+        {
             return Ok((outage, None));
         }
         if let Some(outage) = outage_of_open_incident(state, clusters)? {

@@ -16,13 +16,35 @@ fn save(sites: &TwoSites, mut diagnosis: Value, repair: &Value) {
     std::fs::write(file, diagnosis.to_string()).unwrap();
 }
 
-/// Returns the sites with the diagnosis of a log, in which `repair` is replaced.
+/// Saves the diagnosis of a log, in which `repair` is replaced.
+pub(super) fn save_suggestion(sites: &TwoSites, field: &str, value: Option<&str>) {
+    std::fs::write(sites.repo.temp_dir().join("log"), REGION_ERROR).unwrap();
+    let diagnosis = run(sites, "diagnose ../log --format json").json();
+    save(sites, diagnosis, &json!({"field": field, "value": value}));
+}
+
 fn diagnosed(field: &str, value: Option<&str>) -> TwoSites {
     let sites = offline_sites();
-    std::fs::write(sites.repo.temp_dir().join("log"), REGION_ERROR).unwrap();
-    let diagnosis = run(&sites, "diagnose ../log --format json").json();
-    save(&sites, diagnosis, &json!({"field": field, "value": value}));
+    save_suggestion(&sites, field, value);
     sites
+}
+
+#[test]
+fn a_value_for_another_cluster_is_refused() {
+    let sites = offline_sites();
+    std::fs::write(sites.repo.temp_dir().join("log"), REGION_ERROR).unwrap();
+    let diagnosis = run(&sites, "diagnose ../log --cluster eu:db --format json").json();
+    save(
+        &sites,
+        diagnosis,
+        &json!({"field": "s3.region", "value": "eu-1"}),
+    );
+
+    plan(&sites, &format!("{FROM_FILE} --cluster us:db")).assert_has(
+        "refuse",
+        "diagnosis-foreign",
+        "",
+    );
 }
 
 #[test]

@@ -2,9 +2,12 @@
 
 use super::{REPAIR, edit_all, merge, offline_sites, plan, plan_live};
 use crate::support::object_store::ObjectStore;
+use crate::support::s3::FakeS3;
 use crate::support::stored_backup::Objects;
 use crate::support::stored_sites::StoredSites;
-use crate::support::two_sites::SITES;
+use crate::support::two_sites::{CONTEXTS, SITES};
+
+const KEYS: &str = "AWS_ACCESS_KEY_ID=sesame-eu\nAWS_SECRET_ACCESS_KEY=sesame-secret\n";
 
 fn with_backups() -> StoredSites {
     let stored = StoredSites::start();
@@ -51,9 +54,8 @@ fn a_server_without_the_bucket_or_the_backups_is_refused() {
 fn without_a_cluster_the_old_address_says_which_backups_exist() {
     let stored = with_backups();
     let sites = &stored.sites;
-    sites.edit("leeward.yaml", crate::support::two_sites::CONTEXTS, "");
-    let keys = "AWS_ACCESS_KEY_ID=sesame-eu\nAWS_SECRET_ACCESS_KEY=sesame-secret\n";
-    std::fs::write(sites.repo.temp_dir().join("keys"), keys).unwrap();
+    sites.edit("leeward.yaml", CONTEXTS, "");
+    std::fs::write(sites.repo.temp_dir().join("keys"), KEYS).unwrap();
     let plan_for = |store| {
         plan(
             sites,
@@ -68,10 +70,82 @@ fn without_a_cluster_the_old_address_says_which_backups_exist() {
 }
 
 #[test]
+fn a_backup_at_the_new_address_proves_nothing_unless_it_is_known_to_be_the_newest() {
+    let stored = with_backups();
+    let (sites, copy) = (&stored.sites, stored.site("eu").old);
+    sites.edit("leeward.yaml", CONTEXTS, "");
+    edit_all(sites, &copy.endpoint(), "http://127.0.0.1:1");
+    std::fs::write(sites.repo.temp_dir().join("keys"), KEYS).unwrap();
+
+    let planned = plan(
+        sites,
+        &format!("{} --credentials ../keys", by_other_name(copy)),
+    );
+    planned.assert_has(
+        "refuse",
+        "same-server-not-checked",
+        "does not show which backups exist",
+    );
+}
+
+#[test]
+fn the_bucket_of_the_binlogs_has_to_be_at_the_new_address_too() {
+    let stored = with_backups();
+    edit_all(&stored.sites, "bucket: pxc/binlogs", "bucket: binlogs");
+    let flags = format!("{} --read-secrets", by_other_name(stored.site("eu").old));
+    plan_live(&stored, &flags).assert_has("refuse", "backups-stranded", "bucket `binlogs`");
+}
+
+#[test]
+fn keys_go_neither_to_a_target_nor_to_a_host_from_a_diagnosis() {
+    let other = FakeS3::start();
+    let sites = offline_sites();
+    std::fs::write(sites.repo.temp_dir().join("keys"), KEYS).unwrap();
+    let url = other.endpoint().replace("127.0.0.1", "localhost");
+    edit_all(&sites, "https://s3.example:9000", "http://127.0.0.1:1");
+
+    super::diagnosis::save_suggestion(&sites, "s3.endpointUrl", Some(&url));
+    let from_file = plan(
+        &sites,
+        "--diagnosis ../diagnosis.json --credentials ../keys",
+    );
+    let hint = from_file.assert_has("refuse", "same-server-not-checked", "only if you type it");
+    assert_eq!(hint, format!("--action repair --endpoint {url}"));
+
+    // The target has the host of the storage, and another port.
+    sites.add_targets(&["nas"]);
+    sites.edit("leeward.yaml", "https://nas.example", &other.endpoint());
+    let flags = format!(
+        "{REPAIR} --endpoint {} --credentials ../keys",
+        other.endpoint()
+    );
+    plan(&sites, &flags).assert_has("refuse", "repair-is-move", "target `nas`");
+    assert_eq!(other.request_lines(), [""; 0]);
+}
+
+#[test]
+fn a_failback_of_the_endpoint_warns_about_running_backups() {
+    let sites = offline_sites();
+    merge(
+        &sites,
+        &format!("{REPAIR} --endpoint https://s3.example:9443"),
+    );
+    let id = sites.read_status()["incidents"][0]["id"]
+        .as_str()
+        .unwrap()
+        .to_owned();
+    plan(&sites, &format!("--incident {id} --stage failback")).assert_has(
+        "warn",
+        "backup-running",
+        "while no backup runs",
+    );
+}
+
+#[test]
 fn a_storage_that_never_worked_has_nothing_to_strand() {
     let stored = StoredSites::start();
     let planned = plan_live(&stored, &by_other_name(stored.site("eu").old));
-    planned.assert_has("note", "same-server-not-checked", "no successful Backup");
+    planned.assert_has("warn", "same-server-not-checked", "no successful Backup");
     planned.assert_lacks("backups-keep-settings");
 }
 

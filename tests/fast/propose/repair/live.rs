@@ -69,6 +69,31 @@ fn only_a_site_with_backups_is_told_that_they_keep_the_old_settings() {
 }
 
 #[test]
+fn a_cleanup_warns_until_a_backup_has_the_new_settings_and_none_has_the_old() {
+    let stored = StoredSites::start();
+    let site = stored.site("us");
+    site.add_backup("nightly", "03:00", 100);
+    let proposal = format!("propose {REPAIR} --region eu-1 --cluster us:db --format json");
+    let proposed = run_live(&stored, &proposal).success().json();
+    stored.sites.repo.git(&[
+        "merge",
+        "-q",
+        "--ff-only",
+        proposed["branch"].as_str().unwrap(),
+    ]);
+    stored.apply();
+    let cleanup = || plan_live(&stored, "--stage cleanup --cluster us:db");
+
+    cleanup().assert_has("warn", "repair-unproven", "`old`");
+    let hint = cleanup().assert_has("warn", "backups-keep-settings", "`old`");
+    assert!(hint.contains(" --context us "), "{hint}");
+
+    site.add_backup("later", "09:00", 200);
+    cleanup().assert_lacks("repair-unproven");
+    cleanup().assert_has("warn", "backups-keep-settings", "`old`");
+}
+
+#[test]
 fn the_direct_script_sets_a_field_and_its_failback_removes_it() {
     let stored = StoredSites::start();
     let path = "/spec/backup/storages/old/s3/forcePathStyle";

@@ -212,6 +212,12 @@ fn variables_neither_turn_off_tls_nor_bring_in_the_values_of_a_target() {
         "cannot turn verification off",
         "--verify-tls false",
     );
+    let variables = [
+        ("LEEWARD_ACTION", "repair"),
+        ("LEEWARD_ENDPOINT", "http://s3.example:9000"),
+    ];
+    let plain = (sites.repo).leeward_with_env(&["plan", "--storage", "old"], &variables);
+    assert_fails(&plain, "cannot select plain http", "--endpoint");
     plan(&sites, &format!("{REPAIR} --verify-tls false")).assert_has(
         "warn",
         "tls-unverified",

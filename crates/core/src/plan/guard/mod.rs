@@ -11,6 +11,7 @@ mod operator;
 mod pitr;
 mod repair;
 mod repair_address;
+mod repair_backups;
 mod repository;
 mod schedule;
 mod shared_backup_name;
@@ -21,6 +22,7 @@ mod storage;
 mod volume;
 
 pub(super) use pitr::{check_failback, find_different_setting};
+pub(super) use repair::check as check_repair;
 
 use super::ClusterPlan;
 use super::desired::DesiredState;
@@ -82,7 +84,6 @@ pub(super) fn check_conflicts(
 /// Runs the guards for a single cluster.
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     let guards = [
-        repair::check,
         storage::check,
         volume::check,
         schedule::check,

@@ -1,35 +1,24 @@
-//! Guards for a repair: settings that cannot have the intended effect, Backups that keep the old
-//! settings, and the binlog collector. `repair_address` checks a new endpoint.
-
-use std::collections::BTreeMap;
-
-use serde_json::{Map, Value, json};
+//! Guards for a repair: settings that cannot have the intended effect, and the binlog collector.
+//! `repair_address` checks a new endpoint, and `repair_backups` the existing Backups.
 
 use super::GuardContext;
 use crate::model::backup::Storage;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
 use crate::model::location::region_from_url;
-use crate::model::observed::BackupState;
 use crate::model::repair::RepairedSetting;
 use crate::model::setting::Setting;
 use crate::model::version::Quirk;
 use crate::plan::repair::{CollectorDecision, ReadinessSource, decide_for_collector};
 use crate::plan::request::StorageScope;
-use crate::suggestion::{ArgumentValue, Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{Hint, placeholder};
 
-/// The settings that restores and deletions take from the status of a Backup (docs/operator.md 5).
-const RECORDED_SETTINGS: [Setting; 5] = [
-    Setting::Region,
-    Setting::Endpoint,
-    Setting::PathStyle,
-    Setting::SkipBucketCheck,
-    Setting::CaBundle,
-];
-
-pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
-    if context.request.action != Action::Repair || context.request.stage != Stage::Protect {
-        return Vec::new();
+pub(in crate::plan) fn check(context: &GuardContext) -> Vec<Finding> {
+    match (context.request.action, context.request.stage) {
+        (Action::Repair, Stage::Protect) => {}
+        (Action::Repair, Stage::Failback) => return super::repair_address::check(context),
+        (Action::Repair, Stage::Cleanup) => return super::repair_backups::check(context),
+        _ => return Vec::new(),
     }
 
     let mut findings = Vec::from_iter(check_same_bucket(context));
@@ -38,7 +27,7 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
         (context.desired.incident.settings.iter())
             .filter_map(|setting| check_effect(context, setting)),
     );
-    findings.extend(check_recorded_settings(context));
+    findings.extend(super::repair_backups::check(context));
     findings.extend(explain_collector(context));
     findings.extend(check_binlogs_left_out(context));
     findings.extend(super::repair_address::check(context));
@@ -173,63 +162,6 @@ fn check_effect(context: &GuardContext, setting: &RepairedSetting) -> Option<Fin
         )),
         _ => None,
     }
-}
-
-/// Warns that existing Backups are restored and deleted with the settings in their status.
-fn check_recorded_settings(context: &GuardContext) -> Vec<Finding> {
-    let backups = context.subject.repair.backups.as_deref();
-    let spec = &context.subject.current.backup;
-    let count_successful = |name: &str| {
-        let on_storage = backups?.iter().filter(|backup| backup.storage == name);
-        Some(
-            on_storage
-                .filter(|backup| backup.state == BackupState::Succeeded)
-                .count(),
-        )
-    };
-
-    // Storages with the same new values share a finding.
-    let mut by_patch: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-    for (before, after) in changed_storages(context) {
-        let may_have_backups = count_successful(&after.name).map_or_else(
-            || spec.schedules_on(&after.name).next().is_some(),
-            |count| count > 0,
-        );
-        let fields: Map<String, Value> = RECORDED_SETTINGS
-            .into_iter()
-            .filter(|field| field.value_in(before) != field.value_in(after))
-            .map(|field| {
-                (
-                    field.key().to_owned(),
-                    after.value["s3"][field.key()].clone(),
-                )
-            })
-            .collect();
-
-        if may_have_backups && !fields.is_empty() {
-            let patch = json!({"status": {"s3": fields}}).to_string();
-            by_patch.entry(patch).or_default().push(&after.name);
-        }
-    }
-
-    let namespace = context.subject.current.id.namespace.as_ref();
-    by_patch
-        .into_iter()
-        .map(|(patch, names)| {
-            let message = format!(
-                "existing Backups on `{}` keep the old settings in their status, and restores and deletions use those: if they no longer work, update each Backup",
-                names.join("`, `")
-            );
-            let command = SuggestedCommand::kubectl("patch")
-                .operand("pxc-backup")
-                .operand(placeholder("BACKUP"))
-                .flag("-n", ArgumentValue::known_or(namespace, "NAMESPACE"))
-                .flag("--subresource", "status")
-                .flag("--type", "merge")
-                .flag("-p", patch);
-            Finding::warn("backups-keep-settings", message).hint(command)
-        })
-        .collect()
 }
 
 /// Says why the repair pauses point-in-time recovery, or why it does not have to.

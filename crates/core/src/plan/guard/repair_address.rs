@@ -8,10 +8,10 @@ use super::GuardContext;
 use super::repair::changed_storages;
 use crate::model::backup::Storage;
 use crate::model::finding::Finding;
-use crate::model::location::canonical_aws_endpoint;
+use crate::model::incident::Stage;
 use crate::model::observed::{BackupObject, BackupState, JobState};
 use crate::model::setting::Setting;
-use crate::plan::repair::AddressEvidence;
+use crate::plan::repair::{AddressEvidence, OtherServer, find_other_server, has_same_host};
 use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
@@ -31,6 +31,11 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
         storages: changed.iter().map(|(_, after)| &*after.name).collect(),
     };
     let mut findings = vec![change.check_running_backups()];
+    // A failback returns to the address that the cluster had before.
+    if context.request.stage == Stage::Failback {
+        return findings;
+    }
+
     findings.extend(
         change
             .refuse_known_other_server()
@@ -87,29 +92,13 @@ impl AddressChange<'_> {
         Finding::refuse("backup-running", message).optional_hint(hint)
     }
 
-    /// Returns whether only the scheme or the port changes, or one name of Amazon S3 for another.
-    fn has_same_host(&self) -> bool {
-        let (old, new) = (self.before.endpoint(), self.after.endpoint());
-        let is_amazon = |endpoint: &str| canonical_aws_endpoint(endpoint, None).is_some();
-        host(&old) == host(&new) || (is_amazon(&old) && is_amazon(&new))
-    }
-
     /// Refuses the address of a target, or of a storage of the cluster that has other keys.
     fn refuse_known_other_server(&self) -> Option<Finding> {
-        if self.has_same_host() {
-            return None;
-        }
-
         let subject = self.context.subject;
         let endpoint = self.after.endpoint();
-        let other_storage = subject.current.backup.storages.values().find(|other| {
-            other.endpoint() == endpoint
-                && other.credentials_secret() != self.after.credentials_secret()
-        });
-        let (kind, name) = match (&subject.repair.target_on_endpoint, other_storage) {
-            (Some(target), _) => ("target", target),
-            (None, Some(storage)) => ("storage", &storage.name),
-            (None, None) => return None,
+        let (kind, name) = match find_other_server(subject, self.before, self.after)? {
+            OtherServer::Target(name) => ("target", name),
+            OtherServer::Storage(name) => ("storage", name),
         };
 
         let message = format!(
@@ -154,6 +143,13 @@ impl AddressChange<'_> {
                     "`{new}` accepts the keys and has the bucket, but no backup shows that it is the same server as `{old}`"
                 ),
             )),
+            AddressEvidence::UntrustedHost => Some(
+                Finding::refuse(
+                    "same-server-not-checked",
+                    format!("`{new}` comes from a file or a branch, so it gets the storage's keys only if you type it"),
+                )
+                .hint(Arguments::new().flag("--action", "repair").append(&self.context.subject.repair.settings.to_flags())),
+            ),
             AddressEvidence::NotRequested => Some(self.judge_without_listing(None)),
             AddressEvidence::Unread(error) => {
                 Some(self.judge_without_listing(Some(&error.message)))
@@ -169,9 +165,9 @@ impl AddressChange<'_> {
         });
         if has_no_backups {
             let message = format!(
-                "whether `{new}` is the same server as `{old}` was not checked, but no successful Backup is there to lose"
+                "whether `{new}` is the same server as `{old}` was not checked. The cluster has no successful Backup there, but the bucket may hold older backups or binlogs"
             );
-            return Finding::note("same-server-not-checked", message);
+            return Finding::warn("same-server-not-checked", message);
         }
 
         let reason = error.map(|error| format!(" ({error})")).unwrap_or_default();
@@ -188,7 +184,7 @@ impl AddressChange<'_> {
         if let Some(name) = &self.context.request.confirmed_backup {
             let message = format!("assuming that Backup `{name}` is at `{new}` too{reason}");
             Finding::warn("same-server-not-checked", message)
-        } else if self.has_same_host() {
+        } else if has_same_host(self.before, self.after) {
             Finding::warn("same-server-not-checked", message)
                 .optional_hint(error.is_none().then(check_hint))
         } else if error.is_some() {
@@ -211,10 +207,4 @@ impl AddressChange<'_> {
         (self.after.uses_plain_http() && !self.before.uses_plain_http())
             .then(|| Finding::warn("tls-unverified", message))
     }
-}
-
-/// Returns the host of `host:port`. A Service has the same address with and without `.svc`.
-fn host(endpoint: &str) -> &str {
-    let (host, _) = endpoint.rsplit_once(':').unwrap_or((endpoint, ""));
-    host.strip_suffix(".svc").unwrap_or(host)
 }

@@ -4,7 +4,8 @@ use crate::model::live::RequestError;
 use crate::model::observed::BackupObject;
 use crate::model::repair::RepairSettings;
 
-/// The input of a repair for one cluster. It is empty for other actions and for later stages.
+/// The input of a repair for one cluster. It is empty for other actions. A cleanup has only the
+/// Backups and the context.
 #[derive(Debug, Clone, Default)]
 pub struct RepairFacts {
     /// The requested values.
@@ -12,6 +13,8 @@ pub struct RepairFacts {
     pub readiness: ClusterReadiness,
     /// The cluster's Backups, or `None` if they were not read.
     pub backups: Option<Vec<BackupObject>>,
+    /// The kubeconfig context of the cluster, if it is known.
+    pub context: Option<String>,
     /// What a listing at the new endpoint has shown.
     pub address: AddressEvidence,
     /// The name of a target in `leeward.yaml` that is on the new endpoint.
@@ -39,6 +42,8 @@ pub enum AddressEvidence {
     /// There are no keys, or the endpoint does not change.
     #[default]
     NotRequested,
+    /// The host does not come from the user, so it got no keys.
+    UntrustedHost,
     Unread(RequestError),
     /// The new endpoint has no bucket of this name.
     BucketMissing(String),

@@ -4,13 +4,15 @@
 //! A repair can be proposed again after its merge, with other values or more settings. The overlay
 //! then keeps the settings that the new request does not name.
 
+mod address;
 mod collector;
 mod evidence;
 mod scope;
 
+pub use address::{OtherServer, find_other_server, has_same_host};
 pub(super) use collector::{CollectorDecision, collector_settings_differ, decide_for_collector};
 pub use evidence::{AddressEvidence, ClusterReadiness, ReadinessSource, RepairFacts};
-pub use scope::{depends_on_bucket, would_change};
+pub use scope::{depends_on_bucket, shares_setting, would_change};
 
 use serde_json::Value;
 

@@ -50,7 +50,8 @@ pub fn would_change(settings: &RepairSettings, spec: &BackupSpec, selected: &str
     })
 }
 
-fn shares_setting(selected: &Storage, other: &Storage, field: Setting) -> bool {
+/// Returns whether `other`, on the same endpoint, gets the value that `selected` gets.
+pub fn shares_setting(selected: &Storage, other: &Storage, field: Setting) -> bool {
     if field.is_of_collector() {
         return true;
     }

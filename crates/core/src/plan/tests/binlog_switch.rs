@@ -186,7 +186,7 @@ fn a_cache_is_stale_after_a_restore_a_new_volume_or_a_contradiction() {
         claims.insert("datadir-cluster1-pxc-0".to_owned(), time(later));
     });
     let in_use = |binlogs: Value| with_cache_in_use(failback_with_cache(), later, &binlogs);
-    let cases = [
+    let cases = vec![
         (
             with_restore(failback_with_cache(), later),
             "Restore `undo` finished after it was last written",
