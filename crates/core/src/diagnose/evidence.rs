@@ -140,6 +140,8 @@ pub struct Log {
     pub byte_count: u64,
     /// Whether a line was too long to read in full.
     pub(super) has_overlong_line: bool,
+    /// The last line of a part in which only known errors were searched for.
+    pub(super) partly_read_until: Option<u64>,
     /// The matching lines, grouped by signature, in order of first occurrence.
     pub sightings: Vec<Sighting>,
     /// The position of the latest line that reports an uploaded chunk of a full backup.

@@ -195,13 +195,16 @@ pub(super) fn ends_in_success(log: &Log) -> bool {
     successes.map(|sighting| sighting.last_position).max() > last_failure(log)
 }
 
-/// Returns the position of the last failure without a cause.
+/// Returns the position of the last failure without a cause. A line that was not parsed may be one.
 fn last_failure(log: &Log) -> Option<u64> {
     let failures = log
         .sightings
         .iter()
         .filter(|sighting| is_failure(sighting) && sighting.is_relevant_error());
-    failures.map(|sighting| sighting.last_position).max()
+    failures
+        .map(|sighting| sighting.last_position)
+        .max()
+        .max(log.partly_read_until)
 }
 
 /// Returns notes about logs that are empty, are truncated, or show a success although others show a
@@ -234,6 +237,9 @@ pub(super) fn log_caveats(logs: &[&Log], suspects: &[Suspect]) -> Vec<String> {
 
     let empty = supplied().filter(|log| log.byte_count == 0);
     notes.extend(empty.map(|log| format!("`{}` is empty", log.name)));
+    notes.extend(logs.iter().filter(|log| log.partly_read_until.is_some()).map(|log| {
+        format!("`{}` has very many unknown errors: its middle was searched only for known ones", log.name)
+    }));
     let truncated = logs.iter().filter(|log| log.has_overlong_line);
     notes.extend(truncated.map(|log| {
         format!(

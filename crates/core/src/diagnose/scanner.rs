@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use memchr::{memchr, memchr_iter, memrchr};
+use memchr::{memchr, memchr_iter, memrchr, memrchr_iter};
 
 use super::chronology::LinePosition;
 use super::classify::find_by_id;
@@ -15,10 +15,14 @@ use super::line_decoder::{LineDecoder, MAX_LINE_BYTES, truncate_overlong};
 use super::line_match::{CacheKey, LineMatch, MatchCache};
 use super::log_metadata::pod_prefix;
 use super::log_time::LogTime;
-use super::triggers::{find_trigger, find_upload};
+use super::triggers::{Triggers, find_trigger, find_upload, has_known_phrase};
 use super::uploads::Uploads;
 use crate::redact::line::{MultilineRedactor, decode_log_line, redact_line};
 
+/// Parsing is slow, so after this many candidates without a known phrase, such lines are skipped
+/// until the last `TAIL_LINES` of the log.
+const MAX_UNKNOWN_CANDIDATES: usize = 1000;
+const TAIL_LINES: usize = 200;
 /// How much of a line is searched for its timestamp.
 const MAX_LINE_START_BYTES: usize = 4096;
 
@@ -34,6 +38,10 @@ pub struct Scanner {
     /// not redacted or dated until the end of the log.
     deferred_lines: BTreeMap<usize, Vec<u8>>,
     uploads: Uploads<LinePosition>,
+    /// The number of candidates without a known phrase so far.
+    unknown_count: usize,
+    /// The latest lines, which are held back once `MAX_UNKNOWN_CANDIDATES` is reached.
+    tail: Vec<u8>,
 }
 
 impl Scanner {
@@ -57,6 +65,8 @@ impl Scanner {
             match_cache: MatchCache::default(),
             deferred_lines: BTreeMap::new(),
             uploads: Uploads::NONE,
+            unknown_count: 0,
+            tail: Vec::new(),
         }
     }
 
@@ -93,6 +103,9 @@ impl Scanner {
         self.log.has_overlong_line |= self.decoder.has_overlong_line;
         let rest = std::mem::take(&mut self.decoder).finish();
         self.scan_lines(&rest);
+        self.unknown_count = 0;
+        let tail = std::mem::take(&mut self.tail);
+        self.scan_block(&tail, Triggers::All);
         // Count a last line that has no line break.
         self.log.line_count += u64::from(!rest.is_empty() && !rest.ends_with(b"\n"));
         for (index, line) in &self.deferred_lines {
@@ -108,15 +121,40 @@ impl Scanner {
         self.log
     }
 
+    /// Scans whole lines, or holds them back if they may be the last of the log.
+    fn scan_lines(&mut self, block: &[u8]) {
+        let scanned_length = self.scan_block(block, Triggers::All);
+        let mut tail = std::mem::take(&mut self.tail);
+        tail.extend_from_slice(&block[scanned_length..]);
+
+        if let Some(line_end) = memrchr_iter(b'\n', &tail).nth(TAIL_LINES) {
+            self.scan_block(&tail[..=line_end], Triggers::KnownPhrases);
+            self.log.partly_read_until = Some(self.log.line_count);
+            tail.drain(..=line_end);
+        }
+        self.tail = tail;
+    }
+
     /// Scans a block of whole lines, jumping from one candidate line to the next. The lines between
     /// them are only counted and shown to the redactor, because a multiline secret may start there.
-    fn scan_lines(&mut self, block: &[u8]) {
+    ///
+    /// Returns the length of the scanned part. With `Triggers::All`, that ends at the limit of
+    /// unknown candidates.
+    fn scan_block(&mut self, mut block: &[u8], triggers: Triggers) -> usize {
         let mut uploads = Uploads::NONE;
         let mut line_number = self.log.line_count + 1;
         // The start of the first line that has not been counted yet.
         let mut cursor = 0;
         let mut search_start = 0;
-        while let Some(trigger) = find_trigger(block, search_start) {
+        loop {
+            if triggers == Triggers::All && self.unknown_count >= MAX_UNKNOWN_CANDIDATES {
+                block = &block[..search_start];
+                break;
+            }
+            let Some(trigger) = find_trigger(block, search_start, triggers) else {
+                break;
+            };
+
             let (start, end) = line_bounds(block, trigger.offset);
             search_start = (end + 1).min(block.len());
             // The name of a pod before an upload message may contain a trigger too.
@@ -132,7 +170,9 @@ impl Scanner {
             line_number += count_lines(skipped_lines);
             self.redactor.skip(skipped_lines);
 
-            self.scan_candidate(&block[start..end], line_number);
+            let line = &block[start..end];
+            self.unknown_count += usize::from(triggers == Triggers::All && !has_known_phrase(line));
+            self.scan_candidate(line, line_number);
             line_number += 1;
             cursor = search_start;
         }
@@ -140,6 +180,7 @@ impl Scanner {
 
         self.record_uploads(block, uploads);
         self.log.line_count += count_lines(block);
+        block.len()
     }
 
     /// Records the upload messages in a block that `log.line_count` does not include yet.
@@ -315,6 +356,24 @@ mod tests {
         scanner.feed(b"[pod/xb-failed-over/xtrabackup] xbcloud: successfully uploaded chunk: a\n");
         let log = scanner.finish();
         assert_eq!((log.last_chunk_upload, log.sightings.len()), (Some(1), 0));
+    }
+
+    #[test]
+    fn a_flood_of_unknown_errors_hides_neither_a_known_error_nor_the_last_line() {
+        let flood = "ERROR something new\n".repeat(2 * MAX_UNKNOWN_CANDIDATES);
+        let log = format!("{flood}(NoSuchBucket)\n{flood}ERROR the last one\n");
+        let last_line = 4 * MAX_UNKNOWN_CANDIDATES as u64 + 2;
+        let parsed_count = (MAX_UNKNOWN_CANDIDATES + TAIL_LINES) as u64;
+
+        for block_size in [7, 4096, log.len()] {
+            assert_eq!(
+                scan(log.as_bytes(), block_size),
+                [
+                    ("unexplained", parsed_count, 1, last_line),
+                    ("no-such-bucket", 1, last_line / 2, last_line / 2)
+                ]
+            );
+        }
     }
 
     #[test]

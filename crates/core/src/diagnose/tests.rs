@@ -609,3 +609,21 @@ fn an_address_that_suggests_a_mistake_does_not_call_for_a_failover() {
         Some("s3.forcePathStyle")
     );
 }
+
+#[test]
+fn a_success_does_not_count_if_errors_after_it_may_have_been_skipped() {
+    let flood = "ERROR something new\n".repeat(1500);
+    let success = "[INFO] Backup was finished successfully\n";
+    assert_eq!(
+        leading_suspect(&[&format!("{flood}{success}")]).cause,
+        Cause::Healthy
+    );
+
+    let log = format!(
+        "{flood}{success}ERROR something new\n{}",
+        "INFO quiet\n".repeat(500)
+    );
+    let diagnosis = diagnose_logs(&[&log]);
+    assert_eq!(diagnosis.leading_suspect.cause, Cause::CannotTell);
+    assert!(diagnosis.notes[0].contains("very many unknown errors"));
+}

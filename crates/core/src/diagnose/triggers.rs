@@ -20,29 +20,17 @@ const UPLOAD_PHRASES: [(&str, UploadKind); 4] = [
     ("upload completed", UploadKind::Chunk),
 ];
 
-/// Its first patterns are the `UPLOAD_PHRASES`. A DFA searches fastest, which suits whole logs.
-static TRIGGERS: LazyLock<AhoCorasick> = LazyLock::new(|| {
-    let general = UPLOAD_PHRASES
-        .iter()
-        .map(|(phrase, _)| *phrase)
-        .chain(ERROR_MARKERS.split('|'));
+/// A DFA searches fastest, which suits whole logs.
+static ALL_TRIGGERS: LazyLock<AhoCorasick> = LazyLock::new(|| {
+    let markers = || ERROR_MARKERS.split('|');
     // A phrase that contains an error marker would only make the automaton larger.
-    let specific = specific_phrases().filter(|phrase| {
-        !ERROR_MARKERS
-            .split('|')
-            .any(|marker| phrase.contains(marker))
-    });
-    automaton(
-        general.map(str::to_owned).chain(specific),
-        AhoCorasickKind::DFA,
-    )
+    let specific =
+        specific_phrases().filter(|phrase| !markers().any(|marker| phrase.contains(marker)));
+    trigger_automaton(markers().map(str::to_owned).chain(specific))
 });
-static UPLOADS: LazyLock<AhoCorasick> = LazyLock::new(|| {
-    let phrases = UPLOAD_PHRASES
-        .iter()
-        .map(|(phrase, _)| (*phrase).to_owned());
-    automaton(phrases, AhoCorasickKind::DFA)
-});
+static KNOWN_TRIGGERS: LazyLock<AhoCorasick> =
+    LazyLock::new(|| trigger_automaton(specific_phrases()));
+static UPLOADS: LazyLock<AhoCorasick> = LazyLock::new(|| trigger_automaton(std::iter::empty()));
 /// An NFA builds faster, which suits the few lines that these two search.
 static SPECIFIC_PHRASES: LazyLock<AhoCorasick> =
     LazyLock::new(|| automaton(specific_phrases(), AhoCorasickKind::ContiguousNFA));
@@ -59,6 +47,14 @@ static KNOWN_PHRASES: LazyLock<AhoCorasick> = LazyLock::new(|| {
     )
 });
 
+/// The triggers to search for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Triggers {
+    All,
+    /// Leaves out the words that only mark an error.
+    KnownPhrases,
+}
+
 /// A trigger in a block of lines.
 pub(super) struct Trigger {
     pub(super) offset: usize,
@@ -67,8 +63,12 @@ pub(super) struct Trigger {
 }
 
 /// Returns the next trigger at or after `from`.
-pub(super) fn find_trigger(block: &[u8], from: usize) -> Option<Trigger> {
-    let hit = TRIGGERS.find(Input::new(block).span(from..block.len()))?;
+pub(super) fn find_trigger(block: &[u8], from: usize, triggers: Triggers) -> Option<Trigger> {
+    let automaton = match triggers {
+        Triggers::All => &ALL_TRIGGERS,
+        Triggers::KnownPhrases => &KNOWN_TRIGGERS,
+    };
+    let hit = automaton.find(Input::new(block).span(from..block.len()))?;
     Some(Trigger {
         offset: hit.start(),
         upload: UPLOAD_PHRASES
@@ -83,10 +83,14 @@ pub(super) fn find_upload(line: &[u8]) -> Option<UploadKind> {
     Some(kind)
 }
 
+pub(super) fn has_known_phrase(line: &[u8]) -> bool {
+    SPECIFIC_PHRASES.is_match(line)
+}
+
 /// Returns the offset of the most telling part of a line: a known phrase, or else an error marker.
 pub(super) fn find_reason(line: &str) -> Option<usize> {
     let known = SPECIFIC_PHRASES.find(line).map(|hit| hit.start());
-    known.or_else(|| Some(find_trigger(line.as_bytes(), 0)?.offset))
+    known.or_else(|| Some(find_trigger(line.as_bytes(), 0, Triggers::All)?.offset))
 }
 
 /// Returns the offset at which the last known phrase of a line ends.
@@ -110,6 +114,14 @@ fn specific_phrases() -> impl Iterator<Item = String> {
         .flat_map(|signature| signature.pattern.phrases.split_terminator('|'))
         .map(str::to_owned)
         .chain(response_phrases())
+}
+
+/// Builds an automaton whose first patterns are the `UPLOAD_PHRASES`.
+fn trigger_automaton(phrases: impl Iterator<Item = String>) -> AhoCorasick {
+    let uploads = UPLOAD_PHRASES
+        .iter()
+        .map(|(phrase, _)| (*phrase).to_owned());
+    automaton(uploads.chain(phrases), AhoCorasickKind::DFA)
 }
 
 fn automaton(phrases: impl Iterator<Item = String>, kind: AhoCorasickKind) -> AhoCorasick {

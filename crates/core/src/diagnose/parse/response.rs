@@ -107,9 +107,11 @@ pub(super) fn parse(
     })
 }
 
-/// Returns the lower-case phrases that mark a status in a line without an error marker.
+/// Returns the lower-case phrases that mark a response.
 pub(super) fn phrases() -> impl Iterator<Item = String> {
     let labels = [
+        "error message:",
+        "error occurred (",
         "status code",
         "statuscode",
         "response 4",
