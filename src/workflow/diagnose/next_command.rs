@@ -14,6 +14,8 @@ pub(super) const URL_PLACEHOLDER: &str = "https://HOST:PORT/BUCKET";
 pub(super) struct FollowUps {
     /// Reads the live cluster again, if this run did.
     live: Option<SuggestedCommand>,
+    /// Reads the live cluster and its Secrets, if this run probed its storages without keys.
+    live_with_keys: Option<SuggestedCommand>,
     /// Probes the given URL, or else the failing S3 storage as Git declares it.
     probe: Option<SuggestedCommand>,
     /// Reads the logs of the backup pods through `kubectl`.
@@ -32,8 +34,6 @@ pub(super) struct FollowUps {
     has_files: bool,
     /// Whether the flags of this run give a probe no keys, and it did not probe.
     lacks_keys: bool,
-    /// Whether this run read the cluster and probed its storages without keys.
-    is_live_without_keys: bool,
     repository: RepositoryOptions,
 }
 
@@ -132,8 +132,13 @@ impl FollowUps {
             }
         }
 
+        let has_keys = !request.probe.credentials.is_empty() || request.reads_secrets;
+        let probed_without_keys = is_live && request.probe.scope != ProbeScope::Off && !has_keys;
+
         Self {
             live,
+            live_with_keys: probed_without_keys
+                .then(|| read_cluster.clone().switch("--read-secrets")),
             probe,
             logs,
             sidecar_logs,
@@ -143,14 +148,7 @@ impl FollowUps {
             other_credentials,
             has_write_probe: request.probe.writes,
             has_files: request.has_files(),
-            lacks_keys: request.has_files()
-                && url.is_none()
-                && request.probe.credentials.is_empty()
-                && !request.reads_secrets,
-            is_live_without_keys: is_live
-                && request.probe.scope != ProbeScope::Off
-                && request.probe.credentials.is_empty()
-                && !request.reads_secrets,
+            lacks_keys: request.has_files() && url.is_none() && !has_keys,
             repository: request.repository.clone(),
         }
     }
@@ -232,9 +230,10 @@ pub(super) fn build(
         }
         // The same run would give the same result, but a probe with keys can show more.
         NextStep::Collect(Check::Cluster | Check::BackupLogs) | NextStep::LookFurther
-            if cause == Cause::CannotTell && follow_ups.is_live_without_keys =>
+            if cause == Cause::CannotTell
+                && let Some(command) = &follow_ups.live_with_keys =>
         {
-            follow_ups.cluster.clone().switch("--read-secrets")
+            command.clone()
         }
         NextStep::Collect(check) => follow_ups.collect(*check),
         NextStep::LookFurther => follow_ups.more_evidence(),
@@ -302,7 +301,7 @@ mod tests {
             has_write_probe: false,
             has_files: true,
             lacks_keys: true,
-            is_live_without_keys: false,
+            live_with_keys: None,
             repository: RepositoryOptions {
                 path: ".".into(),
                 base: None,

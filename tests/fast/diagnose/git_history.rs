@@ -179,10 +179,10 @@ fn sites_with_one_storage_name_on_two_servers_are_not_mixed_up() {
         region_error,
         &["--storage", "minio-a", "--cluster", SITE_B],
     );
-    let clusters = plan_from(&of_site_b).success().json()["clusters"].clone();
-    assert_eq!(
-        (clusters.as_array().unwrap().len(), &clusters[0]["root"]),
-        (1, &json!("sites/b"))
+    let plan = plan_from(&of_site_b).success().stdout;
+    assert!(
+        plan.contains("sites/b/recovery") && !plan.contains("minio.c.example"),
+        "{plan}"
     );
 }
 
@@ -266,7 +266,7 @@ fn a_shallow_clone_does_not_pass_for_unchanged_settings() {
     assert!(unchecked.contains("git fetch --unshallow"), "{unchecked}");
     assert_eq!(
         report["next"],
-        format!("leeward plan --cluster {SITE_A} --storage minio-a --to minio-b")
+        format!("leeward plan --cluster {SITE_A} --storage minio-a --to TARGET")
     );
     assert!(
         report["advice"]

@@ -11,7 +11,7 @@ use crate::diagnose::{Cause, Remedy};
 use crate::failure::{Failure, refused};
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::finding::{Finding, Level};
+use crate::model::finding::Finding;
 use crate::model::incident::Action;
 use crate::model::live::ErrorReason;
 use crate::model::repair::RepairSettings;
@@ -282,8 +282,7 @@ fn may_fix(settings: &RepairSettings, cause: Cause) -> bool {
     settings.is_empty() || settings.iter().any(|(field, _)| fitting.contains(&field))
 }
 
-/// Warns if a diagnosis is about a different cluster, storage or endpoint than the run. Refuses a
-/// repair that takes its value from it.
+/// Warns if a diagnosis is about a different cluster, storage or endpoint than the run.
 pub(crate) fn check_diagnosis_subject(
     diagnosis: &SavedDiagnosis,
     state: &BaseState,
@@ -300,13 +299,7 @@ pub(crate) fn check_diagnosis_subject(
             "the diagnosis is about {}, not about {planned}: it does not support this plan",
             redact::redact_url_credentials(diagnosed)
         );
-        // A value for another storage would break this one.
-        let level = if state.request.repair.diagnosed.is_some() {
-            Level::Refuse
-        } else {
-            Level::Warn
-        };
-        Finding::new("diagnosis-foreign", level, message).hint(hint.clone())
+        Finding::warn("diagnosis-foreign", message).hint(hint.clone())
     };
 
     let is_diagnosed = |selected_cluster: &&SelectedCluster| {

@@ -122,9 +122,19 @@ pub(crate) fn resolve_incident(
     findings.extend(branches.findings.iter().cloned());
     let diagnosis = state.request.diagnosis.as_ref();
     findings.extend(diagnosis.and_then(|diagnosis| diagnosis.check_action(action, &settings)));
-    findings.extend(
-        diagnosis.and_then(|diagnosis| check_diagnosis_subject(diagnosis, state, selected)),
-    );
+    if let Some(foreign) =
+        diagnosis.and_then(|diagnosis| check_diagnosis_subject(diagnosis, state, selected))
+    {
+        // The value for another storage would break this one.
+        if state.request.repair.diagnosed.is_some() {
+            return Err(Failure {
+                hint: foreign.hint,
+                ..refused(foreign.message)
+            }
+            .into());
+        }
+        findings.push(foreign);
+    }
 
     let opened_at = match continued {
         Some(incident) => incident.opened_at.clone(),

@@ -226,3 +226,18 @@ fn a_missing_secret_is_distinguished_from_a_forbidden_one() {
     );
     assert_ne!(field(&run, "/places/0/cause"), "SecretMissing", "{run:?}");
 }
+
+#[test]
+fn without_a_cause_the_next_command_adds_the_keys_instead_of_repeating_the_run() {
+    let s3 = FakeS3::start();
+    let mut live = cluster_with_endpoint(&s3.endpoint());
+    live.logs.iter_mut().for_each(|log| log.text.clear());
+
+    let run = diagnose_with_probes(&live.start_api(), &[]);
+    assert_eq!(cause_name(&run), "CannotTell");
+    let next = field(&run, "/next");
+    assert!(
+        next.as_str().unwrap().ends_with(" --read-secrets"),
+        "{next}"
+    );
+}

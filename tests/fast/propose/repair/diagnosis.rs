@@ -40,10 +40,11 @@ fn a_value_for_another_cluster_is_refused() {
         &json!({"field": "s3.region", "value": "eu-1"}),
     );
 
-    plan(&sites, &format!("{FROM_FILE} --cluster us:db")).assert_has(
-        "refuse",
-        "diagnosis-foreign",
-        "",
+    let refusal = run(&sites, &format!("plan {FROM_FILE} --cluster us:db"));
+    assert_fails(
+        &refusal,
+        "it does not support this plan",
+        "leeward diagnose --cluster",
     );
 }
 

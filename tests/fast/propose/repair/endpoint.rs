@@ -74,12 +74,15 @@ fn a_backup_at_the_new_address_proves_nothing_unless_it_is_known_to_be_the_newes
     let stored = with_backups();
     let (sites, copy) = (&stored.sites, stored.site("eu").old);
     sites.edit("leeward.yaml", CONTEXTS, "");
-    edit_all(sites, &copy.endpoint(), "http://127.0.0.1:1");
+    sites.edit("eu/db.yaml", &copy.endpoint(), "http://127.0.0.1:1");
     std::fs::write(sites.repo.temp_dir().join("keys"), KEYS).unwrap();
 
     let planned = plan(
         sites,
-        &format!("{} --credentials ../keys", by_other_name(copy)),
+        &format!(
+            "{} --cluster eu:db --credentials ../keys",
+            by_other_name(copy)
+        ),
     );
     planned.assert_has(
         "refuse",
@@ -91,7 +94,9 @@ fn a_backup_at_the_new_address_proves_nothing_unless_it_is_known_to_be_the_newes
 #[test]
 fn the_bucket_of_the_binlogs_has_to_be_at_the_new_address_too() {
     let stored = with_backups();
-    edit_all(&stored.sites, "bucket: pxc/binlogs", "bucket: binlogs");
+    stored
+        .sites
+        .edit("eu/db.yaml", "bucket: pxc/eu/binlogs", "bucket: binlogs");
     let flags = format!("{} --read-secrets", by_other_name(stored.site("eu").old));
     plan_live(&stored, &flags).assert_has("refuse", "backups-stranded", "bucket `binlogs`");
 }
@@ -112,6 +117,9 @@ fn keys_go_neither_to_a_target_nor_to_a_host_from_a_diagnosis() {
     let hint = from_file.assert_has("refuse", "same-server-not-checked", "only if you type it");
     assert_eq!(hint, format!("--action repair --endpoint {url}"));
 
+    // The test support has run that hint, which may send the keys.
+    let earlier_requests = other.request_lines();
+
     // The target has the host of the storage, and another port.
     sites.add_targets(&["nas"]);
     sites.edit("leeward.yaml", "https://nas.example", &other.endpoint());
@@ -120,7 +128,7 @@ fn keys_go_neither_to_a_target_nor_to_a_host_from_a_diagnosis() {
         other.endpoint()
     );
     plan(&sites, &flags).assert_has("refuse", "repair-is-move", "target `nas`");
-    assert_eq!(other.request_lines(), [""; 0]);
+    assert_eq!(other.request_lines(), earlier_requests);
 }
 
 #[test]
@@ -130,11 +138,7 @@ fn a_failback_of_the_endpoint_warns_about_running_backups() {
         &sites,
         &format!("{REPAIR} --endpoint https://s3.example:9443"),
     );
-    let id = sites.read_status()["incidents"][0]["id"]
-        .as_str()
-        .unwrap()
-        .to_owned();
-    plan(&sites, &format!("--incident {id} --stage failback")).assert_has(
+    plan(&sites, "--incident old-1122 --stage failback").assert_has(
         "warn",
         "backup-running",
         "while no backup runs",

@@ -73,14 +73,12 @@ fn a_cleanup_warns_until_a_backup_has_the_new_settings_and_none_has_the_old() {
     let stored = StoredSites::start();
     let site = stored.site("us");
     site.add_backup("nightly", "03:00", 100);
-    let proposal = format!("propose {REPAIR} --region eu-1 --cluster us:db --format json");
-    let proposed = run_live(&stored, &proposal).success().json();
-    stored.sites.repo.git(&[
-        "merge",
-        "-q",
-        "--ff-only",
-        proposed["branch"].as_str().unwrap(),
-    ]);
+    run_live(
+        &stored,
+        &format!("propose {REPAIR} --region eu-1 --cluster us:db"),
+    )
+    .success();
+    stored.sites.repo.fast_forward("leeward/old-1122/protect");
     stored.apply();
     let cleanup = || plan_live(&stored, "--stage cleanup --cluster us:db");
 

@@ -200,3 +200,19 @@ fn a_failback_needs_no_backup_and_warns_that_the_old_settings_are_untested() {
     assert_eq!(level(&case, "old-settings"), Some(Level::Warn));
     assert!(!case.plan().is_refused());
 }
+
+#[test]
+fn a_cleanup_warns_only_if_the_backups_show_that_the_repair_is_unproven() {
+    let cleanup = || {
+        PlanCase::repair(Setting::Region, "eu-1")
+            .with_subject(|subject| {
+                subject.repair.readiness = ClusterReadiness::Ready(ReadinessSource::Cluster);
+            })
+            .merged()
+            .with_request(|request| request.stage = Stage::Cleanup)
+    };
+
+    assert_eq!(level(&cleanup(), "repair-unproven"), None);
+    let with_failure = with_backup(cleanup(), "minio-a", "Failed");
+    assert_eq!(level(&with_failure, "repair-unproven"), Some(Level::Warn));
+}
