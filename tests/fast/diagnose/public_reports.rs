@@ -90,3 +90,14 @@ fn the_reports_that_shaped_the_rules_get_the_right_advice() {
     );
     assert_eq!(score.harmful, 0);
 }
+
+/// No rule was fitted to these, so the score estimates how `diagnose` does on an unseen error. The
+/// limits only keep it from getting worse.
+#[test]
+fn fresh_reports_do_not_score_worse_than_published() {
+    let folder = fixtures().join("fresh");
+    let score = score(&folder, &folder.join("index.tsv"));
+    println!("{score:#?}");
+    assert_eq!(score.total, 30);
+    assert!(score.right >= 18 && score.harmful <= 2, "{score:?}");
+}
