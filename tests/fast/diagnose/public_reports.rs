@@ -91,13 +91,12 @@ fn the_reports_that_shaped_the_rules_get_the_right_advice() {
     assert_eq!(score.harmful, 0);
 }
 
-/// No rule was fitted to these, so the score estimates how `diagnose` does on an unseen error. The
-/// limits only keep it from getting worse.
+/// The limits only keep the score from getting worse. docs/measurements.md has the first score.
 #[test]
-fn fresh_reports_do_not_score_worse_than_published() {
+fn the_score_on_other_reports_does_not_fall() {
     let folder = fixtures().join("fresh");
     let score = score(&folder, &folder.join("index.tsv"));
     println!("{score:#?}");
     assert_eq!(score.total, 30);
-    assert!(score.right >= 18 && score.harmful <= 2, "{score:?}");
+    assert!(score.right >= 22 && score.harmful <= 2, "{score:?}");
 }

@@ -79,7 +79,7 @@ causes! {
         "move the backups to another storage, or wait if this one will be back soon";
     /// The host name of the endpoint does not resolve.
     DnsFailure: Storage, Failover, "the host name of {storage} does not resolve",
-        "correct the name if it is wrong; move the backups if the site is down";
+        "move the backups if the site is down; if the name is wrong or starts with the bucket, correct it or use path style";
     /// The certificate is signed by a CA that the client does not trust.
     TlsUnknownCa: Storage, FixWiring, "the storage's certificate is signed by an unknown CA",
         "add the CA to the storage's `s3.caBundle` (operator 1.19 and newer), or use a certificate of a known CA";
@@ -151,7 +151,8 @@ causes! {
          new key is unlikely to help";
     /// The server fails with an error that has no cause of its own.
     ServerError: Storage, LookFurther, "{storage} is reachable, but fails with an internal error",
-        "read the server's own log, and check whether its disks are full or failing; move the backups only if it cannot be repaired in time";
+        "on your own server, read its log and check whether its disks are full or failing. At a provider, this is often \
+         transient: see its status page and try again. Move the backups only if it lasts";
     /// The connection broke after the storage had accepted parts of the upload.
     ConnectionLost: Storage, Wait, "the connection to {storage} broke during an upload",
         "the storage accepted earlier parts, so it was up. Let the next backup run; if that breaks too, check the \

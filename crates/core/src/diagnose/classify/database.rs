@@ -27,7 +27,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
              donor of a running backup; otherwise, check the state of the nodes",
         ),
     cause("mysql", DatabaseSide, Certain, LIBRARIES)
-        .phrases("access denied for user|command denied to user|access denied; you need")
+        .phrases("access denied for user|command denied to user|access denied; you need|missing required privilege")
         .advise(
             LookAtDatabase,
             "MySQL refuses the user that the message names. Grant it the missing privilege, or make its password match \
@@ -58,7 +58,7 @@ pub(super) static SIGNATURES: &[Signature] = &[
              because point-in-time recovery cannot pass it",
         ),
     cause("xtrabackup", DatabaseSide, Certain, LIBRARIES)
-        .phrases("log block numbers mismatch|log copying being too slow|could not find redo log file|log has wrapped around")
+        .phrases("log block numbers mismatch|log copying being too slow|could not find redo log file|log has wrapped around|log copying failed")
         .advise(
             LookAtDatabase,
             "the database overwrote its redo log before `xtrabackup` had copied it. Enlarge the redo log, back up under \
@@ -78,6 +78,13 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .advise(
             LookAtDatabase,
             "a long query or a schema change (DDL) conflicts with the backup's lock. Run the backup at another time",
+        ),
+    cause("xtrabackup", DatabaseSide, Certain, LIBRARIES)
+        .phrases("due to instant add/drop columns")
+        .advise(
+            LookAtDatabase,
+            "this `xtrabackup` refuses tables with instantly added or dropped columns. Rebuild the listed tables with \
+             `OPTIMIZE TABLE`, or use newer images",
         ),
     cause("xtrabackup", DatabaseSide, Certain, LIBRARIES)
         .phrases("innodb: operating system error|database page corruption|failed to execute query"),

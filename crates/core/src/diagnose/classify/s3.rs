@@ -340,8 +340,8 @@ pub(super) static SIGNATURES: &[Signature] = &[
         .specificity(General)
         .advise_check(
             Check::WriteProbe,
-            "the storage is reachable, but fails with an internal error. Its disk or quota may be full: check those, and \
-             read the server's own log. Move the backups only if it cannot be repaired in time",
+            "on your own server, check its disks and quota, which may be full, and read its log. At a provider, this is \
+             often transient: see its status page and try again. Move the backups only if it lasts",
         ),
     cause("server-error", ServerError, Likely, BUG_REPORTS)
         .codes("UnknownError")

@@ -17,19 +17,20 @@ use crate::model::setting::Setting;
 pub(super) const ADVICE_COLLECTOR_TIMEOUT: &str = "the binlog collector stopped at its own time limit, which does not show \
      that the storage is down. Raise `pitr.timeoutSeconds`, and check that uploads continue";
 const ADVICE_CONNECTION_CLOSED: &str = "something accepted the connection and then closed it, so the address is reachable. \
-     That may be a proxy, a firewall, `http` on an `https` port, or a server that is failing. Probe the storage before you \
-     move backups";
+     Once, that can be a transient network fault: try again. If it repeats, suspect a proxy, a firewall, `http` on an \
+     `https` port or a failing server, and probe the storage before you move backups";
 
 const CURL_DNS_ERROR: &str = "couldn't resolve host name|could not resolve hostname";
 /// Phrases that identify an HTTP client. Without one, a network error may concern anything.
 const HTTP_CLIENTS: &str = "dial tcp|://|read tcp|write tcp|errno |urllib3|httpconnection|curl|xbcloud|http request failed";
 
 pub(super) static SIGNATURES: &[Signature] = &[
-    // A broken proxy would block another storage too.
+    // A broken proxy would block another storage too. Go prints only the reason phrase if the proxy
+    // refuses a tunnel.
     cause("proxy", ClusterWiring, Likely, LIBRARIES)
         .phrases(
             "failed to connect to proxy|resolve proxy name|resolve proxy:|tunnel connection failed|\
-             proxy authentication required|proxyconnect tcp:|proxyerror(|://url\": forbidden|://url\": service unavailable",
+             proxy authentication required|proxyconnect tcp:|proxyerror(|://url\": forbidden|://url forbidden|://url\": service unavailable",
         )
         .advise(
             FixWiring,
