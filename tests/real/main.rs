@@ -171,10 +171,6 @@ const TESTS: &[RealTest] = &[
         [OPERATOR, FLUX, MINIO, MYSQL]
     ),
     test!(
-        restore::repair::makes_the_collector_upload_for_each_refused_setting,
-        [OPERATOR, MINIO, VERSITYGW, MYSQL, KUSTOMIZE]
-    ),
-    test!(
         restore::expired_binlogs::counts_the_gap_of_a_late_resume,
         [OPERATOR, FLUX, MINIO, MYSQL]
     ),
@@ -253,6 +249,10 @@ const TESTS: &[RealTest] = &[
     test!(
         guards::operator_crash::a_cron_with_a_short_checksum_crashes_the_operator,
         [OPERATOR, FULL_RUN]
+    ),
+    test!(
+        restore::repair::makes_the_collector_upload_for_each_refused_setting,
+        [OPERATOR, MINIO, VERSITYGW, MYSQL, KUSTOMIZE]
     ),
     test!(
         backup_retry::a_backup_is_retried_once_and_then_fails,

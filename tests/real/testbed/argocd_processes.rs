@@ -13,8 +13,10 @@ use crate::testbed::kubernetes::ControlPlane;
 use crate::testbed::process::{ServerProcess, program_command, search_path};
 use crate::testbed::program;
 use crate::testbed::sandbox::{Sandbox, free_port};
+use crate::testbed::wait::wait_until;
 
 const START_TIMEOUT: Duration = Duration::from_secs(90);
+const SCHEMA_TIMEOUT: Duration = Duration::from_mins(5);
 pub(super) const NAMESPACE: &str = "argocd";
 
 pub(crate) struct ArgoCd {
@@ -36,6 +38,12 @@ impl ArgoCd {
         kubernetes: &Arc<ControlPlane>,
     ) -> Result<Self, String> {
         configure(kubernetes)?;
+        // The API server builds this document on the first request. Under load, that takes longer
+        // than Argo CD waits for it.
+        wait_until(SCHEMA_TIMEOUT, || {
+            kubernetes.kubectl(&["get", "--raw", "/openapi/v2"])
+        })?;
+
         let cache_port = free_port();
         let repo_server_port = free_port();
         let controller_metrics_port = free_port();
