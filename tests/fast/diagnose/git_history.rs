@@ -187,6 +187,33 @@ fn sites_with_one_storage_name_on_two_servers_are_not_mixed_up() {
 }
 
 #[test]
+fn only_an_upload_of_the_failing_run_shows_that_the_new_port_works() {
+    let repo = two_sites();
+    change_site_a(&repo, "endpointUrl", NEW_URL, YESTERDAY);
+    let upload = "xbcloud: successfully uploaded chunk: a.00000000000000000000\n";
+    let error = unreachable(NEW_URL);
+
+    for (log, answer) in [
+        (format!("{upload}{error}"), "yes"),
+        (
+            format!("{upload}[INFO] Backup was finished successfully\n{error}"),
+            "changed",
+        ),
+        (
+            format!("[pod/xb-1/xtrabackup] {upload}[pod/xb-2/xtrabackup] {error}"),
+            "changed",
+        ),
+        (
+            format!("2026/11/21 03:00:00 successfully wrote binlog file 1\n{error}"),
+            "changed",
+        ),
+    ] {
+        let report = diagnose(&repo, &log, &["--cluster", SITE_A]);
+        assert_eq!(report["worked_before"]["answer"], answer, "{log}");
+    }
+}
+
+#[test]
 fn a_change_at_one_site_does_not_explain_a_failure_at_the_other() {
     let repo = two_sites();
     change_site_a(&repo, "endpointUrl", NEW_URL, YESTERDAY);

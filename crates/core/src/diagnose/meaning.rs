@@ -179,15 +179,20 @@ fn adjust_for_log(
     }
 }
 
-/// Returns whether the log shows a successful upload or backup before the error.
-pub(super) fn has_earlier_success(log: &Log, sighting: &Sighting) -> bool {
-    let is_earlier_success = |other: &Sighting| {
+/// Returns whether the failing run had uploaded something before the error. An earlier backup or
+/// another pod does not count, because it may have used other settings or another storage.
+pub(super) fn has_earlier_upload(log: &Log, sighting: &Sighting) -> bool {
+    if sighting.is_from_collector {
+        return is_upload_before(log.last_binlog_upload, sighting);
+    }
+
+    let has_uploader_finished = log.sightings.iter().any(|other| {
         other.signature.meaning == LineMeaning::Succeeded
-            && other.first_position < sighting.last_position
-    };
+            && Some(other.last_position) > log.last_chunk_upload
+    });
     is_upload_before(log.last_chunk_upload, sighting)
-        || is_upload_before(log.last_binlog_upload, sighting)
-        || log.sightings.iter().any(is_earlier_success)
+        && log.uploader_pod == sighting.writer_pod
+        && !has_uploader_finished
 }
 
 /// Returns whether there is an upload, and it does not come after the last line of `sighting`.

@@ -70,7 +70,7 @@ pub(super) fn healthy_or_unknown(
         cause,
         confidence,
         advice,
-        has_earlier_success: false,
+        has_earlier_upload: false,
         operations: Vec::new(),
         endpoint: None,
         line_count: citations.len() as u64,

@@ -15,7 +15,7 @@ use super::evidence::{Log, LogOrigin, Sighting, differ_only_in_digits};
 use super::line_subject::Relevance;
 use super::line_text::{endpoint, operation};
 use super::log_time::LogTime;
-use super::meaning::{Meaning, has_earlier_success, is_from_outside};
+use super::meaning::{Meaning, has_earlier_upload, is_from_outside};
 use super::probe::is_probe;
 use super::signature::Specificity;
 use super::suspect::{Citation, MAX_CITATIONS, Suspect};
@@ -325,9 +325,9 @@ fn build_suspect(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Su
         cause,
         confidence,
         advice: advise(strongest_first[0], clues),
-        has_earlier_success: clues
+        has_earlier_upload: clues
             .iter()
-            .any(|clue| has_earlier_success(clue.log, clue.sighting)),
+            .any(|clue| has_earlier_upload(clue.log, clue.sighting)),
         operations,
         endpoint: storage_endpoint,
         citations,

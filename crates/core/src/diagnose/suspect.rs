@@ -22,8 +22,8 @@ pub struct Suspect {
     pub confidence: Confidence,
     /// What to do, as far as the cited lines show it.
     pub advice: Advice,
-    /// Whether a log with this error shows a successful upload or backup before it.
-    pub has_earlier_success: bool,
+    /// Whether the failing run had uploaded something before the error.
+    pub has_earlier_upload: bool,
     /// The S3 operations that the lines mention, sorted.
     pub operations: Vec<String>,
     /// The `host:port` that the lines mention.

@@ -34,7 +34,7 @@ fn not_restorable(backup: UnusableBackup) -> Suspect {
         cause: Cause::NotRestorable,
         confidence: Confidence::Certain,
         advice: Cause::NotRestorable.into(),
-        has_earlier_success: false,
+        has_earlier_upload: false,
         operations: Vec::new(),
         endpoint: None,
         citations: vec![citation],

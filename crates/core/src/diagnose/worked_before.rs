@@ -105,7 +105,7 @@ pub(super) fn find_track_record(
     let history = git.as_ref().ok().map(|git| git.history);
     let from_log = || {
         let reason = "the log shows a successful upload before the error";
-        (leading.has_earlier_success).then(|| WorkedBefore::new(TrackRecord::Worked, reason))
+        (leading.has_earlier_upload).then(|| WorkedBefore::new(TrackRecord::Worked, reason))
     };
 
     let mut record = (backups.as_ref())
