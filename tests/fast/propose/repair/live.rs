@@ -42,6 +42,17 @@ fn only_the_site_that_is_not_ready_is_paused() {
 }
 
 #[test]
+fn an_unreachable_site_is_paused_and_does_not_hold_up_the_other() {
+    let stored = StoredSites::start();
+    stored.site("us").api.set_down(true);
+    let flags = format!("{REPAIR} --region eu-1");
+
+    let planned = plan_live(&stored, &flags);
+    planned.assert_has("warn", "collector-not-checked", "may be failing");
+    assert_eq!(planned.steps(), [1, 2]);
+}
+
+#[test]
 fn without_access_the_collector_is_paused_and_the_plan_says_why() {
     let planned = plan(&offline_sites(), &format!("{REPAIR} --region eu-1"));
     assert_eq!(planned.steps(), [2, 2]);
