@@ -1,4 +1,4 @@
-//! What each storage client prints for an error of the catalogue.
+//! Renders an error of the catalogue in the format of each storage client.
 //!
 //! `tests/real/s3_clients` compares these texts with the output of `mc`, the AWS CLI, the AWS SDK
 //! for Go v2 and minio-go. The other formats follow the source of their clients.

@@ -1,4 +1,4 @@
-//! What to do about a cause, given the error that shows it.
+//! The advice for a cause, which can depend on the error that shows it.
 
 use super::cause::{Cause, Remedy};
 use super::signature::SignatureAdvice;
@@ -9,7 +9,7 @@ use crate::model::setting::{Setting, SuggestedSetting};
 pub struct Advice {
     /// The kind of fix.
     pub remedy: Remedy,
-    /// What to do, in a sentence without a full stop.
+    /// The instruction for the user, without a final full stop.
     pub text: String,
     /// The setting that `--action repair` should change.
     pub repair: Option<SuggestedSetting>,

@@ -56,7 +56,7 @@ const IF_OUTAGE_LIVE: &str = "first find out whether a backup to this address ev
     port or a NetworkPolicy has changed since, correct that. Only if this is an outage";
 const IF_OUTAGE_UNCHANGED: &str = "if backups to this address used to succeed and no NetworkPolicy has changed, this is an outage";
 
-/// What the user has already said about the next step.
+/// The user's flags that affect the next step.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Intent {
     /// Whether the user has named a storage to move backups to.
@@ -69,7 +69,7 @@ pub struct Intent {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Decision {
     pub remedy: Remedy,
-    /// What has to be true for the remedy to help.
+    /// The condition under which the remedy helps.
     condition: Option<&'static str>,
     text: String,
     /// The setting that `--action repair` should change.
@@ -106,7 +106,7 @@ pub enum NextStep {
 }
 
 impl Decision {
-    /// Returns what to do, without a final full stop.
+    /// Returns the advice with its condition, without a final full stop.
     pub fn advice(&self) -> String {
         match self.condition {
             Some(condition) => format!("{condition}: {}", self.text),

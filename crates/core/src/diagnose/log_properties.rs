@@ -5,7 +5,7 @@ use proptest::sample::{select, subsequence};
 
 use super::*;
 
-/// What a backup pod prints before and between its uploads, in order.
+/// The lines of a healthy backup pod, in order.
 const NORMAL_LINES: [&str; 10] = [
     "+ set -o errexit",
     "+ grep 'State transfer request failed' /tmp/garbd.log",
@@ -18,7 +18,7 @@ const NORMAL_LINES: [&str; 10] = [
     "Backup doesn't contain last file with prefix xtrabackup_tablespaces in the cloud storage",
     "xbcloud: successfully uploaded chunk: full/app/events_errors.ibd.00000000000000000000, size: 31",
 ];
-/// What the clients, garbd and the scripts of operators 1.10 to 1.20 print after an error.
+/// The lines that follow an error, from the clients, garbd and the scripts of operators 1.10 to 1.20.
 const CLOSING_LINES: [&str; 12] = [
     "xbcloud: Upload failed.",
     "2026/11/22 03:10:00 socat[212] E write(1, 0x55, 8192): Broken pipe",

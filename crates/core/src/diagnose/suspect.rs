@@ -20,7 +20,7 @@ pub struct Suspect {
     pub cause: Cause,
     /// How strongly the evidence supports the cause.
     pub confidence: Confidence,
-    /// What to do, as far as the cited lines show it.
+    /// The advice that follows from the cited lines alone.
     pub advice: Advice,
     /// Whether the failing run had uploaded something before the error.
     pub has_earlier_upload: bool,

@@ -3,7 +3,7 @@
 //! A log can have millions of such lines, so only the first and the last are kept. Both are needed,
 //! because some logs start with their newest line.
 
-/// What an upload message reports.
+/// The kind of object that was uploaded.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum UploadKind {
     Binlog,

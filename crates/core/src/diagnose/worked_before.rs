@@ -45,7 +45,7 @@ pub struct WorkedBefore {
     /// A time since which Git has had the same settings, if that is long enough for backups to have
     /// run. It does not show that they succeeded.
     pub unchanged_since: Option<Timestamp>,
-    /// What the search in Git left out.
+    /// The part of Git's history that was not searched, and why.
     pub unchecked: Option<String>,
 }
 

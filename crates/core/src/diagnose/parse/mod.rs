@@ -42,7 +42,7 @@ pub struct ErrorFields {
     /// The program or library that wrote the line.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client: Option<Client>,
-    /// What the client was doing.
+    /// The step that failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub step: Option<Step>,
     /// The HTTP status of the response.

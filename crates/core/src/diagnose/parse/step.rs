@@ -58,7 +58,7 @@ const STEP_NAMES: [(Step, &str); 7] = [
     ),
 ];
 
-/// What a client was doing when it failed.
+/// A step of a client that can fail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Step {

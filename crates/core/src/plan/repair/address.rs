@@ -1,4 +1,4 @@
-//! What Git alone shows about the new endpoint of a repair.
+//! Compares the new endpoint of a repair with the servers in Git, without a request.
 
 use crate::model::backup::Storage;
 use crate::model::location::canonical_aws_endpoint;

@@ -1,4 +1,4 @@
-//! What is known about a cluster and its storage when a repair is planned.
+//! The facts about a cluster and its storage that planning a repair needs.
 
 use crate::model::live::RequestError;
 use crate::model::observed::BackupObject;
@@ -15,7 +15,7 @@ pub struct RepairFacts {
     pub backups: Option<Vec<BackupObject>>,
     /// The kubeconfig context of the cluster, if it is known.
     pub context: Option<String>,
-    /// What a listing at the new endpoint has shown.
+    /// The result of a listing at the new endpoint.
     pub address: AddressEvidence,
     /// The name of a target in `leeward.yaml` that is on the new endpoint.
     pub target_on_endpoint: Option<String>,
