@@ -8,18 +8,18 @@
 
 use std::cell::RefMut;
 use std::collections::HashMap;
-use std::path::Path;
 
 use anyhow::Context as _;
-use git2::{ErrorCode, Oid};
+use git2::Oid;
 use jiff::Timestamp;
 
+use super::commit_info::CommitInfo;
 use super::diff::{self, diff_trees, path_text};
 use super::error::git_error;
-use super::history::{belongs_to_incident, has_final_stage_trailer};
+use super::history::belongs_to_incident;
 use super::open::Repository;
 use super::revision::Commit;
-use super::tree::{LINK, SUBMODULE, Tree};
+use super::tree::{LINK, SUBMODULE};
 
 /// The number of commits to search for a change.
 const MAX_SEARCH_DEPTH: usize = 20_000;
@@ -60,6 +60,8 @@ pub(super) struct FirstParentHistory {
     edits_by_file: HashMap<diff::TreePath, Vec<usize>>,
     /// Earlier results of `describe_transition`.
     statuses: HashMap<Transition, ChangeStatus>,
+    /// Earlier results of `latest_incident_commit`, by incident.
+    latest_commits: HashMap<String, Option<Commit>>,
 }
 
 /// A commit that added or removed the change of an incident.
@@ -151,8 +153,8 @@ impl Repository {
             return Ok(false);
         }
 
-        let before = self.read_commit(parent)?.tree_id();
-        let after = self.read_commit(oldest)?.tree_id();
+        let before = self.commit_info(parent)?.tree_id;
+        let after = self.commit_info(oldest)?.tree_id;
         for path in diff_trees(&self.raw, Some(before), Some(after))?.into_keys() {
             history
                 .edits_by_file
@@ -167,28 +169,26 @@ impl Repository {
 
     /// Returns whether a commit has leeward's trailer for `incident`.
     pub fn is_incident_commit(&self, commit: &Commit, incident: &str) -> anyhow::Result<bool> {
-        Ok(belongs_to_incident(
-            &self.read_commit(commit.oid()?)?,
-            incident,
-        ))
+        Ok(self
+            .commit_info(commit.oid()?)?
+            .belongs_to_incident(incident))
     }
 
     /// Returns whether a cleanup or a failback of leeward deleted `file`. `removal` is the commit
     /// of the base that deleted it, which may be a merge.
     pub fn is_deleted_by_final_stage(&self, removal: &Commit, file: &str) -> anyhow::Result<bool> {
-        let removal = self.read_commit(removal.oid()?)?;
-        let Ok(mut commit) = removal.parent(1) else {
-            return Ok(has_final_stage_trailer(&removal));
+        let removal = self.commit_info(removal.oid()?)?;
+        let Some(mut commit) = self.available_parent(&removal, 1) else {
+            return Ok(removal.is_final_stage);
         };
 
         // The merged branch can have other commits, so find the one that deleted the file.
         for _ in 0..MAX_DELETION_SEARCH_DEPTH {
-            let Ok(parent) = commit.parent(0) else { break };
-            if Tree::new(&self.raw, parent.tree_id())
-                .find_item(file)?
-                .is_some()
-            {
-                return Ok(has_final_stage_trailer(&commit));
+            let Some(parent) = self.first_parent(commit)? else {
+                break;
+            };
+            if self.tree_of(parent)?.find_item(file)?.is_some() {
+                return Ok(self.commit_info(commit)?.is_final_stage);
             }
             commit = parent;
         }
@@ -198,11 +198,7 @@ impl Repository {
 
     /// Returns whether a file differs between a commit and its first parent.
     pub fn is_changed_by(&self, commit: &Commit, file: &str) -> anyhow::Result<bool> {
-        let entry_at = |id: Oid| {
-            Ok::<_, anyhow::Error>(
-                Tree::new(&self.raw, self.read_commit(id)?.tree_id()).find_item(file)?,
-            )
-        };
+        let entry_at = |id: Oid| anyhow::Ok(self.tree_of(id)?.find_item(file)?);
         let before = match self.first_parent(commit.oid()?)? {
             Some(parent) => entry_at(parent)?,
             None => None,
@@ -223,7 +219,7 @@ impl Repository {
         // The oldest commit made the change only if it really is the start of the history.
         let is_complete = !self.is_shallow() && history.len() <= MAX_SEARCH_DEPTH;
         let commit = match history.last() {
-            Some(root) if is_complete => Some(Commit::from_raw(&self.read_commit(*root)?)),
+            Some(root) if is_complete => Some(self.commit_info(*root)?.commit.clone()),
             _ => None,
         };
         Ok(ChangeStatus::Merged {
@@ -323,29 +319,25 @@ impl Repository {
         contains_change: &dyn Fn(&[u8]) -> bool,
     ) -> anyhow::Result<bool> {
         let context = || format!("failed to read `{file}` of commit `{id}`");
-        let tree = self
-            .read_commit(id)?
-            .tree()
-            .map_err(git_error)
-            .with_context(context)?;
-        let blob = match tree.get_path(Path::new(file)) {
-            Ok(entry) => self.raw.find_blob(entry.id()),
-            Err(error) if error.code() == ErrorCode::NotFound => return Ok(false),
-            Err(error) => Err(error),
+        let tree = self.tree_of(id)?;
+        let Some(item) = tree.find_own_item(file).with_context(context)? else {
+            return Ok(false);
         };
 
-        Ok(contains_change(
-            blob.map_err(git_error).with_context(context)?.content(),
-        ))
+        let blob = tree.read_blob(item.id, file).with_context(context)?;
+        Ok(contains_change(&blob))
     }
 
     /// Returns the first parent of a commit, or `None` at the start of the available history.
     fn first_parent(&self, id: Oid) -> anyhow::Result<Option<Oid>> {
-        let commit = self.read_commit(id)?;
-        let parent = commit.parent_ids().next();
+        Ok(self.available_parent(&*self.commit_info(id)?, 0))
+    }
 
-        // The oldest commit of a shallow clone names a parent that was not fetched.
-        Ok(parent.filter(|parent| self.raw.find_commit(*parent).is_ok()))
+    /// Returns a parent of a commit. The oldest commit of a shallow clone names parents that were
+    /// not fetched, which do not count.
+    fn available_parent(&self, commit: &CommitInfo, index: usize) -> Option<Oid> {
+        let parent = commit.parent_ids.get(index).copied();
+        parent.filter(|parent| self.commit_info(*parent).is_ok())
     }
 
     /// Returns the newest commit of leeward for an incident in the history of a base.
@@ -354,13 +346,24 @@ impl Repository {
         base: &Commit,
         incident: &str,
     ) -> anyhow::Result<Option<Commit>> {
+        let mut history = self.cached_history(base)?;
+        if let Some(latest) = history.latest_commits.get(incident) {
+            return Ok(latest.clone());
+        }
+
+        let mut latest = None;
         for commit in self.walk_commits(base.oid()?, &[])?.take(MAX_SEARCH_DEPTH) {
             let commit = commit?;
             if belongs_to_incident(&commit, incident) {
-                return Ok(Some(Commit::from_raw(&commit)));
+                latest = Some(Commit::from_raw(&commit));
+                break;
             }
         }
-        Ok(None)
+
+        history
+            .latest_commits
+            .insert(incident.to_owned(), latest.clone());
+        Ok(latest)
     }
 
     /// Returns the commit with this id, or `None` if the id is invalid or unknown.

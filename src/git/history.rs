@@ -58,13 +58,20 @@ impl BranchHistory {
     }
 }
 
+/// Returns the incidents that the trailers of a commit message name.
+pub(super) fn incident_trailers(message: &str) -> Vec<String> {
+    let Ok(trailers) = git2::message_trailers_strs(message) else {
+        return Vec::new();
+    };
+    trailers
+        .iter()
+        .filter(|(key, _)| *key == INCIDENT_TRAILER)
+        .map(|(_, value)| value.trim().to_owned())
+        .collect()
+}
+
 pub(super) fn has_incident_trailer(message: &str, incident: &str) -> bool {
-    let trailers = git2::message_trailers_strs(message);
-    trailers.is_ok_and(|trailers| {
-        trailers
-            .iter()
-            .any(|(key, value)| key == INCIDENT_TRAILER && value.trim() == incident)
-    })
+    incident_trailers(message).iter().any(|id| id == incident)
 }
 
 /// Returns whether a commit carries the trailer of an incident.
@@ -108,16 +115,16 @@ impl Repository {
 
     /// Returns the committer date.
     pub fn commit_time(&self, commit: &Commit) -> anyhow::Result<Timestamp> {
-        let seconds = self.read_commit(commit.oid()?)?.time().seconds();
+        let seconds = self.commit_info(commit.oid()?)?.time;
         Timestamp::from_second(seconds)
             .with_context(|| format!("failed to read the time of commit `{}`", commit.id))
     }
 
     /// Returns the first parent, or `None` for a root commit and at the boundary of a shallow clone.
     pub fn previous_commit(&self, commit: &Commit) -> anyhow::Result<Option<Commit>> {
-        let parent = self.read_commit(commit.oid()?)?.parent_ids().next();
+        let parent = self.commit_info(commit.oid()?)?.parent_ids.first().copied();
         parent
-            .map(|id| Ok(Commit::from_raw(&self.read_commit(id)?)))
+            .map(|id| Ok(self.commit_info(id)?.commit.clone()))
             .transpose()
     }
 

@@ -12,7 +12,9 @@ use git2::{Config, ErrorCode, RepositoryOpenFlags};
 
 use super::blob_cache::BlobCache;
 use super::change_status::FirstParentHistory;
+use super::commit_info::CommitCache;
 use super::error::git_error;
+use super::folder::FolderCache;
 use super::hints;
 use crate::failure::{Failure, refused};
 use crate::suggestion::{Hint, SuggestedCommand, placeholder};
@@ -25,6 +27,8 @@ pub struct Repository {
     /// The repository that holds the objects and the branches.
     pub(super) raw: git2::Repository,
     pub(super) blobs: BlobCache,
+    pub(super) folders: FolderCache,
+    pub(super) commits: CommitCache,
     /// The cached history of the base that was searched last.
     pub(super) history_cache: RefCell<FirstParentHistory>,
     /// The linked work tree from which the repository was opened, if any. It has its own `HEAD`.
@@ -80,6 +84,8 @@ impl Repository {
             return Ok(Self {
                 raw: opened,
                 blobs: BlobCache::default(),
+                folders: FolderCache::default(),
+                commits: CommitCache::default(),
                 history_cache: RefCell::default(),
                 linked_work_tree: None,
             });
@@ -90,6 +96,8 @@ impl Repository {
         Ok(Self {
             raw: open_git_folder(&main_git_folder)?,
             blobs: BlobCache::default(),
+            folders: FolderCache::default(),
+            commits: CommitCache::default(),
             history_cache: RefCell::default(),
             linked_work_tree: Some(opened),
         })
@@ -101,6 +109,8 @@ impl Repository {
         Ok(Self {
             raw: open_git_folder(self.raw.path())?,
             blobs: self.blobs.clone(),
+            folders: FolderCache::default(),
+            commits: CommitCache::default(),
             history_cache: RefCell::default(),
             linked_work_tree: None,
         })

@@ -4,9 +4,6 @@
 //! A missing or corrupt object is an error that names the path. It is never treated as a file that
 //! does not exist.
 
-use std::cell::RefCell;
-use std::collections::HashMap;
-use std::rc::Rc;
 use std::sync::Arc;
 
 use anyhow::Context as _;
@@ -14,6 +11,7 @@ use git2::Oid;
 
 use super::blob_cache::BlobCache;
 use super::error::git_error;
+use super::folder::{Folder, FolderCache};
 use super::open::Repository;
 use super::revision::Commit;
 use crate::kustomize::files::{Entry, Files, ReadError};
@@ -60,22 +58,27 @@ pub struct Tree<'repo> {
     /// The id of the top-level tree object.
     pub(super) root_tree_id: Oid,
     blobs: BlobCache,
-    /// A cache of tree objects, because a build reads the same folders many times.
-    folders: RefCell<HashMap<Oid, Rc<git2::Tree<'repo>>>>,
+    folders: FolderCache,
 }
 
 impl Repository {
     /// Returns the files of a commit.
     pub fn tree(&self, commit: &Commit) -> anyhow::Result<Tree<'_>> {
-        let root_tree_id = self.read_commit(commit.oid()?)?.tree_id();
-        let tree = Tree {
-            blobs: self.blobs.clone(),
-            ..Tree::new(&self.raw, root_tree_id)
-        };
-        tree.read_folder(root_tree_id, "").with_context(|| {
+        let tree = self.tree_of(commit.oid()?)?;
+        tree.read_folder(tree.root_tree_id, "").with_context(|| {
             format!("failed to read the files of commit `{}`", commit.short_id())
         })?;
         Ok(tree)
+    }
+
+    /// Returns the files of a commit, with the caches of this repository.
+    pub(super) fn tree_of(&self, commit: Oid) -> anyhow::Result<Tree<'_>> {
+        Ok(Tree {
+            raw: &self.raw,
+            root_tree_id: self.commit_info(commit)?.tree_id,
+            blobs: self.blobs.clone(),
+            folders: self.folders.clone(),
+        })
     }
 }
 
@@ -85,7 +88,7 @@ impl<'repo> Tree<'repo> {
             raw,
             root_tree_id,
             blobs: BlobCache::default(),
-            folders: RefCell::default(),
+            folders: FolderCache::default(),
         }
     }
 
@@ -120,8 +123,21 @@ impl<'repo> Tree<'repo> {
         Ok(())
     }
 
-    /// Returns the entry at `path`, if there is one.
+    /// Returns the entry at `path`, if there is one. A path inside a submodule is an error.
     pub(super) fn find_item(&self, path: &str) -> Result<Option<TreeItem>, ReadError> {
+        self.follow_path(path, |submodule| Err(submodule_error(path, submodule)))
+    }
+
+    /// Like [`Self::find_item`], but a path inside a submodule has no entry.
+    pub(super) fn find_own_item(&self, path: &str) -> Result<Option<TreeItem>, ReadError> {
+        self.follow_path(path, |_| Ok(None))
+    }
+
+    fn follow_path(
+        &self,
+        path: &str,
+        in_submodule: impl FnOnce(&str) -> Result<Option<TreeItem>, ReadError>,
+    ) -> Result<Option<TreeItem>, ReadError> {
         let mut current = TreeItem {
             id: self.root_tree_id,
             mode: FOLDER,
@@ -130,10 +146,10 @@ impl<'repo> Tree<'repo> {
         for name in path.split('/').filter(|name| !name.is_empty()) {
             match current.file_type() {
                 FOLDER => {}
-                SUBMODULE => return Err(submodule_error(path, &walked)),
+                SUBMODULE => return in_submodule(&walked),
                 _ => return Ok(None),
             }
-            let Some(next) = find_in_folder(&*self.read_folder(current.id, &walked)?, name) else {
+            let Some(next) = self.read_folder(current.id, &walked)?.find(name) else {
                 return Ok(None);
             };
             current = next;
@@ -144,17 +160,10 @@ impl<'repo> Tree<'repo> {
     }
 
     /// Returns a folder by its id; `path` names it in errors.
-    fn read_folder(&self, id: Oid, path: &str) -> Result<Rc<git2::Tree<'repo>>, ReadError> {
-        if let Some(folder) = self.folders.borrow().get(&id) {
-            return Ok(Rc::clone(folder));
-        }
-        let folder = Rc::new(
-            self.raw
-                .find_tree(id)
-                .map_err(|error| read_error(path, error))?,
-        );
-        self.folders.borrow_mut().insert(id, Rc::clone(&folder));
-        Ok(folder)
+    fn read_folder(&self, id: Oid, path: &str) -> Result<Arc<Folder>, ReadError> {
+        self.folders
+            .read(self.raw, id)
+            .map_err(|error| read_error(path, error))
     }
 
     fn describe_entry(&self, item: TreeItem, path: &str) -> Result<Entry, ReadError> {
@@ -188,7 +197,7 @@ impl<'repo> Tree<'repo> {
             .map_err(|error| read_error(path, error))
     }
 
-    fn read_blob(&self, id: Oid, path: &str) -> Result<Arc<[u8]>, ReadError> {
+    pub(super) fn read_blob(&self, id: Oid, path: &str) -> Result<Arc<[u8]>, ReadError> {
         if let Some(cached) = self.blobs.get(id) {
             return Ok(cached);
         }
@@ -241,14 +250,11 @@ impl Files for Tree<'_> {
         }
 
         let mut names = Vec::new();
-        for entry in &*self.read_folder(item.id, path)? {
-            let name = String::from_utf8_lossy(entry.name_bytes()).into_owned();
-            let entry =
-                self.describe_entry(TreeItem::from_entry(&entry), &join_path(path, &name))?;
-            names.push((name, entry));
+        for (name, item) in self.read_folder(item.id, path)?.entries() {
+            let entry = self.describe_entry(item, &join_path(path, name))?;
+            names.push((name.to_owned(), entry));
         }
 
-        names.sort_by(|a, b| a.0.cmp(&b.0));
         Ok(names)
     }
 
@@ -259,21 +265,6 @@ impl Files for Tree<'_> {
         file.map(|item| self.blob_size(item.id, path).map(|length| length as u64))
             .transpose()
     }
-}
-
-/// Finds an entry by name. A name that is not UTF-8 is matched in its lossy form, as it appears in
-/// listings.
-fn find_in_folder(folder: &git2::Tree<'_>, name: &str) -> Option<TreeItem> {
-    if let Some(entry) = folder.get_name_bytes(name.as_bytes()) {
-        return Some(TreeItem::from_entry(&entry));
-    }
-    if !name.contains(char::REPLACEMENT_CHARACTER) {
-        return None;
-    }
-    folder
-        .iter()
-        .find(|entry| String::from_utf8_lossy(entry.name_bytes()) == name)
-        .map(|entry| TreeItem::from_entry(&entry))
 }
 
 fn join_path(folder: &str, name: &str) -> String {

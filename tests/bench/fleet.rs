@@ -1,6 +1,6 @@
 //! Benchmarks an outage that affects many clusters: `plan --all` for 200 to 5,000 clusters, and
-//! `status` for 20 to 500 merged incidents. Each cluster has its own root (deployed folder), and
-//! all roots share one base.
+//! `status` for 20 to 500 merged incidents. Each cluster has its own folder, and
+//! all folders share one base.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
-use super::{Measurement, commit_all, git, measure, print_row, write};
+use super::{Measurement, commit_all, git, measure, print_row, write, write_flux_kustomization};
 
 /// The number of roots that `kubectl kustomize` builds for the baseline.
 const SAMPLE: usize = 20;
@@ -16,18 +16,15 @@ const SAMPLE: usize = 20;
 const UNRELATED_COMMITS: usize = 3;
 /// 2026-11-22T10:00:00Z as a Unix time. One incident is committed each minute from then on.
 const FIRST_COMMIT_TIME: usize = 1_795_341_600;
-const OUTAGE: [&str; 4] = ["--storage", "minio-a", "--to", "minio-b"];
+pub(super) const OUTAGE: [&str; 4] = ["--storage", "minio-a", "--to", "minio-b"];
 
 pub(super) fn bench_plan_all(program: &str) {
     println!(
         "plan --all with one root per cluster; the baseline is the median kubectl kustomize of {SAMPLE} roots"
     );
     for (clusters, runs) in [(200, 9), (1000, 5), (5000, 1)] {
-        let (_temp_dir, repo) = generate_repo(clusters);
-        let sample = (0..SAMPLE).map(|number| root_folder(number * clusters / SAMPLE));
-        let kubectl_runs = sample.map(|root| measure(&repo, "kubectl", &["kustomize", &root], 1));
-        let kubectl_runs: Vec<Measurement> = kubectl_runs.collect();
-        let baseline = Measurement::median(&kubectl_runs);
+        let (_temp_dir, repo) = generate_repo(clusters, Layout::RootPerCluster);
+        let baseline = measure_kubectl(&repo, clusters);
         print_row(
             &format!("kubectl kustomize, one of {clusters}"),
             baseline,
@@ -53,7 +50,7 @@ pub(super) fn bench_status(program: &str) {
         "status with one cluster and {} commits per incident",
         UNRELATED_COMMITS + 1
     );
-    let (_temp_dir, repo) = generate_repo(500);
+    let (_temp_dir, repo) = generate_repo(500, Layout::RootPerCluster);
     let template = render_template(&repo, program);
     let mut baseline = None;
     let mut committed = 0;
@@ -71,11 +68,31 @@ pub(super) fn bench_status(program: &str) {
     }
 }
 
+/// Returns the median `kubectl kustomize` of the folder of one cluster.
+pub(super) fn measure_kubectl(repo: &Path, clusters: usize) -> Measurement {
+    let sample = (0..SAMPLE).map(|number| root_folder(number * clusters / SAMPLE));
+    let runs: Vec<Measurement> = sample
+        .map(|root| measure(repo, "kubectl", &["kustomize", &root], 1))
+        .collect();
+    Measurement::median(&runs)
+}
+
+/// The only root of [`Layout::OneRoot`].
+const SHARED_ROOT: &str = "clusters";
+
+/// How the clusters of a repository are deployed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Layout {
+    RootPerCluster,
+    /// One root includes the folders of all clusters.
+    OneRoot,
+}
+
 fn root_folder(number: usize) -> String {
     format!("clusters/region{:02}/shop{number:04}/pxc", number % 20)
 }
 
-fn generate_repo(clusters: usize) -> (TempDir, PathBuf) {
+pub(super) fn generate_repo(clusters: usize, layout: Layout) -> (TempDir, PathBuf) {
     let temp_dir = TempDir::new().unwrap();
     let repo = temp_dir.path().join("repo");
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("overlays/gitops");
@@ -117,7 +134,21 @@ fn generate_repo(clusters: usize) -> (TempDir, PathBuf) {
         );
         write(&repo.join(&root).join("users.yaml"), &users);
 
-        super::write_flux_kustomization(&repo, &name, &root);
+        if layout == Layout::RootPerCluster {
+            write_flux_kustomization(&repo, &name, &root);
+        }
+    }
+
+    if layout == Layout::OneRoot {
+        let mut kustomization = "resources:\n".to_owned();
+        for folder in (0..clusters).map(root_folder) {
+            writeln!(kustomization, "- {}", &folder[SHARED_ROOT.len() + 1..]).unwrap();
+        }
+        write(
+            &repo.join(SHARED_ROOT).join("kustomization.yaml"),
+            &kustomization,
+        );
+        write_flux_kustomization(&repo, "databases", SHARED_ROOT);
     }
 
     commit_all(&repo);

@@ -5,6 +5,7 @@
 //!
 //! - `one`: `plan` for one cluster, in a repository with 1,000 kustomizations and 20,000 files.
 //! - `plans` and `incidents`: many clusters at once, see [`fleet`].
+//! - `merged`: one merged incident with many clusters, see [`merged_incident`].
 
 #![expect(
     clippy::print_stdout,
@@ -21,6 +22,7 @@ mod fleet;
     reason = "the benchmark may use only a part of this module"
 )]
 mod git;
+mod merged_incident;
 #[path = "../support/programs.rs"]
 mod programs;
 
@@ -78,6 +80,7 @@ fn main() {
         ("one", bench_one_cluster as fn(&str)),
         ("plans", fleet::bench_plan_all),
         ("incidents", fleet::bench_status),
+        ("merged", merged_incident::bench_commands),
     ] {
         if selected.is_empty() || selected.iter().any(|arg| arg == part) {
             run(program);

@@ -60,11 +60,11 @@ impl OverlayHistory<'_> {
         };
 
         // Read the stage just before that commit. The first commit of a repository has no parent.
-        let Ok(parent) = self.repository.base(Some(&format!("{}^", commit.id))) else {
+        let Ok(Some(parent)) = self.repository.previous_commit(&commit) else {
             return Ok(None);
         };
         let file = self.folder.join(INCIDENT_FILE)?;
-        let Ok(previous_file) = self.repository.tree(&parent.commit)?.read(file.as_str()) else {
+        let Ok(previous_file) = self.repository.tree(&parent)?.read(file.as_str()) else {
             return Ok(None);
         };
 

@@ -1,20 +1,16 @@
 //! Combines the merged, proposed and removed incidents of a repository into one list.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 
-use super::read_branches;
 use super::record::{IncidentRecord, RecordKey};
 use super::search::IncidentSearch;
+use super::{IncidentsByCluster, read_branches};
 use crate::git::{Base, Repository};
-use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
-use crate::model::incident::{Action, Incident};
+use crate::model::incident::Action;
 use crate::report::IncidentGitState;
-
-/// Incidents by the `group_key` of their cluster, which is its id without the namespace.
-pub(crate) type IncidentsByCluster = BTreeMap<ClusterId, Vec<Incident>>;
 
 pub(crate) struct IncidentList {
     /// One record for each cluster of each incident, oldest first.
@@ -58,7 +54,7 @@ pub(crate) fn list_incidents(
 
     let merged_incidents = group_merged_by_cluster(&records);
     mark_superseded(&mut records, &merged_incidents);
-    records.sort_by_key(|record| {
+    records.sort_by_cached_key(|record| {
         let opened_at = record
             .incident
             .as_ref()
@@ -95,17 +91,10 @@ fn repeated_ids(records: &[IncidentRecord]) -> BTreeSet<String> {
 }
 
 fn group_merged_by_cluster(records: &[IncidentRecord]) -> IncidentsByCluster {
-    let mut merged = IncidentsByCluster::new();
-    for record in records.iter().filter(|record| record.is_active()) {
-        if let Some(incident) = &record.incident {
-            merged
-                .entry(incident.cluster.group_key())
-                .or_default()
-                .push(incident.clone());
-        }
-    }
-
+    let merged = records.iter().filter(|record| record.is_active());
     merged
+        .filter_map(|record| record.incident.clone())
+        .collect()
 }
 
 /// Marks each incident after which a later one moved the backups again or changed their S3 keys.
@@ -114,8 +103,9 @@ fn mark_superseded(records: &mut [IncidentRecord], merged: &IncidentsByCluster) 
         let Some(incident) = &record.incident else {
             continue;
         };
-        let successors = merged[&incident.cluster.group_key()]
-            .iter()
+        let successors = merged
+            .of(&incident.cluster)
+            .into_iter()
             .filter(|other| other.supersedes(incident));
         let Some(latest) = successors.max_by_key(|successor| &successor.opened_at) else {
             continue;

@@ -9,9 +9,11 @@
 //! - [`IncidentStages`] has the proposed and merged stages of one incident, for `withdraw`.
 
 mod branches;
+mod by_cluster;
 mod files;
 mod history;
 mod list;
+mod open_branch;
 mod proposal;
 mod query;
 mod record;
@@ -20,8 +22,9 @@ mod stages;
 
 pub(crate) use branches::{IncidentBranches, read_branches};
 pub(crate) use branches::{branch_name, incident_id_of};
+pub(crate) use by_cluster::IncidentsByCluster;
 pub(crate) use files::file_history_command;
-pub(crate) use list::{IncidentList, IncidentsByCluster, list_incidents};
+pub(crate) use list::{IncidentList, list_incidents};
 pub(crate) use proposal::Proposal;
 pub(crate) use query::ProposalQuery;
 pub(crate) use record::{IncidentRecord, ProposedBranch};

@@ -11,6 +11,7 @@ use jiff::{SignedDuration, Timestamp};
 use super::branches::{IncidentBranches, branch_name, incident_id_of};
 use super::files::{INCIDENT_FILE, read_stage};
 use super::history::{OverlayHistory, StageRevert, describe_commit};
+use super::open_branch::OpenBranch;
 use super::record::{IncidentRecord, ProposedBranch, RecordKey};
 use crate::discovery;
 use crate::git::{Base, ChangeStatus, Repository};
@@ -34,6 +35,7 @@ pub(super) struct IncidentSearch<'a> {
     now: Timestamp,
     /// The branch name and incident file of the latest proposed stage of each record.
     latest_proposals: BTreeMap<RecordKey, (&'a str, &'a Incident)>,
+    open_branches: BTreeMap<&'a str, OpenBranch<'a>>,
 }
 
 impl<'a> IncidentSearch<'a> {
@@ -54,12 +56,18 @@ impl<'a> IncidentSearch<'a> {
             }
         }
 
+        let open_branches = branches.open_tips.iter().map(|(name, tip)| {
+            let name = name.as_str();
+            (name, OpenBranch::new(repository, &base.commit, name, tip))
+        });
+
         Self {
             repository,
             base,
             branches,
             now,
             latest_proposals,
+            open_branches: open_branches.collect(),
         }
     }
 
@@ -158,16 +166,16 @@ impl<'a> IncidentSearch<'a> {
         incident: &Incident,
     ) -> anyhow::Result<Option<ProposedBranch>> {
         let branch = branch_name(&incident.id, Stage::Cleanup);
-        let Some(tip) = self.branches.open_tips.get(&branch) else {
+        let Some(open) = self.open_branches.get(branch.as_str()) else {
             return Ok(None);
         };
-        let Some(merge_base) = self.repository.merge_base(tip, &self.base.commit)? else {
+        let Some(merge_base) = open.merge_base()? else {
             return Ok(None);
         };
 
         let file = folder.join(INCIDENT_FILE)?;
-        let stage_at_start = read_stage(&self.repository.tree(&merge_base)?, file.as_str())?;
-        let stage_at_tip = read_stage(&self.repository.tree(tip)?, file.as_str())?;
+        let stage_at_start = read_stage(&self.repository.tree(merge_base)?, file.as_str())?;
+        let stage_at_tip = read_stage(&self.repository.tree(open.tip)?, file.as_str())?;
         let removes_current_stage =
             stage_at_start == Some(incident.stage) && stage_at_tip.is_none();
         if !removes_current_stage {
@@ -185,7 +193,7 @@ impl<'a> IncidentSearch<'a> {
     ) -> anyhow::Result<Option<ProposedBranch>> {
         let incident = history.incident;
         let branch = branch_name(&incident.id, incident.stage);
-        let Some(tip) = self.branches.open_tips.get(&branch) else {
+        let Some(open) = self.open_branches.get(branch.as_str()) else {
             return Ok(None);
         };
         let Some(merge) = history.find_addition()? else {
@@ -193,11 +201,7 @@ impl<'a> IncidentSearch<'a> {
         };
 
         let root = RepoPath::parse(&incident.cluster.root)?;
-        let changed_paths = self.repository.changed_paths(&self.base.commit, tip)?;
-        let changes_root = changed_paths
-            .iter()
-            .any(|path| RepoPath::parse(path).is_ok_and(|path| path.is_in(&root)));
-        if !changes_root || !self.repository.is_ancestor(&merge, tip)? {
+        if !open.changes_folder(&root)? || !open.contains(&merge)? {
             return Ok(None);
         }
 
@@ -205,13 +209,14 @@ impl<'a> IncidentSearch<'a> {
     }
 
     fn proposed_branch(&self, name: &str, stage: Stage) -> anyhow::Result<ProposedBranch> {
-        let tip = self.branches.open_tips[name].clone();
+        let open = &self.open_branches[name];
+        let tip = open.tip.clone();
         let age = self.now.duration_since(self.repository.commit_time(&tip)?);
 
         Ok(ProposedBranch {
             stage,
             name: name.to_owned(),
-            revision: self.repository.branch_name_at(name, &tip)?,
+            revision: open.revision()?.clone(),
             tip,
             stale_for: (age > ABANDONED_AFTER).then_some(age),
             is_pull_request_closed: false,

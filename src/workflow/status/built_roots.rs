@@ -13,7 +13,7 @@ use crate::git::{Base, Repository, Tree};
 use crate::kustomize::files::Entry;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::incident::Incident;
+use crate::model::incident::{Incident, IncidentCluster};
 use crate::model::path::RepoPath;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 use crate::workflow::errors::error_messages;
@@ -29,6 +29,9 @@ pub(super) struct BuiltRoots {
     pub(super) builder_notes: Vec<String>,
     /// The number of roots that have a cluster with this namespace and name.
     root_counts: BTreeMap<(String, String), usize>,
+    /// The position of a cluster among those of its root, by each id that an incident can have
+    /// recorded for it.
+    positions: BTreeMap<ClusterId, usize>,
 }
 
 impl BuiltRoots {
@@ -103,6 +106,12 @@ impl BuiltRoots {
             *self.root_counts.entry(name).or_default() += 1;
         }
 
+        for (position, cluster) in clusters.iter().enumerate() {
+            for id in IncidentCluster::matching_ids(&cluster.id) {
+                self.positions.entry(id).or_insert(position);
+            }
+        }
+
         self.clusters.insert(root, clusters);
     }
 
@@ -131,9 +140,7 @@ impl BuiltRoots {
 
     pub(super) fn cluster(&self, incident: &Incident) -> Option<&Cluster> {
         let clusters = self.clusters.get(&incident.cluster.root)?;
-        clusters
-            .iter()
-            .find(|cluster| incident.cluster.matches_id(&cluster.id))
+        clusters.get(*self.positions.get(&incident.cluster.id())?)
     }
 
     /// Returns the id of an incident's cluster as the base builds it, or else as the incident

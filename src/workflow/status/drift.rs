@@ -1,11 +1,13 @@
 //! Warnings about schedules and clusters that were added to the base branch during an incident, and
 //! about binlogs that have not followed a failback.
 
+use std::collections::BTreeMap;
+
 use super::built_roots::BuiltRoots;
-use crate::model::backup::Storage;
-use crate::model::cluster::Cluster;
+use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
+use crate::model::path::RepoPath;
 use crate::plan::{check_added_schedules, check_binlogs_away};
 use crate::report::IncidentGitState;
 use crate::workflow::RepositoryOptions;
@@ -20,6 +22,7 @@ pub(super) fn check_additions(
     repository: &RepositoryOptions,
 ) -> Vec<Finding> {
     let mut findings = Vec::new();
+    let writers = index_writers(roots);
     let merged_records = records
         .iter()
         .filter(|record| record.is_active() || record.state == IncidentGitState::Superseded);
@@ -28,18 +31,19 @@ pub(super) fn check_additions(
         let Some(cluster) = roots.cluster(incident) else {
             continue;
         };
-        let mut cluster_incidents = merged_incidents
-            .get(&incident.cluster.group_key())
+        let cluster_incidents: Vec<Incident> = merged_incidents
+            .of(&incident.cluster)
+            .into_iter()
+            .filter(|other| other.cluster.matches_id(&cluster.id))
             .cloned()
-            .unwrap_or_default();
-        cluster_incidents.retain(|other| other.cluster.matches_id(&cluster.id));
+            .collect();
 
         for mut finding in check_added_schedules(incident, &cluster.backup, &cluster_incidents) {
             finding.hint = finding.hint.map(|hint| repository.apply_to_hint(hint));
             findings.push(finding);
         }
         findings.extend(check_binlogs_away(incident, &cluster.backup));
-        findings.extend(check_shared_location(incident, cluster, roots));
+        findings.extend(check_shared_location(incident, cluster, &writers));
     }
 
     findings
@@ -52,28 +56,25 @@ pub(super) fn check_additions(
 fn check_shared_location(
     incident: &Incident,
     cluster: &Cluster,
-    roots: &BuiltRoots,
+    writers: &Writers<'_>,
 ) -> Option<Finding> {
     if !incident.writes_to_target() {
         return None;
     }
 
-    let clusters = roots.clusters.get(&incident.cluster.root)?;
-    let mut with_same_name = clusters
+    let destination = &incident.destination;
+    let new_storages = destination
+        .storages
         .iter()
-        .filter(|other| other.id.name == cluster.id.name && other.id != cluster.id);
-    let conflicting = with_same_name.find(|other| {
-        let mut new_storages = incident
-            .destination
-            .storages
-            .iter()
-            .chain([&incident.destination.binlog_storage]);
-        new_storages.any(|name| other.backup.uses(name) && has_same_location(cluster, other, name))
-    })?;
+        .chain([&destination.binlog_storage]);
+    let conflicting = new_storages
+        .filter_map(|name| writers.get(&StorageKey::new(cluster, name)?))
+        .flatten()
+        .find(|other| ***other != cluster.id)?;
 
     let message = format!(
         "`{}` and `{}` write to the same folder of `{}` and can overwrite each other",
-        cluster.id, conflicting.id, incident.destination.target
+        cluster.id, conflicting, incident.destination.target
     );
     let hint = format!(
         "narrow the `target` of the patch of incident `{}` so that it selects one cluster",
@@ -82,14 +83,38 @@ fn check_shared_location(
     Some(Finding::warn("place-shared", message).hint(hint))
 }
 
-/// Returns whether both clusters have the named storage, at the same known location.
-fn has_same_location(first: &Cluster, second: &Cluster, storage_name: &str) -> bool {
-    let location = |cluster: &Cluster| {
-        cluster
-            .backup
-            .storages
-            .get(storage_name)
-            .and_then(Storage::location)
-    };
-    location(first).is_some() && location(first) == location(second)
+/// The clusters that write to each storage.
+type Writers<'a> = BTreeMap<StorageKey<'a>, Vec<&'a ClusterId>>;
+
+/// Is equal for the storages that one patch has added to clusters with the same root and name.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct StorageKey<'a> {
+    root: &'a RepoPath,
+    cluster_name: &'a str,
+    storage_name: &'a str,
+    location: String,
+}
+
+impl<'a> StorageKey<'a> {
+    /// Returns `None` if the cluster has no such storage with a known location.
+    fn new(cluster: &'a Cluster, storage_name: &'a str) -> Option<Self> {
+        Some(Self {
+            root: &cluster.id.root,
+            cluster_name: &cluster.id.name,
+            storage_name,
+            location: cluster.backup.storages.get(storage_name)?.location()?,
+        })
+    }
+}
+
+fn index_writers(roots: &BuiltRoots) -> Writers<'_> {
+    let mut writers = Writers::new();
+    for cluster in roots.clusters.values().flatten() {
+        let names = cluster.backup.storages.keys();
+        let in_use = names.filter(|name| cluster.backup.uses(name));
+        for key in in_use.filter_map(|name| StorageKey::new(cluster, name)) {
+            writers.entry(key).or_default().push(&cluster.id);
+        }
+    }
+    writers
 }

@@ -46,11 +46,9 @@ impl StatusSources<'_> {
         let cluster = incident.map(|incident| self.roots.cluster_display_name(incident));
         let opened_at = incident.and_then(|incident| incident.opened_at.parse::<Timestamp>().ok());
 
-        let merged_incidents: Vec<&Incident> = incident
-            .and_then(|incident| self.merged_incidents.get(&incident.cluster.group_key()))
-            .into_iter()
-            .flatten()
-            .collect();
+        let merged_incidents = incident
+            .map(|incident| self.merged_incidents.of(&incident.cluster))
+            .unwrap_or_default();
         // A failback can name an earlier incident, which may have more clusters than this one.
         let first_incident = incident.map(|incident| first_in_chain(incident, &merged_incidents));
         let needs_cluster_flag = self.multi_cluster_ids.contains(&record.id)
@@ -131,7 +129,7 @@ impl StatusSources<'_> {
         };
         let is_filtered = !self.request.clusters.is_empty();
 
-        if is_filtered && self.merged_incidents.values().flatten().any(has_same_name) {
+        if is_filtered && self.merged_incidents.iter().any(has_same_name) {
             self.roots.cluster_id(incident).to_string()
         } else {
             self.roots.cluster_display_name(incident)
@@ -281,12 +279,9 @@ impl StatusSources<'_> {
     fn earlier_rename(&self, incident: &Incident, schedule: &str) -> Option<&str> {
         let previous = self
             .merged_incidents
-            .get(&incident.cluster.group_key())?
-            .iter()
-            .filter(|other| {
-                other.cluster.is_same_cluster(&incident.cluster)
-                    && other.opened_at < incident.opened_at
-            })
+            .of(&incident.cluster)
+            .into_iter()
+            .filter(|other| other.opened_at < incident.opened_at)
             .max_by_key(|other| &other.opened_at)?;
 
         previous

@@ -89,9 +89,14 @@ impl LiveClusters {
         keys: &KeyOptions,
         now: Timestamp,
     ) -> anyhow::Result<()> {
+        let mut incidents: BTreeMap<ClusterId, Vec<&Incident>> = BTreeMap::new();
+        for incident in records.iter().filter_map(|record| record.incident.as_ref()) {
+            let id = roots.cluster_id(incident);
+            incidents.entry(id).or_default().push(incident);
+        }
+
         let clusters: Vec<ClusterToCheck<'_>> = (self.clusters.iter())
             .filter_map(|(id, observation)| {
-                let incidents = records.iter().filter_map(|record| record.incident.as_ref());
                 let state = observation.state.as_ref().ok()?;
                 Some(ClusterToCheck {
                     id,
@@ -100,9 +105,7 @@ impl LiveClusters {
                     is_paused: state.is_paused,
                     spec: state.backup().ok()?,
                     backups: observation.backups.as_ref().ok()?,
-                    incidents: incidents
-                        .filter(|incident| roots.cluster_id(incident) == *id)
-                        .collect(),
+                    incidents: incidents.remove(id).unwrap_or_default(),
                 })
             })
             .collect();
