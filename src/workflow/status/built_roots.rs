@@ -32,6 +32,8 @@ pub(super) struct BuiltRoots {
     /// The position of a cluster among those of its root, by each id that an incident can have
     /// recorded for it.
     positions: BTreeMap<ClusterId, usize>,
+    /// The namespaces and names of the clusters in the roots that were not asked for.
+    other_names: BTreeSet<(String, String)>,
 }
 
 impl BuiltRoots {
@@ -83,6 +85,11 @@ impl BuiltRoots {
 
         let builder = request.build.create_builder();
         let discovered = BaseRoots::discover(repository, base);
+        if let Ok(roots) = &discovered {
+            // These builds are not part of the result, so the notes do not list them.
+            built.other_names = roots.list_names_outside(&paths, &builder.fork());
+        }
+
         for path in paths {
             match &discovered {
                 Ok(roots) => match roots.load_clusters(&path, request.restrictor, &builder) {
@@ -168,6 +175,16 @@ impl BuiltRoots {
             id.namespaced_name()
         }
     }
+
+    /// Returns the full name of an incident's cluster if any root of the base, with or without an
+    /// incident, has another cluster with its short name.
+    pub(super) fn qualified_name(&self, incident: &Incident) -> Option<String> {
+        let id = self.cluster_id(incident);
+        let full_name = id.to_string();
+        let is_ambiguous = self.other_names.contains(&namespace_and_name(&id))
+            || self.cluster_display_name(incident) == full_name;
+        is_ambiguous.then_some(full_name)
+    }
 }
 
 fn namespace_and_name(id: &ClusterId) -> (String, String) {
@@ -195,6 +212,26 @@ impl<'a> BaseRoots<'a> {
             remote_urls,
             roots,
         })
+    }
+
+    /// Returns the names of the clusters in all roots but `paths`. Skips a root that does not build.
+    fn list_names_outside(
+        &self,
+        paths: &BTreeSet<String>,
+        builder: &Builder,
+    ) -> BTreeSet<(String, String)> {
+        let others = self
+            .roots
+            .iter()
+            .filter(|root| !paths.contains(root.path.as_str()));
+        others
+            .filter_map(|root| {
+                self.load_clusters(root.path.as_str(), Some(Restrictor::None), builder)
+                    .ok()
+            })
+            .flatten()
+            .map(|cluster| namespace_and_name(&cluster.id))
+            .collect()
     }
 
     /// Builds one root and returns its clusters. There are none if its folder was deleted.

@@ -8,7 +8,8 @@ use jiff::Timestamp;
 use super::StatusRequest;
 use super::built_roots::BuiltRoots;
 use super::live::LiveClusters;
-use super::next::{CommandContext, StageEvidence};
+use super::next::{CommandContext, StageEvidence, find_step};
+use super::next_commands::StatusRow;
 use super::pull_requests::PullRequests;
 use crate::diagnose::clock::{self, ClockFacts, ReplacedSchedule};
 use crate::git::{Base, Repository};
@@ -38,14 +39,11 @@ pub(super) struct StatusSources<'a> {
 }
 
 impl StatusSources<'_> {
-    pub(super) fn incident_status(
+    pub(super) fn incident_status<'r>(
         &self,
-        record: &IncidentRecord,
-    ) -> anyhow::Result<IncidentStatus> {
+        record: &'r IncidentRecord,
+    ) -> anyhow::Result<StatusRow<'r>> {
         let incident = record.incident.as_ref();
-        let cluster = incident.map(|incident| self.roots.cluster_display_name(incident));
-        let opened_at = incident.and_then(|incident| incident.opened_at.parse::<Timestamp>().ok());
-
         let merged_incidents = incident
             .map(|incident| self.merged_incidents.of(&incident.cluster))
             .unwrap_or_default();
@@ -73,11 +71,40 @@ impl StatusSources<'_> {
         evidence.has_unusable_backup |=
             (clock.as_ref()).is_some_and(|report| report.clock.unusable_backup.is_some());
         let state = incident.map(|incident| self.lifecycle_state(incident));
+        let step = find_step(record, state, &evidence);
         let next = commands.suggest_next(record, state, &evidence);
+
+        let is_live = live.is_some();
+        let mut status = IncidentStatus {
+            clock,
+            next: next.map(Into::into),
+            live,
+            ..self.git_status(record)?
+        };
+        let mut proposal = None;
+        if let (Some(incident), Some(state), Some(step)) = (incident, state, step) {
+            status.waiting_for = commands.describe_wait(incident, step, &evidence);
+            status.notes = commands.list_notes(incident, state, step, is_live);
+            proposal = commands.find_proposal(incident, step, &evidence);
+        }
+
+        Ok(StatusRow {
+            record,
+            status,
+            step,
+            proposal,
+        })
+    }
+
+    /// Returns the fields that come from Git and the forge.
+    fn git_status(&self, record: &IncidentRecord) -> anyhow::Result<IncidentStatus> {
+        let incident = record.incident.as_ref();
+        let opened_at = incident.and_then(|incident| incident.opened_at.parse::<Timestamp>().ok());
 
         Ok(IncidentStatus {
             incident: record.id.clone(),
-            cluster,
+            cluster: incident.map(|incident| self.roots.cluster_display_name(incident)),
+            qualified_cluster: incident.and_then(|incident| self.roots.qualified_name(incident)),
             action: incident.map(|incident| incident.action),
             git_state: record.state,
             state_description: redact::redact_url_credentials(&record.message),
@@ -111,9 +138,11 @@ impl StatusSources<'_> {
                 .transpose()?,
             pull_request: self.pull_requests.to_report(&record.branch()),
             superseded_by: record.superseded_by.clone(),
-            clock,
-            next: next.map(Into::into),
-            live,
+            clock: None,
+            next: None,
+            live: None,
+            waiting_for: None,
+            notes: Vec::new(),
         })
     }
 
@@ -163,7 +192,9 @@ impl StatusSources<'_> {
             &record.folder,
             incident,
         )?;
-        let Some((mut status, evidence)) = self.live.to_report(incident, &self.roots, &bounds)
+        let first = first_in_chain(incident, &commands.merged_incidents);
+        let Some((mut status, evidence)) =
+            self.live.to_report(incident, first, &self.roots, &bounds)
         else {
             return Ok(None);
         };

@@ -23,6 +23,7 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident};
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
+use crate::plan::failback_proof_storages;
 use crate::report::{LiveBackup, LiveStatus};
 use crate::suggestion::{Arguments, placeholder};
 use crate::verify::{self, ProofCriteria};
@@ -149,6 +150,13 @@ impl LiveClusters {
 
         Arguments::new()
             .optional_flag("--context", context)
+            .append(&self.requested_flags().without(&["--context"]))
+    }
+
+    /// Returns `--context` and `--kubeconfig` as the request has them.
+    pub(super) fn requested_flags(&self) -> Arguments {
+        Arguments::new()
+            .optional_flag("--context", self.access.context.as_deref())
             .optional_flag(
                 "--kubeconfig",
                 self.access.kubeconfig.as_deref().map(Path::display),
@@ -156,10 +164,11 @@ impl LiveClusters {
     }
 
     /// Describes the live state of an incident's cluster, and what its Backups show. Returns
-    /// `None` if no read was attempted.
+    /// `None` if no read was attempted. `first` is the incident whose failback ends this one.
     pub(super) fn to_report(
         &self,
         incident: &Incident,
+        first: &Incident,
         roots: &BuiltRoots,
         bounds: &BackupBounds,
     ) -> Option<(LiveStatus, StageEvidence)> {
@@ -206,6 +215,12 @@ impl LiveClusters {
             damaged_original_storage: newest_on_original
                 .filter(|backup| checked.is_damaged(&backup.meta.name))
                 .map(|backup| backup.storage.clone()),
+            has_backup_on_original_storage: declared.is_some_and(|cluster| {
+                let storages = failback_proof_storages(first, &cluster.backup);
+                let criteria = proof_criteria(incident, cluster, &storages, bounds);
+                (backups.iter())
+                    .any(|backup| criteria.is_met_by(backup) || criteria.is_met_on_volume(backup))
+            }),
         };
 
         let status = LiveStatus {
@@ -283,15 +298,7 @@ fn find_confirming_backup<'a>(
     bounds: &BackupBounds,
 ) -> Option<&'a BackupObject> {
     let storages = incident.destination_storages();
-    let criteria = ProofCriteria {
-        incident: &incident.id,
-        cluster: &incident.cluster.name,
-        storages: &storages,
-        merged_at: bounds.merged_at,
-        change_digest: &bounds.change_digest,
-        spec: &cluster.backup,
-        settings: incident.settings_in_use(),
-    };
+    let criteria = proof_criteria(incident, cluster, &storages, bounds);
 
     let is_on_buffer = incident.action == Action::Buffer && incident.writes_to_target();
     backups
@@ -300,6 +307,23 @@ fn find_confirming_backup<'a>(
             criteria.is_met_by(backup) || (is_on_buffer && criteria.is_met_on_volume(backup))
         })
         .copied()
+}
+
+fn proof_criteria<'a>(
+    incident: &'a Incident,
+    cluster: &'a Cluster,
+    storages: &'a [String],
+    bounds: &'a BackupBounds,
+) -> ProofCriteria<'a> {
+    ProofCriteria {
+        incident: &incident.id,
+        cluster: &incident.cluster.name,
+        storages,
+        merged_at: bounds.merged_at,
+        change_digest: &bounds.change_digest,
+        spec: &cluster.backup,
+        settings: incident.settings_in_use(),
+    }
 }
 
 fn describe_backup(backup: &BackupObject) -> LiveBackup {

@@ -7,6 +7,7 @@
 //! If one part cannot be read, the report still has the others, and a failure is returned beside
 //! it.
 
+mod advice;
 mod built_roots;
 mod drift;
 mod effect;
@@ -16,6 +17,7 @@ mod key_expiry;
 mod kustomizations;
 mod live;
 mod next;
+mod next_commands;
 mod overview;
 mod pull_requests;
 mod stored_backups;
@@ -139,16 +141,18 @@ pub(crate) fn read_status(
         live,
     };
 
-    let incidents = records
+    let rows: Vec<_> = records
         .iter()
         .map(|record| sources.incident_status(record))
         .collect::<anyhow::Result<_>>()?;
+    let next_commands = sources.list_next_commands(&rows);
     let report = StatusReport {
         base: sources.base.name,
         commit: sources.base.commit.id,
         live_source: sources.live.servers,
         read_at: now.to_string(),
-        incidents,
+        incidents: rows.into_iter().map(|row| row.status).collect(),
+        next_commands,
         hidden_incident_count: filtered.hidden_incident_count,
         findings: findings.iter().map(FindingReport::new).collect(),
     };

@@ -31,6 +31,8 @@ pub(super) struct StageEvidence {
     pub(super) has_unusable_backup: bool,
     /// The storage that the incident left, if its newest backup is damaged.
     pub(super) damaged_original_storage: Option<String>,
+    /// Whether a backup since the merge shows that the storage of a failback works again.
+    pub(super) has_backup_on_original_storage: bool,
 }
 
 impl StageEvidence {
@@ -51,11 +53,9 @@ impl CommandContext<'_> {
         state: Option<IncidentState>,
         evidence: &StageEvidence,
     ) -> Option<SuggestedCommand> {
-        let (Some(incident), Some(state), Some(rollout)) = (
-            &record.incident,
-            state,
-            rollout(record, evidence.summarize()),
-        ) else {
+        let (Some(incident), Some(state), Some(step)) =
+            (&record.incident, state, find_step(record, state, evidence))
+        else {
             // The incident file is unreadable.
             return Some(
                 self.repository
@@ -87,7 +87,7 @@ impl CommandContext<'_> {
                 .append(&self.keys.file_flags(&current_storages))
         };
 
-        let command = match lifecycle::next_step(state, rollout) {
+        let command = match step {
             NextStep::Review => SuggestedCommand::leeward(Preview)
                 .flag("--head", &record.proposed.as_ref()?.revision),
             NextStep::TakeTestBackup => verify().switch("--test-backup"),
@@ -96,12 +96,7 @@ impl CommandContext<'_> {
                 .optional_flag("--confirmed-backup", evidence.confirmed_backup.as_ref()),
             NextStep::Propose(stage) => propose(stage),
             NextStep::AwaitOriginalStorage if evidence.damaged_original_storage.is_some() => {
-                // A file that names no storage has the keys of another server.
-                for_incident(Verify)
-                    .optional_flag("--secrets", reads_secrets.then_some("values"))
-                    .append(&self.keys.named_file_flags(&incident.affected.storages))
-                    .switch("--test-backup")
-                    .optional_flag("--storage", evidence.damaged_original_storage.as_ref())
+                self.test_original_storage(incident, evidence.damaged_original_storage.as_ref()?)
             }
             // `propose` checks the original storage and refuses until a backup has succeeded there.
             NextStep::AwaitOriginalStorage => {
@@ -144,10 +139,53 @@ impl CommandContext<'_> {
         Some(self.repository.apply_to(command).append(&self.access_flags))
     }
 
+    /// Returns the incident and the stage that the command for `step` proposes.
+    pub(super) fn find_proposal(
+        &self,
+        incident: &Incident,
+        step: NextStep,
+        evidence: &StageEvidence,
+    ) -> Option<(String, Stage)> {
+        match step {
+            NextStep::Propose(stage) => Some((incident.id.clone(), stage)),
+            NextStep::AwaitOriginalStorage if evidence.damaged_original_storage.is_none() => {
+                let first = lifecycle::first_in_chain(incident, &self.merged_incidents);
+                Some((first.id.clone(), Stage::Failback))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the command that takes a test backup on a storage that the backups have left.
+    pub(super) fn test_original_storage(
+        &self,
+        incident: &Incident,
+        storage: &str,
+    ) -> SuggestedCommand {
+        // A file that names no storage has the keys of another server.
+        SuggestedCommand::leeward(Verify)
+            .flag("--incident", &incident.id)
+            .optional_flag("--cluster", self.cluster)
+            .optional_flag("--secrets", self.keys.reads_secrets.then_some("values"))
+            .append(&self.keys.named_file_flags(&incident.affected.storages))
+            .switch("--test-backup")
+            .flag("--storage", storage)
+    }
+
     pub(super) fn list_backups(&self, cluster: &str) -> SuggestedCommand {
         let command = SuggestedCommand::leeward(Backups).flag("--cluster", cluster);
         self.repository.apply_to(command).append(&self.access_flags)
     }
+}
+
+/// Returns the next step of an incident, or `None` if its file is unreadable.
+pub(super) fn find_step(
+    record: &IncidentRecord,
+    state: Option<IncidentState>,
+    evidence: &StageEvidence,
+) -> Option<NextStep> {
+    let rollout = rollout(record, evidence.summarize())?;
+    Some(lifecycle::next_step(state?, rollout))
 }
 
 /// Returns how far the incident's change is deployed, or `None` if the incident file is unreadable.

@@ -520,7 +520,9 @@ fn distinguishes_an_unknown_cluster_from_one_without_incidents() {
 
     assert_eq!(
         run.stdout,
-        format!("No such open incident in main {head} or on a branch of leeward. Others: 1\n")
+        format!(
+            "No open incident in main {head} or on a branch of leeward matches. The flags hide 1 incident.\n"
+        )
     );
 
     // The error mentions a folder that does not build, because the cluster might be in it.

@@ -4,6 +4,7 @@ mod cleanup;
 mod fixture;
 mod from_git;
 mod live;
+mod next_commands;
 mod reverted;
 mod stored_backups;
 mod unreadable;

@@ -45,8 +45,8 @@ pub use preview::{PreviewReport, PreviewSummary};
 pub use pull::{ClusterFollowUp, FollowUp, pull_body, pull_title};
 pub use revision::NamedCommit;
 pub use status::{
-    IncidentGitState, IncidentStatus, LiveBackup, LiveStatus, ProposalStatus, PullRequestStatus,
-    StatusReport,
+    Advice, IncidentGitState, IncidentStatus, LiveBackup, LiveStatus, ProposalStatus,
+    PullRequestStatus, StatusReport,
 };
 pub use styled::{Style, StyledText};
 pub use verdict::{CheckedBackup, VerdictReport, VerifiedCluster, parse_verdict};

@@ -1,5 +1,6 @@
 //! Formats counts and lists for messages.
 
+use std::collections::BTreeMap;
 use std::fmt::Display;
 
 /// The longest list of names that is printed in full.
@@ -52,6 +53,23 @@ pub(super) fn group_by_key<K: PartialEq, V>(
             Some((_, values)) => values.push(value),
             None => groups.push((key, vec![value])),
         }
+    }
+
+    groups
+}
+
+/// Like [`group_by_key`], but fast even if there are many keys.
+pub(super) fn group_by_ordered_key<K: Ord + Clone, V>(
+    pairs: impl IntoIterator<Item = (K, V)>,
+) -> Vec<(K, Vec<V>)> {
+    let mut groups: Vec<(K, Vec<V>)> = Vec::new();
+    let mut positions = BTreeMap::new();
+    for (key, value) in pairs {
+        let position = *positions.entry(key).or_insert_with_key(|key| {
+            groups.push((key.clone(), Vec::new()));
+            groups.len() - 1
+        });
+        groups[position].1.push(value);
     }
 
     groups

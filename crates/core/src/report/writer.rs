@@ -10,7 +10,7 @@
 //! All text is escaped, so names from a repository cannot control the terminal.
 
 use super::escape::escaped;
-use super::phrases::{abbreviate_list, group_by_key};
+use super::phrases::{abbreviate_list, group_by_ordered_key};
 use super::{Style, StyledText};
 use crate::redact;
 use crate::suggestion::Hint;
@@ -160,7 +160,7 @@ impl TextWriter {
         messages: impl IntoIterator<Item = (String, String)>,
     ) {
         for (message, names) in
-            group_by_key(messages.into_iter().map(|(name, message)| (message, name)))
+            group_by_ordered_key(messages.into_iter().map(|(name, message)| (message, name)))
         {
             if !message.is_empty() {
                 self.sentence(&format!("  {}: {message}", abbreviate_list(&names)));

@@ -43,7 +43,7 @@ fn a_repair_is_paused_resumed_and_written_into_the_manifests() {
     assert_state(&sites, "eu-1", false);
     let status = run(&sites, "status").stdout;
     assert!(
-        status.contains("old +1: s3.region, pitr.timeoutSeconds"),
+        status.contains("old and 1 more: s3.region, pitr.timeoutSeconds"),
         "{status}"
     );
     assert_fails(

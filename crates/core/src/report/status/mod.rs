@@ -12,7 +12,8 @@ use super::clock::ClockReport;
 use super::finding::FindingReport;
 use super::{Report, StyledText, next_step};
 use crate::model::incident::{Action, Stage};
-use crate::suggestion::Hint;
+use crate::redact;
+use crate::suggestion::{Hint, SuggestedCommand};
 
 /// The open incidents of a repository.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -29,6 +30,10 @@ pub struct StatusReport {
     pub read_at: String,
     /// One entry for each incident and cluster, the oldest first.
     pub incidents: Vec<IncidentStatus>,
+    /// The commands to run now. Clusters that are ready for the same stage share one, because they
+    /// share its branch.
+    #[serde(default)]
+    pub next_commands: Vec<Hint>,
     /// How many more incidents the flags left out.
     #[serde(rename = "left_out")]
     pub hidden_incident_count: usize,
@@ -75,6 +80,10 @@ pub struct IncidentStatus {
     /// The cluster: `namespace/name`, with its root in front if that is not unique; null if its
     /// file cannot be read.
     pub cluster: Option<String>,
+    /// The cluster as `ROOT:NAMESPACE/NAME`, if another root has one with the same namespace and
+    /// name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub qualified_cluster: Option<String>,
     /// The kind of recovery.
     pub action: Option<Action>,
     /// Its state in Git.
@@ -115,7 +124,13 @@ pub struct IncidentStatus {
     pub live: Option<LiveStatus>,
     /// The data at risk and the time that is left.
     pub clock: Option<ClockReport>,
-    /// The next command.
+    /// What has to happen before the next command can succeed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waiting_for: Option<Advice>,
+    /// Steps that the next command does not cover.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<Advice>,
+    /// The next command for this cluster alone.
     #[serde(
         flatten,
         serialize_with = "next_step::serialize",
@@ -123,6 +138,25 @@ pub struct IncidentStatus {
     )]
     #[schemars(with = "next_step::Next")]
     pub next: Option<Hint>,
+}
+
+/// An explanation, with a command that acts on it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Advice {
+    /// The explanation.
+    pub message: String,
+    /// The command, if there is one.
+    pub hint: Option<Hint>,
+}
+
+impl Advice {
+    pub fn new(message: String, command: Option<SuggestedCommand>) -> Self {
+        let hint = command.map(Hint::from);
+        Self {
+            message,
+            hint: hint.map(|hint| hint.redacted(redact::redact_url_credentials)),
+        }
+    }
 }
 
 /// A branch that is not in the base.
@@ -241,20 +275,26 @@ impl IncidentStatus {
             .join(", ")
     }
 
-    /// Returns, for example, `minio-a +1 → minio-b`, where `+1` counts the other storages on the
-    /// same endpoint.
+    /// Returns the cluster's name, with its root if the name alone is ambiguous.
+    fn cluster_name(&self) -> Option<&str> {
+        (self.qualified_cluster.as_deref()).or(self.cluster.as_deref())
+    }
+
+    /// Returns, for example, `minio-a and 1 more → minio-b`.
     fn describe_route(&self) -> String {
-        let more = match self.failed_storages.len() {
-            0 | 1 => String::new(),
-            count => format!(" +{}", count - 1),
+        let from = match self.failed_storages.as_slice() {
+            [] => "-".to_owned(),
+            [only] => only.clone(),
+            [first, others @ ..] => format!("{first} and {} more", others.len()),
         };
-        let from = format!(
-            "{}{more}",
-            self.failed_storages.first().map_or("-", String::as_str)
-        );
+        let is_failback = self.stage == Some(Stage::Failback);
 
         match (self.action, self.target.as_str()) {
             (None, _) => "-".to_owned(),
+            (Some(Action::Rotate), _) if is_failback => format!("{from}: old keys"),
+            (Some(Action::Repair), _) if is_failback => format!("{from}: old settings"),
+            // A later incident may have moved the backups on, so they need not come from `target`.
+            _ if is_failback => format!("back to {from}"),
             (Some(Action::Rotate), "") => format!("{from}: new keys"),
             (Some(Action::Rotate), to) => format!("{from}: keys of {to}"),
             (Some(Action::Repair), _) => format!("{from}: {}", self.settings.join(", ")),

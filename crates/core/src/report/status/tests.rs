@@ -23,6 +23,7 @@ fn report() -> StatusReport {
              "stage": null, "stages": 1, "cause": "", "opened_at": null, "age_seconds": null, "from": [], "endpoint": "",
              "to": "", "proposed": null, "pull_request": null, "superseded_by": null, "live": null, "clock": null,
              "next": null}],
+        "next_commands": ["leeward preview --head leeward/minio-a-1122/resume"],
         "findings": [{"id": "branch-unreadable", "level": "warn", "fact": "a | b", "hint": "git fetch"}],
     }))
     .unwrap()
@@ -39,6 +40,7 @@ fn says_when_no_incident_is_open() {
     let none = StatusReport {
         incidents: Vec::new(),
         findings: Vec::new(),
+        next_commands: Vec::new(),
         ..report()
     };
     assert_eq!(
@@ -82,4 +84,32 @@ fn describes_the_stage_and_the_route_of_failovers_and_rotations() {
             "minio-a: keys of keys-2".to_owned()
         )
     );
+}
+
+#[test]
+fn the_route_of_a_failback_leads_back_to_the_original_storage() {
+    let mut line = report().incidents.remove(0);
+    line.stage = Some(Stage::Failback);
+    line.failed_storages.push("minio-a-binlogs".to_owned());
+
+    for (action, route) in [
+        (Action::Buffer, "back to minio-a and 1 more"),
+        (Action::Rotate, "minio-a and 1 more: old keys"),
+        (Action::Repair, "minio-a and 1 more: old settings"),
+    ] {
+        line.action = Some(action);
+        assert_eq!(line.describe_route(), route);
+    }
+}
+
+#[test]
+fn only_many_clusters_share_a_row() {
+    let table = |count: usize| {
+        let mut report = report();
+        report.incidents = vec![report.incidents[0].clone(); count];
+        report.text(false)
+    };
+
+    assert_eq!(table(5).matches("minio-a → minio-b").count(), 5);
+    assert!(table(6).contains("minio-a-1122  6 clusters  minio-a → minio-b"));
 }

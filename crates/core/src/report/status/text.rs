@@ -2,13 +2,15 @@
 //!
 //! The report has one entry for each incident and cluster.
 
-use super::{IncidentGitState, IncidentStatus, LiveStatus, StatusReport};
+use std::collections::BTreeSet;
+
+use super::{Advice, IncidentGitState, IncidentStatus, LiveStatus, StatusReport};
 use crate::report::StyledText;
 use crate::report::clock::{self, format_duration};
 use crate::report::finding::{FindingReport, WHOLE_RUN};
-use crate::report::phrases::{abbreviate_list, group_by_key};
+use crate::report::phrases::{abbreviate_list, group_by_ordered_key, pluralize};
 use crate::report::revision::abbreviate_commit;
-use crate::report::writer::TextWriter;
+use crate::report::writer::{INDENT, TextWriter};
 
 const HEADERS: [&str; 6] = [
     "INCIDENT",
@@ -22,9 +24,11 @@ const CLUSTER_COLUMN: usize = 1;
 
 /// The most commands that the short output lists.
 const MAX_COMMANDS: usize = 3;
+/// More clusters than this share a row of the table if they differ in nothing else.
+const MAX_SEPARATE_ROWS: usize = 5;
 
 const AHEAD_OF_GIT: &str =
-    "the cluster has the change and Git does not: merge it before the controller goes on";
+    "the cluster has the change and Git does not: merge it before you resume the controller";
 
 pub(super) fn render(report: &StatusReport, with_details: bool) -> StyledText {
     let mut writer = TextWriter::default();
@@ -34,7 +38,8 @@ pub(super) fn render(report: &StatusReport, with_details: bool) -> StyledText {
         writer.line(&match report.hidden_incident_count {
             0 => format!("No open incident in {base} {commit} or on a branch of leeward."),
             hidden_count => format!(
-                "No such open incident in {base} {commit} or on a branch of leeward. Others: {hidden_count}"
+                "No open incident in {base} {commit} or on a branch of leeward matches. The flags hide {}.",
+                pluralize(hidden_count, "incident", "incidents")
             ),
         });
     } else {
@@ -47,6 +52,12 @@ pub(super) fn render(report: &StatusReport, with_details: bool) -> StyledText {
             .iter()
             .for_each(|entry| write_details(&mut writer, entry));
         writer.findings(report.findings.iter().cloned());
+
+        // The commands that several clusters share are in no entry.
+        let entries = report.incidents.iter();
+        let listed: BTreeSet<_> = entries.filter_map(|entry| entry.next.as_ref()).collect();
+        let commands = report.next_commands.iter();
+        writer.next_commands(commands.filter(|command| !listed.contains(command)));
     } else {
         write_summary(&mut writer, report);
     }
@@ -55,12 +66,7 @@ pub(super) fn render(report: &StatusReport, with_details: bool) -> StyledText {
 }
 
 fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
-    let name = |entry: &IncidentStatus| {
-        entry
-            .cluster
-            .clone()
-            .unwrap_or_else(|| entry.incident.clone())
-    };
+    let name = |entry: &IncidentStatus| entry.cluster_name().unwrap_or(&entry.incident).to_owned();
     let has_problem = |entry: &&IncidentStatus| {
         !matches!(
             entry.git_state,
@@ -92,7 +98,7 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
         let errors = entry.live.iter().flat_map(|live| &live.read_errors);
         errors.map(|message| {
             (
-                entry.cluster.as_deref().unwrap_or(WHOLE_RUN),
+                entry.cluster_name().unwrap_or(WHOLE_RUN),
                 FindingReport::read_error(message, None),
             )
         })
@@ -113,22 +119,54 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
         .filter_map(|entry| describe_old_backups(entry.live.as_ref()?));
     writer.unwrapped_rows("old", old_backup_rows.take(MAX_COMMANDS));
 
-    // Clusters of one incident often have the same command.
-    let mut next: Vec<_> = report
-        .incidents
-        .iter()
-        .filter_map(|entry| entry.next.as_ref())
-        .collect();
-    next.dedup();
-    let omitted_count = next.len().saturating_sub(MAX_COMMANDS);
-    writer.next_commands(next.into_iter().take(MAX_COMMANDS));
+    write_advice(writer, "note", &report.incidents, |entry| &entry.notes);
+    write_advice(writer, "waiting", &report.incidents, |entry| {
+        entry.waiting_for.as_slice()
+    });
+
+    let omitted_count = report.next_commands.len().saturating_sub(MAX_COMMANDS);
+    writer.next_commands(report.next_commands.iter().take(MAX_COMMANDS));
 
     if omitted_count > 0 {
         writer.line(&format!("  … and {omitted_count} more: --details"));
     }
 }
 
-/// Writes the table. Clusters of one incident that differ in nothing else are one row.
+/// Writes each distinct message once, with the commands of its first clusters.
+fn write_advice(
+    writer: &mut TextWriter,
+    label: &'static str,
+    entries: &[IncidentStatus],
+    select: impl Fn(&IncidentStatus) -> &[Advice],
+) {
+    let by_message = group_by_ordered_key(entries.iter().flat_map(|entry| {
+        let name = entry.cluster_name().unwrap_or(&entry.incident);
+        (select(entry).iter()).map(move |advice| (&advice.message, (name, &advice.hint)))
+    }));
+
+    for (message, clusters) in by_message {
+        let names: Vec<&str> = clusters.iter().map(|(name, _)| *name).collect();
+        if names.len() == entries.len() {
+            writer.rows(label, [message]);
+        } else {
+            writer.rows(label, [format!("{}: {message}", abbreviate_list(&names))]);
+        }
+
+        let mut hints: Vec<_> = clusters
+            .iter()
+            .filter_map(|(_, hint)| hint.as_ref())
+            .collect();
+        hints.dedup();
+        for hint in hints.iter().take(MAX_COMMANDS) {
+            writer.hint(INDENT, Some(hint));
+        }
+        if hints.len() > MAX_COMMANDS {
+            let omitted_count = hints.len() - MAX_COMMANDS;
+            writer.rows(label, [format!("… and {omitted_count} more: --details")]);
+        }
+    }
+}
+
 fn write_table(writer: &mut TextWriter, entries: &[IncidentStatus]) {
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     let shared_cells = |entry: &IncidentStatus| {
@@ -151,28 +189,31 @@ fn write_table(writer: &mut TextWriter, entries: &[IncidentStatus]) {
             or_dash(pull),
         ]
     };
-    let clusters_by_cells = group_by_key(
+    let clusters_by_cells = group_by_ordered_key(
         entries
             .iter()
-            .map(|entry| (shared_cells(entry), or_dash(entry.cluster.clone()))),
+            .map(|entry| (shared_cells(entry), entry.cluster_name().unwrap_or("-"))),
     );
 
     let mut rows = Vec::new();
-    for (mut cells, clusters) in clusters_by_cells {
-        let cluster_cell = match clusters.as_slice() {
-            [only] => only.clone(),
-            several => format!("{} clusters", several.len()),
+    for (cells, clusters) in clusters_by_cells {
+        let cluster_cells = if clusters.len() > MAX_SEPARATE_ROWS {
+            vec![format!("{} clusters", clusters.len())]
+        } else {
+            clusters.into_iter().map(str::to_owned).collect()
         };
-        cells.insert(CLUSTER_COLUMN, cluster_cell);
-        rows.push(cells);
+        for cluster_cell in cluster_cells {
+            let mut row = cells.clone();
+            row.insert(CLUSTER_COLUMN, cluster_cell);
+            rows.push(row);
+        }
     }
     writer.table(&HEADERS, rows);
 }
 
 fn write_details(writer: &mut TextWriter, entry: &IncidentStatus) {
     let cluster_suffix = entry
-        .cluster
-        .as_ref()
+        .cluster_name()
         .map(|cluster| format!(" of {cluster}"))
         .unwrap_or_default();
     writer.line("");
@@ -182,6 +223,9 @@ fn write_details(writer: &mut TextWriter, entry: &IncidentStatus) {
         "cause",
         Some(&entry.cause).filter(|cause| !cause.is_empty()),
     );
+    if entry.failed_storages.len() > 1 {
+        writer.rows("storages", [entry.failed_storages.join(", ")]);
+    }
     let compare_url = entry
         .proposed
         .as_ref()
@@ -196,6 +240,12 @@ fn write_details(writer: &mut TextWriter, entry: &IncidentStatus) {
     writer.rows("live", entry.live.iter().flat_map(describe_live_state));
     writer.unwrapped_rows("old", entry.live.as_ref().and_then(describe_old_backups));
     writer.rows("clock", entry.clock.iter().flat_map(clock::detail_lines));
+
+    let notes = entry.notes.iter().map(|note| ("note", note));
+    for (label, advice) in notes.chain(entry.waiting_for.iter().map(|wait| ("waiting", wait))) {
+        writer.rows(label, [&advice.message]);
+        writer.hint(INDENT, advice.hint.as_ref());
+    }
 
     writer.unwrapped_rows("next", entry.next.as_ref().map(ToString::to_string));
 }
