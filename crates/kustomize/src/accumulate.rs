@@ -75,7 +75,7 @@ impl Accumulated {
     /// Adds the result of a base.
     fn add_base(&mut self, base: Self, budget: &NodeBudget<'_>) -> Result<()> {
         self.collection
-            .append(base.collection.objects, budget.limits.objects)?;
+            .append(base.collection.into_objects(), budget.limits.objects)?;
         if let Some(incoming) = base.configuration {
             self.merge_configuration(&incoming, budget)?;
         }
@@ -151,8 +151,6 @@ impl Accumulator<'_> {
     /// Runs all steps of a kustomization.
     pub(super) fn run(&self, target: &BuildTarget, accumulated: &mut Accumulated) -> Result<()> {
         let kustomization = &target.kustomization;
-        // A component inherits objects that an earlier component may have renamed or deleted.
-        accumulated.collection.rebuild_index();
         for path in kustomization.resources.iter().chain(&kustomization.bases) {
             self.add_resource(target, path, accumulated)?;
         }

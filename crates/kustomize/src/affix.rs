@@ -30,7 +30,7 @@ pub(super) fn add_affix(
         Affix::Prefix => PREFIXES,
         Affix::Suffix => SUFFIXES,
     };
-    for object in &mut collection.objects {
+    for object in collection.objects_mut() {
         // kustomize never adds a prefix or suffix to these three kinds.
         let original_gvk = object.original_id().gvk;
         let is_api_service =

@@ -48,7 +48,7 @@ pub(super) fn add_generated(
 ) -> Result<()> {
     let id = object.id();
     let must_be_new = behavior == Behavior::Create;
-    match collection.find_indexed_by_id(&id).as_slice() {
+    match collection.find_all_by_id(&id).as_slice() {
         [] if must_be_new => collection.append(vec![object], max_objects),
         [] => Err(invalid(format!(
             "`{id}` is not there, so nothing can be merged or replaced"
@@ -56,8 +56,7 @@ pub(super) fn add_generated(
         [_] if must_be_new => Err(invalid(format!(
             "`{id}` is there: `behavior` must be merge or replace"
         ))),
-        [index] => {
-            let old = &mut collection.objects[*index];
+        [index] => collection.edit(*index, |old| {
             inherit_metadata(&mut object, old)?;
             if behavior == Behavior::Merge {
                 inherit_data(&mut object, old, versions);
@@ -71,7 +70,7 @@ pub(super) fn add_generated(
             object.variables = std::mem::take(&mut old.variables);
             *old = object;
             Ok(())
-        }
+        }),
         _ => Err(invalid(format!("several objects may be meant by `{id}`"))),
     }
 }

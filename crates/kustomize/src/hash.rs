@@ -21,7 +21,7 @@ const ALPHABET: &[u8; 16] = b"gh2k456789mbcdtf";
 
 /// Adds the suffix to every object that its generator marked for one.
 pub(super) fn add_suffixes(collection: &mut ObjectCollection) -> Result<()> {
-    for object in &mut collection.objects {
+    for object in collection.objects_mut() {
         if object.annotation(NEEDS_HASH) == Some(ENABLED) {
             let name = format!("{}-{}", object.name(), compute_suffix(object)?);
             object.store_previous_id()?;

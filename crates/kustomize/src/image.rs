@@ -67,7 +67,7 @@ pub(super) fn set_images(
 
     let mut set = |node: &mut Node| set_image(node, image, &is_match);
     let mut targets: Vec<_> = collection
-        .objects
+        .objects_mut()
         .iter_mut()
         .filter(|object| object.kind() != "CustomResourceDefinition")
         .collect();

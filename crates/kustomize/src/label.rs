@@ -92,7 +92,7 @@ impl LabelEntry {
         }
         // Without claim templates, the version does not matter and must not be recorded as if it
         // did.
-        if !collection.objects.iter().any(has_claim_templates) {
+        if !collection.objects().iter().any(has_claim_templates) {
             return true;
         }
 
@@ -116,7 +116,11 @@ pub(super) fn add_entries(
     specs: &[FieldSpec],
     shared_ids: &SharedIdSource,
 ) -> Result<()> {
-    for object in &mut collection.objects {
+    if pairs.is_empty() {
+        return Ok(());
+    }
+
+    for object in collection.objects_mut() {
         for (key, value) in pairs {
             let gvk = object.gvk();
             // kustomize puts the same node into all these maps, so a later write to one of them

@@ -51,6 +51,7 @@ mod generator_data;
 mod hash;
 mod id;
 mod image;
+mod index;
 mod json;
 mod json_patch;
 mod key_order;
@@ -181,7 +182,7 @@ fn run_build(
         .run(&target, &mut accumulated)
         .and_then(|()| finish(&accumulator, &target, &mut accumulated))
         .map_err(|error| error.in_file(&target.file))?;
-    let mut objects = accumulated.collection.objects;
+    let mut objects = accumulated.collection.into_objects();
     let text = emit_objects(&mut objects, options.limits.total_bytes)?;
 
     Ok(Built {
@@ -213,11 +214,11 @@ fn finish(
     )?;
 
     collection
-        .objects
+        .objects()
         .iter()
         .try_for_each(|object| resource_file::check_metadata(&object.node))?;
     // Objects marked as local configuration are only input for the build, so they are not printed.
-    collection.objects.retain(|object| {
+    collection.objects_mut().retain(|object| {
         object
             .annotation("config.kubernetes.io/local-config")
             .is_none_or(|value| value == "false")

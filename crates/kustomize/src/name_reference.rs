@@ -43,7 +43,7 @@ pub(super) fn update_references(
     references: &[NameReference],
 ) -> Result<()> {
     let index = CandidateIndex::new(collection);
-    for (referrer, object) in index.all.iter().zip(&mut collection.objects) {
+    for (referrer, object) in index.all.iter().zip(collection.objects_mut()) {
         let original_gvk = &referrer.original().gvk;
         let subject_namespaces = service_account_namespaces(object)?;
         let role_ref_gvk = role_ref_kind(&object.node);
@@ -86,7 +86,7 @@ impl ReferenceCandidate {
 impl CandidateIndex {
     fn new(collection: &ObjectCollection) -> Self {
         let mut index = Self::default();
-        for (position, object) in collection.objects.iter().enumerate() {
+        for (position, object) in collection.objects().iter().enumerate() {
             let mut previous = object.all_ids();
             // The last id is the current one.
             previous.pop();

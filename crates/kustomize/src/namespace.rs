@@ -16,7 +16,7 @@ pub(super) fn set_namespace(
     if namespace.is_empty() {
         return Ok(());
     }
-    for object in &mut collection.objects {
+    for object in collection.objects_mut() {
         object.store_previous_id()?;
         set_object_namespace(object, namespace, specs)?;
     }

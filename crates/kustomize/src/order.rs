@@ -68,7 +68,7 @@ pub(super) fn sort(collection: &mut ObjectCollection, options: Option<&SortOptio
     let custom = options.and_then(|options| options.legacy_sort_options.as_ref());
     let custom = custom.map(|order| rank_kinds(&order.order_first, &order.order_last));
     let ranks = custom.as_ref().unwrap_or(&RANKS);
-    collection.objects.sort_by_cached_key(|object| {
+    collection.objects_mut().sort_by_cached_key(|object| {
         let name = format!(
             "{}|{}",
             or_placeholder(object.namespace(), "~X"),

@@ -5,7 +5,7 @@
 //!
 //! *Build annotations* are the internal annotations in which kustomize keeps state during a build.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
@@ -139,7 +139,7 @@ impl Accumulator<'_> {
         Ok(Box::new(move |collection| {
             let mut selected = selector.select(collection)?.into_iter();
             let patched = selected.try_for_each(|index| {
-                apply_json(&mut collection.objects[index], &json, &self.budget)
+                collection.edit(index, |object| apply_json(object, &json, &self.budget))
             });
             patched.map_err(|error| error.in_file(&source))
         }))
@@ -247,8 +247,10 @@ impl Accumulator<'_> {
                         .select(collection)?
                         .into_iter()
                         .try_for_each(|index| {
-                            collection.objects[index].store_previous_id()?;
-                            apply_json(&mut collection.objects[index], &json, &self.budget)
+                            collection.edit(index, |object| {
+                                object.store_previous_id()?;
+                                apply_json(object, &json, &self.budget)
+                            })
                         })
                 }))
             }
@@ -276,11 +278,7 @@ impl Accumulator<'_> {
             // A deleted object stays in the collection as an empty node until the whole entry is
             // applied. Older versions of kustomize crash on that node when they apply the next
             // patch.
-            let has_deleted_object = collection
-                .objects
-                .iter()
-                .any(|object| object.node.is_empty());
-            if has_deleted_object
+            if collection.has_empty_object()
                 && !self
                     .versions
                     .record_use("a patch that follows one that deletes an object")
@@ -292,11 +290,9 @@ impl Accumulator<'_> {
             }
 
             let index = collection.find_by_id(&patch.original_id())?;
-            merge(
-                &mut collection.objects[index],
-                &mut patch.clone(),
-                &self.budget,
-            )
+            collection.edit(index, |object| {
+                merge(object, &mut patch.clone(), &self.budget)
+            })
         })
     }
 }
@@ -336,13 +332,12 @@ fn merge_into(
     patch: &Object,
     budget: &NodeBudget<'_>,
 ) -> Result<()> {
-    let selected: HashSet<usize> = selected.iter().copied().collect();
-    for (index, object) in collection.objects.iter_mut().enumerate() {
-        if selected.contains(&index) {
+    for index in selected {
+        collection.edit(*index, |object| {
             let mut copy = patch.clone();
             adapt_to_target(&mut copy, object)?;
-            merge(object, &mut copy, budget)?;
-        }
+            merge(object, &mut copy, budget)
+        })?;
     }
     collection.drop_empty();
     collection.check_unique()

@@ -54,6 +54,12 @@ pub(super) fn compile_between(before: &str, pattern: &str, after: &str) -> Resul
         .map_err(|_| unsupported_error())
 }
 
+/// Returns the only string that [`full_matcher`] accepts for a pattern, if there is just one.
+pub(super) fn as_literal(pattern: &str) -> Option<&str> {
+    let is_literal = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
+    (!pattern.is_empty() && pattern.bytes().all(is_literal)).then_some(pattern)
+}
+
 /// Returns a predicate that tests whether a Go pattern matches a whole string. An empty pattern
 /// matches any single line.
 pub(super) fn full_matcher(pattern: &str) -> Result<impl Fn(&str) -> bool + '_> {

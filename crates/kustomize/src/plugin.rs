@@ -62,14 +62,14 @@ impl Accumulator<'_> {
 
         let external_plugin = plugins
             .collection
-            .objects
+            .objects()
             .iter()
             .find(|object| object.api_version() != "builtin");
         match external_plugin {
             Some(object) => {
                 Err(unsupported(format!("the plugin `{}`", object.kind())).in_file(&object.origin))
             }
-            None => Ok(plugins.collection.objects),
+            None => Ok(plugins.collection.into_objects()),
         }
     }
 

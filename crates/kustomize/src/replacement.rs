@@ -158,8 +158,8 @@ impl Replacement {
                 .map(ObjectSelector::patterns)
                 .collect::<Result<Vec<_>>>()?;
 
-            for object_index in 0..collection.objects.len() {
-                let object = &collection.objects[object_index];
+            for object_index in 0..collection.objects().len() {
+                let object = &collection.objects()[object_index];
                 if target.selects(select, &select_patterns, &reject_patterns, object, versions)? {
                     target.write(collection, object_index, &source_value, budget, versions)?;
                 }
@@ -183,11 +183,11 @@ impl ReplacementSource {
             &self.namespace,
         );
         let is_match = |object_index: &usize| {
-            namespaced_ids(&collection.objects[*object_index])
+            namespaced_ids(&collection.objects()[*object_index])
                 .iter()
                 .any(|id| selector.is_match(id))
         };
-        let source_indices: Vec<usize> = (0..collection.objects.len()).filter(is_match).collect();
+        let source_indices: Vec<usize> = (0..collection.objects().len()).filter(is_match).collect();
 
         let [object_index] = source_indices.as_slice() else {
             return Err(invalid(format!(
@@ -206,7 +206,7 @@ impl ReplacementSource {
                 "the field `{path}` of the source of a replacement is missing"
             ))
         };
-        let object = &collection.objects[*object_index].node;
+        let object = &collection.objects()[*object_index].node;
         let address = lookup(object, &split(path))?.ok_or_else(missing)?;
         let node = node_at(object, &address)
             .filter(|node| !node.is_empty())
@@ -325,7 +325,7 @@ impl ReplacementTarget {
             let default_value = self.options.create.then_some(empty_node);
 
             // In newer versions, the path can continue inside a string that holds a document.
-            let target_node = &collection.objects[object_index].node;
+            let target_node = &collection.objects()[object_index].node;
             let embedded = EmbeddedDocument::find(target_node, &split(path), budget)?;
             if let Some(embedded) = embedded
                 && versions
@@ -336,7 +336,7 @@ impl ReplacementTarget {
                 let text =
                     embedded.replace_value(&value, default_value, &self.options, versions)?;
                 overwrite(
-                    &mut collection.objects[object_index],
+                    &mut collection.objects_mut()[object_index],
                     &embedded.address,
                     &text,
                 );
@@ -344,7 +344,7 @@ impl ReplacementTarget {
             }
 
             let addresses = find_matches(
-                &mut collection.objects[object_index].node,
+                &mut collection.objects_mut()[object_index].node,
                 &split(path),
                 default_value,
             )?;
@@ -378,7 +378,7 @@ impl ReplacementTarget {
         mut value: Node,
         source_value: &SourceValue,
     ) -> Result<()> {
-        let object = &collection.objects[object_index];
+        let object = &collection.objects()[object_index];
         let target = node_at(&object.node, address)
             .ok_or_else(|| invalid("a field path leads to nothing"))?;
         if !self.options.delimiter.is_empty() {
@@ -394,7 +394,11 @@ impl ReplacementTarget {
         }
 
         if matches!(target, Node::Scalar(_)) {
-            overwrite(&mut collection.objects[object_index], address, value.text());
+            overwrite(
+                &mut collection.objects_mut()[object_index],
+                address,
+                value.text(),
+            );
             return Ok(());
         }
 
@@ -413,7 +417,8 @@ impl ReplacementTarget {
         // Unlink the copied scalars from their originals, so that a later write changes only one of
         // them.
         value.each_scalar(&mut |scalar| scalar.shared_id = 0);
-        if let Some(target) = node_at_mut(&mut collection.objects[object_index].node, address) {
+        if let Some(target) = node_at_mut(&mut collection.objects_mut()[object_index].node, address)
+        {
             *target = value;
         }
 
@@ -541,7 +546,7 @@ impl SourceValue {
         match self {
             Self::Fixed(node) => Ok(node),
             Self::Node(object_index, address) => {
-                node_at(&collection.objects[*object_index].node, address)
+                node_at(&collection.objects()[*object_index].node, address)
                     .ok_or_else(|| invalid("the source of a replacement is no longer there"))
             }
         }

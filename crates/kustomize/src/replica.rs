@@ -30,7 +30,7 @@ pub(super) fn set_replicas(
             *id.name == **name && is_selected(id.gvk.parts(), spec.gvk_parts())
         }) {
             is_found = true;
-            let object = &mut collection.objects[index];
+            let object = &mut collection.objects_mut()[index];
             let gvk = object.gvk();
             let mut set = |node: &mut Node| set_scalar(node, &count.to_string(), Tag::Int);
             spec.apply(

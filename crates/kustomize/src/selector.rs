@@ -82,9 +82,12 @@ impl ObjectSelector {
                 && matches_labels(object)
         };
 
-        Ok((0..collection.objects.len())
-            .filter(|index| is_selected(&collection.objects[*index]))
-            .collect())
+        let mut positions = collection.candidates(
+            pattern::as_literal(&self.name),
+            pattern::as_literal(&self.namespace),
+        );
+        positions.retain(|position| is_selected(&collection.objects()[*position]));
+        Ok(positions)
     }
 
     /// Returns the parts as anchored patterns.

@@ -58,7 +58,7 @@ impl Accumulator<'_> {
 
         // Count the new nodes against the memory limit before they are created.
         self.budget
-            .take(count_added_nodes(kustomization).saturating_mul(collection.objects.len()))?;
+            .take(count_added_nodes(kustomization).saturating_mul(collection.objects().len()))?;
         set_namespace(
             collection,
             &kustomization.namespace,

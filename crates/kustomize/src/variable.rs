@@ -97,9 +97,9 @@ pub(super) fn bind_to_objects(
 
         match found.as_slice() {
             [] => {}
-            [index] => collection.objects[*index]
-                .variables
-                .push(variable.name.clone()),
+            [index] => collection.edit(*index, |object| {
+                object.variables.push(variable.name.clone())
+            }),
             _ => {
                 return Err(invalid(format!(
                     "the variable `{}` may mean several objects",
@@ -129,7 +129,7 @@ pub(super) fn resolve(
 
     let expander = Expander { values, budget };
     collection
-        .objects
+        .objects_mut()
         .iter_mut()
         .try_for_each(|object| expander.expand_object(object, specs))
 }
@@ -148,7 +148,7 @@ impl VarEntry {
             ))
         };
         let object = collection
-            .objects
+            .objects()
             .iter()
             .find(|object| object.variables.contains(&self.name));
         let object = object.ok_or_else(|| missing("an object"))?;
