@@ -40,11 +40,12 @@ fn an_unmerged_proposal_suggests_a_preview() {
     let run = repo.leeward_details(&["status"]);
     run.assert_clean_exit();
     insta::assert_snapshot!(run.stdout, @r"
-    INCIDENT      CLUSTER         FROM → TO             STAGE              AGE    PULL REQUEST
-    minio-a-1122  pxc-a/cluster1  minio-a +1 → minio-b  protect, proposed  0 min  -
+    INCIDENT      CLUSTER         FROM → TO                     STAGE              AGE    PULL REQUEST
+    minio-a-1122  pxc-a/cluster1  minio-a and 1 more → minio-b  protect, proposed  0 min  -
 
     minio-a-1122 of pxc-a/cluster1
       state     proposed on leeward/minio-a-1122/protect, not in main
+      storages  minio-a, minio-a-binlogs
       clock     point in time: on, into `minio-a-binlogs`, which failed
                 due next: `daily` 2026-11-23 00:00 UTC, `weekly` 2026-11-28 00:00 UTC, `monthly`
                 2026-12-01 05:30 UTC

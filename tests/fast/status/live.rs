@@ -123,11 +123,12 @@ fn details_show_the_cluster_state_its_backups_and_missed_runs() {
 
     let head = repo.git(&["rev-parse", "--short=7", "HEAD"]);
     insta::assert_snapshot!(run.stdout.replace(&head, "ID"), @r"
-    INCIDENT      CLUSTER         FROM → TO             STAGE    AGE       PULL REQUEST
-    minio-a-1122  pxc-a/cluster1  minio-a +1 → minio-b  protect  3 d 23 h  -
+    INCIDENT      CLUSTER         FROM → TO                     STAGE    AGE       PULL REQUEST
+    minio-a-1122  pxc-a/cluster1  minio-a and 1 more → minio-b  protect  3 d 23 h  -
 
     minio-a-1122 of pxc-a/cluster1
       state     in main since ID
+      storages  minio-a, minio-a-binlogs
       live      cluster ready
                 Backup cron-2 on `minio-b-daily`: Failed 2026-11-24 00:00 UTC
                 Backup cron-1 on `minio-b-daily`: Succeeded 2026-11-23 00:00 UTC
