@@ -17,6 +17,7 @@ mod publish;
 mod recovery;
 mod repair_rules;
 mod repeat;
+mod settings;
 mod status;
 mod verify;
 mod withdraw;
@@ -86,6 +87,10 @@ pub struct Cli {
     /// The current time, RFC 3339, so that a run can be repeated byte for byte
     #[arg(long, global = true, env = "LEEWARD_NOW", hide = true)]
     pub now: Option<Timestamp>,
+
+    /// Whether a flag or a variable allows or forbids reading Secrets.
+    #[arg(skip)]
+    pub has_secrets_flag: bool,
 }
 
 /// The output format.

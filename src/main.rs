@@ -29,6 +29,8 @@ fn main() -> ExitCode {
         verbose::report_latest_call(progress::show_unless_downloading);
     }
 
+    commands::apply_settings(&mut cli);
+
     let console = Console::new(cli.color);
     let now = cli.now.unwrap_or_else(jiff::Timestamp::now);
     match run(&mut cli, &console, now) {

@@ -12,6 +12,7 @@ use super::flag_rules::{
     missing_flag_error,
 };
 use super::repair_rules::may_propose_repair;
+use super::settings::has_secrets_flag;
 use super::{ApiServerArgs, Cli, CliCommand, DiagnoseArgs, PlanArgs, ProposeArgs, RecoveryArgs};
 use crate::model::incident::Stage;
 
@@ -96,6 +97,7 @@ impl Cli {
             return Self::parse_with(program, args);
         }
 
+        cli.has_secrets_flag = has_secrets_flag(matches);
         resolve_flags(&mut cli.command, matches)
             .map_err(|error| add_usage(error, &mut program, name))?;
         Ok(cli)

@@ -30,6 +30,7 @@ use crate::cli::{Cli, CliCommand, Format};
 use crate::failure::{Failure, usage};
 use crate::report::{Report, StyledText};
 use crate::suggestion::Hint;
+use crate::workflow::settings::Settings;
 
 /// Separates the screens of a long output. An interactive terminal waits for Enter there.
 pub const SCREEN_END: char = '\u{c}';
@@ -152,6 +153,17 @@ pub fn run(
         CliCommand::Completions { shell } => Ok(CommandOutput::success(complete::script(*shell)?)),
         CliCommand::Man => reference::man(),
         CliCommand::Overview(args) => status::run_overview(args, format, now),
+    }
+}
+
+/// Fills in the unset flags of `cli` from the `leeward.yaml` of the base revision.
+pub fn apply_settings(cli: &mut Cli) {
+    let (repo, base) = cli.command.repo_and_base();
+    if cli.command.uses_settings()
+        && let Ok(repository) = crate::git::Repository::open(repo)
+    {
+        let settings = Settings::read(&repository, base, cli.command.remote());
+        cli.apply_settings(settings);
     }
 }
 

@@ -10,7 +10,7 @@ use super::kind::ForgeKind;
 use crate::failure::{Failure, external, refused};
 use crate::model::git_address::GitAddress;
 use crate::model::percent;
-use crate::suggestion::{Hint, SuggestedCommand, placeholder};
+use crate::suggestion::{SuggestedCommand, placeholder};
 
 /// A project on a forge.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,10 +40,7 @@ impl Project {
 
         let host = remote_origin.host_str().unwrap_or_default();
         let Some(kind) = requested_kind.or_else(|| detect_kind(host, environment)) else {
-            return Err(external(format!(
-                "the type of the forge `{host}` is not known: github, gitlab or gitea"
-            ))
-            .hint(Hint::flag("--forge", placeholder("FORGE"))));
+            return Err(unknown_kind_error(host, environment));
         };
 
         let BaseUrls { web, api } = base_urls(kind, &remote_origin, environment);
@@ -89,6 +86,29 @@ impl Project {
             api_url: without_slash(&api),
             path: path.to_owned(),
         })
+    }
+
+    /// Fails if the remote is on a server whose kind of forge can only be told by the user.
+    pub fn require_known_kind(remote: &str, environment: &ForgeEnvironment) -> Result<(), Failure> {
+        match remote_host(remote) {
+            Some(host) if detect_kind(&host, environment).is_none() => {
+                Err(unknown_kind_error(&host, environment))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns whether the `forge` of `leeward.yaml` describes the host of `remote`.
+    ///
+    /// Every clone has the setting, also that of a mirror on another forge, which must not receive
+    /// the token. So it holds only for the host of the default remote, and never for a public forge.
+    pub fn accepts_configured_kind(remote: &str, default_remote: &str) -> bool {
+        let Some(host) = remote_host(remote) else {
+            return false;
+        };
+        let is_public = is_github_cloud(&host)
+            || (ForgeKind::ALL.iter()).any(|kind| kind.profile().hosts.contains(&host.as_str()));
+        !is_public && remote_host(default_remote) == Some(host)
     }
 
     /// Returns host and port of the API.
@@ -150,6 +170,31 @@ fn split_remote_url(remote: &str) -> Option<(Url, String)> {
     let address = GitAddress::parse(remote)?;
     let origin = Url::parse(&format!("{}://{}", address.scheme, address.authority())).ok()?;
     Some((origin, address.path))
+}
+
+fn remote_host(remote: &str) -> Option<String> {
+    let (origin, _) = split_remote_url(remote)?;
+    origin.host_str().map(str::to_owned)
+}
+
+/// A token variable does not say which host it is for, so it only improves the hint. Inferring the
+/// kind from it would send the token to the host of any repository that the user has cloned.
+fn unknown_kind_error(host: &str, environment: &ForgeEnvironment) -> Failure {
+    let likely_kind = [
+        ("GITEA_TOKEN", "gitea"),
+        ("FORGEJO_TOKEN", "gitea"),
+        ("GITLAB_TOKEN", "gitlab"),
+    ]
+    .into_iter()
+    .find(|(variable, _)| environment.token(variable).is_some())
+    .map_or("FORGE", |(_, kind)| kind);
+
+    external(format!(
+        "the type of the forge `{host}` is not known: github, gitlab or gitea"
+    ))
+    .hint(format!(
+        "`forge: {likely_kind}` in leeward.yaml, or --forge {likely_kind}"
+    ))
 }
 
 fn set_url_hint() -> SuggestedCommand {

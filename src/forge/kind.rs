@@ -6,6 +6,7 @@ use super::api::Api;
 use super::gitea::Gitea;
 use super::github::GitHub;
 use super::gitlab::GitLab;
+use crate::model::config::ForgeName;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, serde::Serialize)]
 pub enum ForgeKind {
@@ -18,6 +19,16 @@ pub enum ForgeKind {
     /// Gitea or Forgejo.
     #[value(alias = "forgejo")]
     Gitea,
+}
+
+impl From<ForgeName> for ForgeKind {
+    fn from(name: ForgeName) -> Self {
+        match name {
+            ForgeName::GitHub => Self::GitHub,
+            ForgeName::GitLab => Self::GitLab,
+            ForgeName::Gitea | ForgeName::Forgejo => Self::Gitea,
+        }
+    }
 }
 
 pub(super) struct ForgeProfile {

@@ -162,7 +162,12 @@ impl Repository {
     /// Returns the push URL of the default remote, after `insteadOf` and without credentials.
     /// This needs neither the `git` program nor the network.
     pub fn remote_url(&self) -> anyhow::Result<Option<String>> {
-        let Ok(name) = self.remote_name(None) else {
+        self.named_remote_url(None)
+    }
+
+    /// Like [`Self::remote_url`], for the remote `name`. `None` selects the default remote.
+    pub fn named_remote_url(&self, name: Option<&str>) -> anyhow::Result<Option<String>> {
+        let Ok(name) = self.remote_name(name) else {
             return Ok(None);
         };
 

@@ -15,6 +15,7 @@ use crate::git::{Remote, Repository};
 use crate::report::PullRequestResult;
 use crate::suggestion::{Hint, placeholder};
 use crate::workflow::recovery::read_committed_config;
+use crate::workflow::settings::Settings;
 
 /// Returns the remote's project on its forge. `kind` overrides the detected type of forge.
 pub(crate) fn detect_project(
@@ -22,6 +23,17 @@ pub(crate) fn detect_project(
     kind: Option<ForgeKind>,
 ) -> Result<Project, Failure> {
     Project::detect(remote.url(), kind, &ForgeEnvironment::read())
+}
+
+/// Fails if the remote's type of forge is neither given nor detectable. Sends no request.
+pub(crate) fn require_known_forge(
+    remote: &Remote<'_>,
+    kind: Option<ForgeKind>,
+) -> Result<(), Failure> {
+    match kind {
+        Some(_) => Ok(()),
+        None => Project::require_known_kind(remote.url(), &ForgeEnvironment::read()),
+    }
 }
 
 /// Creates a client without sending a request. `timeout` applies to each request.
@@ -58,7 +70,10 @@ pub(crate) fn require_configured_context(
 /// Returns whether the URL of the default remote belongs to a known forge. Sends no request.
 pub(crate) fn is_on_forge(repository: &Repository) -> bool {
     let url = repository.remote_url().ok().flatten();
-    url.is_some_and(|url| Project::detect(&url, None, &ForgeEnvironment::read()).is_ok())
+    url.is_some_and(|url| {
+        let kind = Settings::read(repository, None, None).forge;
+        Project::detect(&url, kind, &ForgeEnvironment::read()).is_ok()
+    })
 }
 
 /// Returns the name that reports use for the state of a pull request.

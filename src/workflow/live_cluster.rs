@@ -144,7 +144,11 @@ impl ClusterSelector<'_> {
         candidates: &[&ClusterId],
     ) -> Result<KubeOptions, Failure> {
         let Some(first) = candidates.first() else {
-            return Ok(self.access.clone());
+            let context = self.access.context.as_ref();
+            return Ok(KubeOptions {
+                context: context.or(fleet.config().context.as_ref()).cloned(),
+                ..self.access.clone()
+            });
         };
 
         if let Some(context) = &self.access.context {

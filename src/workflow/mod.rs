@@ -24,6 +24,7 @@ pub mod propose;
 pub mod recovery;
 pub(crate) mod reverted;
 pub(crate) mod roots;
+pub mod settings;
 pub mod sites;
 pub(crate) mod status;
 pub(crate) mod verify;

@@ -42,7 +42,7 @@ impl KeyContext<'_> {
             .clusters
             .iter()
             .map(|scoped| &scoped.cluster.id)
-            .filter(|id| git.fleet.config().context(id).is_none())
+            .filter(|id| git.fleet.config().own_context(id).is_none())
             .map(|id| &id.root)
             .collect();
         let has_several_unconfigured_roots = roots_without_context.len() > 1;
@@ -136,10 +136,10 @@ impl KeyContext<'_> {
         }
 
         // The cluster was not found, so only the configuration and the flags can tell.
-        match (config.context(id), self.request.contexts.as_slice()) {
+        match (config.own_context(id), self.request.contexts.as_slice()) {
             (Some(configured), _) => KubeContext::Named(configured),
             // Git shows signs of several sites, but not which one has this cluster.
-            _ if git.fleet.has_name_clash(id) || config.has_contexts() => KubeContext::Unknown,
+            _ if git.fleet.has_name_clash(id) || config.has_own_contexts() => KubeContext::Unknown,
             (None, []) => KubeContext::Current,
             (None, [only]) if !has_several_unconfigured_roots => KubeContext::Named(only),
             (None, _) => KubeContext::Unknown,

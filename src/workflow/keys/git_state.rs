@@ -59,7 +59,7 @@ impl GitState {
         let config = read_committed_config(&tree)?.unwrap_or_default();
         let ids = declared.clusters.iter().map(|cluster| &cluster.id);
         let contexts = ids
-            .filter_map(|id| Some((id.clone(), config.context(id)?.to_owned())))
+            .filter_map(|id| Some((id.clone(), config.own_context(id)?.to_owned())))
             .collect();
 
         let builder = BuildOptions::default().create_builder();

@@ -94,6 +94,9 @@ fn publish(
     now: Timestamp,
 ) -> anyhow::Result<RecoveryOutcome> {
     let remote = repository.open_remote(push.remote.as_deref(), push.timeout)?;
+    if let Some(options) = &push.pull_request {
+        super::forges::require_known_forge(&remote, options.forge)?;
+    }
 
     // The plan has to start from the remote's state. Replace the user's `--base` with the fetched
     // revision while `push_recovery` runs.

@@ -125,6 +125,10 @@ impl PullRequestUpdate<'_> {
         report
             .findings
             .retain(|finding| finding.id != "incident-continued");
+        // The state of the author's work tree does not concern the reviewer.
+        report
+            .findings
+            .retain(|finding| finding.id != "config-uncommitted");
 
         let mut labels = vec![
             "leeward".to_owned(),

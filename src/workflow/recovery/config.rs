@@ -50,11 +50,25 @@ pub(crate) fn load_config(
     request: &RecoveryRequest,
 ) -> anyhow::Result<(Config, Option<Finding>)> {
     if let Some(file) = &request.config {
-        return Ok((file.config.clone(), None));
+        // Only the base revision can set the defaults for flags.
+        let base = config_or_warning(tree).0;
+        let config = Config {
+            forge: base.forge,
+            context: base.context,
+            reviewers: base.reviewers,
+            read_secrets: base.read_secrets,
+            ..file.config.clone()
+        };
+        return Ok((config, None));
     }
     let warning = uncommitted_config(repository, tree)?.map(|path| {
-        let message =
-            "`leeward.yaml` has changes that are not committed, and this run does not use them";
+        let is_edited = (config::CONFIG_FILE_NAMES.iter())
+            .any(|name| repository.has_uncommitted_changes(name));
+        let message = if is_edited {
+            "`leeward.yaml` has changes that are not committed, and this run does not use them"
+        } else {
+            "`leeward.yaml` is committed but not pushed to the base branch, so this run does not use it"
+        };
         Finding::warn("config-uncommitted", message).hint(Hint::flag("--config", path.display()))
     });
     Ok((read_committed_config(tree)?.unwrap_or_default(), warning))

@@ -112,7 +112,7 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
     };
 
     for (cluster, plan) in report.clusters.iter_mut().zip(&recovery.plan.clusters) {
-        let context = recovery.config.context(&plan.cluster.id);
+        let context = recovery.config.own_context(&plan.cluster.id);
         for hint in cluster
             .findings
             .iter_mut()
@@ -278,7 +278,7 @@ pub fn failure_if_refused(recovery: &Recovery, request: &RecoveryRequest) -> Opt
         report::abbreviate_list(&refused_names)
     );
     let hint = if accepted.is_empty() {
-        let context = recovery.config.context(&first_refused.cluster.id);
+        let context = recovery.config.own_context(&first_refused.cluster.id);
         finding.and_then(|finding| finding.hint).map(|mut hint| {
             request.pass_keys_to_verify(&mut hint, context);
             request.repository.apply_to_hint(hint)

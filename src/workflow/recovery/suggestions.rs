@@ -221,7 +221,8 @@ fn verify_command(
         command = command.flag("--stage", recovery.plan.stage.as_str());
     }
     if let Some(access) = access {
-        command = command.append(&access.to_flags_for(recovery.config.context(&plan.cluster.id)));
+        command =
+            command.append(&access.to_flags_for(recovery.config.own_context(&plan.cluster.id)));
     }
 
     Some(command.switch_if("--test-backup", step == NextStep::TakeTestBackup))

@@ -13,13 +13,12 @@ use crate::model::config::Config;
 use crate::model::observed::ClusterState;
 pub use observe::{Observation, Observations, Unobserved, observe};
 
-/// Returns the access to a cluster's API server: its configured context, or else the one that the
-/// flags select.
+/// Returns the access to a cluster's API server: its own context in `leeward.yaml`, else the one
+/// that the flags select, else the default in `leeward.yaml`.
 pub fn access_for(config: &Config, id: &ClusterId, flags: &KubeOptions) -> KubeOptions {
     let context = config
-        .context(id)
-        .map(str::to_owned)
-        .or_else(|| flags.context.clone());
+        .resolve_context(id, flags.context.as_deref())
+        .map(str::to_owned);
     KubeOptions {
         context,
         ..flags.clone()

@@ -144,7 +144,7 @@ impl LiveClusters {
             if is_other_site {
                 placeholder("NAME")
             } else {
-                self.fleet.config().context(&id).unwrap_or(given).into()
+                self.fleet.config().own_context(&id).unwrap_or(given).into()
             }
         });
 

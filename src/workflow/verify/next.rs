@@ -136,7 +136,7 @@ fn propose_next_stage(
     };
 
     // Unlike `verify`, `propose` does not select a cluster by its context.
-    let cluster = if git.fleet.config().has_contexts() {
+    let cluster = if git.fleet.config().has_own_contexts() {
         Some(desired.cluster.id.to_string())
     } else {
         request.proposal.cluster.clone()

@@ -8,3 +8,4 @@ mod inferred_flags;
 mod output;
 mod overview;
 mod scripting;
+mod settings;

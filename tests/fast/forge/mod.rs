@@ -18,6 +18,7 @@ mod propose;
 mod pull_requests;
 mod races;
 mod rate_limits;
+mod settings;
 mod token_in_processes;
 mod token_in_requests;
 mod unknown_target;

@@ -362,13 +362,11 @@ fn waits_for_a_short_rate_limit_and_reports_a_long_one() {
 }
 
 #[test]
-fn pushes_the_branch_even_if_the_forge_type_is_unknown() {
+fn pushes_nothing_if_the_forge_type_is_unknown() {
     let repo = HostedRepo::new(ForgeKind::Gitea);
     let run = run_without_leak(&mut repo.local.leeward_command(&PROPOSE_PR));
-    let expected = format!(
-        "note: `{BRANCH}` is on `origin`; open the pull request there by hand\n\
-         error: the type of the forge `127.0.0.1` is not known: github, gitlab or gitea\nhint: --forge FORGE\n"
-    );
-    assert_eq!((run.code, run.stderr), (EXTERNAL, expected));
-    assert_eq!(repo.origin.rev_parse(BRANCH), repo.local.rev_parse(BRANCH));
+    let expected = "error: the type of the forge `127.0.0.1` is not known: github, gitlab or gitea\n\
+                    hint: `forge: gitea` in leeward.yaml, or --forge gitea\n";
+    assert_eq!((run.code, run.stderr.as_str()), (EXTERNAL, expected));
+    assert!(repo.forge.server.requests().is_empty());
 }

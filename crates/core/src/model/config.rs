@@ -1,5 +1,5 @@
-//! The configuration file `leeward.yaml`, which defines backup targets and settings for individual
-//! clusters.
+//! The configuration file `leeward.yaml`, which defines backup targets, defaults for flags, and
+//! settings for individual clusters.
 //!
 //! `leeward schema` prints the JSON Schema of these types.
 
@@ -20,16 +20,38 @@ pub const CONFIG_FILE_NAMES: [&str; 2] = ["leeward.yaml", "leeward.yml"];
 
 /// The file `leeward.yaml` at the top of the GitOps repository.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct Config {
     /// Version of this file's format: 1.
     pub version: u32,
+    /// The type of the forge that hosts the repository. `--forge` overrides it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub forge: Option<ForgeName>,
+    /// The kubeconfig context of the clusters that have none of their own. `--context` overrides it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub context: Option<String>,
+    /// The users who are asked to review pull requests. `--reviewer` replaces the list.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reviewers: Vec<String>,
+    /// Allows reading the Secrets of storages, to check backups with their keys.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub read_secrets: bool,
     /// Locations that backups can be moved to, by name.
     #[serde(default)]
     pub targets: BTreeMap<String, TargetEntry>,
     /// Settings for individual clusters, by `ROOT:NAMESPACE/NAME`.
     #[serde(default)]
     pub clusters: BTreeMap<String, ClusterEntry>,
+}
+
+/// The type of a service that hosts Git repositories and pull requests.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum ForgeName {
+    GitHub,
+    GitLab,
+    Gitea,
+    Forgejo,
 }
 
 /// The settings for one cluster.
@@ -63,6 +85,11 @@ impl Config {
             .hint("version: 1"));
         }
 
+        validate_context(config.context.as_deref())?;
+        for reviewer in &config.reviewers {
+            validate_reviewer(reviewer)?;
+        }
+
         for (name, entry) in &config.targets {
             entry.to_target(name, TargetSyntax::Fields)?;
         }
@@ -91,16 +118,27 @@ impl Config {
             .or_else(|| self.targets.get(name))
     }
 
-    /// Returns the kubeconfig context of a cluster, from the most specific entry that sets one.
+    /// Returns the kubeconfig context of a cluster in a run without `--context`.
     pub fn context(&self, id: &ClusterId) -> Option<&str> {
+        self.resolve_context(id, None)
+    }
+
+    /// Returns the cluster's own context, else `flag` (the value of `--context`), else the default
+    /// context.
+    pub fn resolve_context<'a>(&'a self, id: &ClusterId, flag: Option<&'a str>) -> Option<&'a str> {
+        self.own_context(id).or(flag).or(self.context.as_deref())
+    }
+
+    /// Returns the context from the most specific entry under `clusters` that sets one.
+    pub fn own_context(&self, id: &ClusterId) -> Option<&str> {
         self.most_specific(id, |entry| entry.context.is_some())?
             .context
             .as_deref()
     }
 
-    /// Returns the context of a cluster if it differs from the context `used`.
+    /// Returns the cluster's own context if it differs from the context `used`.
     pub fn conflicting_context(&self, id: &ClusterId, used: Option<&str>) -> Option<&str> {
-        let configured = self.context(id)?;
+        let configured = self.own_context(id)?;
         if used? == configured {
             None
         } else {
@@ -108,8 +146,13 @@ impl Config {
         }
     }
 
-    /// Returns whether any cluster has a context.
+    /// Returns whether the file names any context.
     pub fn has_contexts(&self) -> bool {
+        self.context.is_some() || self.has_own_contexts()
+    }
+
+    /// Returns whether any cluster has a context of its own.
+    pub fn has_own_contexts(&self) -> bool {
         self.clusters.values().any(|entry| entry.context.is_some())
     }
 
@@ -154,17 +197,7 @@ impl ClusterEntry {
     }
 
     fn validate(&self) -> Result<(), Failure> {
-        if self
-            .context
-            .as_ref()
-            .is_some_and(|name| name.trim().is_empty() || name.contains(char::is_control))
-        {
-            let list_contexts = SuggestedCommand::kubectl("config").operand("get-contexts");
-            return Err(
-                refused("`context` is empty or has a control character").hint(list_contexts)
-            );
-        }
-
+        validate_context(self.context.as_deref())?;
         if let Some(version) = &self.operator_version {
             Version::parse(version)?;
         }
@@ -173,6 +206,23 @@ impl ClusterEntry {
         }
         Ok(())
     }
+}
+
+fn validate_context(context: Option<&str>) -> Result<(), Failure> {
+    if context.is_some_and(|name| name.trim().is_empty() || name.contains(char::is_control)) {
+        let list_contexts = SuggestedCommand::kubectl("config").operand("get-contexts");
+        return Err(refused("`context` is empty or has a control character").hint(list_contexts));
+    }
+    Ok(())
+}
+
+fn validate_reviewer(name: &str) -> Result<(), Failure> {
+    let is_separator = |c: char| c == ',' || c.is_whitespace() || c.is_control();
+    if name.is_empty() || name.starts_with('@') || name.contains(is_separator) {
+        let message = format!("reviewer `{}` is not a user name", name.escape_debug());
+        return Err(refused(message).hint("reviewers: [USER, USER]"));
+    }
+    Ok(())
 }
 
 /// Adds a hint to serde's errors for a missing or invalid `version`.
@@ -269,6 +319,22 @@ mod tests {
     }
 
     #[test]
+    fn the_flag_ranks_between_a_clusters_own_context_and_the_default() {
+        let text = "version: 1\ncontext: default\nclusters: {'eu:db': {context: eu}}\n";
+        let config = Config::parse(text).unwrap();
+        let [eu, us] = ["eu", "us"].map(|root| ClusterId {
+            root: RepoPath::parse(root).unwrap(),
+            namespace: Some("shop".into()),
+            name: "db".into(),
+        });
+
+        assert_eq!(config.resolve_context(&eu, Some("flag")), Some("eu"));
+        assert_eq!(config.resolve_context(&us, Some("flag")), Some("flag"));
+        assert_eq!(config.context(&us), Some("default"));
+        assert_eq!(config.conflicting_context(&us, Some("flag")), None);
+    }
+
+    #[test]
     fn reads_merge_keys() {
         let merged = "version: 1\ntargets:\n  b: &b {type: s3, endpoint: 'https://b', bucket: d, credentialsSecret: k}\n  c: \
                       {<<: *b, bucket: other}\n";
@@ -299,6 +365,11 @@ mod tests {
         let bad = [
             ("version: 2\n", "version `2`"),
             ("version: 1\nversion: 1\n", "duplicate"),
+            ("version: 1\nforge: bitbucket\n", "`gitea`"),
+            ("version: 1\ncontext: ''\n", "`context` is empty"),
+            ("version: 1\nreviewers: ['ann,bob']\n", "`ann,bob`"),
+            ("version: 1\nreviewers: ['@ann']\n", "`@ann`"),
+            ("version: 1\nreadSecrets: always\n", "readSecrets"),
             (
                 "version: 1\ntargets: {b: {type: s3, endpoint: 'b:9000', bucket: d, credentialsSecret: k}}\n",
                 "no scheme",

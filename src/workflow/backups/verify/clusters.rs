@@ -134,7 +134,7 @@ fn read_fleet(
     // `--context` asks for one site, unless `leeward.yaml` says where the others are.
     observations.clusters.retain(|id, observation| {
         let is_left_out = flags.context.is_some()
-            && fleet.config().context(id).is_none()
+            && fleet.config().own_context(id).is_none()
             && (observation.state.as_ref()).is_err_and(|reason| reason.is_other_site);
         if is_left_out {
             notes.push(format!("`{id}` is on another site, and is not verified"));

@@ -1,0 +1,166 @@
+//! Tests `context` and `readSecrets` of `leeward.yaml`.
+
+use crate::support::repo::Run;
+use crate::support::stored_sites::StoredSites;
+use crate::support::two_sites::{CONTEXTS, SITES};
+
+/// The requests that one run sent.
+struct Traffic {
+    sites: Vec<&'static str>,
+    has_read_secret: bool,
+    run: Run,
+}
+
+/// Returns two sites after a failover, each with a backup. `settings` replace their contexts.
+fn sites_with(settings: &str) -> StoredSites {
+    let stored = StoredSites::failed_over();
+    for site in SITES {
+        stored.site(site).add_backup("b", "10:00", 100);
+    }
+    if settings != CONTEXTS {
+        stored.sites.edit("leeward.yaml", CONTEXTS, settings);
+    }
+    stored
+}
+
+fn observe(stored: &StoredSites, line: &str, variables: &[(&str, &str)]) -> Traffic {
+    let requests = || SITES.map(|site| stored.site(site).api.request_lines());
+    let before = requests();
+    let args: Vec<&str> = line.split_whitespace().collect();
+    let variables = [variables, &[("KUBECONFIG", "../kubeconfig")]].concat();
+    let run = stored.sites.repo.leeward_with_env(&args, &variables);
+
+    let mut traffic = Traffic {
+        sites: Vec::new(),
+        has_read_secret: false,
+        run,
+    };
+    for (index, lines) in requests().iter().enumerate() {
+        let new_lines = &lines[before[index].len()..];
+        traffic
+            .sites
+            .extend((!new_lines.is_empty()).then_some(SITES[index]));
+        traffic.has_read_secret |= new_lines.iter().any(|line| line.contains("/secrets/"));
+    }
+    traffic
+}
+
+/// Commits a change of the cluster in `us` on a branch that is not the base.
+fn check_out_pull_request(stored: &StoredSites) {
+    let repo = &stored.sites.repo;
+    repo.git(&["switch", "-q", "--detach"]);
+    stored
+        .sites
+        .edit("us/db.yaml", "image: backup", "image: newer");
+}
+
+const COMMANDS: [&str; 5] = [
+    "diagnose --cluster us:shop/db",
+    "backups --cluster us:shop/db",
+    "verify --cluster us:shop/db --backup b --timeout 0",
+    "plan --cluster us:shop/db --stage resume",
+    "status --cluster us:shop/db",
+];
+
+#[test]
+fn the_default_context_applies_unless_a_flag_or_a_variable_names_another() {
+    // The current context is `eu`.
+    let stored = sites_with("context: us\n");
+    check_out_pull_request(&stored);
+
+    for line in COMMANDS.into_iter().chain(["preview"]) {
+        let traffic = observe(&stored, line, &[]);
+        assert_eq!(traffic.sites, ["us"], "{line}: {:?}", traffic.run);
+        assert!(!traffic.has_read_secret, "{line}");
+
+        let with_flag = observe(&stored, &format!("{line} --context eu"), &[]);
+        assert_eq!(with_flag.sites, ["eu"], "{line}: {:?}", with_flag.run);
+    }
+
+    let with_variable = observe(&stored, COMMANDS[0], &[("LEEWARD_CONTEXT", "eu")]);
+    assert_eq!(with_variable.sites, ["eu"]);
+}
+
+#[test]
+fn read_secrets_applies_unless_a_flag_or_a_variable_forbids_it() {
+    let stored = sites_with("context: us\nreadSecrets: true\n");
+    let forbidding = [
+        ("LEEWARD_READ_SECRETS", "false"),
+        ("LEEWARD_SECRETS", "none"),
+    ];
+
+    for line in COMMANDS {
+        let traffic = observe(&stored, line, &[]);
+        assert!(traffic.has_read_secret, "{line}: {:?}", traffic.run);
+        let traffic = observe(&stored, line, &forbidding);
+        assert!(!traffic.has_read_secret, "{line}: {:?}", traffic.run);
+    }
+
+    let offline = "plan --cluster us:shop/db --stage resume --confirmed-backup b";
+    assert!(observe(&stored, offline, &[]).sites.is_empty());
+}
+
+#[test]
+fn read_secrets_does_not_apply_to_a_preview() {
+    let stored = sites_with("context: us\nreadSecrets: true\n");
+    check_out_pull_request(&stored);
+    let repo = &stored.sites.repo;
+    let secret = "---\napiVersion: v1\nkind: Secret\nmetadata: {name: extra, namespace: shop}\nstringData: {key: sesame}\n";
+    repo.append("us/db.yaml", secret);
+    repo.commit("Add a Secret");
+
+    let traffic = observe(&stored, "preview", &[]);
+    assert!(
+        traffic.run.stdout.contains("shop/extra"),
+        "{:?}",
+        traffic.run
+    );
+    assert!(!traffic.has_read_secret);
+    assert!(observe(&stored, "preview --secrets metadata", &[]).has_read_secret);
+}
+
+#[test]
+fn a_pull_request_cannot_choose_a_context_or_allow_reading_secrets() {
+    let stored = sites_with("context: us\n");
+    check_out_pull_request(&stored);
+    let repo = &stored.sites.repo;
+    let assert_ignored = |line: &str| {
+        let traffic = observe(&stored, line, &[]);
+        assert_eq!(traffic.sites, ["us"], "{line}: {:?}", traffic.run);
+        assert!(!traffic.has_read_secret, "{line}");
+    };
+
+    repo.replace(
+        "leeward.yaml",
+        "context: us",
+        "context: eu\nreadSecrets: true",
+    );
+    COMMANDS.into_iter().for_each(assert_ignored);
+
+    repo.commit("Grant access");
+    COMMANDS.into_iter().for_each(assert_ignored);
+    assert_ignored("preview");
+    assert_ignored("plan --cluster us:shop/db --stage resume --config leeward.yaml");
+}
+
+#[test]
+fn a_committed_config_that_is_not_pushed_is_not_called_uncommitted() {
+    let stored = StoredSites::start();
+    let repo = &stored.sites.repo;
+    repo.git(&["rm", "-q", "leeward.yaml"]);
+    repo.commit("Remove the configuration");
+    repo.add_remote("origin");
+    repo.git(&["revert", "--no-edit", "HEAD"]);
+
+    let run = repo.leeward(&[
+        "propose",
+        "--all",
+        "--storage",
+        "old",
+        "--action",
+        "buffer",
+        "--size",
+        "10Gi",
+    ]);
+    assert!(run.stdout.contains("committed but not pushed"), "{run:?}");
+}
