@@ -9,13 +9,14 @@ use super::CommandOutput;
 use super::outputs::StepOutputs;
 use crate::cli::CommentArgs;
 use crate::git::Repository;
-use crate::workflow::comments::{CommentRequest, PullSearch, post_comments};
+use crate::report::Report;
+use crate::workflow::comments::{CommentRequest, PullSearch, ScopedReport, post_comments};
 
-/// The settings for posting one report.
+/// The settings for posting the reports of a run.
 pub(super) struct CommentStep<'a> {
     pub(super) args: &'a CommentArgs,
     pub(super) timeout: Duration,
-    /// The kind of report, such as `preview`. Earlier comments of the same kind are replaced.
+    /// The kind of report, such as `preview`.
     pub(super) kind: &'static str,
     /// The head branch of the pull request.
     pub(super) branch: &'a str,
@@ -25,19 +26,17 @@ pub(super) struct CommentStep<'a> {
 impl CommentStep<'_> {
     /// Posts the comments if `--comment` is set. An error is added to `output`, so that the report
     /// is still printed.
-    ///
-    /// `render` gets the size limit of a comment and returns the comments.
     pub(super) fn post_if_requested(
         &self,
         repository: &Repository,
-        render: impl FnOnce(usize) -> Vec<String>,
+        reports: &[ScopedReport<'_, impl Report>],
         output: &mut CommandOutput,
         step_outputs: &mut StepOutputs,
     ) {
         // The step output `operation` tells a CI pipeline what happened to the comments.
         let mut operation = "none";
         if self.args.comment {
-            match post_comments(repository, &self.to_request(), render)
+            match post_comments(repository, &self.to_request(), reports)
                 .context("failed to comment on the pull request")
             {
                 Ok(posted) => {

@@ -1,6 +1,7 @@
 //! `leeward preview`: shows how merging a change affects the live cluster, and can post that on the
 //! pull request.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::CommandOutput;
@@ -10,7 +11,7 @@ use crate::cli::{DryRunArg, Format, PreviewArgs, SecretsArg};
 use crate::git::Repository;
 use crate::report::Report as _;
 use crate::workflow::RepositoryOptions;
-use crate::workflow::comments::PullSearch;
+use crate::workflow::comments::{PullSearch, ScopedReport};
 use crate::workflow::preview::{self, LiveOptions, PreviewRequest, SecretAccess};
 
 /// The names of the values that later steps of a CI pipeline can read.
@@ -59,12 +60,22 @@ fn preview_and_comment(args: &PreviewArgs, format: Format) -> StepResult {
     };
     comment_step.post_if_requested(
         &repository,
-        |limit| report.comments("preview", limit),
+        &[ScopedReport {
+            scope: comment_scope(args),
+            report: &report,
+        }],
         &mut output,
         &mut step_outputs,
     );
 
     Ok((output, step_outputs))
+}
+
+/// Jobs that differ in `--context` or `--cluster` keep separate comments.
+fn comment_scope(args: &PreviewArgs) -> String {
+    let context = args.live.api_server.context.as_deref().unwrap_or_default();
+    let clusters: BTreeSet<&str> = args.change.cluster.iter().map(String::as_str).collect();
+    format!("{context}\n{}", Vec::from_iter(clusters).join(","))
 }
 
 fn to_request(args: &PreviewArgs) -> PreviewRequest {

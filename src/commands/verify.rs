@@ -18,7 +18,7 @@ use crate::model::name::IncidentId;
 use crate::report::Report as _;
 use crate::suggestion::Arguments;
 use crate::suggestion::Subcommand::Verify;
-use crate::workflow::comments::PullSearch;
+use crate::workflow::comments::{PullSearch, ScopedReport};
 use crate::workflow::incidents::{ProposalQuery, branch_name};
 use crate::workflow::verify::{
     BackupSelection, STEP_TIMEOUT, VerifyOutcome, VerifyRequest, verify_proposal,
@@ -175,7 +175,10 @@ fn publish(outcome: VerifyOutcome, args: &VerifyArgs, format: Format) -> StepRes
     let repository = Repository::open(&args.proposal.repo)?;
     comment_step.post_if_requested(
         &repository,
-        |limit| report.comments("verify", limit),
+        &[ScopedReport {
+            scope: report.cluster.qualified_name(),
+            report: &report,
+        }],
         &mut output,
         &mut step_outputs,
     );

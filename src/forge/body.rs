@@ -174,7 +174,7 @@ fn parse_digests(text: &str) -> Option<Digests> {
 }
 
 /// Returns a short digest that ignores the style of line endings and surrounding whitespace.
-fn digest(text: &str) -> String {
+pub(super) fn digest(text: &str) -> String {
     let digest = Sha256::digest(text.replace("\r\n", "\n").trim().as_bytes());
     digest
         .iter()

@@ -3,7 +3,11 @@
 //! leeward recognizes its comments by their author and a hidden marker at the start. Comments of
 //! other users, and comments that only quote a marker, are never changed.
 //!
-//! A report has a *kind*, such as `preview`, and is split into *parts* of one comment each.
+//! A report has a *kind*, such as `preview`, and is split into *parts* of one comment each. Its
+//! *scope* identifies what it is about, such as one cluster. Reports of different scopes never share
+//! a comment, so concurrent jobs cannot overwrite each other's results.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context as _;
 use reqwest::Method;
@@ -11,6 +15,7 @@ use serde_json::{Value, json};
 
 use super::Forge;
 use super::api::parse_comment;
+use super::body::digest;
 use super::error::{ApiError, ApiErrorKind};
 use super::find::TokenUser;
 use super::types::{Comment, CommentCounts};
@@ -32,11 +37,25 @@ enum OperationOutcome {
     Unconfirmed(ApiError),
 }
 
+/// Identifies a comment among those of one kind.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct PartId<'a> {
+    /// Earlier releases wrote no scope.
+    scope: Option<&'a str>,
+    number: usize,
+}
+
+/// Returns the name in the markers of a report. `scope` can be any text.
+pub fn comment_name(kind: &str, scope: &str) -> String {
+    format!("{kind}/{}", digest(scope))
+}
+
 impl Forge {
     /// Creates, updates and deletes the comments of `kind` on a pull request until they match
     /// `parts`.
     ///
-    /// Each part must start with its marker, `<!-- leeward:KIND part=N of=M -->`.
+    /// Each part must start with its marker, `<!-- leeward:NAME part=N of=M -->`, where `NAME` is
+    /// from [`comment_name`]. Comments of other scopes stay. Comments without a scope are replaced.
     pub fn sync_comments(
         &self,
         pull_number: u64,
@@ -145,10 +164,14 @@ impl Forge {
             )));
         }
 
-        let is_numbered = parts
-            .iter()
-            .enumerate()
-            .all(|(index, part)| part_number(part, kind) == Some(index + 1));
+        let mut counts = BTreeMap::new();
+        let is_numbered = parts.iter().all(|part| {
+            part_id(part, kind).is_some_and(|id| {
+                let count = counts.entry(id.scope).or_insert(0);
+                *count += 1;
+                id.number == *count
+            })
+        });
         if is_numbered {
             Ok(())
         } else {
@@ -163,53 +186,70 @@ fn plan_operations(
     kind: &str,
     parts: &[String],
 ) -> Vec<CommentOperation> {
-    // leeward's comments with their part numbers, oldest first.
-    let mut own_comments: Vec<(usize, &Comment)> = comments
+    let parts: Vec<(PartId<'_>, &String)> = parts
+        .iter()
+        .filter_map(|part| Some((part_id(part, kind)?, part)))
+        .collect();
+    // A comment without a scope is deleted instead of edited, because two jobs could edit it at once.
+    let scopes: BTreeSet<_> = parts.iter().map(|(id, _)| id.scope).chain([None]).collect();
+
+    let mut own_comments: Vec<(PartId<'_>, &Comment)> = comments
         .iter()
         .filter(|comment| token_user.is_author(&comment.author))
-        .filter_map(|comment| Some((part_number(&comment.body, kind)?, comment)))
+        .filter_map(|comment| Some((part_id(&comment.body, kind)?, comment)))
+        .filter(|(id, _)| scopes.contains(&id.scope))
         .collect();
     own_comments.sort_by_key(|(_, comment)| comment.id);
-    let mut operations = Vec::new();
+    let mut oldest = BTreeMap::new();
+    for (id, comment) in &own_comments {
+        oldest.entry(*id).or_insert(*comment);
+    }
 
-    for (index, part) in parts.iter().enumerate() {
-        match own_comments
-            .iter()
-            .position(|(number, _)| *number == index + 1)
-        {
-            Some(position) => {
-                let (_, comment) = own_comments.remove(position);
-                if !is_same_text(&comment.body, part) {
-                    operations.push(CommentOperation::Update {
-                        id: comment.id,
-                        text: part.clone(),
-                    });
-                }
-            }
-            None => operations.push(CommentOperation::Create(part.clone())),
+    let mut operations = Vec::new();
+    let mut kept = BTreeSet::new();
+    for (id, part) in parts {
+        let Some(comment) = oldest.get(&id) else {
+            operations.push(CommentOperation::Create(part.clone()));
+            continue;
+        };
+        kept.insert(comment.id);
+        if !is_same_text(&comment.body, part) {
+            operations.push(CommentOperation::Update {
+                id: comment.id,
+                text: part.clone(),
+            });
         }
     }
 
-    // The remaining comments are surplus parts or newer duplicates.
+    // The remaining comments are surplus parts, newer duplicates, or from an earlier release.
     operations.extend(
         own_comments
             .iter()
+            .filter(|(_, comment)| !kept.contains(&comment.id))
             .map(|(_, comment)| CommentOperation::Delete(comment.id)),
     );
     operations
 }
 
-/// Returns the part number if `text` starts with a marker of `kind`.
-fn part_number(text: &str, kind: &str) -> Option<usize> {
-    let rest = text
+/// Parses the marker at the start of `text`, if it is of `kind`.
+fn part_id<'a>(text: &'a str, kind: &str) -> Option<PartId<'a>> {
+    let (name, rest) = text
         .trim_start()
         .strip_prefix("<!-- leeward:")?
-        .strip_prefix(kind)?
-        .strip_prefix(" part=")?;
-    rest.split(|c: char| !c.is_ascii_digit())
-        .next()?
-        .parse()
-        .ok()
+        .split_once(' ')?;
+    let scope = match name.strip_prefix(kind)? {
+        "" => None,
+        suffix => Some(suffix.strip_prefix('/')?),
+    };
+    let digits = rest
+        .strip_prefix("part=")?
+        .split(|c: char| !c.is_ascii_digit())
+        .next()?;
+
+    Some(PartId {
+        scope,
+        number: digits.parse().ok()?,
+    })
 }
 
 /// Compares two texts, ignoring the style of line endings and surrounding whitespace.

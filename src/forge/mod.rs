@@ -28,6 +28,7 @@ use std::time::Duration;
 
 use crate::failure::Failure;
 use api::{Api, ProjectClient};
+pub use comments::comment_name;
 pub use detect::Project;
 pub use environment::ForgeEnvironment;
 use error::{ApiError, default_hint};

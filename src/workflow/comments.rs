@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use super::forges::{connect, detect_project};
 use crate::failure::external;
-use crate::forge::{CommentCounts, Forge, ForgeEnvironment, ForgeKind, Marker};
+use crate::forge::{CommentCounts, Forge, ForgeEnvironment, ForgeKind, Marker, comment_name};
 use crate::git::{Remote, Repository};
+use crate::report::Report;
 use crate::suggestion::{Hint, placeholder};
 
 pub(crate) struct CommentRequest<'a> {
@@ -16,12 +17,20 @@ pub(crate) struct CommentRequest<'a> {
     pub(crate) forge: Option<ForgeKind>,
     /// The time limit for each request.
     pub(crate) timeout: Duration,
-    /// The kind of report, such as `preview`. Earlier comments of the same kind are replaced.
+    /// The kind of report, such as `preview`.
     pub(crate) kind: &'static str,
     /// The default is the pull request that the CI job runs for, or else that of `branch`.
     pub(crate) pull_request: Option<u64>,
     pub(crate) branch: &'a str,
     pub(crate) search: PullSearch<'a>,
+}
+
+/// A report that gets its own comment.
+pub(crate) struct ScopedReport<'a, R> {
+    /// What the report is about, such as the id of a cluster. The report replaces only an earlier one
+    /// of the same kind and scope.
+    pub(crate) scope: String,
+    pub(crate) report: &'a R,
 }
 
 /// Which pull requests of the branch may get the comments.
@@ -41,12 +50,10 @@ pub(crate) struct PostedComments {
 }
 
 /// Posts or updates the comments.
-///
-/// `render` receives the forge's size limit for a comment, and returns the text of each comment.
 pub(crate) fn post_comments(
     repository: &Repository,
     request: &CommentRequest<'_>,
-    render: impl FnOnce(usize) -> Vec<String>,
+    reports: &[ScopedReport<'_, impl Report>],
 ) -> anyhow::Result<PostedComments> {
     let remote = repository.open_remote(request.remote, request.timeout)?;
     let forge = connect(detect_project(&remote, request.forge)?, request.timeout)?;
@@ -58,7 +65,13 @@ pub(crate) fn post_comments(
         None => find_pull_request(&forge, &remote, request)?,
     };
 
-    let comments = render(forge.project.kind.max_text_bytes());
+    let max_bytes = forge.project.kind.max_text_bytes();
+    let comments: Vec<String> = reports
+        .iter()
+        .flat_map(|ScopedReport { scope, report }| {
+            report.comments(&comment_name(request.kind, scope), max_bytes)
+        })
+        .collect();
     let counts = forge.sync_comments(pull_request, request.kind, &comments)?;
     Ok(PostedComments {
         pull_request,

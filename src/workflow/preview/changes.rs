@@ -14,7 +14,7 @@ use super::revision_roots::RevisionRoots;
 use super::revisions::Revisions;
 use crate::builder::Builder;
 use crate::discovery::Root;
-use crate::failure::{Failure, hint_of, kind_of};
+use crate::failure::{Failure, FailureKind, hint_of, kind_of};
 use crate::git::{Base, Repository};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::finding::Finding;
@@ -45,6 +45,8 @@ pub(super) struct BuiltChanges {
     pub(super) findings: Vec<Finding>,
     /// The error of the first root that could not be built.
     pub(super) failure: Option<Failure>,
+    /// The number of roots that do not build in the head revision.
+    pub(super) broken_root_count: usize,
 }
 
 impl<'a> DiscoveredChanges<'a> {
@@ -193,7 +195,13 @@ impl<'a> DiscoveredChanges<'a> {
                         &built,
                     ));
                 }
-                (Err(error), _) | (_, Err(error)) => changes.add_build_error(path, &error),
+                (_, Err(error)) => {
+                    // An external failure, such as a timeout, says nothing about the files.
+                    let is_broken = kind_of(&error) != FailureKind::External;
+                    changes.broken_root_count += usize::from(is_broken);
+                    changes.add_build_error(path, &error);
+                }
+                (Err(error), Ok(_)) => changes.add_build_error(path, &error),
             }
         }
 

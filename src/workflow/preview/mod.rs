@@ -70,11 +70,12 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     } else {
         (Config::default(), None)
     };
-    let is_single_site = !config.has_contexts() || request.live.access.context.is_some();
+    let is_single_site = !config.has_own_contexts() || request.live.access.context.is_some();
 
     // If there is only one site (API server), start reading it while the roots are built.
     let reader_thread = is_single_site.then(|| {
-        let options = request.live.clone();
+        let mut options = request.live.clone();
+        options.access.context = options.access.context.or_else(|| config.context.clone());
         let prefetch = discovered.prefetch(request.clusters.is_empty());
         std::thread::spawn(move || LiveReader::open(options, prefetch))
     });
@@ -82,6 +83,7 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
         mut changed,
         mut findings,
         failure: build_failure,
+        broken_root_count,
     } = discovered.build(&builder)?;
     findings.extend(reverted::find_harmful_reverts(
         repository, &revisions, &changed,
@@ -93,7 +95,7 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     // The fleet lists all clusters in Git, which takes more builds. It is needed to find the site
     // of a root by its context, or by its clusters if no Flux or Argo CD object owns the root.
     let has_unowned_root = changed.iter().any(|change| change.root.owner.is_none());
-    let needs_fleet = config.has_contexts() || (reads_api_server && has_unowned_root);
+    let needs_fleet = config.has_own_contexts() || (reads_api_server && has_unowned_root);
     let fleet = if needs_fleet {
         load_fleet(&base_tree, &builder, config)?
     } else {
@@ -142,6 +144,7 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
         findings,
         next: None,
         is_partial: failure.is_some(),
+        broken_root_count,
     };
 
     Ok(PreviewOutcome {

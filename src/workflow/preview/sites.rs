@@ -63,7 +63,7 @@ impl<'a> SitePreviewer<'a> {
     }
 
     /// Previews each root in its kubeconfig context from `leeward.yaml`, or else in the current
-    /// one.
+    /// one. A root without a database cluster gets the default context.
     pub(super) fn preview_configured_sites(
         mut self,
         options: &LiveOptions,
@@ -72,7 +72,10 @@ impl<'a> SitePreviewer<'a> {
         let mut by_context: BTreeMap<Option<&str>, Vec<ChangedRoot>> = BTreeMap::new();
         let config = self.fleet.config();
         for root in changed {
-            let context = self.clusters_in(&root).find_map(|id| config.context(id));
+            let context = self
+                .clusters_in(&root)
+                .find_map(|id| config.own_context(id))
+                .or(config.context.as_deref());
             by_context.entry(context).or_default().push(root);
         }
         if by_context.is_empty() {
@@ -118,7 +121,12 @@ impl<'a> SitePreviewer<'a> {
     ) -> anyhow::Result<()> {
         reader.source.restart_timeout();
         let changed = self.keep_roots_of_site(&reader.source, changed)?;
-        let (roots, findings) = reader.preview_roots(changed, self.merge_target.clone())?;
+        let (mut roots, findings) = reader.preview_roots(changed, self.merge_target.clone())?;
+        if let LiveSource::Cluster(client) = &reader.source {
+            for root in &mut roots {
+                root.context = client.context().map(str::to_owned);
+            }
+        }
 
         self.previews.roots.extend(roots);
         self.previews.findings.extend(findings);

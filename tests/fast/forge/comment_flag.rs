@@ -40,9 +40,7 @@ fn preview_keeps_one_comment_up_to_date() {
 
         let [comment] = repo.forge.state().comments.try_into().unwrap();
         assert!(
-            comment
-                .body
-                .starts_with("<!-- leeward:preview part=1 of=1 -->\n"),
+            comment.body.starts_with("<!-- leeward:preview/"),
             "{}",
             comment.body
         );
@@ -87,6 +85,49 @@ fn preview_keeps_one_comment_up_to_date() {
             .map(|comment| comment.body)
             .collect();
         assert_eq!(comments, [comment.body, "looks good".to_owned()]);
+    }
+}
+
+#[test]
+fn concurrent_jobs_keep_one_comment_for_each_cluster() {
+    let clusters = ["pxc-a/cluster1", "pxc-b/cluster1"];
+    for command in ["preview", "verify"] {
+        let repo = HostedRepo::new(ForgeKind::Gitea);
+        repo.propose(&[]).success();
+        let number = repo.forge.only_pull().number.to_string();
+        repo.local
+            .write("kubeconfig", &kubeconfig_for(closed_port(), "{}"));
+        repo.forge.edit(|state| {
+            let released = format!("<!-- leeward:{command} part=1 of=1 -->\nan earlier release");
+            state.add_comment(&number, "bot", &released);
+        });
+        let flags: &[&str] = match command {
+            "preview" => &["--head", BRANCH, "--live", LIVE_OBJECTS_FILE],
+            _ => &["--kubeconfig", "kubeconfig"],
+        };
+
+        for _ in 0..2 {
+            let jobs = clusters.map(|cluster| {
+                let args = [command, "--comment", "--forge=gitea", "--cluster", cluster];
+                let mut job = repo.local.leeward_command(&[&args, flags].concat());
+                std::thread::spawn(move || Run::from_command(&mut job))
+            });
+            for job in jobs {
+                let run = job.join().unwrap();
+                assert!(run.stderr.contains("comments of pull request"), "{run:?}");
+            }
+
+            let comments = repo.forge.state().comments;
+            let headings: Vec<&str> = comments
+                .iter()
+                .map(|comment| comment.body.lines().nth(1).unwrap())
+                .collect();
+            assert_eq!(headings.len(), 2, "{headings:?}");
+            for cluster in clusters {
+                let is_named = headings.iter().any(|heading| heading.contains(cluster));
+                assert!(is_named, "{cluster}: {headings:?}");
+            }
+        }
     }
 }
 
@@ -229,10 +270,9 @@ fn verify_keeps_its_verdict_in_one_comment() {
         );
 
         let [comment] = repo.forge.state().comments.try_into().unwrap();
+        let heading = comment.body.lines().nth(1).unwrap();
         assert!(
-            comment
-                .body
-                .starts_with("<!-- leeward:verify part=1 of=1 -->\n## waiting: incident"),
+            heading.starts_with("## waiting: incident") && heading.contains("pxc-a/cluster1"),
             "{}",
             comment.body
         );

@@ -1,4 +1,5 @@
 //! Tests of `leeward preview`.
 
 mod from_files;
+mod sites;
 mod variables;

@@ -137,6 +137,9 @@ impl ObjectPreview {
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct RootPreview {
     pub path: RepoPath,
+    /// The kubeconfig context in which the live objects were read.
+    #[serde(skip)]
+    pub context: Option<String>,
     /// How its controller applies it.
     #[serde(rename = "engine")]
     pub method: ApplyMethod,

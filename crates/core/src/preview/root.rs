@@ -112,6 +112,7 @@ pub fn preview_among(
     }
 
     RootPreview {
+        context: None,
         path: root_change.path.clone(),
         method: controller.method,
         detection_reason: controller.detection_reason.clone(),

@@ -14,7 +14,6 @@ static LONG_BACKTICK_RUN: LazyLock<Regex> =
 /// `details` element.
 pub(super) const MARKUP_BYTES: usize = 400;
 const MIN_FENCE_LENGTH: usize = 3;
-const MIN_COMMENT_BYTES: usize = 2_000;
 const TRUNCATION_NOTICE: &str = "\nCut to fit.\n";
 
 /// Wraps `text` in a code fence that is longer than any run of backticks in it.
@@ -30,7 +29,7 @@ pub(super) fn fenced(language: &str, text: &str) -> String {
 
 /// Returns a report in at most `limit` bytes, with a notice if it had to be truncated.
 pub(super) fn page(heading: &str, short: &str, details: &str, limit: usize) -> String {
-    let mut parts = paginate(short, details, limit);
+    let mut parts = paginate("text", short, details, limit);
     let notice = if parts.len() > 1 {
         TRUNCATION_NOTICE
     } else {
@@ -39,31 +38,11 @@ pub(super) fn page(heading: &str, short: &str, details: &str, limit: usize) -> S
     format!("## {heading}\n\n{}{notice}", parts.swap_remove(0))
 }
 
-/// Splits a report into comments of at most `limit` bytes. An HTML comment marks each one, so a
-/// later run can update it.
-pub(super) fn comments(
-    command: &str,
-    heading: &str,
-    short: &str,
-    details: &str,
-    limit: usize,
-) -> Vec<String> {
-    let parts = paginate(short, details, limit.max(MIN_COMMENT_BYTES));
-    let total = parts.len();
-    let comment = |(number, part): (usize, &String)| {
-        format!(
-            "<!-- leeward:{command} part={} of={total} -->\n## {heading}\n\n{part}",
-            number + 1
-        )
-    };
-    parts.iter().enumerate().map(comment).collect()
-}
-
 /// Returns Markdown parts of at most `limit` bytes. The short text takes up to half of the first
-/// one.
-fn paginate(short: &str, details: &str, limit: usize) -> Vec<String> {
+/// one, and is highlighted as `language`.
+pub(super) fn paginate(language: &str, short: &str, details: &str, limit: usize) -> Vec<String> {
     let short_parts = split(short, limit / 2);
-    let mut first = fenced("text", &short_parts[0]);
+    let mut first = fenced(language, &short_parts[0]);
     if short_parts.len() > 1 {
         first.push_str(TRUNCATION_NOTICE);
     }

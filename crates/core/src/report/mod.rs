@@ -6,6 +6,7 @@
 mod backup_verification;
 mod backups;
 mod clock;
+mod comment;
 mod diagnosis;
 mod escape;
 mod finding;
@@ -62,6 +63,11 @@ pub trait Report: Serialize + Sized {
     /// Returns the heading of the Markdown form.
     fn heading(&self) -> String;
 
+    /// Names the clusters and sites in the heading of a comment. It can be any text.
+    fn subject(&self) -> Option<String> {
+        None
+    }
+
     /// Returns the terminal output. Without details, it has the next decision and every refusal and
     /// warning.
     fn styled_text(&self, with_details: bool) -> StyledText;
@@ -87,12 +93,6 @@ pub trait Report: Serialize + Sized {
     /// Returns the report as pull request comments of at most `max_bytes` each, marked with the
     /// name of `command`.
     fn comments(&self, command: &str, max_bytes: usize) -> Vec<String> {
-        markdown::comments(
-            command,
-            &self.heading(),
-            &self.text(false),
-            &self.text(true),
-            max_bytes,
-        )
+        comment::Comment::new(self).to_parts(command, max_bytes)
     }
 }

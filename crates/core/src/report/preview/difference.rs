@@ -14,8 +14,12 @@ pub(super) fn lines(change: &FieldChange, note: Option<&str>) -> Vec<(Style, Str
     let note = note.unwrap_or_default();
     let path = &change.path;
     let manager = manager_suffix(change);
-    if let Some(values) = values_on_one_line(change) {
-        return vec![(Style::Plain, format!("{path}  {values}{manager}{note}"))];
+    if let Some((before, after)) = values_on_one_line(change.before.as_ref(), change.after.as_ref())
+    {
+        return vec![(
+            Style::Plain,
+            format!("{path}  {before} → {after}{manager}{note}"),
+        )];
     }
 
     let before = change.before.as_ref().map(to_yaml);
@@ -49,25 +53,30 @@ pub(super) fn lines(change: &FieldChange, note: Option<&str>) -> Vec<(Style, Str
     lines
 }
 
-/// Returns the field's path, with the old and the new value if they fit on one line.
-pub(super) fn summary(change: &FieldChange) -> String {
-    let path = &change.path;
-    let manager = manager_suffix(change);
-    match values_on_one_line(change) {
-        Some(values) => format!("{path} {values}{manager}"),
-        None => format!("{path}{manager}"),
-    }
+/// Returns whether one of `others` changes the same field, a part of it, or a field that contains it.
+pub(super) fn overlaps_any(change: &FieldChange, others: &[FieldChange]) -> bool {
+    others
+        .iter()
+        .any(|other| pointers_overlap(&other.pointer, &change.pointer))
 }
 
-/// Returns `BEFORE → AFTER`, or `None` if the YAML of a value has several lines.
-fn values_on_one_line(change: &FieldChange) -> Option<String> {
+fn pointers_overlap(first: &str, second: &str) -> bool {
+    first
+        .split('/')
+        .zip(second.split('/'))
+        .all(|(left, right)| left == right)
+}
+
+/// Returns both values as YAML, or `None` if one has several lines.
+pub(super) fn values_on_one_line(
+    before: Option<&Value>,
+    after: Option<&Value>,
+) -> Option<(String, String)> {
     let one_line = |value: Option<&Value>| {
         let yaml = value.map_or_else(|| "none".to_owned(), to_yaml);
         (yaml.lines().count() == 1).then(|| yaml.trim_end().to_owned())
     };
-    let before = one_line(change.before.as_ref())?;
-    let after = one_line(change.after.as_ref())?;
-    Some(format!("{before} → {after}"))
+    Some((one_line(before)?, one_line(after)?))
 }
 
 /// Names the field manager that changed the live value, if it is known.
@@ -79,6 +88,18 @@ fn manager_suffix(change: &FieldChange) -> String {
         .unwrap_or_default()
 }
 
-fn to_yaml(value: &Value) -> String {
+pub(super) fn to_yaml(value: &Value) -> String {
     serde_yaml::to_string(value).expect("every JSON value is valid YAML")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pointers_overlap_by_whole_segments() {
+        assert!(pointers_overlap("/spec/a", "/spec/a/b"));
+        assert!(pointers_overlap("/spec/a", ""));
+        assert!(!pointers_overlap("/spec/a", "/spec/ab"));
+    }
 }

@@ -5,8 +5,11 @@
 //! that could not be read is reported as unknown.
 
 mod difference;
+mod edits;
+mod overview;
 #[cfg(test)]
 mod properties;
+mod sections;
 mod summary;
 #[cfg(test)]
 mod tests;
@@ -14,15 +17,20 @@ mod text;
 
 pub use summary::PreviewSummary;
 
+use std::collections::BTreeSet;
+
 use serde::Serialize;
 
-use super::phrases::pluralize;
+use super::comment::Comment;
+use super::phrases::{abbreviate_list, pluralize};
 use super::revision::NamedCommit;
 use super::{Report, StyledText, json, next_step};
 use crate::model::finding::Finding;
+use crate::model::object::PXC_KIND;
 use crate::preview::{ObjectAction, ObjectPreview, RootPreview};
-use crate::redact::{self, Redactor};
+use crate::redact::Redactor;
 use crate::suggestion::Hint;
+use overview::Notation;
 
 /// The predicted effect of merging `head` into `base`.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -46,6 +54,9 @@ pub struct PreviewReport {
     /// Whether a root that changes could not be built, and so is not among the roots.
     #[serde(skip)]
     pub is_partial: bool,
+    /// The number of roots that do not build in `head`.
+    #[serde(skip)]
+    pub broken_root_count: usize,
 }
 
 #[derive(Serialize)]
@@ -59,23 +70,54 @@ impl Report for PreviewReport {
     const KIND: &'static str = "Preview";
 
     fn heading(&self) -> String {
-        let refused_count = self
+        self.build_failure_heading().unwrap_or_else(|| {
+            let mut summary = self.summary();
+            summary.unknown_count -= self.untouched_secret_count();
+            summary.headline()
+        })
+    }
+
+    fn subject(&self) -> Option<String> {
+        let clusters: Vec<String> = self
+            .clusters()
+            .map(|(root, object)| self.object_name(root, object))
+            .collect();
+        let contexts: BTreeSet<&String> = self
             .roots
             .iter()
-            .filter(|root| root.is_build_refused())
-            .count();
-        if refused_count > 0 {
-            return format!(
-                "Flux would refuse to build {} after the merge",
-                pluralize(refused_count, "folder", "folders")
-            );
-        }
+            .filter_map(|root| root.context.as_ref())
+            .collect();
+        let site = match Vec::from_iter(contexts).as_slice() {
+            [] => self.live_source.clone(),
+            [only] => format!("context {only}"),
+            several => format!("contexts {}", abbreviate_list(several)),
+        };
 
-        self.summary().headline()
+        Some(match clusters.len() {
+            0 => site,
+            1..=3 => format!("{}; {site}", clusters.join(", ")),
+            count => format!("{count} clusters; {site}"),
+        })
+        .filter(|subject| !subject.is_empty())
     }
 
     fn styled_text(&self, with_details: bool) -> StyledText {
-        text::render(self, with_details).redacted(redact::redact_url_credentials)
+        if with_details {
+            text::render(self)
+        } else {
+            overview::render(self, Notation::Arrow)
+        }
+    }
+
+    fn comments(&self, command: &str, max_bytes: usize) -> Vec<String> {
+        let comment = Comment {
+            heading: self.heading(),
+            subject: self.subject(),
+            language: "diff",
+            short: overview::render(self, Notation::Diff).to_string(),
+            details: self.text(true),
+        };
+        comment.to_parts(command, max_bytes)
     }
 
     /// Includes the comment markers, because pipelines post this output as a comment.
@@ -99,6 +141,58 @@ impl PreviewReport {
         summary.has_differences |= summary::has_warning(&self.findings);
         summary.has_failed_read |= self.is_partial;
         summary
+    }
+
+    /// Returns the heading if the result of the merge cannot be built.
+    fn build_failure_heading(&self) -> Option<String> {
+        let folders = |count: usize| pluralize(count, "folder", "folders");
+        if self.broken_root_count > 0 {
+            let folders = folders(self.broken_root_count);
+            return Some(format!(
+                "Does not build: {folders} would fail after the merge"
+            ));
+        }
+
+        let refused_count = self
+            .roots
+            .iter()
+            .filter(|root| root.is_build_refused())
+            .count();
+        (refused_count > 0).then(|| {
+            format!(
+                "Flux would refuse to build {} after the merge",
+                folders(refused_count)
+            )
+        })
+    }
+
+    fn untouched_secret_count(&self) -> usize {
+        let objects = self.roots.iter().flat_map(|root| &root.objects);
+        objects
+            .filter(|object| summary::is_untouched_secret(object))
+            .count()
+    }
+
+    /// Returns the database clusters of all roots.
+    fn clusters(&self) -> impl Iterator<Item = (&RootPreview, &ObjectPreview)> {
+        self.roots
+            .iter()
+            .flat_map(|root| root.objects.iter().map(move |object| (root, object)))
+            .filter(|(_, object)| object.id.kind == PXC_KIND)
+    }
+
+    /// Returns `[ROOT:][NAMESPACE/]NAME`, with the root if there are several.
+    fn object_name(&self, root: &RootPreview, object: &ObjectPreview) -> String {
+        let id = &object.id;
+        let name = match &id.namespace {
+            Some(namespace) => format!("{namespace}/{}", id.name),
+            None => id.name.clone(),
+        };
+        if self.roots.len() > 1 {
+            format!("{}:{name}", root.path)
+        } else {
+            name
+        }
     }
 }
 

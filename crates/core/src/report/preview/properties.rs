@@ -162,6 +162,7 @@ prop_compose! {
     ) -> RootPreview {
         RootPreview {
             path: RepoPath::parse(&format!("root-{number}")).unwrap(),
+            context: Some(text.clone()),
             method: ApplyMethod::Flux,
             findings: vec![Finding::note("some-note", text.clone())],
             detection_reason: text,
@@ -189,11 +190,13 @@ prop_compose! {
             roots,
             next: next_command.map(Into::into),
             is_partial: false,
+            broken_root_count: 0,
         }
     }
 }
 
-/// Returns whether a line is fixed Markdown of the report, or a heading without special characters.
+/// Returns whether a line is fixed Markdown of the report, or a heading whose special characters are all in one
+/// code span.
 fn is_own_markup(line: &str) -> bool {
     let fixed_lines = [
         "",
@@ -202,7 +205,12 @@ fn is_own_markup(line: &str) -> bool {
         "Cut to fit.",
     ];
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "# ,:".contains(c);
-    let is_plain_heading = line.starts_with("## ") && line.chars().all(is_plain);
+    let (heading, subject) = line.split_once(" · `").unwrap_or((line, "`"));
+    let is_plain_heading = heading.starts_with("## ")
+        && heading.chars().all(is_plain)
+        && subject
+            .strip_suffix('`')
+            .is_some_and(|text| !text.contains('`'));
     fixed_lines.contains(&line) || is_plain_heading
 }
 
@@ -216,8 +224,8 @@ fn assert_text_is_fenced(comment: &str) {
             if line == backticks {
                 open_fence = None;
             }
-        } else if line.ends_with("```text") {
-            open_fence = Some(line.replace("text", ""));
+        } else if line.starts_with("```") {
+            open_fence = Some(line.replace("text", "").replace("diff", ""));
         } else {
             assert!(is_own_markup(line), "{line}");
         }

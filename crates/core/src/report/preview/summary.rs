@@ -133,6 +133,13 @@ fn is_skipped_secret(object: &ObjectPreview) -> bool {
     object.id.is_secret() && is_skipped
 }
 
+/// Returns whether the object is a Secret that was not compared and that Git does not change.
+pub(super) fn is_untouched_secret(object: &ObjectPreview) -> bool {
+    object.action == ObjectAction::CannotTell
+        && is_skipped_secret(object)
+        && object.intended_changes.is_empty()
+}
+
 /// Describes the controllers and the basis of the prediction:
 /// `controller flux (…), predicted without a dry run`.
 pub(super) fn describe_controllers(report: &PreviewReport) -> String {

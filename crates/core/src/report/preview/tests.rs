@@ -68,6 +68,7 @@ fn change(path: &str, before: Value, after: Value) -> FieldChange {
 fn root(path: &str, objects: Vec<ObjectPreview>) -> RootPreview {
     RootPreview {
         path: RepoPath::parse(path).unwrap(),
+        context: Some("prod-a".to_owned()),
         method: ApplyMethod::Flux,
         detection_reason: "kustomize.toolkit.fluxcd.io labels".to_owned(),
         owner: Some("Kustomization flux-system/pxc".to_owned()),
@@ -98,6 +99,7 @@ fn report(roots: Vec<RootPreview>) -> PreviewReport {
                 .into(),
         ),
         is_partial: false,
+        broken_root_count: 0,
     }
 }
 
@@ -351,7 +353,7 @@ fn the_summary_keeps_the_spaces_in_a_value() {
     changed.effective_changes = vec![change("data.a", json!("x  y"), json!("x y"))];
     let text = report(vec![root("apps", vec![changed])]).text(false);
 
-    assert!(text.contains("data.a x  y → x y\n"), "{text}");
+    assert!(text.contains("data.a: x  y → x y"), "{text}");
 }
 
 #[test]
@@ -517,4 +519,108 @@ fn formats_scalars_on_one_line_and_collections_as_a_diff() {
         lines(Value::Null, json!({"a": 1, "b": 2})),
         "l (x)\n  + a: 1\n  + b: 2"
     );
+}
+
+/// Returns a root whose cluster has the given changes in Git and in the cluster.
+fn site(name: &str, changes: Vec<FieldChange>) -> RootPreview {
+    let id = id("pxc.percona.com/v1", "PerconaXtraDBCluster", "db");
+    let mut cluster = object(id, ObjectAction::Change);
+    cluster.intended_changes.clone_from(&changes);
+    cluster.effective_changes = changes;
+    RootPreview {
+        context: Some(name.to_owned()),
+        ..root(name, vec![cluster])
+    }
+}
+
+/// Returns the lines of the default text that show a change.
+fn changed_lines(changes: Vec<FieldChange>) -> Vec<String> {
+    let text = report(vec![site("eu", changes)]).text(false);
+    let lines = text
+        .lines()
+        .filter(|line| line.starts_with(['+', '-', '~']));
+    lines.map(str::to_owned).collect()
+}
+
+#[test]
+fn adding_and_removing_a_storage_look_different() {
+    let path = "spec.backup.storages.b";
+    let storage = || json!({"s3": {"endpointUrl": "https://b"}});
+
+    assert_eq!(
+        changed_lines(vec![change(path, Value::Null, storage())]),
+        ["+ spec.backup.storages.b:", "+   s3.endpointUrl: https://b"]
+    );
+    assert_eq!(
+        changed_lines(vec![change(path, storage(), Value::Null)]),
+        ["- spec.backup.storages.b:", "-   s3.endpointUrl: https://b"]
+    );
+}
+
+#[test]
+fn matches_list_items_by_name() {
+    let item = |name: &str, keep: u32| json!({"name": name, "keep": keep});
+    let lines = |before, after| changed_lines(vec![change("s", before, after)]);
+
+    assert_eq!(
+        lines(json!([item("a", 1), item("b", 2)]), json!([item("b", 3)])),
+        [
+            "- s[a]:",
+            "-   keep: 1",
+            "-   name: a",
+            "~ s[b].keep: 2 → 3"
+        ]
+    );
+    assert_eq!(
+        lines(json!([item("a", 1)]), json!([item("b", 1)])),
+        ["~ s[a].name: a → b"]
+    );
+    assert_eq!(
+        lines(
+            json!([item("a", 1), item("b", 2)]),
+            json!([item("b", 2), item("a", 1)])
+        ),
+        ["~ s (order): a, b → b, a"]
+    );
+}
+
+#[test]
+fn shortens_other_fields_but_never_backup_settings() {
+    let added = |prefix: &'static str| {
+        (0..50).map(move |n| change(&format!("{prefix}.f{n}"), Value::Null, json!(n)))
+    };
+    let changes = added("spec.a").chain(added("spec.backup")).collect();
+    let text = report(vec![site("eu", changes)]).text(false);
+
+    assert_eq!(text.matches("+ spec.backup.").count(), 50);
+    assert_eq!(text.matches("+ spec.a.").count(), 20);
+    assert!(text.contains("… 30 more lines: --details"), "{text}");
+}
+
+#[test]
+fn shows_a_change_that_clusters_share_once() {
+    let failover = |name: &str| {
+        let changes = vec![
+            change("spec.backup.pitr.enabled", json!(true), json!(false)),
+            change("spec.backup.storages.b", Value::Null, storage(name)),
+        ];
+        site(name, changes)
+    };
+    let two_sites = report(vec![failover("eu"), failover("us")]);
+    insta::assert_snapshot!("two_sites_short", two_sites.text(false));
+
+    let text = report((0..200).map(|n| failover(&format!("s{n}"))).collect()).text(false);
+    assert!(text.contains("# each of 200 PerconaXtraDBCluster objects\n"));
+    assert_eq!(text.matches("https://minio.b.example:9000").count(), 1);
+    assert_eq!(text.matches("s3.bucket: ").count(), 200);
+}
+
+#[test]
+fn an_unread_secret_counts_as_unknown_only_if_git_changes_it() {
+    let mut report = failover();
+    assert_eq!(report.heading(), "Merging changes 1 object, 2 unchanged");
+
+    report.roots[0].objects[3].intended_changes = vec![change("data.a", Value::Null, json!("***"))];
+    assert!(report.heading().ends_with("1 not known"));
+    assert!(report.text(false).contains("hint: --secrets metadata"));
 }

@@ -1,4 +1,4 @@
-//! The text output of `leeward preview`.
+//! The output of `leeward preview --details`.
 //!
 //! Objects are grouped by root, a folder that Argo CD or Flux deploys. Each has three diffs:
 //! *intended* (in Git), *drift* (manual changes) and *effective* (what the controller will change).
@@ -7,93 +7,23 @@
 use super::summary::{describe_controllers, method_name};
 use super::{PreviewReport, difference, is_quiet, is_quiet_root, notable_objects};
 use crate::model::finding::Finding;
-use crate::model::live::RequestError;
 use crate::preview::{Basis, FieldChange, ObjectAction, ObjectPreview, RootPreview};
-use crate::report::finding::{FindingReport, WHOLE_RUN};
+use crate::redact;
+use crate::report::finding::FindingReport;
 use crate::report::phrases::{abbreviate_list, pluralize};
 use crate::report::writer::{INDENT, TextWriter};
-use crate::report::{Report as _, Style, StyledText, revision};
+use crate::report::{Style, StyledText, revision};
 
-pub(super) fn render(report: &PreviewReport, with_details: bool) -> StyledText {
+pub(super) fn render(report: &PreviewReport) -> StyledText {
     let mut writer = TextWriter::default();
-    let controllers = if with_details {
-        format!("; {}", describe_controllers(report))
-    } else {
-        String::new()
-    };
-    writer.sentence(&format!("{}{controllers}", report.heading()));
-    if with_details {
-        write_details(&mut writer, report);
-    } else {
-        write_summary(&mut writer, report);
-    }
+    let heading = report
+        .build_failure_heading()
+        .unwrap_or_else(|| report.summary().headline());
+    writer.sentence(&format!("{heading}; {}", describe_controllers(report)));
+    write_details(&mut writer, report);
 
     writer.next_commands(&report.next);
-    writer.finish()
-}
-
-/// Writes the objects that change, the warnings and the failed reads.
-fn write_summary(writer: &mut TextWriter, report: &PreviewReport) {
-    let objects: Vec<&ObjectPreview> = report.roots.iter().flat_map(notable_objects).collect();
-    writer.grouped_messages(
-        objects
-            .iter()
-            .filter_map(|object| Some((object.id.to_string(), summarize_effect(object)?))),
-    );
-    let mut problems: Vec<(String, FindingReport)> = Vec::new();
-    let mut add_problems = |subject: &str, findings: &[Finding], error: Option<&RequestError>| {
-        for finding in findings {
-            problems.push((subject.to_owned(), FindingReport::new(finding)));
-        }
-        if let Some(error) = error {
-            let line = FindingReport::read_error(&error.message, error.hint.as_ref());
-            problems.push((subject.to_owned(), line));
-        }
-    };
-    for object in &objects {
-        add_problems(
-            &object.id.to_string(),
-            &object.findings,
-            object.error.as_ref(),
-        );
-    }
-    for root in &report.roots {
-        let path = root.path.to_string();
-        add_problems(&path, &root.findings, root.read_error.as_ref());
-    }
-    add_problems(WHOLE_RUN, &report.findings, None);
-
-    writer.important_findings(
-        objects.len(),
-        problems
-            .iter()
-            .map(|(subject, line)| (subject.as_str(), line.clone())),
-    );
-    writer.rows(
-        "live",
-        [format!(
-            "{}; all differences: --details",
-            report.live_source
-        )],
-    );
-}
-
-/// Summarizes the effect on an object. For a changed object, it lists the first few fields.
-/// Returns `None` if no effect is known.
-fn summarize_effect(object: &ObjectPreview) -> Option<String> {
-    match object.action {
-        ObjectAction::Create => Some("is created".to_owned()),
-        ObjectAction::Delete => Some("is deleted".to_owned()),
-        ObjectAction::Change => {
-            let fields: Vec<String> = object
-                .effective_changes
-                .iter()
-                .map(difference::summary)
-                .collect();
-            Some(abbreviate_list(&fields))
-        }
-        ObjectAction::Unchanged | ObjectAction::CannotTell => None,
-    }
+    writer.finish().redacted(redact::redact_url_credentials)
 }
 
 /// Writes the diffs of each object, then the revisions and the cluster that were compared.
@@ -197,14 +127,18 @@ fn write_root_read_error(writer: &mut TextWriter, root: &RootPreview) {
     }
 }
 
-fn write_object(writer: &mut TextWriter, object: &ObjectPreview) {
-    let outcome = match object.action {
+pub(super) fn describe_action(action: ObjectAction) -> &'static str {
+    match action {
         ObjectAction::Create => "is created",
         ObjectAction::Change => "changes",
         ObjectAction::Delete => "is deleted",
         ObjectAction::Unchanged => "stays as it is",
         ObjectAction::CannotTell => "is not known",
-    };
+    }
+}
+
+fn write_object(writer: &mut TextWriter, object: &ObjectPreview) {
+    let outcome = describe_action(object.action);
     let basis = if object.basis == Basis::ServerVerified {
         " (verified by the server)"
     } else {
@@ -281,23 +215,13 @@ fn write_effective_changes(writer: &mut TextWriter, object: &ObjectPreview) {
     }
 
     for change in others {
-        let overlaps =
-            |intended: &FieldChange| pointers_overlap(&intended.pointer, &change.pointer);
-        let note = if object.intended_changes.iter().any(overlaps) {
+        let note = if difference::overlaps_any(change, &object.intended_changes) {
             None
         } else {
             Some("  ← not part of this proposal")
         };
         write_change(writer, "effective", change, note);
     }
-}
-
-/// Returns whether two JSON pointers name the same field, or one field contains the other.
-fn pointers_overlap(first: &str, second: &str) -> bool {
-    first
-        .split('/')
-        .zip(second.split('/'))
-        .all(|(left, right)| left == right)
 }
 
 fn write_unchanged(writer: &mut TextWriter, names: &[String], noun: &str) {
@@ -308,17 +232,5 @@ fn write_unchanged(writer: &mut TextWriter, names: &[String], noun: &str) {
             pluralize(names.len(), noun, &format!("{noun}s")),
             abbreviate_list(names)
         ));
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn pointers_overlap_by_whole_segments() {
-        assert!(pointers_overlap("/spec/a", "/spec/a/b"));
-        assert!(pointers_overlap("/spec/a", ""));
-        assert!(!pointers_overlap("/spec/a", "/spec/ab"));
     }
 }

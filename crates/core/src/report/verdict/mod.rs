@@ -75,6 +75,13 @@ pub struct VerifiedCluster {
     pub name: String,
 }
 
+impl VerifiedCluster {
+    /// Returns `ROOT:NAMESPACE/NAME`.
+    pub fn qualified_name(&self) -> String {
+        format!("{}:{}/{}", self.root, self.namespace, self.name)
+    }
+}
+
 /// The backup that was checked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "BackupLine")]
@@ -125,6 +132,11 @@ impl Report for VerdictReport {
             self.incident,
             self.stage.as_str()
         )
+    }
+
+    fn subject(&self) -> Option<String> {
+        let cluster = self.cluster.qualified_name();
+        Some(format!("{cluster}, {}", self.live_source))
     }
 
     fn styled_text(&self, with_details: bool) -> StyledText {

@@ -1,0 +1,234 @@
+//! The default output of `leeward preview`: the warnings, one row for each cluster, and the values
+//! that change.
+//!
+//! Changed lines start with `+`, `-` or `~` in the first column, and no other line does. So the
+//! text can be highlighted as a diff.
+
+use super::edits::{Edit, EditKind, Sign};
+use super::sections::{self, Section};
+use super::summary::is_untouched_secret;
+use super::{PreviewReport, notable_objects, text};
+use crate::model::finding::Finding;
+use crate::model::live::RequestError;
+use crate::preview::{ObjectAction, ObjectPreview, RootPreview};
+use crate::redact;
+use crate::report::finding::{FindingReport, WHOLE_RUN};
+use crate::report::phrases::pluralize;
+use crate::report::writer::{TextWriter, WIDTH, wrapped};
+use crate::report::{Report as _, Style, StyledText};
+
+/// The most lines that a section shows, apart from backup settings.
+const MAX_OTHER_LINES: usize = 20;
+/// The longest line that is shown in full, apart from backup settings.
+const MAX_OTHER_CHARS: usize = 240;
+/// The most names in the heading of a section about all objects of a kind.
+const MAX_NAMES: usize = 4;
+
+/// How a replaced value is written.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Notation {
+    /// `~ PATH: BEFORE → AFTER`
+    Arrow,
+    /// A `-` line and a `+` line, because forges do not highlight `~`.
+    Diff,
+}
+
+pub(super) fn render(report: &PreviewReport, notation: Notation) -> StyledText {
+    let objects: Vec<(String, &ObjectPreview)> = report
+        .roots
+        .iter()
+        .flat_map(|root| {
+            let objects = notable_objects(root).into_iter();
+            objects.map(move |object| (report.object_name(root, object), object))
+        })
+        .filter(|(_, object)| !is_untouched_secret(object) || !object.findings.is_empty())
+        .collect();
+
+    let mut writer = TextWriter::default();
+    // In Markdown, the heading is above the text.
+    if notation == Notation::Arrow {
+        writer.sentence(&report.heading());
+    }
+    write_problems(&mut writer, report, &objects);
+    write_clusters(&mut writer, report);
+
+    let sections = sections::group(objects.iter().map(|(name, object)| (&**name, *object)));
+    for section in &sections {
+        writer.line("");
+        write_section(&mut writer, section, notation);
+    }
+    if !sections.is_empty() {
+        writer.line("");
+    }
+
+    write_sources(&mut writer, report);
+    writer.next_commands(&report.next);
+    writer.finish().redacted(redact::redact_url_credentials)
+}
+
+/// Writes the warnings and the failed reads.
+fn write_problems(
+    writer: &mut TextWriter,
+    report: &PreviewReport,
+    objects: &[(String, &ObjectPreview)],
+) {
+    // A root that does not build explains the heading, so it comes first.
+    let (unbuilt, others): (Vec<Finding>, Vec<Finding>) =
+        (report.findings.iter().cloned()).partition(|finding| finding.id == "root-unbuilt");
+    writer.important_findings(
+        objects.len(),
+        (unbuilt.iter()).map(|finding| (WHOLE_RUN, FindingReport::new(finding))),
+    );
+
+    let mut problems: Vec<(String, FindingReport)> = Vec::new();
+    let mut add_problems = |subject: &str, findings: &[Finding], error: Option<&RequestError>| {
+        for finding in findings {
+            problems.push((subject.to_owned(), FindingReport::new(finding)));
+        }
+        if let Some(error) = error {
+            let line = FindingReport::read_error(&error.message, error.hint.as_ref());
+            problems.push((subject.to_owned(), line));
+        }
+    };
+    for (name, object) in objects {
+        let error = object.error.as_ref();
+        add_problems(
+            &format!("{} {name}", object.id.kind),
+            &object.findings,
+            error.filter(|_| !is_untouched_secret(object)),
+        );
+    }
+    for root in &report.roots {
+        let path = root.path.to_string();
+        add_problems(&path, &root.findings, root.read_error.as_ref());
+    }
+    add_problems(WHOLE_RUN, &others, None);
+
+    writer.important_findings(
+        objects.len(),
+        problems
+            .iter()
+            .map(|(subject, line)| (subject.as_str(), line.clone())),
+    );
+}
+
+/// Writes one row for each database cluster, if there are several.
+fn write_clusters(writer: &mut TextWriter, report: &PreviewReport) {
+    if report.clusters().nth(1).is_none() {
+        return;
+    }
+
+    let has_contexts = report.roots.iter().any(|root| root.context.is_some());
+    let to_row = |(root, object): (&RootPreview, &ObjectPreview)| {
+        let mut row = vec![format!("  {}", report.object_name(root, object))];
+        row.extend(has_contexts.then(|| root.context.clone().unwrap_or_default()));
+        row.push(text::describe_action(object.action).to_owned());
+        row
+    };
+    let headers: &[&str] = if has_contexts {
+        &["  CLUSTER", "CONTEXT", "EFFECT"]
+    } else {
+        &["  CLUSTER", "EFFECT"]
+    };
+
+    writer.line("");
+    writer.table(headers, report.clusters().map(to_row));
+}
+
+fn write_section(writer: &mut TextWriter, section: &Section<'_>, notation: Notation) {
+    let Section { kind, names, .. } = section;
+    let subject = if section.has_all && names.len() > MAX_NAMES {
+        format!("each of {} {kind} objects", names.len())
+    } else {
+        format!("{kind} {}", names.join(", "))
+    };
+    let (marker, style, effect) = match section.action {
+        _ if section.is_addition => ('#', Style::Plain, ", in addition"),
+        ObjectAction::Create => ('+', Style::Added, ": created"),
+        ObjectAction::Delete => ('-', Style::Removed, ": deleted"),
+        _ => ('#', Style::Plain, ""),
+    };
+    for line in wrapped(&format!("{subject}{effect}"), WIDTH - 2) {
+        writer.styled_line(style, &format!("{marker} {line}"));
+    }
+
+    let mut other_count = 0_usize;
+    let mut previous = None;
+    for edit in &section.edits {
+        for (style, line) in edit_lines(edit, previous, notation) {
+            if edit.is_backup_setting {
+                writer.styled_line(style, &line);
+                continue;
+            }
+            other_count += 1;
+            if other_count <= MAX_OTHER_LINES {
+                writer.styled_line(style, &shorten(&line));
+            }
+        }
+        previous = Some(edit);
+    }
+
+    if other_count > MAX_OTHER_LINES {
+        let omitted = pluralize(other_count - MAX_OTHER_LINES, "more line", "more lines");
+        writer.line(&format!("  … {omitted}: --details"));
+    }
+}
+
+/// Returns the lines of an edit. Members of one mapping share the line with its path.
+fn edit_lines(edit: &Edit, previous: Option<&Edit>, notation: Notation) -> Vec<(Style, String)> {
+    let path = &edit.path;
+    let note = if edit.is_intended {
+        ""
+    } else {
+        "  ← not part of this change"
+    };
+    let signed = |sign: Sign, text: String| match sign {
+        Sign::Added => (Style::Added, format!("+ {text}")),
+        Sign::Removed => (Style::Removed, format!("- {text}")),
+    };
+
+    match &edit.kind {
+        EditKind::Replace { before, after } if notation == Notation::Arrow => {
+            vec![(Style::Plain, format!("~ {path}: {before} → {after}{note}"))]
+        }
+        EditKind::Replace { before, after } => vec![
+            signed(Sign::Removed, format!("{path}: {before}")),
+            signed(Sign::Added, format!("{path}: {after}{note}")),
+        ],
+        EditKind::Value(sign, value) => vec![signed(*sign, format!("{path}: {value}{note}"))],
+        EditKind::Member(sign, member) => {
+            let is_first = previous.is_none_or(|previous| previous.path != *path);
+            let heading = is_first.then(|| signed(*sign, format!("{path}:{note}")));
+            let member = signed(*sign, format!("  {member}"));
+            heading.into_iter().chain([member]).collect()
+        }
+        EditKind::Lines(lines) => {
+            let lines = (lines.iter()).map(|(sign, line)| signed(*sign, format!("  {line}")));
+            let heading = (Style::Plain, format!("~ {path}:{note}"));
+            [heading].into_iter().chain(lines).collect()
+        }
+    }
+}
+
+/// Redacts first, because a URL that is cut off inside its password is not recognized.
+fn shorten(line: &str) -> String {
+    let line = redact::redact_url_credentials(line);
+    match line.char_indices().nth(MAX_OTHER_CHARS) {
+        Some((end, _)) => format!("{}…", &line[..end]),
+        None => line,
+    }
+}
+
+fn write_sources(writer: &mut TextWriter, report: &PreviewReport) {
+    let unread = match report.untouched_secret_count() {
+        0 => String::new(),
+        count => format!(
+            "; not compared: {} that Git does not change",
+            pluralize(count, "Secret", "Secrets")
+        ),
+    };
+    writer.rows(
+        "live",
+        [format!("{}{unread}; more: --details", report.live_source)],
+    );
+}

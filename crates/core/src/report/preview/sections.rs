@@ -1,0 +1,89 @@
+//! Groups the edits of many objects, so that a change which they share is shown once.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::edits::{self, Edit};
+use crate::preview::{ObjectAction, ObjectPreview};
+
+/// Edits that apply to each of some objects.
+pub(super) struct Section<'a> {
+    pub(super) kind: &'a str,
+    pub(super) action: ObjectAction,
+    pub(super) names: Vec<&'a str>,
+    /// Whether `names` has every object of this kind and action.
+    pub(super) has_all: bool,
+    /// Whether an earlier section has the edits that these objects share with the others.
+    pub(super) is_addition: bool,
+    pub(super) edits: Vec<Edit>,
+}
+
+/// Returns, for each kind and action, the edits of all its objects, then the remaining ones.
+/// Objects with equal edits share a section.
+pub(super) fn group<'a>(
+    objects: impl Iterator<Item = (&'a str, &'a ObjectPreview)>,
+) -> Vec<Section<'a>> {
+    let mut by_kind: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (name, object) in objects {
+        let rank = match object.action {
+            ObjectAction::Delete => 0,
+            ObjectAction::Change => 1,
+            ObjectAction::Create => 2,
+            ObjectAction::Unchanged | ObjectAction::CannotTell => continue,
+        };
+        by_kind
+            .entry((rank, object.id.kind.as_str(), object.action))
+            .or_default()
+            .push((name, edits::from_object(object)));
+    }
+
+    by_kind
+        .into_iter()
+        .flat_map(|((_, kind, action), objects)| group_kind(kind, action, objects))
+        .collect()
+}
+
+fn group_kind<'a>(
+    kind: &'a str,
+    action: ObjectAction,
+    objects: Vec<(&'a str, Vec<Edit>)>,
+) -> Vec<Section<'a>> {
+    let total = objects.len();
+    let mut shared = objects[0].1.clone();
+    for (_, edits) in &objects[1..] {
+        let edits: BTreeSet<&Edit> = edits.iter().collect();
+        shared.retain(|edit| edits.contains(edit));
+    }
+    let section = |names: Vec<&'a str>, edits, is_addition| Section {
+        kind,
+        action,
+        has_all: names.len() == total,
+        is_addition,
+        names,
+        edits,
+    };
+
+    let has_shared = !shared.is_empty();
+    let mut sections = Vec::new();
+    if has_shared {
+        let names = objects.iter().map(|(name, _)| *name).collect();
+        sections.push(section(names, shared.clone(), false));
+    }
+
+    let shared: BTreeSet<Edit> = shared.into_iter().collect();
+    let mut by_edits: BTreeMap<Vec<Edit>, Vec<&str>> = BTreeMap::new();
+    for (name, mut edits) in objects {
+        edits.retain(|edit| !shared.contains(edit));
+        if !edits.is_empty() || !has_shared {
+            by_edits.entry(edits).or_default().push(name);
+        }
+    }
+
+    let mut remaining: Vec<_> = by_edits.into_iter().collect();
+    remaining.sort_by_key(|(_, names)| names[0]);
+    sections.extend(
+        remaining
+            .into_iter()
+            .map(|(edits, names)| section(names, edits, has_shared)),
+    );
+    sections
+}
