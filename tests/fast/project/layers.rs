@@ -20,7 +20,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
         "diagnose" => &["integrity"],
         "verify" => &["diagnose", "discovery", "integrity", "preview", "render"],
         "discovery" => &["kustomize"],
-        "plan" => &["discovery", "integrity"],
+        "plan" => &["backups", "discovery", "integrity"],
         "preview" | "publish" => &["discovery"],
         "render" => &["kustomize", "plan"],
         "fleet" => &["discovery", "preview"],

@@ -171,8 +171,7 @@ fn a_later_cleanup_removes_old_storages_once_no_backup_needs_them() {
     let run = clean_up(&repo, Live::Backups(&[backup("minio-a")]), &[]);
     assert_eq!(run.code, 0, "{run:?}");
     assert!(
-        run.stdout
-            .contains("storages stay while Backups need them, 1 now: `minio-a`"),
+        run.stdout.contains("1 Backup still needs the storage"),
         "{run:?}"
     );
     assert!(build_backup_spec(&repo)["storages"]["minio-a"].is_object());

@@ -305,7 +305,7 @@ fn old_binlogs_stay_for_a_backup_on_a_storage_that_is_still_in_use() {
         kubeconfig.display()
     ));
     assert!(
-        output.contains("backups-held") && output.contains("1 now"),
+        output.contains("backups-held") && output.contains("1 Backup still needs"),
         "{output}"
     );
     assert_eq!(

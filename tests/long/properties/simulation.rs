@@ -90,6 +90,18 @@ impl Simulation {
             .insert(storage.to_owned());
     }
 
+    /// Empties the storages of the Backups that a `kubectl delete` line names.
+    pub(crate) fn delete_backups_named_in(&self, line: &str) {
+        for backup in self.api.objects("perconaxtradbclusterbackups") {
+            if line
+                .split(' ')
+                .any(|word| backup["metadata"]["name"] == word)
+            {
+                self.delete_backups(backup["spec"]["storageName"].as_str().unwrap());
+            }
+        }
+    }
+
     /// Runs a command line in a shell that has access to the simulated cluster.
     pub(crate) fn run_shell(&mut self, line: &str) -> Run {
         self.advance_clock();

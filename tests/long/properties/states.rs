@@ -289,6 +289,11 @@ impl SimulatedUser {
 
     /// Runs a command line and returns the next one, or `None` once no incident is open.
     fn run_and_choose_next(&mut self, line: &str, random: &mut Random) -> Option<String> {
+        if line.starts_with("kubectl delete ") {
+            self.simulation.delete_backups_named_in(line);
+            return Some(SHOW_STATUS.to_owned());
+        }
+
         let run = self.run_shell(line);
         if line.starts_with("leeward backups ") {
             // The user decides that the listed backups are no longer needed.
@@ -338,7 +343,7 @@ fn suggested_commands(line: &str, run: &Run) -> Vec<String> {
 
     // A hint is either a whole command or flags to add to the previous one.
     let to_command = |text: &str| {
-        if text.starts_with("leeward ") {
+        if text.starts_with("leeward ") || text.starts_with("kubectl delete ") {
             text.to_owned()
         } else {
             format!(

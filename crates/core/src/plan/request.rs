@@ -5,7 +5,7 @@
 //! The base is the branch that is deployed, and a root is a deployed kustomization in it. The
 //! overlay is the patch that leeward adds to a root for an incident.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use jiff::civil::Date;
 
@@ -17,8 +17,10 @@ use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, Incident, IncidentCause, Stage};
 use crate::model::name::IncidentId;
+use crate::model::observed::BackupObject;
 use crate::model::target::Target;
 use crate::model::version::VersionRules;
+use crate::suggestion::Arguments;
 
 /// The settings that apply to all clusters of a plan.
 #[derive(Debug, Clone, PartialEq)]
@@ -92,9 +94,11 @@ pub struct PlanSubject {
     pub inspected_backups: Vec<CheckedBackup>,
     /// The storages that failed in other open incidents.
     pub failed_storages: Vec<PriorStorageFailure>,
-    /// For stage `cleanup`: the number of Backups on each storage, or `None` if they were not read.
-    pub backup_counts: Option<BTreeMap<String, usize>>,
-    /// The reason why `backup_counts` is missing although an API server was selected.
+    /// For stage `cleanup`: the cluster's Backups, or `None` if they were not read.
+    pub live_backups: Option<Vec<BackupObject>>,
+    /// The flags that select the API server from which `live_backups` were read.
+    pub access_flags: Arguments,
+    /// The reason why `live_backups` is missing although an API server was selected.
     pub backup_count_error: Option<Failure>,
     /// For stage `failback`: the Backups on the failed storages that are being deleted.
     pub terminating_backups: Vec<String>,

@@ -2,7 +2,7 @@
 //! needs them.
 
 use std::cell::OnceCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use anyhow::Context as _;
 
@@ -17,7 +17,7 @@ use crate::suggestion::{Hint, placeholder};
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::base::instances::find_multiple_instances;
 use crate::workflow::recovery::request::SavedVerdict;
-use crate::workflow::sites::{Observation, Observations, Unobserved, observe};
+use crate::workflow::sites::{Observation, Observations, Unobserved, access_for, observe};
 
 /// The result of looking for the Backups of one cluster.
 pub(crate) enum BackupLookup<'a> {
@@ -83,13 +83,15 @@ impl<'a> LiveBackups<'a> {
         Ok(observation.and_then(|observation| observation.state.as_ref().ok()))
     }
 
-    /// Records in each subject (the planner's input for one cluster) how many Backups are on each
+    /// Records in each subject (the planner's input for one cluster) the Backups on each
     /// storage. Only a failback and a cleanup need that, because they give up a storage.
     pub(crate) fn count_by_storage(
         &self,
         subjects: &mut [PlanSubject],
         stage: Stage,
     ) -> anyhow::Result<()> {
+        let flags = self.access();
+        let current_context = OnceCell::new();
         for subject in subjects {
             let lookup = match stage {
                 Stage::Protect | Stage::Resume => BackupLookup::NotRequested,
@@ -100,7 +102,17 @@ impl<'a> LiveBackups<'a> {
             match lookup {
                 BackupLookup::NotRequested => {}
                 BackupLookup::Unknown(failure) => subject.backup_count_error = Some(failure),
-                BackupLookup::Found(backups) => record_backups(subject, backups),
+                BackupLookup::Found(backups) => {
+                    record_backups(subject, backups);
+                    // Another site can have Backups with the same names, so a suggested command
+                    // never relies on the current context.
+                    let mut access = access_for(&self.state.config, &subject.current.id, &flags);
+                    if access.context.is_none() {
+                        let current = current_context.get_or_init(|| flags.current_context());
+                        access.context.clone_from(current);
+                    }
+                    subject.access_flags = access.to_flags();
+                }
             }
         }
 
@@ -231,8 +243,7 @@ fn offline_hint(stage: Stage, verdicts: &[SavedVerdict]) -> Option<Hint> {
     }
 }
 
-/// Records the number of Backups on each storage, and the Backups that are being deleted from a
-/// failed one.
+/// Records the Backups, and those that are being deleted from a failed storage.
 fn record_backups(subject: &mut PlanSubject, backups: &[BackupObject]) {
     let failed_storages = subject
         .incident_in_base
@@ -240,16 +251,14 @@ fn record_backups(subject: &mut PlanSubject, backups: &[BackupObject]) {
         .map(|incident| incident.affected.storages.as_slice())
         .unwrap_or_default();
 
-    let mut counts = BTreeMap::new();
     for backup in backups {
-        *counts.entry(backup.storage.clone()).or_default() += 1;
         if backup.meta.deletion_requested_at.is_some() && failed_storages.contains(&backup.storage)
         {
             subject.terminating_backups.push(backup.meta.name.clone());
         }
     }
 
-    subject.backup_counts = Some(counts);
+    subject.live_backups = Some(backups.to_vec());
 }
 
 #[cfg(test)]

@@ -146,12 +146,13 @@ fn build_subject(
             .prerequisites(&selected_cluster.id)
             .map(|overlay| overlay.incident.clone())
             .collect(),
-        // `collect_subjects` fills in the next seven fields.
+        // `collect_subjects` fills in the next eight fields.
         repair: RepairFacts::default(),
         proof: BackupProof::Unchecked,
         binlogs: BinlogEvidence::default(),
         inspected_backups: Vec::new(),
-        backup_counts: None,
+        live_backups: None,
+        access_flags: crate::suggestion::Arguments::new(),
         backup_count_error: None,
         terminating_backups: Vec::new(),
         failed_storages: prior_failures,

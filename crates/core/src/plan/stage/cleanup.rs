@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use super::protect::new_incident;
+use crate::backups::{BackupDeletion, deletion_hint, plan_deletions};
 use crate::lifecycle::{CleanupFacts, IncidentState, StepBeforeCleanup, step_before_cleanup};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, Level};
@@ -37,8 +38,8 @@ pub(super) fn desired_state(
         .collect();
 
     // Remove all of them or none, because a Backup on one can need the binlogs on another.
-    let may_have_backups = match &subject.backup_counts {
-        Some(counts) => vacated.iter().any(|name| counts.contains_key(name)),
+    let may_have_backups = match &subject.live_backups {
+        Some(backups) => (backups.iter()).any(|backup| vacated.contains(&backup.storage)),
         None => true,
     };
     let removed: &[String] = if may_have_backups { &[] } else { &unused };
@@ -49,10 +50,7 @@ pub(super) fn desired_state(
         .as_ref()
         .is_none_or(|merged| merged.stage == Stage::Failback);
     if must_remove_all && removed.len() < unused.len() {
-        return Err(Finding {
-            level: Level::Refuse,
-            ..kept_storages_finding(subject, &unused, &vacated)
-        });
+        return Err(kept_storages_refusal(subject, &unused, &vacated));
     }
 
     let mut block = current.value.clone();
@@ -319,7 +317,7 @@ fn kept_storages_finding(
     vacated: &[String],
 ) -> Finding {
     let names = storages.join("`, `");
-    let Some(counts) = &subject.backup_counts else {
+    let Some(backups) = &subject.live_backups else {
         let message = format!("storages stay, because their Backups were not read: `{names}`");
         let (message, hint) = match &subject.backup_count_error {
             Some(reason) => (
@@ -331,15 +329,56 @@ fn kept_storages_finding(
         return Finding::warn("backups-not-read", message).optional_hint(hint);
     };
 
-    let count: usize = vacated.iter().filter_map(|name| counts.get(name)).sum();
-    let message = format!("storages stay while Backups need them, {count} now: `{names}`");
-    let storage = vacated
-        .iter()
-        .find(|name| counts.contains_key(*name))
-        .unwrap_or(&storages[0]);
-    let list_backups = SuggestedCommand::leeward(Subcommand::Backups)
-        .flag("--cluster", &subject.current.id)
-        .flag("--storage", storage);
+    let held = || (backups.iter()).filter(|backup| vacated.contains(&backup.storage));
+    let subject_and_verb = match held().count() {
+        1 => "1 Backup still needs".to_owned(),
+        count => format!("{count} Backups still need"),
+    };
+    let noun = if storages.len() == 1 {
+        "storage"
+    } else {
+        "storages"
+    };
+    let message = format!("{subject_and_verb} the {noun} `{names}`");
+
+    let held_storages: BTreeSet<&String> = held().map(|backup| &backup.storage).collect();
+    let list_backups =
+        SuggestedCommand::leeward(Subcommand::Backups).flag("--cluster", &subject.current.id);
+    let list_backups = (held_storages.into_iter())
+        .fold(list_backups, |command, name| {
+            command.flag("--storage", name)
+        })
+        .append(&subject.access_flags);
 
     Finding::warn("backups-held", message).hint(list_backups)
+}
+
+/// Refuses a cleanup that has nothing to do but remove `storages`. The hint deletes the Backups
+/// that hold them, if that is safe.
+fn kept_storages_refusal(
+    subject: &PlanSubject,
+    storages: &[String],
+    vacated: &[String],
+) -> Finding {
+    let mut refusal = Finding {
+        level: Level::Refuse,
+        ..kept_storages_finding(subject, storages, vacated)
+    };
+    let Some(backups) = &subject.live_backups else {
+        return refusal;
+    };
+
+    let advice = match plan_deletions(backups, vacated, &subject.access_flags) {
+        Ok(deletions) => {
+            refusal.hint = deletion_hint(&deletions).or(refusal.hint);
+            let losses: Vec<String> = deletions.iter().map(BackupDeletion::description).collect();
+            format!(
+                ". Copy those that you want to keep (`backups --copy-to`). Then, while the storage answers, delete {}",
+                losses.join(" and ")
+            )
+        }
+        Err(blocker) => format!(": {}", blocker.description()),
+    };
+    refusal.message.push_str(&advice);
+    refusal
 }

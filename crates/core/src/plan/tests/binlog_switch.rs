@@ -151,7 +151,7 @@ fn cleanup_waits_for_the_binlogs() {
     let cleanup = with_location(failback(PlanCase::resume()), LocationState::BucketMissing)
         .merged()
         .with_request(|request| request.stage = Stage::Cleanup)
-        .with_subject(|subject| subject.backup_counts = Some([].into()));
+        .with_subject(|subject| subject.live_backups = Some(Vec::new()));
 
     let subject = &cleanup.subject;
     let merged = subject.incident_in_base.as_ref().unwrap();

@@ -3,11 +3,13 @@
 //! In the fixture, backups fail over from `minio-a` (Secret `a-keys`) to `minio-b`. The storage
 //! `archive` is not affected.
 
-use std::collections::BTreeMap;
+use serde_json::json;
 
 use super::fixture::PlanCase;
 use crate::model::incident::{Action, Incident, PitrBefore, Stage};
+use crate::model::observed::BackupObject;
 use crate::plan::BackupChange;
+use crate::suggestion::Arguments;
 
 /// Returns stage cleanup of a failover that was resumed.
 fn cleanup() -> PlanCase {
@@ -16,13 +18,26 @@ fn cleanup() -> PlanCase {
         .with_request(|request| request.stage = Stage::Cleanup)
 }
 
-/// Sets the number of live Backups on each storage.
-fn with_backup_counts(case: PlanCase, counts: &[(&str, usize)]) -> PlanCase {
-    let counts: BTreeMap<String, usize> = counts
-        .iter()
-        .map(|(name, count)| ((*name).to_owned(), *count))
-        .collect();
-    case.with_subject(move |subject| subject.backup_counts = Some(counts.clone()))
+/// Sets the number of successful Backups on each storage. They are read from the context `prod`.
+pub(super) fn with_backup_counts(case: PlanCase, counts: &[(&str, usize)]) -> PlanCase {
+    let mut backups = Vec::new();
+    for (storage, count) in counts {
+        backups.extend((0..*count).map(|index| {
+            BackupObject::from_value(&json!({
+                "metadata": {
+                    "namespace": "pxc-a",
+                    "name": format!("{storage}-{index}"),
+                    "finalizers": ["percona.com/delete-backup"],
+                },
+                "spec": {"storageName": storage},
+                "status": {"state": "Succeeded"},
+            }))
+        }));
+    }
+    case.with_subject(move |subject| {
+        subject.live_backups = Some(backups.clone());
+        subject.access_flags = Arguments::new().flag("--context", "prod");
+    })
 }
 
 #[test]
@@ -114,8 +129,8 @@ fn removes_a_storage_only_if_it_has_no_backups() {
     );
     let needed = with_backup_counts(cleanup(), &[("minio-a", 3), ("archive", 1)]);
     assert!(!is_removed(&needed));
-    let hint = "leeward backups --cluster prod:pxc-a/cluster1 --storage minio-a";
-    let message = "storages stay while Backups need them, 3 now: `minio-a`";
+    let hint = "leeward backups --cluster prod:pxc-a/cluster1 --storage minio-a --context prod";
+    let message = "3 Backups still need the storage `minio-a`";
     needed.assert_findings("backups-held", &format!("warn: {message}\n  hint: {hint}"));
 
     // Backups on the new storage do not keep the old one.

@@ -4,6 +4,7 @@
 //! In the fixture, incident `inc1` moves backups from `minio-a` (Secret `a-keys`) to `minio-b`, or
 //! to volumes in `PlanCase::buffer`. `merged()` simulates merging the requested stage.
 
+use super::cleanup::with_backup_counts;
 use super::fixture::PlanCase;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::plan::BackupProof;
@@ -201,22 +202,25 @@ fn a_planned_move_is_taken_back_from_either_stage() {
 #[test]
 fn cleanup_after_failback_waits_until_the_target_has_no_backups() {
     let clean_up = |case: PlanCase, backups_per_storage: &[(&str, usize)]| {
-        let backups_per_storage = backups_per_storage
-            .iter()
-            .map(|(name, count)| ((*name).to_owned(), *count))
-            .collect();
         let case = failback(case)
             .merged()
             .with_request(|request| request.stage = Stage::Cleanup);
-        case.with_subject(|subject| subject.backup_counts = Some(backups_per_storage))
+        with_backup_counts(case, backups_per_storage)
     };
 
-    let target_has_backups = clean_up(PlanCase::resume(), &[("minio-b", 2)]);
-    target_has_backups.assert_findings("backups-held", "refuse: storages stay while Backups need them, 2 now: `minio-b`, `minio-b-binlogs`\n  hint: leeward backups --cluster prod:pxc-a/cluster1 --storage minio-b");
+    let target_has_backups = clean_up(PlanCase::resume(), &[("minio-b", 2), ("minio-a", 1)]);
+    target_has_backups.assert_findings(
+        "backups-held",
+        "refuse: 2 Backups still need the storages `minio-b`, `minio-b-binlogs`. Copy those that \
+         you want to keep (`backups --copy-to`). Then, while the storage answers, delete 2 \
+         scheduled or on-demand backups (the data is deleted and cannot be restored)\n  \
+         hint: kubectl delete perconaxtradbclusterbackups.pxc.percona.com minio-b-0 minio-b-1 \
+         -n pxc-a --context prod",
+    );
     let hint = clean_up(PlanCase::resume(), &[("minio-b-binlogs", 1)]).findings("backups-held");
     assert!(
-        hint.ends_with(" --storage minio-b-binlogs"),
-        "the hint names a storage that has backups: {hint}"
+        hint.ends_with(" --storage minio-b-binlogs --context prod"),
+        "the only backup is listed, not deleted: {hint}"
     );
 
     let target_is_empty = clean_up(PlanCase::resume(), &[("minio-a", 2)]);

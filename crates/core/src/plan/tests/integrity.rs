@@ -47,7 +47,7 @@ fn cleanup(backups: &[CheckedBackup]) -> PlanCase {
     let case = failback(PlanCase::resume())
         .merged()
         .with_request(|request| request.stage = Stage::Cleanup)
-        .with_subject(|subject| subject.backup_counts = Some([].into()));
+        .with_subject(|subject| subject.live_backups = Some(Vec::new()));
     with_backups(case, backups)
 }
 
