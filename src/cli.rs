@@ -258,6 +258,8 @@ pub enum SchemaArg {
     BackupVerification,
     /// What `diagnose --format json` prints
     Diagnosis,
+    /// What `diagnose --format json` prints for several clusters
+    DiagnosisList,
     /// What `status --format json` prints
     Status,
     /// What `verify --format json` prints

@@ -25,7 +25,7 @@ pub struct BackupsArgs {
     #[serde(flatten)]
     pub api_server: ApiServerArgs,
 
-    /// Database cluster [default: the only one; with --verify, all]
+    /// Database cluster [default: all; with --copy-to, the only one]
     ///
     /// ROOT is the folder of the kustomization that deploys the cluster.
     #[arg(long, env = "LEEWARD_CLUSTER", value_name = "[ROOT:][NAMESPACE/]NAME")]
@@ -65,6 +65,20 @@ pub struct BackupsArgs {
         help_heading = "Copy"
     )]
     pub copy_to: Option<String>,
+
+    /// Address at which this machine reaches a storage, such as a port forward, repeatable
+    ///
+    /// STORAGE is a storage of the cluster or TARGET, and stands for its whole server. Without it,
+    /// the address is that of the server to copy from. Restore manifests keep the address that pods
+    /// use. The variable is ignored here, because other commands read it as a new storage.
+    #[arg(
+        long,
+        env = "LEEWARD_ENDPOINT",
+        value_name = "[STORAGE=]URL",
+        value_delimiter = ',',
+        help_heading = "Copy"
+    )]
+    pub endpoint: Vec<String>,
 
     /// The GitOps repository with leeward.yaml, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR")]

@@ -59,7 +59,7 @@ pub struct EvidenceArgs {
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Cluster")]
 #[command(mut_args = describe_context(
-    "Kubeconfig context of the cluster\n\n\
+    "Kubeconfig context of the clusters [default: those in leeward.yaml]\n\n\
      With --log, --evidence or --probe, leeward reads the cluster only if you type this flag or --kubeconfig."
 ))]
 pub struct AccessArgs {
@@ -78,7 +78,7 @@ pub struct AccessArgs {
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Subject")]
 pub struct SubjectArgs {
-    /// Cluster whose backups fail, repeatable
+    /// Cluster whose backups fail, repeatable [default: all]
     ///
     /// Its objects and logs are read if you give no other evidence.
     #[arg(

@@ -107,6 +107,11 @@ const REQUIREMENTS: &[FlagRequirement] = &[
     },
     FlagRequirement {
         commands: &["backups"],
+        flags: &["endpoint"],
+        needs: &["copy_to"],
+    },
+    FlagRequirement {
+        commands: &["backups"],
         flags: &["deep", "credentials", "ca_file", "url"],
         needs: &["verify"],
     },

@@ -145,6 +145,10 @@ fn resolve_flags(command: &mut CliCommand, matches: &ArgMatches) -> Result<(), c
         CliCommand::Propose(args) => resolve_propose(args, matches)?,
         CliCommand::Backups(args) => {
             args.flag_without_context = find_flag_without_context(matches, &["copy_to"]);
+            // The variable names a new storage, which must not get the keys of the old one.
+            if !is_on_command_line(matches, "endpoint") {
+                args.endpoint.clear();
+            }
         }
         CliCommand::Key(args) => {
             args.flag_without_context =
@@ -261,7 +265,9 @@ fn find_unused_probe_flag(args: &DiagnoseArgs, matches: &ArgMatches) -> Option<&
         // The storages' own settings supply the region and the TLS mode.
         unused_flags.extend(["region", "no_verify_tls"]);
     }
-    if !sends_requests {
+    // Without any evidence, the contexts in `leeward.yaml` are read.
+    let has_files = !args.evidence.log.is_empty() || !args.evidence.evidence.is_empty();
+    if !sends_requests && has_files {
         unused_flags.push("timeout");
     }
     if !sends_requests || args.probe.no_probe {

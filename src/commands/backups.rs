@@ -1,5 +1,4 @@
-//! `leeward backups`: lists the backups of a cluster, verifies them, or prints a script that copies
-//! them.
+//! `leeward backups`: lists backups, verifies them, or prints a script that copies them.
 
 use std::time::Duration;
 
@@ -15,7 +14,7 @@ use crate::workflow::backups::verify::{
     self, LiveSource, RestoreRequest, UrlSource, VerificationOutcome, VerificationRequest,
     VerificationSource,
 };
-use crate::workflow::backups::{self, BackupsOutcome, BackupsRequest};
+use crate::workflow::backups::{self, AllOutcome, BackupsRequest};
 use crate::workflow::integrity::CheckOptions;
 
 /// The time limit for all requests to the API server together.
@@ -41,18 +40,27 @@ pub(super) fn run(
         cluster: args.cluster.clone(),
         storages: args.storage.clone(),
         copy_to: args.copy_to.clone(),
+        endpoints: args.endpoint.clone(),
         reads_secrets: args.read_secrets,
         access: args.api_server.to_kube_options(KUBERNETES_TIMEOUT),
         repository: repository_options(args),
     };
 
-    let BackupsOutcome {
-        report,
-        notes,
-        failure,
-    } = backups::run(&request, now)?;
-
-    Ok(CommandOutput::from_outcome(&report, format, failure, notes))
+    let outcome = if request.cluster.is_none() && request.copy_to.is_none() {
+        backups::run_all(&request, now)?
+    } else {
+        AllOutcome::One(Box::new(backups::run(&request, now)?))
+    };
+    Ok(match outcome {
+        AllOutcome::One(one) => {
+            CommandOutput::from_outcome(&one.report, format, one.failure, one.notes)
+        }
+        AllOutcome::Several {
+            report,
+            notes,
+            failure,
+        } => CommandOutput::from_outcome(&report, format, failure, notes),
+    })
 }
 
 fn run_verification(

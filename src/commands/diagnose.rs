@@ -10,9 +10,9 @@ use crate::cli::{DiagnoseArgs, Format, ProbeArgs, repeat_flags};
 use crate::kubernetes::KubeOptions;
 use crate::suggestion::Subcommand;
 use crate::workflow::RepositoryOptions;
+use crate::workflow::all_clusters::has_configured_contexts;
 use crate::workflow::diagnose::{
-    self, CredentialsFile, DiagnoseOutcome, DiagnoseRequest, DiagnosisSubject, ProbeOptions,
-    ProbeScope,
+    self, AllOutcome, CredentialsFile, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope,
 };
 
 pub(super) fn run(
@@ -26,14 +26,24 @@ pub(super) fn run(
         request.logs = vec!["-".into()];
         request.is_stdin_implied = true;
     }
+    if !request.has_evidence() && has_configured_contexts(&request.repository) {
+        request.live = Some(to_kube_options(args));
+    }
 
-    let DiagnoseOutcome {
-        report,
-        notes,
-        failure,
-    } = diagnose::run(&request, now)?;
-
-    Ok(CommandOutput::from_outcome(&report, format, failure, notes))
+    let outcome = match &request.live {
+        Some(access) if request.selects_all_clusters() => diagnose::run_all(&request, access, now)?,
+        _ => AllOutcome::One(Box::new(diagnose::run(&request, now)?)),
+    };
+    Ok(match outcome {
+        AllOutcome::One(one) => {
+            CommandOutput::from_outcome(&one.report, format, one.failure, one.notes)
+        }
+        AllOutcome::Several {
+            report,
+            notes,
+            failure,
+        } => CommandOutput::from_outcome(&report, format, failure, notes),
+    })
 }
 
 fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {
@@ -66,14 +76,7 @@ fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {
 /// server exists.
 fn select_api_server(args: &DiagnoseArgs) -> Option<KubeOptions> {
     let api_server = &args.live.api_server;
-
-    // A request gets 40% of the total time, so that one that hangs leaves time for the others.
-    let total_timeout = args.probe.time_limit();
-    let request_timeout = (total_timeout * 2 / 5).max(Duration::from_secs(1));
-    let access = KubeOptions {
-        request_timeout,
-        ..api_server.to_kube_options(total_timeout)
-    };
+    let access = to_kube_options(args);
 
     let has_other_evidence = !args.evidence.log.is_empty()
         || !args.evidence.evidence.is_empty()
@@ -82,6 +85,15 @@ fn select_api_server(args: &DiagnoseArgs) -> Option<KubeOptions> {
     let uses_api_server =
         api_server.is_explicit() || (has_only_cluster_flag && access.is_available());
     uses_api_server.then_some(access)
+}
+
+fn to_kube_options(args: &DiagnoseArgs) -> KubeOptions {
+    // A request gets 40% of the total time, so that one that hangs leaves time for the others.
+    let total_timeout = args.probe.time_limit();
+    KubeOptions {
+        request_timeout: (total_timeout * 2 / 5).max(Duration::from_secs(1)),
+        ..args.live.api_server.to_kube_options(total_timeout)
+    }
 }
 
 fn to_probe_options(args: &ProbeArgs) -> ProbeOptions {

@@ -24,7 +24,7 @@ use crate::workflow::recovery::{
 };
 use crate::workflow::{RepositoryOptions, files};
 
-/// The size limit for a saved diagnosis or verdict.
+/// The size limit for a saved verdict.
 const MAX_REPORT_BYTES: u64 = 4 << 20;
 
 /// Validates the flags and reads the files that they name.
@@ -45,7 +45,7 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
     let diagnosis = incident
         .diagnosis
         .as_deref()
-        .map(read_diagnosis_file)
+        .map(|path| read_diagnosis_file(path, args))
         .transpose()?;
     let repair = parse_repair(args, diagnosis.as_ref())?;
     let is_repair = repair.is_some();
@@ -127,9 +127,20 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
     })
 }
 
-fn read_diagnosis_file(path: &Path) -> anyhow::Result<SavedDiagnosis> {
-    files::read_text(path, MAX_REPORT_BYTES, SavedDiagnosis::source_command())
-        .and_then(|text| SavedDiagnosis::parse(&text))
+fn read_diagnosis_file(path: &Path, args: &RecoveryArgs) -> anyhow::Result<SavedDiagnosis> {
+    /// A list has about 10 KiB for each cluster.
+    const MAX_BYTES: u64 = 64 << 20;
+
+    let target = &args.target;
+    let has_destination = target.to.is_some() || target.bucket.is_some() || target.size.is_some();
+    let filter = crate::report::DiagnosisFilter {
+        action: (args.incident.action).or(has_destination.then_some(Action::Failover)),
+        clusters: &args.selection.cluster,
+        excluded: &args.selection.exclude,
+        storage: args.selection.storage.as_deref(),
+    };
+    files::read_text(path, MAX_BYTES, SavedDiagnosis::source_command())
+        .and_then(|text| SavedDiagnosis::parse_for(&text, filter))
         .with_context(|| format!("failed to read diagnosis `{}`", path.display()))
 }
 

@@ -5,13 +5,16 @@ use clap::CommandFactory as _;
 use super::CommandOutput;
 use crate::cli::{Cli, SchemaArg};
 use crate::model::config::Config;
-use crate::report::{BackupVerificationReport, DiagnosisReport, StatusReport, VerdictReport};
+use crate::report::{
+    BackupVerificationReport, DiagnosisList, DiagnosisReport, StatusReport, VerdictReport,
+};
 
 pub(super) fn schema(document: SchemaArg) -> anyhow::Result<CommandOutput> {
     let schema = match document {
         SchemaArg::Config => schemars::schema_for!(Config),
         SchemaArg::BackupVerification => schemars::schema_for!(BackupVerificationReport),
         SchemaArg::Diagnosis => schemars::schema_for!(DiagnosisReport),
+        SchemaArg::DiagnosisList => schemars::schema_for!(DiagnosisList),
         SchemaArg::Status => schemars::schema_for!(StatusReport),
         SchemaArg::Verdict => schemars::schema_for!(VerdictReport),
     };

@@ -176,7 +176,7 @@ fn record_reads(location: &S3Location, exchanges: &[Exchange], recorder: &mut Pr
                 .log
                 .push_finding(ProbeFinding::NotS3, location.endpoint.url());
             recorder.add_summary("what answers is no server of S3");
-        } else {
+        } else if exchanges.iter().any(|exchange| exchange.response.is_ok()) {
             recorder.log.push_finding(ProbeFinding::Responds, "");
         }
 

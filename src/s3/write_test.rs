@@ -74,16 +74,19 @@ pub(super) async fn run(
     if !deletion.is_ok() {
         record_leftover(
             recorder,
-            &format!("the marker `{key}` is left behind, or may be"),
+            &format!("the test object `{key}` is left behind, or may be"),
         );
     } else if let Some(version) = remaining_version {
         record_leftover(
             recorder,
-            &format!("version `{version}` of the marker `{key}` is left behind"),
+            &format!("version `{version}` of the test object `{key}` is left behind"),
         );
     } else if !is_written {
         // A write that timed out may still complete after the deletion.
-        record_leftover(recorder, &format!("the marker `{key}` may be left behind"));
+        record_leftover(
+            recorder,
+            &format!("the test object `{key}` may be left behind"),
+        );
     }
 
     exchanges.push(deletion);

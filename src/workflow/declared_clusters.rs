@@ -1,8 +1,9 @@
 //! Reads the clusters, targets and open incidents that Git declares, for workflows that may have no
 //! live cluster.
 
-use std::cell::OnceCell;
+use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::OnceLock;
 
 use anyhow::Context as _;
 
@@ -16,6 +17,7 @@ use crate::model::path::RepoPath;
 use crate::model::target_entry::TargetEntry;
 use crate::suggestion::Hint;
 use crate::workflow::BuildOptions;
+use crate::workflow::errors::to_external_failure;
 use crate::workflow::recovery::{read_committed_config, select_one_cluster};
 use crate::workflow::roots::load_root_clusters;
 
@@ -24,12 +26,16 @@ use crate::workflow::roots::load_root_clusters;
 pub(crate) struct LazyRepository<'a> {
     repo: &'a Path,
     base: Option<&'a str>,
-    cache: OnceCell<DeclaredClusters>,
+    cache: OnceLock<DeclaredClusters>,
+    /// The reason why [`Self::preload`] failed.
+    failure: Option<Failure>,
 }
 
 /// The clusters, configuration and incidents at one revision.
 pub(crate) struct DeclaredClusters {
     pub(crate) clusters: Vec<Cluster>,
+    /// The indices into `clusters` for each `NAMESPACE/NAME`.
+    by_name: BTreeMap<String, Vec<usize>>,
     /// `leeward.yaml`.
     config: Config,
     /// The incidents that are open.
@@ -48,8 +54,15 @@ impl<'a> LazyRepository<'a> {
         Self {
             repo,
             base,
-            cache: OnceCell::new(),
+            cache: OnceLock::new(),
+            failure: None,
         }
+    }
+
+    /// Reads the repository now. Later calls reuse the result, even if it is an error.
+    pub(crate) fn preload(mut self) -> Self {
+        self.failure = self.declared().err().as_ref().map(to_external_failure);
+        self
     }
 
     /// Returns the declared clusters. A successful result is cached.
@@ -59,6 +72,9 @@ impl<'a> LazyRepository<'a> {
     pub(crate) fn declared(&self) -> anyhow::Result<&DeclaredClusters> {
         if let Some(declared) = self.cache.get() {
             return Ok(declared);
+        }
+        if let Some(failure) = &self.failure {
+            return Err(failure.clone().into());
         }
         let mut declared = DeclaredClusters::read(self.repo, self.base)?;
         if !declared.unreadable_roots.is_empty() {
@@ -95,8 +111,15 @@ impl DeclaredClusters {
             .iter()
             .filter_map(|file| file.parse().ok())
             .collect();
+        let mut by_name: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+        for (index, cluster) in clusters.iter().enumerate() {
+            let namesakes = by_name.entry(cluster.id.namespaced_name()).or_default();
+            namesakes.push(index);
+        }
+
         Ok(Self {
             clusters,
+            by_name,
             config: read_committed_config(&tree)?.unwrap_or_default(),
             incidents,
             unreadable_roots,
@@ -106,6 +129,11 @@ impl DeclaredClusters {
     /// Returns the named cluster, or the only cluster if `names` is empty. Refuses anything but
     /// exactly one match.
     pub(crate) fn select_one(&self, names: &[String]) -> Result<&Cluster, Failure> {
+        if let [only] = self.select(names).as_slice()
+            && names.len() <= 1
+        {
+            return Ok(*only);
+        }
         match names {
             [] | [_] => select_one_cluster(&self.clusters, names.first().map(String::as_str)),
             [first, ..] => Err(usage("only one cluster can be probed at a time")
@@ -118,18 +146,23 @@ impl DeclaredClusters {
         let is_selected = |cluster: &&Cluster| {
             names.is_empty() || names.iter().any(|name| cluster.id.matches_selector(name))
         };
+        if let [name] = names {
+            let without_root = name.split_once(':').map_or(name.as_str(), |(_, rest)| rest);
+            if without_root.contains('/') {
+                return self.namesakes(without_root).filter(is_selected).collect();
+            }
+        }
         self.clusters.iter().filter(is_selected).collect()
+    }
+
+    fn namesakes(&self, namespaced_name: &str) -> impl Iterator<Item = &Cluster> + use<'_> {
+        let indices = self.by_name.get(namespaced_name).into_iter().flatten();
+        indices.map(|&index| &self.clusters[index])
     }
 
     /// Returns `NAMESPACE/NAME`, with the root in front if that is ambiguous.
     pub(crate) fn display_name(&self, id: &ClusterId) -> String {
-        let is_unique = self
-            .clusters
-            .iter()
-            .filter(|other| other.id.namespaced_name() == id.namespaced_name())
-            .count()
-            == 1;
-
+        let is_unique = self.namesakes(&id.namespaced_name()).take(2).count() == 1;
         if is_unique {
             id.namespaced_name()
         } else {

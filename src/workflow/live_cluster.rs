@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::failure::{Failure, refused};
@@ -34,7 +35,7 @@ pub(crate) struct LiveCluster {
     pub(crate) namespace: String,
     pub(crate) name: String,
     /// The clusters of the repository; empty outside of one.
-    pub(crate) fleet: Fleet,
+    pub(crate) fleet: Arc<Fleet>,
     /// The matching cluster of the repository, if there is exactly one.
     pub(crate) id: Option<ClusterId>,
     /// A note for the user, if the live object may belong to another root than the named one.
@@ -97,7 +98,7 @@ impl ClusterSelector<'_> {
             client,
             namespace,
             name,
-            fleet,
+            fleet: Arc::new(fleet),
             id,
             identity_note,
         })

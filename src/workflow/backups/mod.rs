@@ -4,8 +4,10 @@
 //! This workflow only reads: the cluster and, if it may use the keys in the cluster's Secrets, the
 //! storages.
 
+mod all;
 mod copy;
 mod copy_check;
+mod local_endpoints;
 mod target;
 pub(crate) mod verify;
 
@@ -14,7 +16,7 @@ use std::path::Path;
 
 use jiff::Timestamp;
 
-use crate::backups::{RetainedBackup, list_retained};
+use crate::backups::{RetainedBackup, list_retained, plan_deletions};
 use crate::failure::{Failure, external, refused};
 use crate::integrity::StoredBackup;
 use crate::kubernetes::KubeOptions;
@@ -22,13 +24,16 @@ use crate::model::backup::BackupSpec;
 use crate::model::live::RequestError;
 use crate::model::name::closest_name;
 use crate::model::version::Version;
-use crate::report::{BackupsReport, RetainedBackupReport, StorageSummary};
+use crate::report::{BackupsReport, DeletionsReport, RetainedBackupReport, StorageSummary};
 use crate::suggestion::{ArgumentValue, Hint, Subcommand, SuggestedCommand};
 use crate::verify::BackupDestination;
 use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
 use crate::workflow::live_cluster::{ClusterSelector, LiveCluster};
 use crate::workflow::{RepositoryOptions, cluster_lookup};
+pub(crate) use all::{AllOutcome, run_all};
+use local_endpoints::LocalEndpoints;
 
+#[derive(Clone)]
 pub(crate) struct BackupsRequest {
     /// `None` selects the only cluster.
     pub(crate) cluster: Option<String>,
@@ -36,6 +41,8 @@ pub(crate) struct BackupsRequest {
     pub(crate) storages: Vec<String>,
     /// The storage or target for which to generate a copy script.
     pub(crate) copy_to: Option<String>,
+    /// For a copy: the addresses at which this machine reaches storages, as `[STORAGE=]URL`.
+    pub(crate) endpoints: Vec<String>,
     /// Whether to use the keys in the cluster's Secrets, to measure the size of each backup or to
     /// check the sources of a copy.
     pub(crate) reads_secrets: bool,
@@ -49,8 +56,11 @@ pub(crate) struct BackupsOutcome {
     pub(crate) notes: Vec<String>,
     /// Set if a storage could not be listed.
     pub(crate) failure: Option<Failure>,
+    /// The storages that the cluster or one of its Backups names.
+    storage_names: BTreeSet<String>,
 }
 
+/// Lists or copies the backups of one cluster.
 pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<BackupsOutcome> {
     let selector = ClusterSelector {
         repo: &request.repository.path,
@@ -58,13 +68,29 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
         names: request.cluster.as_slice(),
         access: request.access.clone(),
     };
-    let live = selector.connect()?;
+    report_cluster(request, &selector.connect()?, UnknownStorage::Refuse, now)
+}
+
+/// What to do with a name in `--storage` that a cluster does not have.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum UnknownStorage {
+    Refuse,
+    /// Another cluster may have it.
+    Ignore,
+}
+
+fn report_cluster(
+    request: &BackupsRequest,
+    live: &LiveCluster,
+    unknown_storage: UnknownStorage,
+    now: Timestamp,
+) -> anyhow::Result<BackupsOutcome> {
     let LiveCluster {
         client,
         namespace,
         name,
         ..
-    } = &live;
+    } = live;
 
     let (state, backups) = cluster_lookup::read(client, namespace, name)?
         .ok_or_else(|| cluster_lookup::not_found_error(client, namespace, name))?;
@@ -82,10 +108,14 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
         now,
     )?;
 
+    let deletions = suggest_deletions(request, live, &retained, &spec);
+    let of_backups = retained.iter().map(|entry| &entry.backup.storage);
+    let storage_names: BTreeSet<String> = spec.storages.keys().chain(of_backups).cloned().collect();
     if !request.storages.is_empty() {
-        let of_backups = retained.iter().map(|entry| &entry.backup.storage);
-        let names = spec.storages.keys().chain(of_backups).map(String::as_str);
-        check_storage_names(&request.storages, &names.collect())?;
+        if unknown_storage == UnknownStorage::Refuse {
+            let names = storage_names.iter().map(String::as_str);
+            check_storage_names(&request.storages, &names.collect())?;
+        }
         retained.retain(|entry| request.storages.contains(&entry.backup.storage));
     }
 
@@ -93,17 +123,22 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
     let mut script = None;
     let mut sizes = BackupSizes::default();
     if let Some(target) = &request.copy_to {
-        let mut copies = copy::plan_copies(request, &live, &state, &spec, &retained, target, now)?;
+        let mut copies = copy::plan_copies(request, live, &state, &spec, &retained, target, now)?;
+        let endpoints =
+            LocalEndpoints::parse(&request.endpoints, target, &copies, &spec, &retained)?;
         if request.reads_secrets {
+            let (spec, retained) = endpoints.apply_to_objects(&spec, &retained);
+            let version = &state.cr_version;
             notes.extend(copy_check::check_sources(
                 &mut copies,
-                &live,
-                &state.cr_version,
+                live,
+                version,
                 &spec,
                 &retained,
                 now,
             ));
         }
+        endpoints.apply_to_script(&mut copies);
         notes.extend(
             copies
                 .skip_messages
@@ -112,7 +147,7 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
         );
         script = Some(crate::render::copy::render_copy_script(&copies)?);
     } else if request.reads_secrets {
-        sizes = measure_sizes(&live, &retained, &spec, now);
+        sizes = measure_sizes(live, &retained, &spec, now);
     }
 
     let storages: BTreeSet<&str> = retained
@@ -133,12 +168,13 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
                 RetainedBackupReport::new(entry, sizes.bytes.get(&entry.backup.meta.name).copied())
             })
             .collect(),
-        next: suggest_copy(request, &live, &retained, &spec).map(Into::into),
+        next: suggest_copy(request, live, &retained, &spec).map(Into::into),
         read_errors: sizes
             .errors
             .values()
             .map(|error| error.message.clone())
             .collect(),
+        deletions,
         copy_script: script,
     };
 
@@ -154,6 +190,7 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
         report,
         notes,
         failure,
+        storage_names,
     })
 }
 
@@ -223,6 +260,31 @@ fn measure_sizes(
     }
 
     sizes
+}
+
+/// Suggests deleting the backups on the selected storages that the cluster no longer writes to.
+/// `retained` has to include the backups on all storages.
+fn suggest_deletions(
+    request: &BackupsRequest,
+    live: &LiveCluster,
+    retained: &[RetainedBackup],
+    spec: &BackupSpec,
+) -> DeletionsReport {
+    let backups = || retained.iter().map(|entry| &entry.backup);
+    let is_selected =
+        |name: &String| request.storages.is_empty() || request.storages.contains(name);
+    let unused: BTreeSet<String> = backups()
+        .map(|backup| backup.storage.clone())
+        .filter(|name| !spec.uses(name) && is_selected(name))
+        .collect();
+
+    // Another site can have Backups with the same names, so never rely on the current context.
+    let access = KubeOptions {
+        context: live.client.context().map(str::to_owned),
+        ..request.access.clone()
+    };
+    let unused = Vec::from_iter(unused);
+    DeletionsReport::new(plan_deletions(backups(), &unused, &access.to_flags()))
 }
 
 /// Suggests copying the restorable backups from the storages that the cluster no longer writes to.

@@ -8,6 +8,7 @@ use jiff::Timestamp;
 
 use super::defaults::find_failing_storage;
 use super::git_history::HistorySearch;
+use super::shared_reads::SharedReads;
 use super::{DiagnoseRequest, DiagnosisSubject};
 use crate::diagnose::{
     DeclaredStorage, Diagnosis, Evidence, SettingsEvidence, StorageSettings, Suspect,
@@ -16,7 +17,7 @@ use crate::diagnose::{
 use crate::git::Repository;
 use crate::model::cluster::Cluster;
 use crate::model::setting::Setting;
-use crate::workflow::declared_clusters::{DeclaredClusters, LazyRepository};
+use crate::workflow::declared_clusters::DeclaredClusters;
 
 /// The time limit for the searches in Git's history together.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
@@ -27,7 +28,7 @@ const MAX_CLUSTERS: usize = 8;
 /// there is no repository with the storage.
 pub(super) fn read(
     request: &DiagnoseRequest,
-    git: &LazyRepository<'_>,
+    shared: &SharedReads<'_>,
     subject: &DiagnosisSubject,
     diagnosis: &Diagnosis,
     evidence: &Evidence,
@@ -39,7 +40,7 @@ pub(super) fn read(
     if !needs_history && leading.advice.repair.is_none() {
         return;
     }
-    let Ok(declared) = git.declared() else {
+    let Ok(declared) = shared.git.declared() else {
         return;
     };
 
@@ -93,6 +94,7 @@ pub(super) fn read(
                 let base = repository.base(request.repository.base.as_deref())?;
                 let search = HistorySearch {
                     repository: &repository,
+                    cache: &shared.history,
                     cluster: &cluster.id,
                     storage: &name,
                     current: &storage.settings,

@@ -21,6 +21,8 @@ use crate::workflow::recovery::storages_in_use;
 pub(super) struct TargetAdvice {
     /// Whether only volumes are available as targets.
     pub(super) needs_buffer: bool,
+    /// Whether there is neither an S3 target nor a volume.
+    pub(super) has_no_target: bool,
     /// A message that an open incident has already moved backups away from the failing endpoint.
     pub(super) already_recovered: Option<String>,
     pub(super) notes: Vec<String>,
@@ -82,8 +84,39 @@ pub(super) fn complete_subject(
             incident.id
         ));
     }
+    if let Some(storage) = &subject.storage
+        && let Some(incident) = find_incident_that_left(&clusters, storage, declared)
+    {
+        advice.already_recovered = Some(format!(
+            "incident `{}` has already moved backups away from `{storage}`",
+            incident.id
+        ));
+    }
 
     advice
+}
+
+/// Returns the open incident that has moved backups away from the endpoint of `storage`, if none of
+/// the clusters writes there any more.
+fn find_incident_that_left<'a>(
+    clusters: &[&Cluster],
+    storage: &String,
+    declared: &'a DeclaredClusters,
+) -> Option<&'a Incident> {
+    let has_left = |cluster: &&Cluster| {
+        let spec = &cluster.backup;
+        let endpoint = spec.storages.get(storage).map(Storage::endpoint);
+        !(spec.storages.values())
+            .any(|other| spec.uses(&other.name) && Some(other.endpoint()) == endpoint)
+    };
+    if !clusters.iter().all(has_left) {
+        return None;
+    }
+    declared.incidents.iter().find(|incident| {
+        incident.action.is_outage()
+            && (clusters.iter()).any(|cluster| incident.cluster.matches_id(&cluster.id))
+            && incident.affected.storages.contains(storage)
+    })
 }
 
 /// Returns the clusters whose `storage` is on the endpoint of the diagnosis, if other sites use the
@@ -214,6 +247,8 @@ fn choose_target(
         // Buffering means writing backups to a volume until S3 is available again.
         advice.needs_buffer = true;
     }
+
+    advice.has_no_target = s3_targets.is_empty() && volumes.is_empty();
 
     let note = match (s3_targets, volumes) {
         ([only], _) | ([], [only]) => return Some((*only).to_owned()),

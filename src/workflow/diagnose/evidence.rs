@@ -10,6 +10,7 @@ use super::bundle::{self, BundleWriter};
 use super::input::LogInput;
 use super::next_command::{URL_PLACEHOLDER, diagnose_log_file};
 use super::probe::{self, StorageSecrets};
+use super::shared_reads::SharedReads;
 use super::stored_backups::StoredBackupCheck;
 use super::{DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope, live};
 use crate::diagnose::{
@@ -18,7 +19,7 @@ use crate::diagnose::{
 use crate::failure::{Failure, refused, usage};
 use crate::model::name::closest_name;
 use crate::suggestion::{ArgumentValue, Hint, placeholder};
-use crate::workflow::declared_clusters::LazyRepository;
+use crate::workflow::live_cluster::LiveCluster;
 
 pub(super) struct CollectedEvidence {
     pub(super) evidence: Evidence,
@@ -37,10 +38,11 @@ pub(super) struct CollectedEvidence {
 }
 
 /// Reads all sources of the request. Adds the names of the cluster and the failing storage to
-/// `subject`, if the sources reveal them.
+/// `subject`, if the sources reveal them. `cluster` is the live cluster, if it is already connected.
 pub(super) fn collect(
     request: &DiagnoseRequest,
-    git: &LazyRepository<'_>,
+    shared: &SharedReads<'_>,
+    cluster: Option<&mut LiveCluster>,
     subject: &mut DiagnosisSubject,
     now: Timestamp,
 ) -> anyhow::Result<CollectedEvidence> {
@@ -61,8 +63,12 @@ pub(super) fn collect(
     let mut secrets = StorageSecrets::new();
     let mut identity_note = None;
     let mut cluster_access = None;
-    if let Some(access) = &request.live {
-        let live = live::collect(request, access, subject, now, bundle.as_mut())?;
+    let mut connected = match (&cluster, &request.live) {
+        (None, Some(access)) => Some(live::connect(request, access, subject)?),
+        _ => None,
+    };
+    if let Some(cluster) = cluster.or(connected.as_mut()) {
+        let live = live::collect(request, cluster, subject, now, bundle.as_mut())?;
         logs.extend(live.logs);
         secrets = live.secrets;
         identity_note = live.identity_note;
@@ -92,7 +98,7 @@ pub(super) fn collect(
             logs: &logs,
             started,
         };
-        let probes = run_probes(request, git, &inputs, subject, now);
+        let probes = run_probes(request, shared, &inputs, subject, now);
         let results = check.map(|check| check.join().expect("a check never panics"));
         (probes, results)
     });
@@ -146,7 +152,7 @@ struct ProbeInputs<'a> {
 
 fn run_probes(
     request: &DiagnoseRequest,
-    git: &LazyRepository<'_>,
+    shared: &SharedReads<'_>,
     inputs: &ProbeInputs<'_>,
     subject: &mut DiagnosisSubject,
     now: Timestamp,
@@ -170,7 +176,7 @@ fn run_probes(
 
             probe::probe_live_cluster(
                 observed,
-                git,
+                shared,
                 inputs.secrets,
                 inputs.logs,
                 &options,
@@ -181,7 +187,7 @@ fn run_probes(
         // Logs and bundles are evidence enough, unless the user asks for a probe.
         (ProbeScope::Auto, _) if request.has_files() => Vec::new(),
         (ProbeScope::Auto | ProbeScope::Storages, _) => {
-            probe::probe_declared_cluster(git, inputs.logs, &request.probe, subject, now)?
+            probe::probe_declared_cluster(shared, inputs.logs, &request.probe, subject, now)?
         }
     })
 }

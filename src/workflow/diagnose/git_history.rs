@@ -4,18 +4,21 @@
 //! its merge. It compares built clusters, because a setting can come from a base, a patch or a
 //! variable. Only commits that touch an input of the build are built.
 
-use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Instant;
 
+use anyhow::Context as _;
 use jiff::{SignedDuration, Timestamp};
 
+use super::memo::Memo;
 use crate::diagnose::{Cause, CommitSummary, EarlierSettings, SettingsHistory, StorageSettings};
-use crate::discovery;
+use crate::discovery::{self, Root};
 use crate::git::{Commit, Repository};
 use crate::kustomize::files::{Entry, Files, ReadError};
-use crate::model::cluster::ClusterId;
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::path::RepoPath;
 use crate::workflow::BuildOptions;
 use crate::workflow::roots::load_root_clusters;
 
@@ -25,6 +28,7 @@ const MAX_AGE_DAYS: i64 = 90;
 /// A search in the history of one storage.
 pub(super) struct HistorySearch<'a> {
     pub(super) repository: &'a Repository,
+    pub(super) cache: &'a HistoryCache,
     pub(super) cluster: &'a ClusterId,
     pub(super) storage: &'a str,
     /// The settings at the start of the search.
@@ -35,27 +39,42 @@ pub(super) struct HistorySearch<'a> {
     pub(super) deadline: Instant,
 }
 
+/// The reads of earlier commits, which the searches for all clusters share. Keys are commit ids,
+/// and `None` stands for a read that failed.
+#[derive(Default)]
+pub(super) struct HistoryCache {
+    changed_paths: Memo<String, Option<Vec<String>>>,
+    roots: Memo<String, Option<BTreeMap<RepoPath, Root>>>,
+    builds: Memo<(String, RepoPath), Option<RootBuild>>,
+}
+
+/// The result of building a root at one commit.
+struct RootBuild {
+    clusters: BTreeMap<ClusterId, Cluster>,
+    inputs: Arc<BuildInputs>,
+}
+
 /// A storage at one commit.
 enum Revision {
     /// It has the current settings, which the build takes from these inputs.
-    Same(BuildInputs),
+    Same(Arc<BuildInputs>),
     Other(EarlierSettings),
 }
 
 /// The paths on which a build depends.
 #[derive(Default)]
 struct BuildInputs {
-    paths: RefCell<BTreeSet<String>>,
+    paths: BTreeSet<String>,
     /// The folders whose listing was read.
-    folders: RefCell<BTreeSet<String>>,
+    folders: BTreeSet<String>,
     /// Whether a file may use a variable of Flux, whose value can be anywhere in the repository.
-    has_variables: Cell<bool>,
+    has_variables: bool,
 }
 
 /// Records the inputs of a build.
 struct RecordingFiles<'a> {
     files: &'a dyn Files,
-    inputs: &'a BuildInputs,
+    inputs: RefCell<BuildInputs>,
 }
 
 impl HistorySearch<'_> {
@@ -77,7 +96,7 @@ impl HistorySearch<'_> {
     fn walk(&self, commit: &mut Commit) -> anyhow::Result<EarlierSettings> {
         let max_age = SignedDuration::from_hours(MAX_AGE_DAYS * 24);
         // The inputs are unknown until the first build.
-        let mut inputs: Option<BuildInputs> = None;
+        let mut inputs: Option<Arc<BuildInputs>> = None;
 
         for _ in 0..MAX_COMMITS {
             let age = (self.now).duration_since(self.repository.commit_time(commit)?);
@@ -95,8 +114,11 @@ impl HistorySearch<'_> {
                 return Ok(unchecked("the search took too long"));
             }
 
-            let changed = self.repository.changed_paths(&parent, commit)?;
-            if (inputs.as_ref()).is_none_or(|inputs| inputs.include_any(&changed)) {
+            let changed = self.cache.changed_paths.get_or_init(commit.id.clone(), || {
+                self.repository.changed_paths(&parent, commit).ok()
+            });
+            let changed = changed.as_deref().context("the diff failed")?;
+            if (inputs.as_ref()).is_none_or(|inputs| inputs.include_any(changed)) {
                 match self.build(&parent)? {
                     Revision::Same(parent_inputs) => inputs = Some(parent_inputs),
                     Revision::Other(before) => return Ok(before),
@@ -111,20 +133,17 @@ impl HistorySearch<'_> {
     }
 
     fn build(&self, commit: &Commit) -> anyhow::Result<Revision> {
-        let tree = self.repository.tree(commit)?;
-        let discovered = discovery::discover(&tree, &tree.walk()?, &tree.remote_addresses()?)?;
-        let mut roots = discovered.roots.iter();
-        let Some(root) = roots.find(|root| root.path == self.cluster.root) else {
+        let roots =
+            (self.cache.roots).get_or_init(commit.id.clone(), || self.find_roots(commit).ok());
+        let roots = Option::as_ref(&roots).context("the discovery failed")?;
+        let Some(root) = roots.get(&self.cluster.root) else {
             return Ok(Revision::Other(EarlierSettings::NoCluster));
         };
 
-        let inputs = BuildInputs::default();
-        let files = RecordingFiles {
-            files: &tree,
-            inputs: &inputs,
-        };
-        let clusters = load_root_clusters(&files, root, &BuildOptions::default().create_builder())?;
-        let Some(cluster) = clusters.iter().find(|cluster| cluster.id == *self.cluster) else {
+        let key = (commit.id.clone(), root.path.clone());
+        let build = (self.cache.builds).get_or_init(key, || self.build_root(commit, root).ok());
+        let build = Option::as_ref(&build).context("the build failed")?;
+        let Some(cluster) = build.clusters.get(self.cluster) else {
             return Ok(Revision::Other(EarlierSettings::NoCluster));
         };
         let Some(settings) = StorageSettings::from_spec(&cluster.backup, self.storage) else {
@@ -134,24 +153,50 @@ impl HistorySearch<'_> {
             return Ok(Revision::Other(EarlierSettings::Different(settings)));
         }
 
+        Ok(Revision::Same(Arc::clone(&build.inputs)))
+    }
+
+    fn find_roots(&self, commit: &Commit) -> anyhow::Result<BTreeMap<RepoPath, Root>> {
+        let tree = self.repository.tree(commit)?;
+        let discovered = discovery::discover(&tree, &tree.walk()?, &tree.remote_addresses()?)?;
+        let mut roots = BTreeMap::new();
+        for root in discovered.roots {
+            roots.entry(root.path.clone()).or_insert(root);
+        }
+        Ok(roots)
+    }
+
+    fn build_root(&self, commit: &Commit, root: &Root) -> anyhow::Result<RootBuild> {
+        let tree = self.repository.tree(commit)?;
+        let files = RecordingFiles {
+            files: &tree,
+            inputs: RefCell::default(),
+        };
+        let clusters = load_root_clusters(&files, root, &BuildOptions::default().create_builder())?;
+
+        let mut inputs = files.inputs.into_inner();
         match &root.owner {
             Some(owner) => inputs.add_path(owner.file.as_str()),
-            None => inputs.has_variables.set(false),
+            None => inputs.has_variables = false,
         }
-        Ok(Revision::Same(inputs))
+        Ok(RootBuild {
+            clusters: (clusters.into_iter())
+                .map(|cluster| (cluster.id.clone(), cluster))
+                .collect(),
+            inputs: Arc::new(inputs),
+        })
     }
 }
 
 impl BuildInputs {
-    fn add_path(&self, path: &str) {
-        self.paths.borrow_mut().insert(path.to_owned());
+    fn add_path(&mut self, path: &str) {
+        self.paths.insert(path.to_owned());
     }
 
     fn include_any(&self, changed_paths: &[String]) -> bool {
-        let (paths, folders) = (self.paths.borrow(), self.folders.borrow());
         let is_input = |path: &String| {
             let folder = path.rsplit_once('/').map_or("", |(folder, _)| folder);
-            self.has_variables.get() || paths.contains(path) || folders.contains(folder)
+            self.has_variables || self.paths.contains(path) || self.folders.contains(folder)
         };
         changed_paths.iter().any(is_input)
     }
@@ -159,21 +204,21 @@ impl BuildInputs {
 
 impl Files for RecordingFiles<'_> {
     fn entry(&self, path: &str) -> Result<Option<Entry>, ReadError> {
-        self.inputs.add_path(path);
+        self.inputs.borrow_mut().add_path(path);
         self.files.entry(path)
     }
 
     fn read(&self, path: &str) -> Result<Arc<[u8]>, ReadError> {
-        self.inputs.add_path(path);
+        self.inputs.borrow_mut().add_path(path);
         let bytes = self.files.read(path)?;
         if bytes.windows(2).any(|pair| pair == b"${") {
-            self.inputs.has_variables.set(true);
+            self.inputs.borrow_mut().has_variables = true;
         }
         Ok(bytes)
     }
 
     fn list(&self, path: &str) -> Result<Vec<(String, Entry)>, ReadError> {
-        self.inputs.folders.borrow_mut().insert(path.to_owned());
+        self.inputs.borrow_mut().folders.insert(path.to_owned());
         self.files.list(path)
     }
 

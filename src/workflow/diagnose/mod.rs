@@ -9,6 +9,7 @@
 //! The *subject* is what the diagnosis is about: the names of the clusters, of the failing storage
 //! and of the recovery target. It starts with the user's flags, and each step fills in more.
 
+mod all;
 mod bundle;
 mod declared_storages;
 mod defaults;
@@ -18,10 +19,12 @@ mod input;
 mod known_hosts;
 mod live;
 mod log_sink;
+mod memo;
 mod new_backup;
 mod next_command;
 mod probe;
 mod request;
+mod shared_reads;
 mod stored_backups;
 mod subject_checks;
 
@@ -34,14 +37,17 @@ use crate::diagnose::{
 use crate::failure::{Failure, external};
 use crate::model::cluster::Cluster;
 use crate::report::{ClockReport, DiagnosisReport};
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
 use crate::workflow::declared_clusters::LazyRepository;
+use crate::workflow::live_cluster::LiveCluster;
+pub(crate) use all::{AllOutcome, run_all};
 use defaults::TargetAdvice;
 use evidence::CollectedEvidence;
 use next_command::FollowUps;
 pub(crate) use request::{
     CredentialsFile, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope, key_file_flags,
 };
+use shared_reads::SharedReads;
 use subject_checks::CLUSTER_PLACEHOLDER;
 
 pub(crate) struct DiagnoseOutcome {
@@ -50,10 +56,12 @@ pub(crate) struct DiagnoseOutcome {
     pub(crate) notes: Vec<String>,
     /// Set if no cause was found. That does not mean that backups work.
     pub(crate) failure: Option<Failure>,
+    /// The flags that choose the action of the next command, if that is a recovery.
+    pub(crate) action_flags: Option<Arguments>,
 }
 
 impl DiagnoseOutcome {
-    fn new(report: DiagnosisReport, notes: Vec<String>) -> Self {
+    fn new(report: DiagnosisReport, notes: Vec<String>, action_flags: Option<Arguments>) -> Self {
         let is_inconclusive = report.leading_suspect.cause == Cause::CannotTell;
         let failure = is_inconclusive.then(|| Failure {
             hint: report.next.clone(),
@@ -63,12 +71,38 @@ impl DiagnoseOutcome {
             report,
             notes,
             failure,
+            action_flags,
         }
     }
 }
 
+/// Diagnoses one cluster, or the logs and probes of the request.
 pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<DiagnoseOutcome> {
-    let git = LazyRepository::new(&request.repository.path, request.repository.base.as_deref());
+    run_for_one(request, None, now)
+}
+
+/// Diagnoses a cluster on its own, and warns about the clusters that its recovery leaves out.
+fn run_for_one(
+    request: &DiagnoseRequest,
+    cluster: Option<&mut LiveCluster>,
+    now: Timestamp,
+) -> anyhow::Result<DiagnoseOutcome> {
+    let shared = SharedReads::for_one(request);
+    let mut outcome = diagnose_subject(request, &shared, cluster, now)?;
+    if request.live.is_some() && outcome.action_flags.is_some() {
+        let note = subject_checks::describe_left_out(&shared.git, &outcome.report);
+        outcome.notes.extend(note);
+    }
+    Ok(outcome)
+}
+
+fn diagnose_subject(
+    request: &DiagnoseRequest,
+    shared: &SharedReads<'_>,
+    cluster: Option<&mut LiveCluster>,
+    now: Timestamp,
+) -> anyhow::Result<DiagnoseOutcome> {
+    let git = &shared.git;
     let mut subject = request.subject.clone();
     let CollectedEvidence {
         evidence,
@@ -78,22 +112,22 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
         target_region,
         identity_note,
         context,
-    } = evidence::collect(request, &git, &mut subject, now)?;
+    } = evidence::collect(request, shared, cluster, &mut subject, now)?;
 
     let mut notes = if request.live.is_some() {
         Vec::from_iter(subject_checks::describe_probe_fallback(
-            request, &git, &evidence, &subject,
+            request, git, &evidence, &subject,
         ))
     } else {
-        subject_checks::check_names_against_git(request, &git, &mut subject)
+        subject_checks::check_names_against_git(request, git, &mut subject)
     };
     let may_be_namesake = identity_note.is_some();
     notes.extend(identity_note);
 
-    let diagnosis = known_hosts::diagnose_with_git(request, &git, &subject, &evidence);
+    let diagnosis = known_hosts::diagnose_with_git(request, git, &subject, &evidence);
     notes.extend(subject_checks::drop_mismatched_storage(
         request,
-        &git,
+        git,
         &diagnosis,
         &mut subject,
     ));
@@ -105,7 +139,7 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
     if request.bundles.is_empty() && !request.probe.as_target && !may_be_namesake {
         declared_storages::read(
             request,
-            &git,
+            shared,
             &subject,
             &diagnosis,
             &evidence,
@@ -120,9 +154,11 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
     let mut decision = decide(&diagnosis, &evidence, &settings, intent);
 
     let observed = evidence.observed.as_ref();
-    let advice = fill_from_git(request, &git, &mut subject, &diagnosis, &decision, observed);
+    let advice = fill_from_git(request, git, &mut subject, &diagnosis, &decision, observed);
     if advice.needs_buffer {
         decision.fall_back_to_buffer();
+    } else if advice.has_no_target {
+        decision.offer_new_buffer();
     }
     fit_subject_to_decision(&mut subject, &decision, &settings, intent);
 
@@ -141,15 +177,22 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
         request, &diagnosis, &subject,
     ));
 
-    let cluster = find_declared_cluster(request, &git, &subject);
-    let follow_ups = FollowUps::new(request, cluster, observed, context.as_deref(), &subject);
+    let cluster = find_declared_cluster(request, git, &subject);
+    let follow_ups = FollowUps::new(
+        request,
+        shared,
+        cluster,
+        observed,
+        context.as_deref(),
+        &subject,
+    );
 
     let mut report = DiagnosisReport::new(&diagnosis, &decision, &evidence, None);
     report.set_subject(&known_clusters(&subject), subject.storage.as_ref());
     let next = match (&decision.next_step, observed) {
         (NextStep::TakeBackup, Some(observed)) => new_backup::suggest(
             request,
-            &git,
+            git,
             &subject.clusters,
             observed,
             context.as_deref(),
@@ -166,7 +209,7 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
     // does not fall back to Git for it.
     report.clock = live_risk_clock(&evidence, &diagnosis);
     if report.clock.is_empty() && request.save_to.is_none() {
-        report.clock = declared_risk_clock(request, &git, cluster, &subject, now);
+        report.clock = declared_risk_clock(request, git, cluster, &subject, now);
     }
 
     report.notes.extend(advice.notes);
@@ -174,12 +217,18 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
         report.set_target_result(region);
     }
 
+    if let Some(observed) = observed.filter(|_| request.access_flags.has_flag("--context")) {
+        report.set_access_flags(&observed.namespace, &request.access_flags);
+    }
+
+    let mut action_flags = next_command::action_flags(&decision, &subject);
     if let Some(message) = advice.already_recovered {
+        action_flags.take_if(|_| report.remedy.action().is_some());
         let status = SuggestedCommand::leeward(Subcommand::Status);
         report.mark_already_recovered(message, request.repository.apply_to(status));
     }
 
-    Ok(DiagnoseOutcome::new(report, notes))
+    Ok(DiagnoseOutcome::new(report, notes, action_flags))
 }
 
 fn known_clusters(subject: &DiagnosisSubject) -> Vec<String> {

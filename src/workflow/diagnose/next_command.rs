@@ -1,5 +1,6 @@
 //! Turns the next step of a [`Decision`] into a command that keeps the user's flags.
 
+use super::shared_reads::SharedReads;
 use super::subject_checks::CLUSTER_PLACEHOLDER;
 use super::{DiagnoseRequest, DiagnosisSubject, ProbeScope};
 use crate::diagnose::{Cause, Check, Decision, NextStep, Observed, Side};
@@ -34,12 +35,48 @@ pub(super) struct FollowUps {
     has_files: bool,
     /// Whether the flags of this run give a probe no keys, and it did not probe.
     lacks_keys: bool,
+    recovery: RecoveryCommand,
     repository: RepositoryOptions,
+}
+
+/// The parts of a suggested recovery that do not depend on the diagnosis.
+#[derive(Default)]
+pub(super) struct RecoveryCommand {
+    opens_pull_request: bool,
+    access_flags: Arguments,
+}
+
+impl RecoveryCommand {
+    /// Only a diagnosis of a live cluster leads straight to a pull request. A log may belong to
+    /// another repository than the one in the working directory.
+    pub(super) fn new(request: &DiagnoseRequest, shared: &SharedReads<'_>) -> Self {
+        if request.live.is_none() {
+            return Self::default();
+        }
+        Self {
+            opens_pull_request: shared.is_on_forge,
+            access_flags: request.access_flags.clone(),
+        }
+    }
+
+    /// Returns `propose --pr` or `plan` with the flags that select clusters and action.
+    pub(super) fn with_flags(&self, flags: &Arguments) -> SuggestedCommand {
+        let subcommand = if self.opens_pull_request {
+            Subcommand::Propose
+        } else {
+            Subcommand::Plan
+        };
+        SuggestedCommand::leeward(subcommand)
+            .append(flags)
+            .append(&self.access_flags)
+            .switch_if("--pr", self.opens_pull_request)
+    }
 }
 
 impl FollowUps {
     pub(super) fn new(
         request: &DiagnoseRequest,
+        shared: &SharedReads<'_>,
         cluster: Option<&Cluster>,
         observed: Option<&Observed>,
         context: Option<&str>,
@@ -149,6 +186,7 @@ impl FollowUps {
             has_write_probe: request.probe.writes,
             has_files: request.has_files(),
             lacks_keys: request.has_files() && url.is_none() && !has_keys,
+            recovery: RecoveryCommand::new(request, shared),
             repository: request.repository.clone(),
         }
     }
@@ -212,21 +250,9 @@ pub(super) fn build(
     let in_repository = |command| follow_ups.repository.apply_to(command);
     Some(match &decision.next_step {
         NextStep::Nothing => return None,
-        NextStep::Recover(Action::Rotate) => {
-            in_repository(plan(subject).flag("--action", Action::Rotate.as_str()))
-        }
-        NextStep::Recover(_) => {
-            let target = ArgumentValue::known_or(subject.target.as_ref(), "TARGET");
-            in_repository(plan(subject).flag("--to", target))
-        }
-        NextStep::Repair(repair) => {
-            let (flag, name) = repair.field.flag();
-            let version = decision.operator_version.map(|version| version.to_string());
-            let command = plan(subject)
-                .flag("--action", "repair")
-                .flag(flag, ArgumentValue::known_or(repair.value.as_ref(), name))
-                .optional_flag("--operator-version", version);
-            in_repository(command)
+        NextStep::Recover(_) | NextStep::Repair(_) => {
+            let flags = selection_flags(subject).append(&action_flags(decision, subject)?);
+            in_repository(follow_ups.recovery.with_flags(&flags))
         }
         // The same run would give the same result, but a probe with keys can show more.
         NextStep::Collect(Check::Cluster | Check::BackupLogs) | NextStep::LookFurther
@@ -244,12 +270,36 @@ pub(super) fn build(
     })
 }
 
-fn plan(subject: &DiagnosisSubject) -> SuggestedCommand {
-    let mut plan = SuggestedCommand::leeward(Subcommand::Plan);
+/// Returns the flags that choose the action and its target or setting, or `None` if the next step
+/// is no recovery.
+pub(super) fn action_flags(decision: &Decision, subject: &DiagnosisSubject) -> Option<Arguments> {
+    let action = |action: Action| Arguments::new().flag("--action", action.as_str());
+    Some(match &decision.next_step {
+        NextStep::Recover(Action::Rotate) => action(Action::Rotate),
+        NextStep::Recover(Action::Buffer) if subject.target.is_none() => {
+            action(Action::Buffer).flag("--size", placeholder("SIZE"))
+        }
+        NextStep::Recover(_) => {
+            let target = ArgumentValue::known_or(subject.target.as_ref(), "TARGET");
+            Arguments::new().flag("--to", target)
+        }
+        NextStep::Repair(repair) => {
+            let (flag, name) = repair.field.flag();
+            let version = decision.operator_version.map(|version| version.to_string());
+            action(Action::Repair)
+                .flag(flag, ArgumentValue::known_or(repair.value.as_ref(), name))
+                .optional_flag("--operator-version", version)
+        }
+        _ => return None,
+    })
+}
+
+fn selection_flags(subject: &DiagnosisSubject) -> Arguments {
+    let mut flags = Arguments::new();
     for name in &subject.clusters {
-        plan = plan.flag("--cluster", cluster_argument(name));
+        flags = flags.flag("--cluster", cluster_argument(name));
     }
-    plan.flag(
+    flags.flag(
         "--storage",
         ArgumentValue::known_or(subject.storage.as_ref(), "STORAGE"),
     )
@@ -302,6 +352,7 @@ mod tests {
             has_files: true,
             lacks_keys: true,
             live_with_keys: None,
+            recovery: RecoveryCommand::default(),
             repository: RepositoryOptions {
                 path: ".".into(),
                 base: None,

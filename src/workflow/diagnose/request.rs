@@ -9,6 +9,7 @@ use crate::kubernetes::KubeOptions;
 use crate::suggestion::Arguments;
 use crate::workflow::RepositoryOptions;
 
+#[derive(Clone)]
 pub(crate) struct DiagnoseRequest {
     pub(crate) subject: DiagnosisSubject,
     /// Log files. `-` is stdin.
@@ -39,6 +40,17 @@ impl DiagnoseRequest {
             ProbeScope::Storages | ProbeScope::Url(_) => true,
         };
         has_probe || self.has_files() || self.live.is_some()
+    }
+
+    /// Returns whether the request is about every live cluster, because it names none and has no
+    /// evidence that belongs to a single one.
+    pub(crate) fn selects_all_clusters(&self) -> bool {
+        self.live.is_some()
+            && self.subject.clusters.is_empty()
+            && !self.has_files()
+            && self.save_to.is_none()
+            && self.probe.url().is_none()
+            && !self.probe.as_target
     }
 
     pub(super) fn has_files(&self) -> bool {

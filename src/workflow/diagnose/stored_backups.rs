@@ -15,24 +15,25 @@ use crate::suggestion::Hint;
 use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
 
 /// The access to a live cluster that the check needs.
-pub(super) struct ClusterAccess {
-    pub(super) client: KubeClient,
+pub(super) struct ClusterAccess<'a> {
+    /// Exclusive, because the check runs in another thread.
+    pub(super) client: &'a mut KubeClient,
     /// The objects before masking, which could change the location of a backup.
     pub(super) unmasked: Observed,
 }
 
-pub(super) struct StoredBackupCheck {
-    access: ClusterAccess,
+pub(super) struct StoredBackupCheck<'a> {
+    access: ClusterAccess<'a>,
     keys: StorageKeys,
     limits: TimeLimits,
 }
 
-impl StoredBackupCheck {
+impl<'a> StoredBackupCheck<'a> {
     /// Returns `None` if there are no keys, or if the request does not allow requests to the
     /// cluster's storages. `started` is the start of the time limit.
     pub(super) fn prepare(
         request: &DiagnoseRequest,
-        access: ClusterAccess,
+        access: ClusterAccess<'a>,
         secrets: &StorageSecrets,
         failing_storage: Option<&str>,
         started: Instant,

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use super::{DiagnoseRequest, DiagnosisSubject, ProbeScope};
 use crate::diagnose::{Diagnosis, Evidence, Remedy, is_probe};
 use crate::model::backup::Storage;
+use crate::report::{DiagnosisReport, abbreviate_list};
 use crate::workflow::declared_clusters::{DeclaredClusters, LazyRepository};
 
 /// Replaces the name of an unknown cluster in the subject, and so in saved evidence and the
@@ -204,4 +205,33 @@ pub(super) fn describe_refused_key_file(
         "the refused key is from the file `{}`, not from the Secret of storage `{storage}`: check the file before you rotate keys",
         file.path.display()
     ))
+}
+
+/// Returns a note if other clusters in Git write to the failing endpoint of `report`.
+pub(super) fn describe_left_out(
+    git: &LazyRepository<'_>,
+    report: &DiagnosisReport,
+) -> Option<String> {
+    let endpoint = report.failing_endpoint()?;
+    let declared = git.declared().ok()?;
+    let diagnosed = &declared.select_one(&report.subject.clusters).ok()?.id;
+
+    let mut others = Vec::new();
+    for cluster in declared
+        .clusters
+        .iter()
+        .filter(|other| other.id != *diagnosed)
+    {
+        let spec = &cluster.backup;
+        let mut storages = spec.storages.values();
+        if storages.any(|storage| spec.uses(&storage.name) && storage.endpoint() == endpoint) {
+            others.push(declared.display_name(&cluster.id));
+        }
+    }
+    (!others.is_empty()).then(|| {
+        format!(
+            "the next command leaves these clusters on {endpoint}: {}. Without `--cluster`, all clusters of each context are diagnosed",
+            abbreviate_list(&others)
+        )
+    })
 }

@@ -130,13 +130,15 @@ fn the_report_starts_with_the_backups_that_need_an_unused_storage() {
     let repo = TestRepo::gitops();
     let (run, api) = run_backups(&repo, &sample_backups(), &["--cluster", "pxc/c1"]);
     let expected = "\
-old: nothing writes there any more. 4 backups need it: 2 stay until you delete them, 2 go by
-  themselves, the last about 2026-11-24
+Storage `old` is no longer written to. 4 backups need it: 2 stay until you delete them, 2 expire,
+  the last about 2026-11-24
 BACKUP  STORAGE  STATE      AGE       SIZE  STAYS UNTIL
 mine    old      Succeeded  12 d 7 h  -     you delete it: on-demand
 d1      old      Succeeded  2 d 7 h   -     about 2026-11-23, by retention of daily
 d2      old      Failed     1 d 7 h   -     you delete it: failed
 d3      old      Succeeded  7 h       -     about 2026-11-24, by retention of daily
+  keep      delete nothing yet: the cluster has no successful backup on another storage, so take one
+            first
 Next: leeward backups --cluster pxc/c1 --storage old --copy-to new --kubeconfig ../kubeconfig
 ";
 

@@ -1,5 +1,6 @@
 //! Tests of `leeward backups`.
 
+mod all_clusters;
 mod inventory;
 mod restore_manifest;
 mod verify_live;

@@ -1,6 +1,7 @@
 //! Tests of `leeward diagnose`, which finds the cause of failing backups from logs, storage probes
 //! and cluster objects.
 
+mod all_clusters;
 mod corpus;
 mod git_history;
 mod live;

@@ -264,7 +264,7 @@ fn an_unreachable_storage_that_the_logs_do_not_name_is_not_the_cause() {
             storage.endpoint()
         ),
     );
-    let next = "leeward plan --cluster pxc/db --storage minio-a --to TARGET";
+    let next = "leeward plan --cluster pxc/db --storage minio-a --action buffer --size SIZE";
 
     assert_eq!(diagnose_json("full.log")["next"], next);
 }
@@ -348,7 +348,8 @@ fn a_write_with_an_unknown_result_is_deleted_and_reported() {
 
     let output = one_line(&run.stdout);
     assert!(
-        output.contains("the marker `c1/leeward-probe-") && output.contains("` may be left behind"),
+        output.contains("the test object `c1/leeward-probe-")
+            && output.contains("` may be left behind"),
         "{run:?}"
     );
 }
@@ -378,7 +379,7 @@ fn an_undeletable_version_of_the_test_object_is_not_a_fault() {
 
     let output = one_line(&run.stdout);
     assert!(
-        output.contains("removal ok; version `v1` of the marker `c1/leeward-probe-"),
+        output.contains("removal ok; version `v1` of the test object `c1/leeward-probe-"),
         "{run:?}"
     );
 }
@@ -404,7 +405,7 @@ fn a_storage_that_returns_errors_is_not_suggested_as_a_target() {
         );
         assert!(
             run.stdout
-                .ends_with("Next: leeward plan --cluster pxc/db --storage minio-a --to TARGET\n"),
+                .ends_with("Next: leeward plan --cluster pxc/db --storage minio-a --action buffer --size SIZE\n"),
             "{run:?}"
         );
     }

@@ -141,7 +141,7 @@ fn without_any_target_a_note_explains_how_to_add_one() {
     let report = diagnose_json(&minimal_repo(""), &[]);
     assert_eq!(
         report["next"],
-        "leeward plan --cluster pxc/c1 --storage a --to TARGET"
+        "leeward plan --cluster pxc/c1 --storage a --action buffer --size SIZE"
     );
     let note = "no other storage is known: add one to `leeward.yaml`, or pass --endpoint URL --bucket NAME --credentials-secret NAME";
     assert_eq!(report["notes"], serde_json::json!([note]));

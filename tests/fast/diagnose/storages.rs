@@ -194,7 +194,7 @@ fn a_test_object_that_cannot_be_deleted_is_reported() {
     let output = one_line(&run.stdout);
     assert!(output.contains("DeleteObject"), "{output}");
     assert!(
-        output.contains(&format!("the marker `{key}` is left behind")),
+        output.contains(&format!("the test object `{key}` is left behind")),
         "{output}"
     );
 }

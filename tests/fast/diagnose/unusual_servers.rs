@@ -177,8 +177,9 @@ fn a_web_page_is_not_suggested_as_a_target() {
     let run = repo.leeward(&["diagnose", "--cluster", "db"]);
 
     assert!(
-        run.stdout
-            .ends_with("Next: leeward plan --cluster pxc/db --storage minio-a --to TARGET\n"),
+        run.stdout.ends_with(
+            "Next: leeward plan --cluster pxc/db --storage minio-a --action buffer --size SIZE\n"
+        ),
         "{run:?}"
     );
 }
@@ -219,7 +220,7 @@ fn a_test_object_that_cannot_be_deleted_is_a_warning() {
     );
 
     assert!(
-        one_line(&run.stdout).contains("warning the marker `c1/leeward-probe-"),
+        one_line(&run.stdout).contains("warning the test object `c1/leeward-probe-"),
         "{run:?}"
     );
 }

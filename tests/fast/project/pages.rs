@@ -92,6 +92,7 @@ fn schemas_match_their_snapshots_and_describe_every_field() {
     for (args, file) in [
         (&["schema"][..], "leeward.schema.json"),
         (&["schema", "diagnosis"], "diagnosis.schema.json"),
+        (&["schema", "diagnosis-list"], "diagnosis-list.schema.json"),
         (&["schema", "verdict"], "verdict.schema.json"),
         (
             &["schema", "backup-verification"],

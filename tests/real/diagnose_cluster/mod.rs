@@ -210,7 +210,14 @@ pub(crate) fn saved_evidence_gives_the_same_report_offline(testbed: &Testbed) {
     );
 
     let offline_report = pxc.run_leeward(&["diagnose", "--evidence", &saved, "--format", "json"]);
-    assert_eq!(offline_report.stdout, live_report.stdout);
+    // Only the next command differs, because the evidence has no kubeconfig.
+    let [offline, live] = [&offline_report.stdout, &live_report.stdout].map(|stdout| {
+        let mut report: serde_json::Value = serde_json::from_str(stdout).unwrap();
+        report["next"].take();
+        report["next_step"].take();
+        report
+    });
+    assert_eq!(offline, live);
 }
 
 pub(crate) fn tells_a_changed_port_from_an_outage(testbed: &Testbed) {

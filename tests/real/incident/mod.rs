@@ -48,10 +48,11 @@ pub(crate) fn failover_and_failback_lose_no_backup(testbed: &Testbed) {
     );
 
     let next_command = format!(
-        "leeward plan --cluster {} --storage minio-a --to minio-b",
+        " --cluster {} --storage minio-a --to minio-b",
         env.cluster_id()
     );
-    assert_eq!(report["next"], json!(next_command));
+    let next = report["next"].as_str().unwrap();
+    assert!(next.contains(&next_command), "{next}");
 
     // Stage `protect` moves the schedules to B.
     let pull = env.open_pull_request(&[

@@ -110,7 +110,7 @@ pub(crate) fn names_the_operation_that_a_policy_denies(testbed: &Testbed) {
             assert!(
                 result
                     .summary()
-                    .contains(&format!("the marker `{key}` is left behind")),
+                    .contains(&format!("the test object `{key}` is left behind")),
                 "{}",
                 result.summary()
             );
@@ -158,7 +158,7 @@ pub(crate) fn write_probe_leaves_no_version_unless_objects_are_locked(testbed: &
         .s3("bucket", &json!("pxc-locked/c1"))
         .assert_diagnosis("Healthy", "nothing");
     assert!(
-        result.summary().contains("` of the marker `")
+        result.summary().contains("` of the test object `")
             && result.summary().contains("` is left behind"),
         "{}",
         result.summary()

@@ -144,7 +144,8 @@ impl ObjectStore {
         }
     }
 
-    /// Returns the selected objects of one namespace. A list across all namespaces is always empty.
+    /// Returns the selected objects of one namespace. Only database clusters can be listed across
+    /// all namespaces; other such lists are empty.
     fn list(&self, request: &Request) -> Vec<Value> {
         let prefix = format!("{}/", request.path);
         let selector = percent_decode_str(request.parameter("labelSelector").unwrap_or_default())
@@ -153,7 +154,10 @@ impl ObjectStore {
         self.objects
             .iter()
             .filter(|(path, object)| {
-                path.starts_with(&prefix) && matches_selector(object, &selector)
+                let is_listed = path.starts_with(&prefix)
+                    || (request.path == "/apis/pxc.percona.com/v1/perconaxtradbclusters"
+                        && object["kind"] == "PerconaXtraDBCluster");
+                is_listed && matches_selector(object, &selector)
             })
             .map(|(_, object)| object.clone())
             .collect()

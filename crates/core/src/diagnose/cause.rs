@@ -172,7 +172,7 @@ causes! {
         "only a new full backup makes the current data restorable; you need no other storage";
     /// Backups succeed.
     Healthy: None, Nothing, "the evidence shows no reason why the next backup should fail",
-        "nothing to repair in what was checked";
+        "the checks found no problem";
     /// The evidence names no cause.
     CannotTell: None, LookFurther, "the evidence names no cause",
         "the evidence shows neither an error nor a successful backup; the cluster's objects and pod logs show more";

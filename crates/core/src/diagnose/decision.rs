@@ -29,6 +29,8 @@ const OLDER_BACKUP: &str = "a new full backup replaces the damaged one; until th
 /// For a buffer, which keeps backups on persistent volumes until an S3 storage is available.
 const BUFFER: &str = "move backups to volumes, because no other S3 storage is known; point-in-time recovery stays off until \
     backups are on S3 again";
+const NO_TARGET: &str = "add an S3 target to `leeward.yaml`, or move the backups to volumes until there is one; point-in-time \
+    recovery is off on volumes";
 const UNUSABLE_TARGET: &str = "repair this storage, or choose another one";
 /// The logs blame a storage that leeward's own probe can use.
 const PROBE_SUCCEEDED: &str = "let one backup run and read its log: if it succeeds, the storage works again; if it fails, only the \
@@ -87,7 +89,7 @@ pub struct Decision {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NextStep {
     Nothing,
-    /// Plan a failover or a rotation.
+    /// Plan a failover, a buffer on new volumes or a rotation.
     Recover(Action),
     /// Plan the change of a setting.
     Repair(SuggestedSetting),
@@ -119,6 +121,14 @@ impl Decision {
         if self.remedy == Remedy::Failover {
             self.remedy = Remedy::Buffer;
             BUFFER.clone_into(&mut self.text);
+        }
+    }
+
+    /// Suggests a buffer on new volumes as the next step of a failover that has no target at all.
+    pub fn offer_new_buffer(&mut self) {
+        if self.next_step == NextStep::Recover(Action::Failover) {
+            self.next_step = NextStep::Recover(Action::Buffer);
+            NO_TARGET.clone_into(&mut self.text);
         }
     }
 

@@ -100,7 +100,11 @@ impl PodRole {
 impl ContainerLogId {
     /// Returns the name of the log in reports.
     pub fn name(&self) -> String {
-        let suffix = if self.is_previous { ", run before" } else { "" };
+        let suffix = if self.is_previous {
+            ", before its restart"
+        } else {
+            ""
+        };
         format!("pod {}, container {}{suffix}", self.pod, self.container)
     }
 }

@@ -44,6 +44,7 @@ mod probe_comparison;
 mod properties;
 mod quote;
 mod ranking;
+mod recovery_groups;
 mod redact_object;
 mod repair;
 mod scanner;
@@ -73,6 +74,7 @@ pub use observed::{BACKUPS_LABEL, ClusterSnapshot, FailedRead, JOBS_LABEL, LEASE
 pub use parse::{Client, ErrorFields, Step};
 pub use probe::{PROBE_LOG_NAME, error_lines, is_probe, probe_log_name, scan_probe};
 pub use probe_comparison::{Contradiction, Mismatch, ProbeSummary};
+pub use recovery_groups::{DeclaredEndpoints, RecoveryGroup, RecoveryNeed, group_recoveries};
 pub use scanner::Scanner;
 pub use settings_evidence::{
     CommitSummary, DeclaredStorage, EarlierSettings, SettingsEvidence, SettingsHistory,

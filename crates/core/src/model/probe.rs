@@ -43,11 +43,17 @@ pub enum ProbeFinding {
 /// first match wins, so the more specific formats come first.
 ///
 /// Do not change the texts: released versions have written them to saved logs.
-const LINE_FORMATS: [(ProbeFinding, &str, &str); 14] = [
+const LINE_FORMATS: [(ProbeFinding, &str, &str); 15] = [
     (ProbeFinding::Leftover, "probe: cleanup: ", ""),
     (ProbeFinding::Summary, "probe: summary ", ""),
     (ProbeFinding::Note, "probe: to be known: ", ""),
     (ProbeFinding::Responds, "probe: the endpoint answers", ""),
+    (
+        ProbeFinding::WritesWork,
+        "probe: every step was answered as it should be, including the write test",
+        "",
+    ),
+    // Earlier releases wrote this line.
     (
         ProbeFinding::WritesWork,
         "probe: every step was answered as it should be, the marker's too",
@@ -177,6 +183,12 @@ impl ProbeLog {
         (1..)
             .zip(&self.lines)
             .map(|(number, line)| (line.as_str(), self.findings.get(&number).copied()))
+    }
+
+    /// Returns whether the server sent any HTTP response.
+    pub fn has_response(&self) -> bool {
+        let mut findings = self.findings.values();
+        findings.any(|finding| matches!(finding, ProbeFinding::Responds | ProbeFinding::NotS3))
     }
 
     /// Applies `mask` to each line and keeps the findings.

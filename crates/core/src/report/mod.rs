@@ -6,6 +6,7 @@
 mod backup_verification;
 mod backups;
 mod clock;
+mod cluster_row;
 mod comment;
 mod diagnosis;
 mod escape;
@@ -29,9 +30,16 @@ mod writer;
 pub use backup_verification::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, SkippedBackup, VerifiedBackup,
 };
-pub use backups::{BackupsReport, RetainedBackupReport, StorageSummary};
+pub use backups::{
+    BackupsList, BackupsReport, ClusterBackups, DeletionsReport, RetainedBackupReport,
+    StorageSummary,
+};
 pub use clock::{ClockReport, format_duration};
-pub use diagnosis::DiagnosisReport;
+pub use cluster_row::ClusterRow;
+pub use diagnosis::{
+    DiagnosedCluster, DiagnosisFilter, DiagnosisList, DiagnosisReport, SuggestedRecovery,
+    select_supporting,
+};
 pub use escape::escaped;
 pub use finding::FindingReport;
 pub use json::failure_json;

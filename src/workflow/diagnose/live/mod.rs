@@ -18,9 +18,9 @@ use crate::diagnose::{ClusterSnapshot, Log, Observed};
 use crate::kubernetes::KubeOptions;
 use crate::workflow::live_cluster::{ClusterSelector, LiveCluster};
 
-pub(super) struct LiveEvidence {
+pub(super) struct LiveEvidence<'a> {
     pub(super) snapshot: ClusterSnapshot,
-    pub(super) access: ClusterAccess,
+    pub(super) access: ClusterAccess<'a>,
     /// The logs, oldest first.
     pub(super) logs: Vec<Log>,
     /// Empty unless the request allows reading Secrets.
@@ -29,21 +29,29 @@ pub(super) struct LiveEvidence {
     pub(super) identity_note: Option<String>,
 }
 
-/// Reads the subject's cluster, and copies its logs into the bundle if there is one.
-pub(super) fn collect(
+/// Connects to the API server of the subject's cluster.
+pub(super) fn connect(
     request: &DiagnoseRequest,
     access: &KubeOptions,
-    subject: &mut DiagnosisSubject,
-    now: Timestamp,
-    bundle: Option<&mut BundleWriter>,
-) -> anyhow::Result<LiveEvidence> {
+    subject: &DiagnosisSubject,
+) -> anyhow::Result<LiveCluster> {
     let selector = ClusterSelector {
         repo: &request.repository.path,
         base: request.repository.base.as_deref(),
         names: &subject.clusters,
         access: access.clone(),
     };
-    let live = selector.connect()?;
+    selector.connect()
+}
+
+/// Reads a cluster, and copies its logs into the bundle if there is one.
+pub(super) fn collect<'a>(
+    request: &DiagnoseRequest,
+    live: &'a mut LiveCluster,
+    subject: &mut DiagnosisSubject,
+    now: Timestamp,
+    bundle: Option<&mut BundleWriter>,
+) -> anyhow::Result<LiveEvidence<'a>> {
     if let Some(name) = live.qualified_name() {
         subject.clusters = vec![name];
     }
@@ -58,21 +66,21 @@ pub(super) fn collect(
     let empty_snapshot = ClusterSnapshot {
         read_at: now,
         server: client.describe(),
-        namespace,
-        name,
+        namespace: namespace.clone(),
+        name: name.clone(),
         ..ClusterSnapshot::default()
     };
 
-    let mut snapshot = objects::read(&client, empty_snapshot)?;
+    let mut snapshot = objects::read(client, empty_snapshot)?;
     let unmasked = Observed::from_snapshot(&snapshot);
     snapshot.mask();
 
     // The objects determine which logs and Secrets are relevant.
     let observed = Observed::from_snapshot(&snapshot);
-    let (logs, gaps) = logs::read(&client, &observed, bundle)?;
+    let (logs, gaps) = logs::read(client, &observed, bundle)?;
     snapshot.failed_reads.extend(gaps);
     let secrets = if request.reads_secrets {
-        let (secrets, gaps) = secrets::read(&client, &observed);
+        let (secrets, gaps) = secrets::read(client, &observed);
         snapshot.failed_reads.extend(gaps);
         secrets
     } else {
@@ -86,6 +94,6 @@ pub(super) fn collect(
         access: ClusterAccess { client, unmasked },
         logs,
         secrets,
-        identity_note,
+        identity_note: identity_note.clone(),
     })
 }

@@ -4,6 +4,7 @@
 //! Pods may reach a storage differently than this machine does, so the report lists probes and pod
 //! logs separately.
 
+mod cache;
 mod credentials;
 mod failing_storage;
 mod storages;
@@ -11,12 +12,13 @@ mod storages;
 use jiff::Timestamp;
 
 use super::input::LogInput;
+use super::shared_reads::SharedReads;
 use super::{DiagnosisSubject, ProbeOptions};
 use crate::diagnose::{self, Log, Observed, PROBE_LOG_NAME};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::s3::{S3Credentials, S3Location, StorageProbe, TlsTrust, probe};
-use crate::workflow::declared_clusters::LazyRepository;
 use crate::workflow::files::read_ca_file;
+pub(super) use cache::ProbeCache;
 pub(super) use credentials::StorageSecrets;
 use credentials::{DefaultKeys, KeyChoice, KeySources, NO_KEY};
 use storages::probe_storages;
@@ -65,17 +67,18 @@ pub(super) fn probe_url(
 
 /// Probes the storages that Git declares for the subject's cluster.
 pub(super) fn probe_declared_cluster(
-    git: &LazyRepository<'_>,
+    shared: &SharedReads<'_>,
     logs: &[Log],
     options: &ProbeOptions,
     subject: &mut DiagnosisSubject,
     now: Timestamp,
 ) -> anyhow::Result<Vec<LogInput>> {
-    let declared = git.declared()?;
+    let declared = shared.git.declared()?;
     let cluster = declared.select_one(&subject.clusters)?;
     subject.clusters = vec![declared.display_name(&cluster.id)];
 
     probe_storages(
+        shared,
         &cluster.backup,
         &StorageSecrets::new(),
         logs,
@@ -89,7 +92,7 @@ pub(super) fn probe_declared_cluster(
 /// if there are any.
 pub(super) fn probe_live_cluster(
     observed: &Observed,
-    git: &LazyRepository<'_>,
+    shared: &SharedReads<'_>,
     secrets: &StorageSecrets,
     logs: &[Log],
     options: &ProbeOptions,
@@ -97,14 +100,22 @@ pub(super) fn probe_live_cluster(
     now: Timestamp,
 ) -> anyhow::Result<Vec<LogInput>> {
     if observed.cluster.is_none() {
-        let declared = git.declared().ok();
+        let declared = shared.git.declared().ok();
         let Some(cluster) =
             declared.and_then(|declared| declared.select_one(&subject.clusters).ok())
         else {
             return Ok(Vec::new());
         };
         let no_secrets = StorageSecrets::new();
-        return probe_storages(&cluster.backup, &no_secrets, logs, options, subject, now);
+        return probe_storages(
+            shared,
+            &cluster.backup,
+            &no_secrets,
+            logs,
+            options,
+            subject,
+            now,
+        );
     }
 
     let Some(spec) = observed
@@ -119,7 +130,7 @@ pub(super) fn probe_live_cluster(
         subject.storage = diagnose::failing_storage(observed);
     }
 
-    probe_storages(spec, secrets, logs, options, subject, now)
+    probe_storages(shared, spec, secrets, logs, options, subject, now)
 }
 
 /// Returns the S3 storages that have keys, each with the keys that its probe uses.
@@ -154,6 +165,6 @@ fn test_object_name(options: &ProbeOptions) -> anyhow::Result<Option<String>> {
         return Ok(None);
     }
     let random = getrandom::u64()
-        .map_err(|error| anyhow::anyhow!("no random name for the marker: {error}"))?;
+        .map_err(|error| anyhow::anyhow!("no random name for the test object: {error}"))?;
     Ok(Some(format!("leeward-probe-{random:016x}")))
 }

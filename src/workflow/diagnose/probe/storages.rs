@@ -13,6 +13,7 @@ use crate::s3::{S3Location, StorageProbe, TlsTrust, UnsupportedStorage, probe};
 use crate::suggestion::{ArgumentValue, Hint, placeholder};
 use crate::workflow::diagnose::input::LogInput;
 use crate::workflow::diagnose::next_command::URL_PLACEHOLDER;
+use crate::workflow::diagnose::shared_reads::SharedReads;
 use crate::workflow::diagnose::{DiagnosisSubject, ProbeOptions};
 use crate::workflow::files::{decode_secret_entry, read_ca_file};
 
@@ -30,6 +31,7 @@ enum PlannedProbe {
 /// # Errors
 /// Refuses unknown storage names, and files without keys.
 pub(super) fn probe_storages(
+    shared: &SharedReads<'_>,
     spec: &BackupSpec,
     secrets: &StorageSecrets,
     logs: &[Log],
@@ -61,7 +63,10 @@ pub(super) fn probe_storages(
         ));
     }
 
-    let results = probe(&requests, options.timeout, now);
+    let results = match &shared.probes {
+        Some(cache) => cache.probe(&requests, options.timeout, now),
+        None => probe(&requests, options.timeout, now),
+    };
 
     let mut probes = Vec::new();
     for (storage, plan) in plans {

@@ -62,11 +62,8 @@ pub(crate) fn attach_repair_facts(
 
         subject.repair.readiness = match (live.find_cluster(&id)?, &state.request.diagnosis) {
             (Some(cluster), _) => live_readiness(cluster),
-            // A name without a root may fit a cluster on each of several sites.
-            (None, Some(diagnosis)) if state.count_clusters(|id| diagnosis.is_about(id)) == 1 => {
-                diagnosis.readiness(&id)
-            }
-            (None, _) => ClusterReadiness::Unknown,
+            (None, Some(diagnosis)) => diagnosis.readiness(&id, state),
+            (None, None) => ClusterReadiness::Unknown,
         };
         subject.repair.target_on_endpoint =
             new_url.and_then(|url| find_target(state, subject, url));

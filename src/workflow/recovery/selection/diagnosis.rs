@@ -1,7 +1,7 @@
 //! A saved report of `leeward diagnose`. Its cause and evidence are recorded in the incident, and
 //! the plan gets a warning if it does not fit the diagnosis.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
@@ -18,16 +18,23 @@ use crate::model::repair::RepairSettings;
 use crate::model::setting::{Setting, SuggestedSetting};
 use crate::plan::{ClusterReadiness, ReadinessSource, storage_endpoint};
 use crate::redact::{self, redact_lines};
-use crate::report::{ClockReport, DiagnosisReport};
+use crate::report::{
+    ClockReport, DiagnosisFilter, DiagnosisReport, abbreviate_list, select_supporting,
+};
 use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::BaseState;
 
 /// The findings of a diagnosis that show a failing binlog collector or a cluster that is not ready.
 const NOT_READY_FINDINGS: [&str; 4] = ["collector-down", "collector-gone", "not-ready", "paused"];
 
-/// A diagnosis from a file, with secrets redacted.
+/// The diagnoses of one or more clusters, with secrets redacted.
 pub struct SavedDiagnosis {
+    /// The first diagnosis that supports the recovery, with the subjects and clocks of all that do.
     report: DiagnosisReport,
+    /// Each diagnosis, and whether it supports the recovery.
+    entries: Vec<(DiagnosisReport, bool)>,
+    /// The indices into `entries` for each cluster name without its root.
+    by_name: BTreeMap<String, Vec<usize>>,
 }
 
 /// Redacts every string. The file is untrusted, and its text ends up in Git and in pull requests.
@@ -50,11 +57,14 @@ impl SavedDiagnosis {
 
     /// Parses the output of `diagnose --format json`.
     pub fn parse(text: &str) -> Result<Self, Failure> {
-        let refusal = |error: serde_json::Error| {
-            refused(format!("it is not a diagnosis: {error}")).hint(Self::source_command())
-        };
-        let mut value: Value = serde_json::from_str(text).map_err(refusal)?;
-        if value["kind"] != "Diagnosis" || value["version"] != 1 {
+        Self::parse_for(text, DiagnosisFilter::default())
+    }
+
+    /// Like [`Self::parse`]. `filter` selects among the diagnoses of several clusters.
+    pub fn parse_for(text: &str, filter: DiagnosisFilter<'_>) -> Result<Self, Failure> {
+        let mut value: Value = serde_json::from_str(text).map_err(|error| Self::invalid(&error))?;
+        let is_list = value["kind"] == "DiagnosisList";
+        if !(is_list || value["kind"] == "Diagnosis") || value["version"] != 1 {
             let actual =
                 format!("`{}` of version `{}`", value["kind"], value["version"]).replace('"', "");
             return Err(
@@ -62,10 +72,83 @@ impl SavedDiagnosis {
                     .hint(Self::source_command()),
             );
         }
+        if !is_list {
+            return Self::from_values(vec![value], filter);
+        }
 
-        redact_strings(&mut value);
-        let report = serde_json::from_value(value).map_err(refusal)?;
-        Ok(Self { report })
+        let rows = value["clusters"].as_array_mut().into_iter().flatten();
+        let values = rows.filter_map(|row| row.get_mut("diagnosis").map(Value::take));
+        Self::from_values(values.filter(|value| !value.is_null()).collect(), filter)
+    }
+
+    /// Combines the diagnoses of several clusters, as if they had been saved as a list.
+    pub fn from_reports<'a>(
+        reports: impl IntoIterator<Item = &'a DiagnosisReport>,
+        filter: DiagnosisFilter<'_>,
+    ) -> Result<Self, Failure> {
+        let values: Result<_, _> = reports.into_iter().map(serde_json::to_value).collect();
+        Self::from_values(values.map_err(|error| Self::invalid(&error))?, filter)
+    }
+
+    fn from_values(mut values: Vec<Value>, filter: DiagnosisFilter<'_>) -> Result<Self, Failure> {
+        values.iter_mut().for_each(redact_strings);
+        let reports: Result<Vec<DiagnosisReport>, _> =
+            values.into_iter().map(serde_json::from_value).collect();
+        let reports = reports.map_err(|error| Self::invalid(&error))?;
+        let supporting = select_supporting(&reports, filter)?;
+        let Some((&first, others)) = supporting.split_first() else {
+            return Err(refused("it has no diagnosis of any cluster").hint(Self::source_command()));
+        };
+
+        let mut report = reports[first].clone();
+        for other in others.iter().map(|&index| &reports[index]) {
+            let subject = &mut report.subject;
+            subject.clusters.extend_from_slice(&other.subject.clusters);
+            for storage in &other.subject.storages {
+                if !subject.storages.contains(storage) {
+                    subject.storages.push(storage.clone());
+                }
+            }
+            report.clock.extend_from_slice(&other.clock);
+        }
+
+        let mut by_name: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+        let mut entries = Vec::new();
+        for (index, entry) in reports.into_iter().enumerate() {
+            for name in &entry.subject.clusters {
+                let without_root = name.split_once(':').map_or(name.as_str(), |(_, rest)| rest);
+                by_name
+                    .entry(without_root.to_owned())
+                    .or_default()
+                    .push(index);
+            }
+            entries.push((entry, supporting.binary_search(&index).is_ok()));
+        }
+        Ok(Self {
+            report,
+            entries,
+            by_name,
+        })
+    }
+
+    fn invalid(error: &serde_json::Error) -> Failure {
+        refused(format!("it is not a diagnosis: {error}")).hint(Self::source_command())
+    }
+
+    /// Returns the diagnosis that names this cluster, and whether it supports the recovery.
+    fn entry(&self, cluster: &ClusterId) -> Option<&(DiagnosisReport, bool)> {
+        let is_named = |entry: &&(DiagnosisReport, bool)| names_cluster(&entry.0, cluster);
+        if cluster.namespace.is_none() {
+            return self.entries.iter().find(is_named);
+        }
+        let names = [cluster.namespaced_name(), cluster.name.clone()];
+        let indices = names.iter().filter_map(|name| self.by_name.get(name));
+        (indices.flatten().map(|&index| &self.entries[index])).find(is_named)
+    }
+
+    /// Returns the diagnosis that names this cluster.
+    pub(crate) fn report_for(&self, cluster: &ClusterId) -> Option<&DiagnosisReport> {
+        self.entry(cluster).map(|(report, _)| report)
     }
 
     /// Returns the name of the leading (most likely) cause.
@@ -146,16 +229,17 @@ impl SavedDiagnosis {
         self.report.repair.as_ref()
     }
 
-    /// Returns whether the diagnosis names this cluster as its subject.
+    /// Returns whether a diagnosis that supports the recovery names this cluster.
     pub(crate) fn is_about(&self, cluster: &ClusterId) -> bool {
-        let names = &self.report.subject.clusters;
-        names.iter().any(|text| matches_name(cluster, text))
+        (self.entry(cluster)).is_some_and(|(_, is_supporting)| *is_supporting)
     }
 
     /// Returns whether the cluster was ready, if the diagnosis has read its objects.
-    pub(crate) fn readiness(&self, cluster: &ClusterId) -> ClusterReadiness {
-        let site = self.report.site.as_ref();
-        let Some(site) = site.filter(|_| self.is_about(cluster)) else {
+    pub(crate) fn readiness(&self, cluster: &ClusterId, state: &BaseState) -> ClusterReadiness {
+        // A name without a root may fit a cluster on each of several sites.
+        let report = (self.report_for(cluster))
+            .filter(|report| state.count_clusters(|id| names_cluster(report, id)) == 1);
+        let Some(site) = report.and_then(|report| report.site.as_ref()) else {
             return ClusterReadiness::Unknown;
         };
 
@@ -303,12 +387,11 @@ pub(crate) fn check_diagnosis_subject(
     };
 
     let is_diagnosed = |selected_cluster: &&SelectedCluster| {
-        subject.clusters.is_empty()
-            || subject
-                .clusters
-                .iter()
-                .any(|text| matches_name(&selected_cluster.id, text))
+        subject.clusters.is_empty() || diagnosis.is_about(&selected_cluster.id)
     };
+    if let Some(finding) = check_unsupported_clusters(diagnosis, state, selected) {
+        return Some(finding);
+    }
     let diagnosed_clusters: Vec<&SelectedCluster> = selected.iter().filter(is_diagnosed).collect();
 
     if diagnosed_clusters.is_empty() {
@@ -361,6 +444,43 @@ pub(crate) fn check_diagnosis_subject(
 
     let diagnosed = format!("storage `{}`", subject.storages.join("`, `"));
     Some(warn(&diagnosed, &format!("`{}`", first_cluster.storage)))
+}
+
+/// Warns about selected clusters whose own diagnosis in a list calls for something else.
+fn check_unsupported_clusters(
+    diagnosis: &SavedDiagnosis,
+    state: &BaseState,
+    selected: &[SelectedCluster],
+) -> Option<Finding> {
+    let mut descriptions = Vec::new();
+    let mut flags = Arguments::new();
+    for cluster in selected {
+        if let Some((report, false)) = diagnosis.entry(&cluster.id) {
+            let name = state.display_name(&cluster.id);
+            descriptions.push(format!(
+                "`{name}` ({})",
+                report.leading_suspect.cause.name()
+            ));
+            flags = flags.flag("--exclude", name);
+        }
+    }
+    if descriptions.is_empty() {
+        return None;
+    }
+
+    let message = format!(
+        "the diagnosis does not support this plan for {}",
+        abbreviate_list(&descriptions)
+    );
+    let leaves_a_cluster = descriptions.len() < selected.len();
+    Some(
+        Finding::warn("diagnosis-foreign", message)
+            .optional_hint(leaves_a_cluster.then_some(flags)),
+    )
+}
+
+fn names_cluster(report: &DiagnosisReport, cluster: &ClusterId) -> bool {
+    (report.subject.clusters.iter()).any(|text| matches_name(cluster, text))
 }
 
 /// Returns whether `host` is the endpoint or a subdomain of it, as with virtual-hosted buckets.

@@ -368,7 +368,7 @@ fn of_two_failing_storages_the_latest_failure_is_reported_first() {
     );
     assert!(
         text.ends_with(
-            "Next: leeward plan --cluster pxc/cluster1 --storage minio-b --action rotate\n"
+            " leeward plan --cluster pxc/cluster1 --storage minio-b --action rotate --kubeconfig kubeconfig\n"
         ),
         "{text}"
     );

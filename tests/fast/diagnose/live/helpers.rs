@@ -24,7 +24,9 @@ impl LiveCluster {
 /// Runs `diagnose` with the server's kubeconfig. Probes are off, because the storages have made-up
 /// host names.
 pub(super) fn diagnose_with_api(api: &FakeKubeApi, flags: &[&str]) -> Run {
+    // A relative path is the same in every run.
     let kubeconfig = api.kubeconfig_path();
+    let kubeconfig = kubeconfig.strip_prefix(api.folder()).unwrap();
     let command = [
         "diagnose",
         "--no-probe",

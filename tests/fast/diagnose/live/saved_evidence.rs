@@ -43,7 +43,11 @@ fn saved_evidence_gives_the_same_report_and_contains_no_secret() {
             &api,
             &["diagnose", "--format", format, "--evidence", folder],
         );
-        assert_eq!((again.code, again.stdout), (0, first.stdout.clone()));
+        assert_eq!(again.code, 0, "{again:?}");
+        // Only the next command differs, because the evidence has no kubeconfig.
+        let without_kubeconfig = (first.stdout.replace(" --kubeconfig kubeconfig", ""))
+            .replace(",\n      \"--kubeconfig\",\n      \"kubeconfig\"", "");
+        assert_eq!(again.stdout, without_kubeconfig);
 
         let copy = format!("{format}-copy");
         let copied = run_leeward(
@@ -59,7 +63,7 @@ fn saved_evidence_gives_the_same_report_and_contains_no_secret() {
             ],
         );
 
-        assert_eq!(copied.stdout, first.stdout);
+        assert_eq!(copied.stdout, again.stdout);
 
         for file in [
             "objects.json",

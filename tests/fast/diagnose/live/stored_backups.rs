@@ -203,7 +203,7 @@ fn overdue_binlogs_make_healthy_uncertain() {
     let text = unwrapped(&diagnose(&stored, "eu", &["--read-secrets"]));
     assert!(
         text.contains("no binlog on `old-binlogs` reaches backup `nightly`")
-            && !text.contains("nothing to repair"),
+            && !text.contains("found no problem"),
         "{text}"
     );
 

@@ -7,11 +7,16 @@ use std::collections::BTreeMap;
 
 use crate::diagnose::PendingDeletion;
 use crate::model::shell::quoted_operand;
+use crate::suggestion::Arguments;
 
 const BACKUP_RESOURCE: &str = "perconaxtradbclusterbackups.pxc.percona.com";
 
 /// Returns one command for each group of Backups that have the same finalizer at the same index.
-pub(super) fn commands(namespace: &str, deleting: &[PendingDeletion]) -> Vec<String> {
+pub(super) fn commands(
+    namespace: &str,
+    deleting: &[PendingDeletion],
+    access_flags: &Arguments,
+) -> Vec<String> {
     let mut groups: BTreeMap<(usize, &str), Vec<&str>> = BTreeMap::new();
     for backup in deleting {
         groups
@@ -22,12 +27,20 @@ pub(super) fn commands(namespace: &str, deleting: &[PendingDeletion]) -> Vec<Str
 
     groups
         .into_iter()
-        .filter_map(|((index, finalizer), names)| command(namespace, index, finalizer, &names))
+        .filter_map(|((index, finalizer), names)| {
+            command(namespace, index, finalizer, &names, access_flags)
+        })
         .collect()
 }
 
 /// Returns `None` if `kubectl` would read one of the names as an option.
-fn command(namespace: &str, index: usize, finalizer: &str, names: &[&str]) -> Option<String> {
+fn command(
+    namespace: &str,
+    index: usize,
+    finalizer: &str,
+    names: &[&str],
+    access_flags: &Arguments,
+) -> Option<String> {
     let path = format!("/metadata/finalizers/{index}");
     let patch = serde_json::json!([
         {"op": "test", "path": path, "value": finalizer},
@@ -40,7 +53,10 @@ fn command(namespace: &str, index: usize, finalizer: &str, names: &[&str]) -> Op
         .map(|name| quoted_operand(name))
         .collect::<Option<_>>()?;
     let patch_command = |name: &str| {
-        format!("kubectl patch {BACKUP_RESOURCE} {name} -n {namespace} --type json -p {patch}")
+        let command = format!(
+            "kubectl patch {BACKUP_RESOURCE} {name} -n {namespace} --type json -p {patch} {access_flags}"
+        );
+        command.trim_end().to_owned()
     };
 
     match names.as_slice() {
@@ -92,7 +108,8 @@ mod tests {
         assert_eq!(
             commands(
                 "pxc",
-                &[deleting("a", 0), deleting("c", 1), deleting("b", 0)]
+                &[deleting("a", 0), deleting("c", 1), deleting("b", 0)],
+                &Arguments::new(),
             ),
             expected
         );
@@ -100,12 +117,13 @@ mod tests {
 
     #[test]
     fn names_cannot_inject_commands_or_options() {
-        let quoted = commands("pxc", &[deleting("a; reboot", 0)]);
-        assert!(quoted[0].contains(" 'a; reboot' "), "{quoted:?}");
-        assert_eq!(
-            commands("pxc", &[deleting("--all", 0)]),
-            Vec::<String>::new()
+        let flags = Arguments::new().flag("--context", "a b");
+        let quoted = commands("pxc", &[deleting("a; reboot", 0)], &flags);
+        assert!(
+            quoted[0].contains(" 'a; reboot' ") && quoted[0].ends_with(" --context 'a b'"),
+            "{quoted:?}"
         );
-        assert_eq!(commands("-A", &[deleting("a", 0)]), Vec::<String>::new());
+        assert!(commands("pxc", &[deleting("--all", 0)], &flags).is_empty());
+        assert!(commands("-A", &[deleting("a", 0)], &flags).is_empty());
     }
 }

@@ -4,6 +4,8 @@
 //! objects were read.
 
 mod keep_data;
+mod list;
+mod support;
 mod text;
 
 use jiff::Timestamp;
@@ -20,7 +22,9 @@ use crate::diagnose::{
 };
 use crate::model::live::ErrorReason;
 use crate::model::setting::SuggestedSetting;
-use crate::suggestion::Hint;
+use crate::suggestion::{Arguments, Hint};
+pub use list::{DiagnosedCluster, DiagnosisList, SuggestedRecovery};
+pub use support::{DiagnosisFilter, select_supporting};
 
 /// The result of `leeward diagnose`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -293,6 +297,20 @@ impl DiagnosisReport {
         };
     }
 
+    /// Returns the endpoint of the failing storage, as the cluster has it or else as the evidence
+    /// names it.
+    pub fn failing_endpoint(&self) -> Option<&str> {
+        let configured = self.site.as_ref().and_then(|site| site.endpoint.as_deref());
+        configured.or(self.leading_suspect.endpoint.as_deref())
+    }
+
+    /// Adds the flags that select the API server to the commands that keep data.
+    pub fn set_access_flags(&mut self, namespace: &str, flags: &Arguments) {
+        if let Some(site) = &mut self.site {
+            site.keep_data_commands = keep_data::commands(namespace, &site.being_deleted, flags);
+        }
+    }
+
     /// Records the result of `--as-target`.
     pub fn set_target_result(&mut self, region: String) {
         self.target = Some(TargetVerdict {
@@ -366,7 +384,11 @@ impl SiteReport {
             failure_period: context.failure_period.clone(),
             last_good_backup: context.last_good_backup.clone(),
             being_deleted: context.pending_deletions.clone(),
-            keep_data_commands: keep_data::commands(&context.namespace, &context.pending_deletions),
+            keep_data_commands: keep_data::commands(
+                &context.namespace,
+                &context.pending_deletions,
+                &Arguments::new(),
+            ),
             findings: context.findings.iter().map(FindingReport::new).collect(),
             ruled_out: context.ruled_out.clone(),
             failed_reads: context

@@ -5,26 +5,37 @@
 use super::{DiagnosisReport, FailedReadReport, SiteReport, SuspectReport, TargetVerdict};
 use crate::diagnose::{Cause, ProbeSummary, Remedy, TrackRecord, WorkedBefore};
 use crate::report::StyledText;
-use crate::report::clock::{self, format_time};
+use crate::report::clock::{self, ClockReport, format_time};
 use crate::report::finding::WHOLE_RUN;
 use crate::report::phrases::{abbreviate_list, pluralize, quote_names};
 use crate::report::writer::{INDENT, TextWriter, WARNING};
 
 pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText {
     let mut writer = TextWriter::default();
+    // Data that is about to be lost comes first.
+    if let Some(site) = (report.site.as_ref()).filter(|site| !site.being_deleted.is_empty()) {
+        write_pending_deletions(&mut writer, site);
+    }
+    write_cause_and_remedy(&mut writer, report, with_details);
+    writer.next_commands(&report.next);
+    writer.finish()
+}
+
+pub(super) fn write_cause_and_remedy(
+    writer: &mut TextWriter,
+    report: &DiagnosisReport,
+    with_details: bool,
+) {
     let leading = &report.leading_suspect;
     // The state of the live cluster's objects, if they were read.
     let site = report.site.as_ref();
 
-    // Data that is about to be lost comes first.
-    if let Some(site) = site.filter(|site| !site.being_deleted.is_empty()) {
-        write_pending_deletions(&mut writer, site);
-    }
-
     writer.sentence(&headline(leading));
     // For this cause nothing fails, and the risk clock names the damage or the gap.
     if leading.cause != Cause::NotRestorable {
-        writer.rows("since", site.and_then(describe_failure_start));
+        let has_failures = site.is_some_and(|site| site.failure_period.is_some());
+        let label = if has_failures { "since" } else { "backups" };
+        writer.rows(label, site.and_then(describe_failure_start));
         writer.rows("place", describe_location(report));
         writer.rows(
             "evidence",
@@ -50,7 +61,7 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
     }
 
     if with_details {
-        write_details(&mut writer, report);
+        write_details(writer, report);
     } else {
         if leading.cause == Cause::CannotTell {
             // A skipped or unclear probe is often the reason why there is no cause.
@@ -66,11 +77,11 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
                 .map(|finding| (WHOLE_RUN, finding.clone())),
         );
 
-        clock::write_summary(&mut writer, &report.clock);
+        clock::write_summary(writer, &relevant_clocks(report));
     }
 
-    write_leftovers(&mut writer, &report.probes);
-    write_read_errors(&mut writer, site.map_or(&[], |site| &site.failed_reads));
+    write_leftovers(writer, &report.probes);
+    write_read_errors(writer, site.map_or(&[], |site| &site.failed_reads));
     writer.rows(
         "unchecked",
         report
@@ -80,11 +91,20 @@ pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText
     );
     writer.rows("to do", [describe_remedy(report)]);
     if !with_details {
-        write_omitted_counts(&mut writer, report);
+        write_omitted_counts(writer, report);
     }
-    writer.next_commands(&report.next);
+}
 
-    writer.finish()
+/// Returns the risk clocks. Each backup of a healthy cluster postpones the deadline, so it is left
+/// out unless it has passed.
+fn relevant_clocks(report: &DiagnosisReport) -> Vec<ClockReport> {
+    let mut clocks = report.clock.clone();
+    if report.remedy == Remedy::Nothing {
+        for entry in &mut clocks {
+            entry.clock.act_before.take_if(|deadline| !deadline.is_past);
+        }
+    }
+    clocks
 }
 
 /// Describes the storage's track record, unless nothing is known about it.
@@ -96,17 +116,19 @@ fn describe_history(record: &WorkedBefore) -> Option<&str> {
 }
 
 /// Returns the advice, led by the name of the remedy unless that depends on an open question.
-fn describe_remedy(report: &DiagnosisReport) -> String {
+pub(super) fn describe_remedy(report: &DiagnosisReport) -> String {
     let is_open = (report.worked_before.iter()).any(|record| record.answer == TrackRecord::Unknown);
     if is_open && matches!(report.remedy, Remedy::Failover | Remedy::Buffer) {
         report.advice.clone()
+    } else if report.remedy == Remedy::Nothing {
+        format!("nothing; {}", report.advice)
     } else {
         format!("{}: {}", report.remedy.as_str(), report.advice)
     }
 }
 
 /// Warns about the test objects that the probes could not remove.
-fn write_leftovers(writer: &mut TextWriter, probes: &[ProbeSummary]) {
+pub(super) fn write_leftovers(writer: &mut TextWriter, probes: &[ProbeSummary]) {
     for probe in probes {
         for message in &probe.leftover_warnings {
             let warning = match &probe.storage {
@@ -160,7 +182,7 @@ fn write_details(writer: &mut TextWriter, report: &DiagnosisReport) {
     writer.rows("not", site.iter().flat_map(|site| &site.ruled_out));
     writer.rows("note", &report.notes);
     writer.findings(site.iter().flat_map(|site| site.findings.clone()));
-    for clock in &report.clock {
+    for clock in &relevant_clocks(report) {
         let name = (report.clock.len() > 1).then(|| format!("{}:", clock.cluster));
         writer.rows("clock", name.into_iter().chain(clock::detail_lines(clock)));
     }
@@ -184,7 +206,7 @@ fn write_details(writer: &mut TextWriter, report: &DiagnosisReport) {
 }
 
 /// Warns about Backups that are being deleted, with the commands that keep their data.
-fn write_pending_deletions(writer: &mut TextWriter, site: &SiteReport) {
+pub(super) fn write_pending_deletions(writer: &mut TextWriter, site: &SiteReport) {
     let mut storages: Vec<String> = site
         .being_deleted
         .iter()
@@ -240,7 +262,7 @@ fn describe_failure_start(site: &SiteReport) -> Option<String> {
     });
 
     let Some(period) = &site.failure_period else {
-        return last_success.map(|last_success| format!("nothing fails; {last_success}"));
+        return last_success.map(|last_success| format!("none is failing; {last_success}"));
     };
 
     let counts = [

@@ -3,6 +3,8 @@
 //! Storages that are no longer written to come first: they cannot be removed from the cluster's
 //! manifest while backups still need them.
 
+mod list;
+
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
@@ -12,9 +14,10 @@ use super::clock::format_duration;
 use super::phrases::pluralize;
 use super::writer::TextWriter;
 use super::{Report, StyledText, next_step};
-use crate::backups::{RetainedBackup, RetentionReason};
+use crate::backups::{BackupDeletion, DeletionBlocker, RetainedBackup, RetentionReason};
 use crate::model::quantity::format_size;
 use crate::suggestion::Hint;
+pub use list::{BackupsList, ClusterBackups};
 
 const HEADERS: [&str; 6] = ["BACKUP", "STORAGE", "STATE", "AGE", "SIZE", "STAYS UNTIL"];
 
@@ -33,6 +36,9 @@ pub struct BackupsReport {
     pub storages: Vec<StorageSummary>,
     /// The backups, the oldest first.
     pub backups: Vec<RetainedBackupReport>,
+    /// How to delete the backups on the storages that the cluster no longer writes to.
+    #[serde(flatten)]
+    pub deletions: DeletionsReport,
     /// The errors of reads that failed.
     #[serde(rename = "trouble")]
     pub read_errors: Vec<String>,
@@ -42,6 +48,59 @@ pub struct BackupsReport {
     /// The command that the user should run next.
     #[serde(flatten, serialize_with = "next_step::serialize")]
     pub next: Option<Hint>,
+}
+
+/// The commands that free the unused storages of a cluster.
+#[derive(Debug, Clone, Default, Serialize)]
+pub struct DeletionsReport {
+    /// leeward's test backups first.
+    pub deletions: Vec<DeletionReport>,
+    /// The reason why there is no command although an unused storage has backups.
+    pub deletion_blocked: Option<&'static str>,
+}
+
+/// A command that deletes Backups.
+#[derive(Debug, Clone, Serialize)]
+pub struct DeletionReport {
+    /// The names of the Backups.
+    pub backups: Vec<String>,
+    /// Whether these are leeward's test backups.
+    pub test_backups: bool,
+    /// What is lost, in words.
+    pub description: String,
+    pub command: Hint,
+}
+
+impl DeletionsReport {
+    pub fn new(plan: Result<Vec<BackupDeletion>, DeletionBlocker>) -> Self {
+        let to_report = |deletion: BackupDeletion| DeletionReport {
+            description: deletion.description(),
+            backups: deletion.names,
+            test_backups: deletion.is_of_test_backups,
+            command: deletion.command.into(),
+        };
+        Self {
+            deletion_blocked: plan.as_ref().err().map(|blocker| blocker.description()),
+            deletions: plan.into_iter().flatten().map(to_report).collect(),
+        }
+    }
+
+    fn write(&self, writer: &mut TextWriter) {
+        writer.rows(
+            "keep",
+            (self.deletion_blocked).map(|reason| format!("delete nothing yet: {reason}")),
+        );
+        if !self.deletions.is_empty() {
+            writer.sentence(
+                "To free the unused storages, first copy the backups that you want to keep. Then, while the storages answer:",
+            );
+        }
+        for deletion in &self.deletions {
+            writer.repeat_label();
+            writer.rows("delete", [&deletion.description]);
+            writer.unwrapped_rows("delete", [format!("  {}", deletion.command)]);
+        }
+    }
 }
 
 /// A storage that backups are on.
@@ -88,6 +147,9 @@ pub struct RetainedBackupReport {
     pub estimated_deletion: Option<Timestamp>,
     /// Whether its data stays in the storage when the Backup object is deleted.
     pub leaves_data: bool,
+    /// Whether it succeeded and is not being deleted.
+    #[serde(skip)]
+    pub is_restorable: bool,
     /// The text of the column `STAYS UNTIL`.
     #[serde(skip)]
     pub stays_until: String,
@@ -109,6 +171,7 @@ impl RetainedBackupReport {
             runs_left: retained.runs_left,
             estimated_deletion: retained.estimated_deletion,
             leaves_data: retained.leaves_data,
+            is_restorable: retained.is_restorable(),
             stays_until: describe_retention(retained),
         }
     }
@@ -157,12 +220,12 @@ impl StorageSummary {
                 .estimated_deletion
                 .map(|time| format!(", the last about {}", format_day(time)))
                 .unwrap_or_default();
-            parts.push(pluralize(expiring_count, "goes by itself", "go by themselves") + &last_day);
+            parts.push(pluralize(expiring_count, "expires", "expire") + &last_day);
         }
 
         let backups = pluralize(self.backup_count, "backup needs it", "backups need it");
         format!(
-            "{}: nothing writes there any more. {backups}: {}",
+            "Storage `{}` is no longer written to. {backups}: {}",
             self.name,
             parts.join(", ")
         )
@@ -204,10 +267,13 @@ fn describe_retention(retained: &RetainedBackup) -> String {
         }
         (RetentionReason::Unfinished, ..) => "not finished".to_owned(),
         (RetentionReason::Deleting, ..) => "being deleted; needs its storage for that".to_owned(),
+        (RetentionReason::OnDemand, ..) if retained.backup.tested_change.is_some() => {
+            "you delete it: test backup of leeward".to_owned()
+        }
         (RetentionReason::OnDemand, ..) => "you delete it: on-demand".to_owned(),
         (RetentionReason::Failed, ..) => "you delete it: failed".to_owned(),
         (RetentionReason::ScheduleGone, ..) => {
-            format!("you delete it: {schedule} is no schedule any more")
+            format!("you delete it: {schedule} was removed from the schedules")
         }
         (RetentionReason::LegacyLabels, ..) => {
             "you delete it: retention ignores its old labels".to_owned()
@@ -236,6 +302,14 @@ impl Report for BackupsReport {
         }
 
         let mut writer = TextWriter::default();
+        self.write_backups(&mut writer);
+        writer.next_commands(&self.next);
+        writer.finish()
+    }
+}
+
+impl BackupsReport {
+    fn write_backups(&self, writer: &mut TextWriter) {
         if self.backups.is_empty() {
             writer.line(&format!(
                 "No backup of {} on {}.",
@@ -272,8 +346,7 @@ impl Report for BackupsReport {
         }
 
         writer.rows("unchecked", &self.read_errors);
-        writer.next_commands(&self.next);
-        writer.finish()
+        self.deletions.write(writer);
     }
 }
 
@@ -334,7 +407,7 @@ mod tests {
                     leaves_data: true,
                     ..kept_because(RetentionReason::ScheduleGone)
                 },
-                "you delete it: daily is no schedule any more",
+                "you delete it: daily was removed from the schedules",
             ),
             (
                 kept_because(RetentionReason::NoLimit),

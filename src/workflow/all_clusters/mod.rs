@@ -1,0 +1,238 @@
+//! Finds the live clusters of every site, and runs a task for each, for `diagnose` and `backups`.
+//!
+//! A site is a kubeconfig context: the one in `--context`, or else those in `leeward.yaml`. Sites
+//! are independent, so one that cannot be read does not stop the others.
+
+mod parallel;
+mod site;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crate::failure::refused;
+use crate::fleet::Fleet;
+use crate::git::Repository;
+use crate::kubernetes::{KubeClient, KubeOptions};
+use crate::model::cluster::ClusterId;
+use crate::report::ClusterRow;
+use crate::suggestion::{Hint, placeholder};
+use crate::workflow::RepositoryOptions;
+use crate::workflow::errors::{error_messages, to_external_failure};
+use crate::workflow::forges::require_configured_context;
+use crate::workflow::live_cluster::{ClusterSelector, LiveCluster};
+use site::{FoundCluster, GitIndex, Site};
+
+/// The most connections to one API server.
+const CONNECTIONS_PER_SITE: usize = 4;
+
+pub(crate) struct AllClusters {
+    fleet: Arc<Fleet>,
+    sites: Vec<Site>,
+    /// Remarks for the user, such as that Git was not read.
+    pub(crate) notes: Vec<String>,
+}
+
+/// The result of a task for one cluster.
+pub(crate) struct Visited<T> {
+    pub(crate) row: ClusterRow,
+    /// The matching cluster of the repository, if there is exactly one.
+    pub(crate) id: Option<ClusterId>,
+    /// `None` if the row has an error.
+    pub(crate) value: Option<T>,
+}
+
+/// Returns whether `leeward.yaml` can be read and names a kubeconfig context.
+pub(crate) fn has_configured_contexts(options: &RepositoryOptions) -> bool {
+    require_configured_context(Some("--cluster"), &options.path, options.base.as_deref()).is_ok()
+}
+
+impl AllClusters {
+    /// Lists the clusters of each site.
+    ///
+    /// # Errors
+    /// Fails if there is only one site, and nothing is known about its clusters.
+    pub(crate) fn find(options: &RepositoryOptions, flags: &KubeOptions) -> anyhow::Result<Self> {
+        let selector = ClusterSelector {
+            repo: &options.path,
+            base: options.base.as_deref(),
+            names: &[],
+            access: flags.clone(),
+        };
+        let mut notes = Vec::new();
+        let fleet = selector.load_fleet().unwrap_or_else(|error| {
+            if Repository::is_inside_repository(&options.path) {
+                let reason = error_messages(&error).join(": ");
+                notes.push(format!(
+                    "only one context is read, because Git was not: {reason}"
+                ));
+            }
+            Fleet::default()
+        });
+        if fleet.is_incomplete() {
+            notes.push("a kustomization does not build, so clusters may be missing".to_owned());
+        }
+
+        let index = GitIndex::new(&fleet);
+        let contexts = Vec::from_iter(group_by_context(&fleet, flags));
+        let mut sites = parallel::map(&contexts, |(context, expected)| {
+            let access = KubeOptions {
+                context: context.clone(),
+                ..flags.clone()
+            };
+            Site::read(&index, access, expected)
+        });
+
+        if let [site] = sites.as_mut_slice() {
+            if site.clusters.len() <= 1
+                && let Some(error) = site.error.take()
+            {
+                return Err(error);
+            }
+            if site.clusters.is_empty() {
+                let hint = Hint::flag("--cluster", placeholder("NAMESPACE/NAME"));
+                return Err(refused("there is no cluster").hint(hint).into());
+            }
+        }
+        notes.extend(sites.iter_mut().filter_map(|site| site.note.take()));
+        Ok(Self {
+            fleet: Arc::new(fleet),
+            sites,
+            notes,
+        })
+    }
+
+    /// Connects to the cluster if there is only one site, and it runs only one.
+    pub(crate) fn connect_if_only(&self) -> anyhow::Result<Option<LiveCluster>> {
+        let [site] = self.sites.as_slice() else {
+            return Ok(None);
+        };
+        let mut found = (site.clusters.iter()).filter(|cluster| cluster.failure.is_none());
+        let cluster = match (found.next(), found.next(), site.clusters.as_slice()) {
+            (Some(only), None, _) => only,
+            (
+                None,
+                _,
+                [
+                    FoundCluster {
+                        failure: Some(failure),
+                        ..
+                    },
+                ],
+            ) => {
+                return Err(failure.clone().into());
+            }
+            _ => return Ok(None),
+        };
+        Ok(Some(self.live(KubeClient::connect(&site.access)?, cluster)))
+    }
+
+    /// Returns the storage names of all cluster objects that were read.
+    pub(crate) fn storage_names(&self) -> impl Iterator<Item = &String> {
+        let clusters = self.sites.iter().flat_map(|site| &site.clusters);
+        clusters.flat_map(|cluster| cluster.storages.iter().flatten())
+    }
+
+    /// Leaves out the clusters that are known not to have `storage`.
+    pub(crate) fn retain_with_storage(&mut self, storage: &str) {
+        for site in &mut self.sites {
+            site.clusters.retain(|cluster| {
+                (cluster.storages.as_ref())
+                    .is_none_or(|names| names.iter().any(|name| name == storage))
+            });
+        }
+    }
+
+    /// Runs `task` for each cluster, in parallel, and returns the results sorted by site and name.
+    ///
+    /// The task gets the cluster, its value of `--cluster`, and the access to its site. Each call
+    /// has the full time limit of that access.
+    pub(crate) fn visit<T: Send>(
+        &self,
+        task: impl Fn(&mut LiveCluster, &str, &KubeOptions) -> anyhow::Result<T> + Sync,
+    ) -> Vec<Visited<T>> {
+        let mut batches: Vec<(&Site, &[FoundCluster])> = Vec::new();
+        for site in &self.sites {
+            let size = site.clusters.len().div_ceil(CONNECTIONS_PER_SITE).max(1);
+            batches.extend(site.clusters.chunks(size).map(|clusters| (site, clusters)));
+            if site.clusters.is_empty() && site.error.is_some() {
+                batches.push((site, &[]));
+            }
+        }
+
+        let results = parallel::map(&batches, |&(site, clusters)| {
+            if clusters.is_empty() {
+                let row = site.row(None, site.error.as_ref().map(to_external_failure));
+                return vec![Visited {
+                    row,
+                    id: None,
+                    value: None,
+                }];
+            }
+
+            let mut client = None;
+            let mut run = |cluster: &FoundCluster| {
+                if let Some(failure) = &cluster.failure {
+                    return Err(failure.clone().into());
+                }
+                let connected = client
+                    .take()
+                    .map_or_else(|| KubeClient::connect(&site.access), Ok)?;
+                let mut live = self.live(connected, cluster);
+                live.client.restart_time_limit();
+                let result = task(&mut live, &cluster.selector, &site.access);
+                client = Some(live.client);
+                result
+            };
+            let visit_one = |cluster: &FoundCluster| {
+                let result = run(cluster);
+                Visited {
+                    row: site.row(
+                        Some(cluster),
+                        result.as_ref().err().map(to_external_failure),
+                    ),
+                    id: cluster.id.clone(),
+                    value: result.ok(),
+                }
+            };
+            clusters.iter().map(visit_one).collect()
+        });
+        results.into_iter().flatten().collect()
+    }
+
+    fn live(&self, client: KubeClient, cluster: &FoundCluster) -> LiveCluster {
+        LiveCluster {
+            client,
+            namespace: cluster.namespace.clone(),
+            name: cluster.name.clone(),
+            fleet: Arc::clone(&self.fleet),
+            id: cluster.id.clone(),
+            identity_note: None,
+        }
+    }
+}
+
+/// Returns the contexts to read, each with the clusters that `leeward.yaml` places there. `None` is
+/// the current context, which is read if a cluster has no configured one.
+fn group_by_context<'a>(
+    fleet: &'a Fleet,
+    flags: &KubeOptions,
+) -> BTreeMap<Option<String>, Vec<&'a ClusterId>> {
+    let mut contexts: BTreeMap<Option<String>, Vec<&ClusterId>> = BTreeMap::new();
+    for id in fleet.clusters() {
+        let context = fleet.config().context(id);
+        let expected = contexts.entry(context.map(str::to_owned)).or_default();
+        expected.extend(context.map(|_| id));
+    }
+
+    if flags.context.is_some() || contexts.is_empty() {
+        let expected = contexts.remove(&flags.context).unwrap_or_default();
+        return [(flags.context.clone(), expected)].into();
+    }
+    if contexts.len() > 1 && contexts.contains_key(&None) {
+        let current = flags.current_context();
+        if current.is_some() && contexts.contains_key(&current) {
+            contexts.remove(&None);
+        }
+    }
+    contexts
+}

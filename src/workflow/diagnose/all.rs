@@ -1,0 +1,162 @@
+//! Diagnoses every live cluster, and combines their recoveries.
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+
+use super::next_command::RecoveryCommand;
+use super::shared_reads::SharedReads;
+use super::{DiagnoseOutcome, DiagnoseRequest, diagnose_subject, run_for_one};
+use crate::diagnose::{DeclaredEndpoints, RecoveryNeed, group_recoveries};
+use crate::failure::{Failure, external, refused};
+use crate::kubernetes::KubeOptions;
+use crate::model::cluster::ClusterId;
+use crate::model::name::closest_name;
+use crate::report::{DiagnosedCluster, DiagnosisList, SuggestedRecovery};
+use crate::suggestion::{ArgumentValue, Hint, placeholder};
+use crate::workflow::all_clusters::{AllClusters, Visited};
+use crate::workflow::declared_clusters::DeclaredClusters;
+
+pub(crate) enum AllOutcome {
+    /// There is only one cluster.
+    One(Box<DiagnoseOutcome>),
+    Several {
+        report: DiagnosisList,
+        notes: Vec<String>,
+        /// Set if a cluster was not read, or no cause was found for it.
+        failure: Option<Failure>,
+    },
+}
+
+/// Diagnoses the clusters of the context in `access`, or else of every context in `leeward.yaml`.
+pub(crate) fn run_all(
+    request: &DiagnoseRequest,
+    access: &KubeOptions,
+    now: Timestamp,
+) -> anyhow::Result<AllOutcome> {
+    let mut clusters = AllClusters::find(&request.repository, access)?;
+    if let Some(mut only) = clusters.connect_if_only()? {
+        let outcome = run_for_one(request, Some(&mut only), now)?;
+        return Ok(AllOutcome::One(Box::new(outcome)));
+    }
+    if !request.probe.credentials.is_empty() {
+        let message = "`--credentials` has the keys of one cluster, and there are several: name it, or use `--read-secrets`";
+        let hint = Hint::flag("--cluster", placeholder("NAMESPACE/NAME"));
+        return Err(refused(message).hint(hint).into());
+    }
+    if let Some(storage) = &request.subject.storage {
+        keep_clusters_with(&mut clusters, storage)?;
+    }
+
+    let shared = SharedReads::for_several(request);
+    let results = clusters.visit(|live, selector, access| {
+        let mut request = DiagnoseRequest {
+            access_flags: access.to_flags(),
+            live: Some(access.clone()),
+            ..request.clone()
+        };
+        request.subject.clusters = vec![selector.to_owned()];
+        diagnose_subject(&request, &shared, Some(live), now)
+    });
+
+    let mut notes = clusters.notes;
+    let recoveries = suggest_recoveries(request, &shared, &results, &mut notes);
+    let mut rows = Vec::new();
+    for Visited { row, value, .. } in results {
+        let own_notes = value.iter().flat_map(|outcome| &outcome.notes);
+        notes.extend(own_notes.map(|note| format!("{}: {note}", row.label())));
+        rows.push(DiagnosedCluster {
+            row,
+            diagnosis: value.map(|outcome| outcome.report),
+        });
+    }
+
+    let report = DiagnosisList::new(rows, recoveries);
+    let (count, total) = (report.inconclusive_count(), report.clusters.len());
+    let failure =
+        (count > 0).then(|| external(format!("no cause is known for {count} of {total} rows")));
+    Ok(AllOutcome::Several {
+        report,
+        notes,
+        failure,
+    })
+}
+
+/// Leaves out the clusters that do not have `storage`. Refuses a name that no cluster has.
+fn keep_clusters_with(clusters: &mut AllClusters, storage: &str) -> Result<(), Failure> {
+    let names: BTreeSet<String> = clusters.storage_names().cloned().collect();
+    if !names.is_empty() && !names.contains(storage) {
+        let names: Vec<&str> = names.iter().map(String::as_str).collect();
+        let message = format!(
+            "no cluster has a storage `{}`; there are `{}`",
+            storage.escape_debug(),
+            names.join("`, `")
+        );
+        let suggestion = ArgumentValue::known_or(closest_name(storage, names), "NAME");
+        return Err(refused(message).hint(Hint::flag("--storage", suggestion)));
+    }
+    clusters.retain_with_storage(storage);
+    Ok(())
+}
+
+fn suggest_recoveries(
+    request: &DiagnoseRequest,
+    shared: &SharedReads<'_>,
+    results: &[Visited<DiagnoseOutcome>],
+    notes: &mut Vec<String>,
+) -> Vec<SuggestedRecovery> {
+    let declared = (shared.git.declared().ok()).filter(|declared| !declared.clusters.is_empty());
+    let name_in_git = |id: &ClusterId| declared.map(|declared| declared.display_name(id));
+
+    let mut needs = Vec::new();
+    for Visited { row, id, value } in results {
+        let Some((outcome, action_flags)) =
+            (value.as_ref()).and_then(|outcome| Some((outcome, outcome.action_flags.clone()?)))
+        else {
+            continue;
+        };
+        if id.is_none() && declared.is_some() {
+            notes.push(format!(
+                "{}: no single cluster in Git matches it, so no command recovers it",
+                row.label()
+            ));
+            continue;
+        }
+        let name = id.as_ref().and_then(name_in_git).or(row.cluster.clone());
+        needs.extend(name.map(|cluster| RecoveryNeed {
+            cluster,
+            endpoint: outcome.report.failing_endpoint().map(str::to_owned),
+            storages: outcome.report.subject.storages.clone(),
+            action_flags,
+        }));
+    }
+
+    let command = RecoveryCommand::new(request, shared);
+    let endpoints = declared.map(list_endpoints).unwrap_or_default();
+    let groups = group_recoveries(&needs, &endpoints).into_iter();
+    groups
+        .map(|group| SuggestedRecovery {
+            next: Some(
+                (request
+                    .repository
+                    .apply_to(command.with_flags(&group.flags)))
+                .into(),
+            ),
+            clusters: group.clusters,
+            endpoint: group.endpoint,
+            left_out: group.left_out,
+        })
+        .collect()
+}
+
+fn list_endpoints(declared: &DeclaredClusters) -> DeclaredEndpoints {
+    let mut endpoints = DeclaredEndpoints::default();
+    for cluster in &declared.clusters {
+        let name = declared.display_name(&cluster.id);
+        for storage in cluster.backup.storages.values() {
+            let is_in_use = cluster.backup.uses(&storage.name);
+            endpoints.add(&name, &storage.name, &storage.endpoint(), is_in_use);
+        }
+    }
+    endpoints
+}

@@ -1,0 +1,86 @@
+//! Shares probes between the diagnoses of several clusters.
+//!
+//! A server that does not respond is probed once. One that responds is probed once for each bucket,
+//! prefix and key, because its policies can differ for each.
+
+use std::thread;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use secrecy::ExposeSecret as _;
+use sha2::{Digest as _, Sha256};
+
+use crate::failure::Failure;
+use crate::model::probe::ProbeLog;
+use crate::s3::{AddressingStyle, StorageProbe, probe};
+use crate::workflow::diagnose::memo::Memo;
+
+type ProbeResult = Result<ProbeLog, Failure>;
+
+#[derive(Default)]
+pub(in crate::workflow::diagnose) struct ProbeCache {
+    /// The first probe of each server.
+    by_server: Memo<String, ProbeResult>,
+    by_request: Memo<Vec<u8>, ProbeResult>,
+}
+
+impl ProbeCache {
+    /// Like [`probe`], but reuses earlier results.
+    pub(super) fn probe(
+        &self,
+        requests: &[StorageProbe],
+        timeout: Duration,
+        now: Timestamp,
+    ) -> Vec<ProbeResult> {
+        thread::scope(|scope| {
+            let threads: Vec<_> = (requests.iter())
+                .map(|request| scope.spawn(move || self.probe_one(request, timeout, now)))
+                .collect();
+            (threads.into_iter())
+                .map(|thread| thread.join().expect("a probe never panics"))
+                .collect()
+        })
+    }
+
+    fn probe_one(&self, request: &StorageProbe, timeout: Duration, now: Timestamp) -> ProbeResult {
+        let send = || {
+            let result = self.by_request.get_or_init(request_key(request), || {
+                probe(std::slice::from_ref(request), timeout, now).remove(0)
+            });
+            ProbeResult::clone(&result)
+        };
+
+        match &*self.by_server.get_or_init(server_key(request), send) {
+            Ok(log) if !log.has_response() => Ok(log.clone()),
+            _ => send(),
+        }
+    }
+}
+
+/// Returns the settings that decide whether a request gets a response.
+fn server_key(request: &StorageProbe) -> String {
+    let location = &request.location;
+    let bucket_in_host = (location.style == AddressingStyle::Host).then_some(&location.bucket);
+    format!(
+        "{:?}",
+        (&location.endpoint, bucket_in_host, &location.trust)
+    )
+}
+
+/// Returns a digest of everything that a probe sends or logs, so that the map holds no key.
+fn request_key(request: &StorageProbe) -> Vec<u8> {
+    let origin = request.keys.as_ref().map(|keys| &keys.origin);
+    let writes = request.test_object.is_some();
+    let mut digest = Sha256::new();
+    digest.update(format!("{:?}", (&request.location, origin, writes)));
+    if let Ok(keys) = &request.keys {
+        for secret in [&keys.access_key, &keys.secret_key]
+            .into_iter()
+            .chain(&keys.token)
+        {
+            digest.update([0]);
+            digest.update(secret.expose_secret());
+        }
+    }
+    digest.finalize().to_vec()
+}

@@ -1,0 +1,159 @@
+//! `backups` on two sites: the list of all clusters, the deletion commands and `--endpoint`.
+
+use serde_json::json;
+
+use crate::support::exit_code::{EXTERNAL, REFUSED, USAGE};
+use crate::support::live_sites::LiveSites;
+use crate::support::s3::{FakeS3, dead_endpoint};
+use crate::support::text::one_line;
+use crate::support::two_sites::MANIFEST;
+
+const DELETE: &str = "kubectl delete perconaxtradbclusterbackups.pxc.percona.com";
+
+/// Returns two sites on which backups have moved from `old` to `new`. Only `us` still has Backups on
+/// `old`: a scheduled one and a test backup.
+fn after_move() -> (LiveSites, String) {
+    let old_endpoint = dead_endpoint();
+    let mut live = LiveSites::start(&old_endpoint);
+    let spec = &mut live.cluster["spec"]["backup"];
+    spec["storages"]["new"] = live.target.spec("keys");
+    spec["schedule"][0]["storageName"] = "new".into();
+    spec["pitr"]["enabled"] = false.into();
+    for api in &live.apis {
+        api.put(live.cluster.clone());
+        api.put(live.backup("d22", "new", 22));
+        api.put(json!({
+            "apiVersion": "v1",
+            "kind": "Secret",
+            "metadata": {"namespace": "shop", "name": "keys"},
+            "data": {"AWS_ACCESS_KEY_ID": "c2VzYW1l", "AWS_SECRET_ACCESS_KEY": "c2VzYW1l"},
+        }));
+    }
+
+    let mut test = live.backup("test", "old", 21);
+    test["metadata"]["labels"] = json!({"leeward/incident": "old-1121", "leeward/change": "0a"});
+    live.apis[1].put(test);
+    live.apis[1].put(live.backup("d20", "old", 20));
+    (live, old_endpoint)
+}
+
+#[test]
+fn each_cluster_gets_a_row_and_the_next_command_prints_the_deletions() {
+    let (live, _) = after_move();
+    let list = live.run("backups").success().stdout;
+    let next = list.split("Next: leeward ").nth(1).unwrap();
+    let one = live.run(next).success().stdout;
+    insta::assert_snapshot!("after_move", format!("{list}\n{one}"));
+
+    let report = live.run("backups --format json").json();
+    assert_eq!(report["kind"], "BackupsList");
+    assert_eq!(report["clusters"][0]["report"]["deletions"], json!([]));
+    let deletions = &report["clusters"][1]["report"]["deletions"];
+    assert_eq!(
+        deletions[0]["command"],
+        format!("{DELETE} test -n shop --context us")
+    );
+    assert_eq!(
+        deletions[1]["command"],
+        format!("{DELETE} d20 -n shop --context us")
+    );
+    assert!(live.apis.iter().all(|api| api.writes().is_empty()));
+}
+
+#[test]
+fn a_refused_cleanup_prints_the_commands_that_unblock_it() {
+    let (live, _) = after_move();
+    let mut manifest = live.cluster.clone();
+    manifest.as_object_mut().unwrap().remove("status");
+    let repo = &live.sites.repo;
+    repo.write(MANIFEST, &serde_yaml::to_string(&manifest).unwrap());
+    repo.commit("Move the backups");
+
+    let run = live.run("plan --stage cleanup --storage old --cluster us:shop/db");
+    let delete = |name| format!("{DELETE} {name} -n shop --context us");
+    let hint = format!("hint: {} && {}\n", delete("test"), delete("d20"));
+    assert!(run.code == REFUSED && run.stderr.contains(&hint), "{run:?}");
+    let loss = "1 test backup of leeward (the data is deleted and cannot be restored)";
+    assert!(one_line(&run.stderr).contains(loss), "{run:?}");
+}
+
+#[test]
+fn one_context_with_one_cluster_keeps_its_kind() {
+    let (live, _) = after_move();
+    let report = live.run("backups --context eu --format json").json();
+    assert_eq!(
+        (&report["kind"], &report["cluster"]),
+        (&json!("Backups"), &json!("shop/db"))
+    );
+}
+
+#[test]
+fn a_site_that_cannot_be_read_is_not_shown_as_empty() {
+    let (live, _) = after_move();
+    live.apis[0].deny("list", "perconaxtradbclusterbackups");
+    let run = live.run("backups --format json");
+    let clusters = &run.json()["clusters"];
+    assert_eq!(run.code, EXTERNAL);
+    assert!(clusters[0]["report"].is_null() && clusters[0]["error"].is_object());
+    assert_eq!(
+        clusters[1]["report"]["backups"].as_array().unwrap().len(),
+        3
+    );
+}
+
+#[test]
+fn a_storage_that_no_cluster_has_is_refused() {
+    let (live, _) = after_move();
+    let run = live.run("backups --storage olt");
+    assert!(
+        run.code == REFUSED && run.stderr.contains("hint: --storage old"),
+        "{run:?}"
+    );
+}
+
+#[test]
+fn a_local_endpoint_applies_to_the_copy_but_not_to_its_manifests() {
+    let (live, old_endpoint) = after_move();
+    let (source, target) = (FakeS3::start(), dead_endpoint());
+    let copy = "backups --cluster us:shop/db --copy-to new";
+    let flags = format!("--endpoint {} --endpoint new={target}", source.endpoint());
+    let script = live
+        .run(&format!("{copy} {flags} --read-secrets"))
+        .success()
+        .stdout;
+
+    let setting = |name: &str| {
+        let start = format!("export RCLONE_CONFIG_{name}_ENDPOINT=");
+        let rest = script.split(&start).nth(1).unwrap();
+        rest.split(' ')
+            .next()
+            .unwrap()
+            .trim_matches('\'')
+            .to_owned()
+    };
+    assert_eq!(
+        [setting("FROM_1"), setting("TO")],
+        [source.endpoint(), target.clone()]
+    );
+    assert_eq!(script.matches(&target).count(), 1, "{script}");
+    assert!(
+        script.contains(&format!("\"endpointUrl\": \"{}\"", live.target.endpoint())),
+        "{script}"
+    );
+    assert!(
+        !source.request_lines().is_empty(),
+        "the check reads the local address"
+    );
+
+    // The variable names the storage of a new target.
+    let args: Vec<&str> = copy.split(' ').collect();
+    let run = (live.sites.repo).leeward_with_env(&args, &[("LEEWARD_ENDPOINT", &target)]);
+    assert!(
+        run.stdout.contains(&old_endpoint) && !run.stdout.contains(&target),
+        "{run:?}"
+    );
+
+    for value in [format!("nas={target}"), format!("{target}/bucket")] {
+        assert_eq!(live.run(&format!("{copy} --endpoint {value}")).code, USAGE);
+    }
+}
