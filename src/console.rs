@@ -77,6 +77,11 @@ impl Console {
         );
     }
 
+    /// Returns whether stdout and stderr both go to a terminal.
+    pub fn shares_terminal() -> bool {
+        std::io::stdout().is_terminal() && std::io::stderr().is_terminal()
+    }
+
     /// Waits for Enter if a user is at the terminal.
     pub fn pause(&self) {
         if is_interactive() && std::io::stdout().is_terminal() {

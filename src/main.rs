@@ -67,7 +67,8 @@ fn print_output(cli: &Cli, console: &Console, output: commands::CommandOutput) -
         console.note(&report::escaped(note));
     }
 
-    if let Some(failure) = output.failure {
+    let is_already_shown = output.is_failure_in_text && Console::shares_terminal();
+    if let Some(failure) = output.failure.filter(|_| !is_already_shown) {
         // Stdout must hold a single JSON document, so the error goes there only if no report did.
         let also_as_json = cli.format == Format::Json && text.is_empty();
         print_error(cli, console, &failure.into(), also_as_json);

@@ -11,7 +11,6 @@ use super::flag_rules::{
     find_on_command_line, find_variable_to_ignore, is_on_command_line, is_set, long_name,
     missing_flag_error,
 };
-use super::repair_rules::may_propose_repair;
 use super::settings::has_secrets_flag;
 use super::{ApiServerArgs, Cli, CliCommand, DiagnoseArgs, PlanArgs, ProposeArgs, RecoveryArgs};
 use crate::model::incident::Stage;
@@ -142,7 +141,7 @@ fn attach_cluster_names(args: impl Iterator<Item = OsString>) -> Vec<OsString> {
 fn resolve_flags(command: &mut CliCommand, matches: &ArgMatches) -> Result<(), clap::Error> {
     match command {
         CliCommand::Plan(args) => resolve_plan(args, matches),
-        CliCommand::Propose(args) => resolve_propose(args, matches)?,
+        CliCommand::Propose(args) => resolve_propose(args, matches),
         CliCommand::Backups(args) => {
             args.flag_without_context = find_flag_without_context(matches, &["copy_to"]);
             // The variable names a new storage, which must not get the keys of the old one.
@@ -200,19 +199,9 @@ fn ignore_foreign_key_variables(args: &mut RecoveryArgs, matches: &ArgMatches) {
     keys.read_secrets &= is_typed("read_secrets") || !is_offline;
 }
 
-fn resolve_propose(args: &mut ProposeArgs, matches: &ArgMatches) -> Result<(), clap::Error> {
+fn resolve_propose(args: &mut ProposeArgs, matches: &ArgMatches) {
     let pull = &args.pull;
     let incident = &mut args.recovery.incident;
-    // Except in a repair, the first stage uses an API server only for the preview in the pull request.
-    if !pull.pr
-        && !may_propose_repair(matches)
-        && incident.stage == Stage::Protect
-        && let Some(flag) = find_on_command_line(matches, SERVER_FLAGS)
-    {
-        return Err(missing_flag_error(flag, "pr"));
-    }
-
-    // Later stages use this API server to look for a successful backup on the new storage.
     let api_server = ApiServerArgs {
         context: pull.context.clone(),
         kubeconfig: pull.kubeconfig.clone(),
@@ -221,7 +210,6 @@ fn resolve_propose(args: &mut ProposeArgs, matches: &ArgMatches) -> Result<(), c
     // `--pr` and `--push-to` imply `--push`.
     args.push.push |= pull.pr || args.push.push_to.is_some();
     ignore_foreign_key_variables(&mut args.recovery, matches);
-    Ok(())
 }
 
 /// Returns the first of `flags` that is on the command line, unless an API server is selected.

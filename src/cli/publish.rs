@@ -70,8 +70,8 @@ pub struct PullArgs {
 
     /// Kubeconfig context of the clusters that have none in leeward.yaml
     ///
-    /// With it, the pull request shows a preview, and --stage resume finds the backup that it
-    /// needs.
+    /// With it, leeward checks the target's Secret, the pull request shows a preview, and --stage
+    /// resume finds the backup that it needs.
     #[arg(long, env = "LEEWARD_CONTEXT", value_name = "NAME")]
     pub context: Option<String>,
 

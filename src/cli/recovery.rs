@@ -87,9 +87,9 @@ pub struct RecoveryArgs {
     pub keys: StorageKeyArgs,
 }
 
-/// The keys with which the stages after the first check backups and binlogs in their buckets.
+/// The keys with which a plan checks backups and binlogs in their buckets.
 #[derive(Debug, Clone, Args, Serialize)]
-#[command(next_help_heading = "Checks in the bucket (later stages, and a repair of the endpoint)")]
+#[command(next_help_heading = "Checks in the bucket")]
 pub struct StorageKeyArgs {
     /// Check backups and binlogs with the keys and CAs of the storages' Secrets in the cluster
     ///

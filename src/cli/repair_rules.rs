@@ -52,13 +52,6 @@ fn may_repair(command: &str, matches: &ArgMatches) -> bool {
     is_set(matches, "diagnosis") && !has_target(matches)
 }
 
-/// Returns whether `propose` opens or continues a repair, as far as its flags can tell.
-pub(super) fn may_propose_repair(matches: &ArgMatches) -> bool {
-    let names_only_incident =
-        is_set(matches, "incident") && !is_set(matches, "action") && !has_target(matches);
-    names_only_incident || may_repair("propose", matches)
-}
-
 fn has_target(matches: &ArgMatches) -> bool {
     ["to", "bucket", "size", "credentials_secret"]
         .iter()

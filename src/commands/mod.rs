@@ -45,6 +45,8 @@ pub struct CommandOutput {
     pub styled: Option<StyledText>,
     /// For stderr: an error that did not prevent the report.
     pub failure: Option<Failure>,
+    /// Whether `text` already explains `failure`, so that a terminal need not show it again.
+    pub is_failure_in_text: bool,
     /// For stderr: remarks that are not part of the report.
     pub notes: Vec<String>,
 }
@@ -56,6 +58,7 @@ impl CommandOutput {
             exit_code: 0,
             styled: None,
             failure: None,
+            is_failure_in_text: false,
             notes: Vec::new(),
         }
     }

@@ -5,10 +5,10 @@ use std::path::Path;
 use anyhow::Context as _;
 
 use super::CommandOutput;
-use super::repair::{may_continue_repair, parse_repair};
+use super::repair::parse_repair;
 use crate::cli::{Activation, Format, IncidentArgs, RecoveryArgs, TargetArgs, repeat_flags};
 use crate::failure::Failure;
-use crate::model::incident::{Action, Stage};
+use crate::model::incident::Action;
 use crate::model::name::{IncidentId, parse_object_name};
 use crate::model::target::{SecretKeyRef, Target};
 use crate::model::target_entry::{CaEntry, TargetEntry, TargetSyntax, TargetType};
@@ -123,7 +123,7 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
             credentials: keys.credentials.clone(),
             ca_file: keys.ca_file.clone(),
         },
-        flags: repeat_recovery_flags(args, is_repair || may_continue_repair(args)),
+        flags: repeat_recovery_flags(args),
     })
 }
 
@@ -161,10 +161,10 @@ fn read_verdict_file(path: &Path) -> anyhow::Result<SavedVerdict> {
 /// groups and change others:
 /// - `settings`: the builder, the failed storage, the target and the incident.
 /// - `clusters`: `--cluster`, `--all` and `--exclude`.
-/// - `stage`: `--stage`, and the flags that prove that a backup succeeded.
+/// - `stage`: `--stage`, the flags that prove that a backup succeeded, the API server and the keys.
 ///
 /// `clusters` and `stage` are what `settings` leaves of the selection and incident flags.
-fn repeat_recovery_flags(args: &RecoveryArgs, may_repair: bool) -> RecoveryFlags {
+fn repeat_recovery_flags(args: &RecoveryArgs) -> RecoveryFlags {
     let reason = args.incident.reason.as_deref().map(sanitize_line);
     let incident = repeat_flags(
         Subcommand::Propose,
@@ -192,18 +192,11 @@ fn repeat_recovery_flags(args: &RecoveryArgs, may_repair: bool) -> RecoveryFlags
     }
 
     let mut stage = incident.without(&setting_names);
-    // A repair, and the stages after the first (`protect`), read the API server and buckets.
-    let reads_cluster = may_repair || args.incident.stage != Stage::Protect;
-    if let Some(api_server) = &args.incident.api_server
-        && reads_cluster
-    {
+    if let Some(api_server) = &args.incident.api_server {
         stage = stage.append(&api_server.to_flags());
         stage.redact(&redact::redact_url_credentials);
     }
-
-    if reads_cluster {
-        stage = stage.append(&repeat_flags(Subcommand::Propose, &args.keys));
-    }
+    stage = stage.append(&repeat_flags(Subcommand::Propose, &args.keys));
 
     RecoveryFlags {
         settings,
@@ -273,5 +266,9 @@ pub(super) fn to_output(outcome: RecoveryOutcome, format: Format) -> CommandOutp
         failure,
         notes,
     } = outcome;
-    CommandOutput::from_outcome(&report, format, failure, notes)
+    let is_refused = report.clusters.iter().any(|cluster| cluster.is_refused);
+    CommandOutput {
+        is_failure_in_text: is_refused && matches!(format, Format::Text | Format::Details),
+        ..CommandOutput::from_outcome(&report, format, failure, notes)
+    }
 }

@@ -46,12 +46,6 @@ pub(super) fn parse_repair(
     Ok(Some(options))
 }
 
-/// Returns whether the run may be a repair although its flags do not say so, because it only names
-/// an incident.
-pub(super) fn may_continue_repair(args: &RecoveryArgs) -> bool {
-    args.incident.incident.is_some() && args.incident.action.is_none() && !has_target(&args.target)
-}
-
 fn has_target(target: &TargetArgs) -> bool {
     let TargetArgs {
         to,

@@ -9,7 +9,7 @@
 //! <!-- leeward:INCIDENT/STAGE -->
 //! The generated text.
 //!
-//! <!-- /leeward:INCIDENT/STAGE title=DIGEST text=DIGEST asked=DIGEST_OF_REVIEWERS -->
+//! <!-- /leeward:INCIDENT/STAGE title=DIGEST text=DIGEST asked=DIGEST_OF_REVIEWERS plan=DIGEST -->
 //! ```
 
 use sha2::{Digest as _, Sha256};
@@ -27,14 +27,17 @@ struct Digests {
     /// Reviews are requested only when this changes, so a reviewer whom a user removed is not added
     /// again.
     reviewers: String,
+    /// Earlier releases did not record the plan.
+    plan: Option<String>,
 }
 
 impl Digests {
-    fn from_spec(spec: &PullRequestSpec) -> Self {
+    fn new(spec: &PullRequestSpec, marker: &Marker) -> Self {
         Self {
             title: digest(&spec.title),
             text: digest(&spec.body),
             reviewers: digest(&spec.reviewers.join(",")),
+            plan: marker.plan.as_deref().map(digest),
         }
     }
 }
@@ -60,9 +63,17 @@ pub(super) fn has_marker(text: &str, marker: &Marker) -> bool {
     find_section(text, marker).is_some()
 }
 
+/// Returns whether a description is known to be about another plan than that of `marker`.
+pub(super) fn has_other_plan(text: &str, marker: &Marker) -> bool {
+    let recorded = find_section(text, marker).and_then(|section| section.digests?.plan);
+    recorded
+        .zip(marker.plan.as_deref())
+        .is_some_and(|(recorded, plan)| recorded != digest(plan))
+}
+
 /// Returns the description of a new pull request.
 pub(super) fn new_description(spec: &PullRequestSpec, marker: &Marker) -> String {
-    render_section(&spec.body, marker, &Digests::from_spec(spec))
+    render_section(&spec.body, marker, &Digests::new(spec, marker))
 }
 
 /// Returns the updates that make a pull request match `spec`. A title that a user changed is kept.
@@ -82,7 +93,7 @@ pub(super) fn plan_edit(
         return PullRequestEdit::default();
     };
 
-    let mut digests = Digests::from_spec(spec);
+    let mut digests = Digests::new(spec, marker);
     let title_differs = old_title != spec.title;
     let user_changed_title = title_differs && digest(old_title) != previous.title;
     if user_changed_title {
@@ -107,10 +118,13 @@ pub(super) fn plan_edit(
 }
 
 fn render_section(body: &str, marker: &Marker, digests: &Digests) -> String {
-    let name = &marker.0;
+    let name = &marker.name;
     let body = body.trim_matches('\n');
+    let plan = (digests.plan.as_ref())
+        .map(|plan| format!(" plan={plan}"))
+        .unwrap_or_default();
     let end = format!(
-        "{} title={} text={} asked={} -->",
+        "{} title={} text={} asked={}{plan} -->",
         closing_prefix(marker),
         digests.title,
         digests.text,
@@ -120,12 +134,12 @@ fn render_section(body: &str, marker: &Marker, digests: &Digests) -> String {
 }
 
 fn closing_prefix(marker: &Marker) -> String {
-    format!("<!-- /leeward:{}", marker.0)
+    format!("<!-- /leeward:{}", marker.name)
 }
 
 /// Finds the section from the first opening marker to the last closing one.
 fn find_section(text: &str, marker: &Marker) -> Option<Section> {
-    let opening = format!("<!-- leeward:{} -->", marker.0);
+    let opening = format!("<!-- leeward:{} -->", marker.name);
     let start = text
         .match_indices(&opening)
         .map(|(offset, _)| offset)
@@ -170,6 +184,7 @@ fn parse_digests(text: &str) -> Option<Digests> {
         title: field("title=")?,
         text: field("text=")?,
         reviewers: field("asked=")?,
+        plan: field("plan="),
     })
 }
 

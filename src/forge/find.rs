@@ -11,10 +11,10 @@ use anyhow::Context as _;
 
 use super::Forge;
 use super::api::parse_author;
-use super::body::has_marker;
+use super::body::{has_marker, has_other_plan};
 use super::error::{ApiError, ApiErrorKind};
 use super::kind::ForgeKind;
-use super::types::{Author, Marker, PullRequest, PullRequestSpec};
+use super::types::{Author, Marker, PullRequest, PullRequestSpec, PullRequestState};
 
 /// The number of polls for another run to open the pull request, about six seconds in total.
 const MAX_OPEN_POLLS: u32 = 4;
@@ -110,7 +110,7 @@ impl Forge {
     }
 
     /// Prefers leeward's oldest open pull request, then the oldest other open one, then the newest
-    /// with `marker`.
+    /// with `marker`. One that was closed for another plan does not count.
     pub(super) fn find_current(
         &self,
         head: &str,
@@ -130,6 +130,9 @@ impl Forge {
         Ok(closed_or_merged
             .into_iter()
             .filter(|pull| has_marker(&pull.body, marker))
+            .filter(|pull| {
+                pull.state != PullRequestState::Closed || !has_other_plan(&pull.body, marker)
+            })
             .max_by_key(|pull| pull.number))
     }
 

@@ -4,13 +4,30 @@ use crate::failure::Failure;
 use crate::model::incident::Stage;
 use crate::model::name::IncidentId;
 
-/// `INCIDENT/STAGE`, hidden in a description so that later runs can recognize the pull request.
+/// Hidden in a description, so that later runs can recognize the pull request.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Marker(pub(super) String);
+pub struct Marker {
+    /// `INCIDENT/STAGE`.
+    pub(super) name: String,
+    /// Tells apart different plans for the same stage, which share a branch.
+    pub(super) plan: Option<String>,
+}
 
 impl Marker {
     pub fn new(incident: &IncidentId, stage: Stage) -> Self {
-        Self(format!("{}/{}", incident.as_str(), stage.as_str()))
+        Self {
+            name: format!("{}/{}", incident.as_str(), stage.as_str()),
+            plan: None,
+        }
+    }
+
+    /// Sets a text that identifies the plan. Only its digest is stored.
+    #[must_use]
+    pub fn with_plan(self, identity: &str) -> Self {
+        Self {
+            plan: Some(identity.to_owned()),
+            ..self
+        }
     }
 }
 

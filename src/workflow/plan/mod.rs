@@ -12,7 +12,6 @@ use crate::git::Repository;
 use crate::model::finding::Finding;
 use crate::suggestion::{Hint, placeholder};
 use crate::workflow::files::check_empty_folder;
-use crate::workflow::forges::is_on_forge;
 use crate::workflow::recovery::{
     ConfigFile, DirectOptions, ProvenChanges, RecoveryOutcome, RecoveryRequest, build_report,
     command_after_merge, failure_if_refused, recover, uncommitted_config,
@@ -61,7 +60,7 @@ pub fn run(
 
     let propose = request
         .propose_command()
-        .switch_if("--pr", is_on_forge(repository));
+        .switch_if("--pr", recovery.is_on_forge);
     if direct_script {
         // A generated incident id contains the date, and schedule names contain the id. Pin the id,
         // so that proposing on a later day gives the same names as the script.

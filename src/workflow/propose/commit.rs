@@ -131,7 +131,8 @@ pub(super) fn commit_recovery(
                 recovery.prove_new_commit(prepared.files(), tip, request)?;
             }
 
-            let commit = repository.commit(prepared, &commit_message(recovery), now, signing)?;
+            let message = commit_message(recovery, request);
+            let commit = repository.commit(prepared, &message, now, signing)?;
             let proposal = describe_proposal(CommitOutcome::Committed, &commit, &branch);
             Ok(Some(CommittedRecovery {
                 proposal,

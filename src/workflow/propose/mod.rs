@@ -4,6 +4,7 @@
 
 mod commit;
 mod message;
+mod preview;
 mod pull_request;
 mod push;
 mod request;
@@ -23,6 +24,7 @@ use crate::workflow::recovery::{
     recover,
 };
 use commit::{CommitMode, commit_recovery, proposal_branch};
+use preview::preview_merge;
 use pull_request::PullRequestUpdate;
 use push::{PushResult, push_recovery, resolve_remote_base};
 
@@ -67,7 +69,10 @@ fn commit_locally(
         .as_ref()
         .map(|proposal| proposal.branch.as_str());
     report.next = match branch_with_commit {
-        // On a local branch, such as `leeward/ID/protect`: suggest pushing it.
+        // On a local branch, such as `leeward/ID/protect`: suggest a pull request, or else a push.
+        Some(branch) if branch.starts_with("leeward/") && recovery.is_on_forge => {
+            Some(request.propose_command().switch("--pr").into())
+        }
         Some(branch) if branch.starts_with("leeward/") => {
             let command = push_command(&repository.remotes()?, &recovery.base.name, branch);
             Some(request.repository.apply_to(command).into())
@@ -116,9 +121,6 @@ fn publish(
     request.repository.base = requested_base;
 
     let mut report = build_report(&recovery, &request);
-    // The text of the pull request is made from the report, which needs the commit for that. The
-    // proposal is stored again below, when it also names the pull request.
-    report.proposal.clone_from(&proposal);
 
     let mut notes = Vec::new();
     let mut is_pull_request_finished = false;
@@ -126,8 +128,14 @@ fn publish(
         && let Some(options) = &push.pull_request
         && let Some(proposal) = &mut proposal
     {
+        let preview = preview_merge(repository, &request, push, &recovery, proposal, &mut notes);
+        if let Some(preview) = &preview {
+            report.add_live_warnings(preview);
+        }
+
         let update = PullRequestUpdate {
             repository,
+            preview: preview.as_ref(),
             remote: &remote,
             request: &request,
             push,

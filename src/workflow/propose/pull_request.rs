@@ -1,7 +1,7 @@
 //! Opens or updates the pull request of a pushed proposal.
 //!
-//! A closed pull request stays closed unless the user asks to reopen it. If the forge fails, the
-//! branch stays pushed.
+//! A closed pull request for the same plan stays closed unless the user asks to reopen it. If the
+//! forge fails, the branch stays pushed.
 
 use super::commit::proposal_branch;
 use super::{PullRequestOptions, PushOptions};
@@ -10,12 +10,8 @@ use crate::forge::{
     ReopenPolicy,
 };
 use crate::git::{Remote, Repository};
-use crate::kubernetes::KubeOptions;
-use crate::report::{PlanReport, PreviewReport, ProposalReport, pull_body, pull_title};
-use crate::workflow::RepositoryOptions;
-use crate::workflow::errors::error_messages;
+use crate::report::{PlanReport, PreviewReport, ProposalReport, PullRequestBody};
 use crate::workflow::forges::{connect, detect_project, pull_request_result};
-use crate::workflow::preview::{self, LiveOptions, PreviewRequest};
 use crate::workflow::recovery::{ProvenChanges, Recovery, RecoveryRequest, pull_request_follow_up};
 
 pub(super) struct PullRequestUpdate<'a> {
@@ -26,6 +22,7 @@ pub(super) struct PullRequestUpdate<'a> {
     pub options: &'a PullRequestOptions,
     pub recovery: &'a Recovery,
     pub report: &'a PlanReport,
+    pub preview: Option<&'a PreviewReport>,
     /// Whether this run pushed a new commit.
     pub has_moved_branch: bool,
 }
@@ -62,7 +59,8 @@ impl PullRequestUpdate<'_> {
         }
 
         let forge = connect(project?, self.push.timeout)?;
-        let marker = Marker::new(&self.recovery.plan.incident, self.recovery.plan.stage);
+        let marker = Marker::new(&self.recovery.plan.incident, self.recovery.plan.stage)
+            .with_plan(&self.recovery.plan.identity());
         if is_already_merged {
             let pull = forge.find(&branch, base, &marker)?;
             proposal.pull_request = pull
@@ -71,7 +69,7 @@ impl PullRequestUpdate<'_> {
             return Ok(pull.map(|pull| pull.state));
         }
 
-        let content = self.build_content(&forge, base, notes);
+        let content = self.build_content(&forge, base);
         // If the pull request is already merged, a new commit needs another one.
         let policy = ReopenPolicy {
             reopen: self.options.reopen,
@@ -110,25 +108,14 @@ impl PullRequestUpdate<'_> {
         Ok(contains_merge || self.remote.is_branch_at(base, planned_on)?)
     }
 
-    fn build_content(&self, forge: &Forge, base: &str, notes: &mut Vec<String>) -> PullRequestSpec {
+    fn build_content(&self, forge: &Forge, base: &str) -> PullRequestSpec {
         let follow_up = pull_request_follow_up(self.recovery, self.request, self.options.forge);
-        let preview = self.build_preview().unwrap_or_else(|error| {
-            notes.push(format!(
-                "the pull request has no preview: {}",
-                error_messages(&error).join(": ")
-            ));
-            None
-        });
-
-        // Only a repeated run has this finding, and repeating a run must not change the text.
-        let mut report = self.report.clone();
-        report
-            .findings
-            .retain(|finding| finding.id != "incident-continued");
-        // The state of the author's work tree does not concern the reviewer.
-        report
-            .findings
-            .retain(|finding| finding.id != "config-uncommitted");
+        let body = PullRequestBody {
+            report: self.report,
+            preview: self.preview,
+            context: (self.request.access.as_ref()).and_then(|access| access.context.as_deref()),
+            follow_up: &follow_up,
+        };
 
         let mut labels = vec![
             "leeward".to_owned(),
@@ -137,13 +124,8 @@ impl PullRequestUpdate<'_> {
         labels.extend_from_slice(&self.options.labels);
 
         PullRequestSpec {
-            title: pull_title(&report),
-            body: pull_body(
-                &report,
-                preview.as_ref(),
-                &follow_up,
-                forge.max_body_bytes(),
-            ),
+            title: self.report.title(),
+            body: body.render(forge.max_body_bytes()),
             head: proposal_branch(self.recovery),
             base: base.to_owned(),
             labels,
@@ -151,42 +133,6 @@ impl PullRequestUpdate<'_> {
             is_draft: self.options.is_draft,
             moved_branch: self.has_moved_branch,
         }
-    }
-
-    /// Previews the merge, if the request names an API server or saved live objects.
-    fn build_preview(&self) -> anyhow::Result<Option<PreviewReport>> {
-        let request = self.request;
-        if self.push.live_files.is_empty() && request.access.is_none() {
-            return Ok(None);
-        }
-
-        let preview_request = PreviewRequest {
-            repository: RepositoryOptions {
-                path: request.repository.path.clone(),
-                base: Some(self.recovery.base.name.clone()),
-            },
-            head: self
-                .report
-                .proposal
-                .as_ref()
-                .map(|proposal| proposal.commit.clone()),
-            clusters: Vec::new(),
-            restrictor: request.restrictor,
-            build: request.build,
-            live: LiveOptions {
-                files: self.push.live_files.clone(),
-                access: request
-                    .access
-                    .clone()
-                    .unwrap_or_else(|| KubeOptions::new(None, None, request.build.timeout)),
-                operator_version: request.operator_version.map(|version| version.to_string()),
-                ..LiveOptions::default()
-            },
-        };
-
-        Ok(Some(
-            preview::run(self.repository, &preview_request)?.report,
-        ))
     }
 }
 

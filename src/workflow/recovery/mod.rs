@@ -4,7 +4,8 @@
 //!
 //! 1. `base` builds the roots (the deployed folders) of the base, the Git revision to start from.
 //! 2. `selection` decides on the clusters, the failed storage, the target and the incident.
-//! 3. `inputs` and `evidence` collect the data for the planner, [`crate::plan`].
+//! 3. `inputs` and `evidence` collect the data for the planner, [`crate::plan`], and check its
+//!    result against the live clusters.
 //! 4. `overlay` or `cleanup` renders the files and *proves* them: it builds the result and compares
 //!    it with the plan.
 //! 5. `checks` looks for effects on other clusters.
@@ -44,6 +45,7 @@ use crate::model::path::RepoPath;
 use crate::model::repair::RepairedSetting;
 use crate::plan::{self, ClusterPlan, Plan};
 use crate::report::ClockReport;
+use crate::workflow::forges::is_on_forge;
 use base::without_incident::BaseWithoutIncident;
 use base::{BaseState, BuiltRoot};
 use changes::{FileChanges, with_changes};
@@ -54,6 +56,8 @@ use checks::left_behind::find_left_behind;
 use checks::neighbours::Neighbours;
 use checks::nested_roots::refuse_roots_in_plain_folders;
 use cleanup::prove_cleanup;
+use evidence::live_backups::LiveBackups;
+use evidence::site::check_sites;
 use inputs::{collect_subjects, planner_request};
 use overlay::editor::RebuiltCluster;
 use overlay::ineffective::IneffectiveOverlays;
@@ -106,6 +110,10 @@ pub struct Recovery {
     pub plan: Plan,
     /// The deadlines from the diagnosis, if there is one.
     clock: Vec<ClockReport>,
+    /// When the last backup on the affected storages succeeded, for each cluster that was read.
+    last_backups: BTreeMap<ClusterId, Timestamp>,
+    /// Whether the repository's remote is on a known forge.
+    pub is_on_forge: bool,
     /// The display name of each cluster, in the order of the plan.
     pub cluster_names: Vec<String>,
     /// The findings that do not belong to the plan of one cluster.
@@ -179,7 +187,8 @@ pub fn recover(
     let ineffective = IneffectiveOverlays::assume_in_effect(&mut state, &incident, &ids);
     // The new stage replaces the incident's merged patches, so it is planned without them.
     let without_incident = state.without_incident(&incident.id, incident.stage, &ids)?;
-    let subjects = collect_subjects(&state, &without_incident, selected, &incident, now)?;
+    let live = LiveBackups::new(&state, &ids);
+    let subjects = collect_subjects(&state, &live, &without_incident, selected, &incident, now)?;
     let unread_roots_note = note_unread_roots(request, &subjects);
 
     let mut plan = plan::plan(
@@ -189,6 +198,7 @@ pub fn recover(
     );
     ineffective.add_to_plan(&mut plan);
     add_installation_findings(&state, &mut plan)?;
+    let last_backups = check_sites(&state, &live, &mut plan, now)?;
 
     let mut findings = state.findings.clone();
     let mut neighbours = Neighbours::default();
@@ -244,6 +254,8 @@ pub fn recover(
         storage: selected[0].storage.clone(),
         target: target.unwrap_or_default(),
         clock: incident.clock,
+        last_backups,
+        is_on_forge: is_on_forge(repository),
         cluster_names,
         findings,
         roots,

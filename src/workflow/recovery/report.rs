@@ -3,6 +3,7 @@
 use super::overlay::editor::RebuiltCluster;
 use super::request::RecoveryRequest;
 use super::sanitize::sanitize_line;
+use super::suggestions::carry_flags;
 use super::{ProvenChanges, Recovery};
 use crate::failure::{Failure, refused};
 use crate::lifecycle::IncidentState;
@@ -14,7 +15,8 @@ use crate::redact::{self, Redactor, secret_values};
 use crate::render::overlay::ActivationMethod;
 use crate::render::proof::CONDITIONS;
 use crate::report::{
-    self, BuildProof, ChangedFileReport, ClusterReport, NamedCommit, PlanReport, RefusalReport,
+    self, BuildProof, ChangedFileReport, ClusterOutcome, ClusterReport, NamedCommit, PlanReport,
+    RefusalReport,
 };
 
 /// The result of the `plan` and `propose` workflows.
@@ -103,6 +105,7 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
             .cloned()
             .chain(untested_builder_warning(recovery))
             .collect(),
+        live_warnings: Vec::new(),
         files,
         proof,
         proposal: None,
@@ -112,13 +115,12 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
     };
 
     for (cluster, plan) in report.clusters.iter_mut().zip(&recovery.plan.clusters) {
-        let context = recovery.config.own_context(&plan.cluster.id);
         for hint in cluster
             .findings
             .iter_mut()
             .filter_map(|finding| finding.hint.as_mut())
         {
-            request.pass_keys_to_verify(hint, context);
+            carry_flags(hint, recovery, request, &plan.cluster.id);
         }
     }
 
@@ -155,13 +157,20 @@ fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -
         .as_ref()
         .map(|proven| &proven.clusters[index]);
     let redactor = create_redactor(plan, rebuilt);
-    let diff = rebuilt.map(|rebuilt| {
-        report::unified_diff(
-            &redactor.redact_yaml(&rebuilt.yaml_before),
-            &redactor.redact_yaml(&rebuilt.yaml_after),
-            &name,
+    let yaml = rebuilt.map(|rebuilt| {
+        (
+            redactor.redact_yaml(&rebuilt.yaml_before),
+            redactor.redact_yaml(&rebuilt.yaml_after),
         )
     });
+    let diff = (yaml.as_ref()).map(|(before, after)| report::unified_diff(before, after, &name));
+    let parse = |yaml: &str| Some(redactor.redact_json(&serde_yaml::from_str(yaml).ok()?));
+    let outcome = ClusterOutcome {
+        context: (recovery.config.context(&plan.cluster.id)).map(str::to_owned),
+        last_backup_at: recovery.last_backups.get(&plan.cluster.id).copied(),
+        manifests: yaml.and_then(|(before, after)| parse(&before).zip(parse(&after))),
+        ..ClusterOutcome::from_plan(plan, &redactor)
+    };
 
     // If the planner recorded no state for the cluster, number its stage from the plan as a whole.
     let fallback_state =
@@ -188,6 +197,7 @@ fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -
         activation: rebuilt.map(describe_activation),
         diff: redactor.redact(&diff.unwrap_or_default()),
         cluster: name,
+        outcome,
     }
 }
 
@@ -222,9 +232,9 @@ fn redact_finding(finding: &Finding, redactor: &Redactor) -> Finding {
 /// Names the edit that makes kustomize apply the change to a cluster.
 fn describe_activation(rebuilt: &RebuiltCluster) -> String {
     let description = match rebuilt.method {
-        None => "the cluster's own manifest",
-        Some(ActivationMethod::Component) => "a line in the root's `components`",
-        Some(ActivationMethod::Append) => "the patch at the end of the root's `patches`",
+        None => "in the cluster's own manifest",
+        Some(ActivationMethod::Component) => "as an entry of `components` in the kustomization",
+        Some(ActivationMethod::Append) => "as the last entry of `patches` in the kustomization",
     };
     match &rebuilt.fallback_reason {
         Some(reason) => format!("{description}, since {reason}"),
@@ -278,13 +288,13 @@ pub fn failure_if_refused(recovery: &Recovery, request: &RecoveryRequest) -> Opt
         report::abbreviate_list(&refused_names)
     );
     let hint = if accepted.is_empty() {
-        let context = recovery.config.own_context(&first_refused.cluster.id);
         finding.and_then(|finding| finding.hint).map(|mut hint| {
-            request.pass_keys_to_verify(&mut hint, context);
+            carry_flags(&mut hint, recovery, request, &first_refused.cluster.id);
             request.repository.apply_to_hint(hint)
         })
     } else {
-        Some(request.propose_command_for(accepted).into())
+        let command = request.propose_command_for(accepted);
+        Some(command.switch_if("--pr", recovery.is_on_forge).into())
     };
 
     Some(Failure {

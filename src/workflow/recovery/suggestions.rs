@@ -12,7 +12,7 @@ use crate::model::cluster::ClusterId;
 use crate::model::incident::Stage;
 use crate::plan::ClusterPlan;
 use crate::redact;
-use crate::report::{ClusterFollowUp, FollowUp};
+use crate::report::FollowUp;
 use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::RepositoryOptions;
 
@@ -65,25 +65,21 @@ impl RecoveryRequest {
             .append(&selection)
     }
 
-    /// Gives a suggested `verify` the keys and the API server of this run. Without keys, it would not
+    /// Returns the flags with which `verify` uses the keys of this run. Without keys, it would not
     /// see that a backup is damaged, and would reuse it instead of taking a new one.
-    pub(super) fn pass_keys_to_verify(&self, hint: &mut Hint, configured_context: Option<&str>) {
-        let Hint::Command(command) = hint else { return };
-        if !command.is_leeward(Subcommand::Verify) || !self.keys.has_keys() {
-            return;
+    fn verify_key_flags(&self) -> Arguments {
+        let keys = &self.keys;
+        if !keys.has_keys() {
+            return Arguments::new();
         }
 
-        let access = self.access.as_ref();
-        let access_flags = access.map(|access| access.to_flags_for(configured_context));
-        **command = command
-            .clone()
-            .append(&access_flags.unwrap_or_default())
-            .optional_flag("--secrets", self.keys.reads_secrets.then_some("values"))
+        Arguments::new()
+            .optional_flag("--secrets", keys.reads_secrets.then_some("values"))
             .optional_flag(
                 "--credentials",
-                self.keys.credentials.as_deref().map(Path::display),
+                keys.credentials.as_deref().map(Path::display),
             )
-            .optional_flag("--ca-file", self.keys.ca_file.as_deref().map(Path::display));
+            .optional_flag("--ca-file", keys.ca_file.as_deref().map(Path::display))
     }
 
     fn start_command(
@@ -110,54 +106,66 @@ impl RecoveryRequest {
     }
 }
 
-/// Returns the command to run once the stage is merged. A cluster that waits for a test backup
-/// comes first.
-pub fn command_after_merge(recovery: &Recovery, request: &RecoveryRequest) -> Option<Hint> {
-    let clusters = &recovery.plan.clusters;
-    let awaiting_backup = clusters
-        .iter()
-        .find(|plan| step_after_merge(plan) == Some(NextStep::TakeTestBackup));
-    let plan = awaiting_backup.or(clusters.first())?;
+/// Passes the API server and the keys of this run on to a command in a finding about `cluster`.
+pub(super) fn carry_flags(
+    hint: &mut Hint,
+    recovery: &Recovery,
+    request: &RecoveryRequest,
+    cluster: &ClusterId,
+) {
+    let Hint::Command(command) = hint else { return };
+    let reads_secrets = Arguments::new().switch_if("--read-secrets", request.keys.reads_secrets);
+    let other_flags = if command.is_leeward(Subcommand::Verify) {
+        request.verify_key_flags()
+    } else if command.is_leeward(Subcommand::Propose) {
+        reads_secrets.switch_if("--pr", recovery.is_on_forge)
+    } else if command.is_leeward(Subcommand::Plan) {
+        reads_secrets
+    } else if command.is_leeward(Subcommand::Backups) || command.is_leeward(Subcommand::Diagnose) {
+        Arguments::new()
+    } else {
+        return;
+    };
 
-    verify_command(recovery, plan, &request.repository, request.access.as_ref()).map(Into::into)
+    let mut flags = (request.access.as_ref())
+        .map(|access| access.to_flags_for(recovery.config.own_context(cluster)))
+        .unwrap_or_default()
+        .append(&other_flags);
+    flags.redact(&redact::redact_url_credentials);
+    // The command may have some of the flags already, with a placeholder.
+    let names: Vec<&str> = flags.flag_names().collect();
+    **command = command.clone().without(&names).append(&flags);
 }
 
-/// Returns the input for the closing sections of the pull request.
+/// Returns the command to run once the stage is merged.
+pub fn command_after_merge(recovery: &Recovery, request: &RecoveryRequest) -> Option<Hint> {
+    let command = verify_command(recovery, &request.repository, request.access.as_ref())?;
+    Some(command.append(&request.verify_key_flags()).into())
+}
+
+/// Returns the input for the commands in the pull request.
 pub fn pull_request_follow_up(
     recovery: &Recovery,
     request: &RecoveryRequest,
     forge: Option<ForgeKind>,
 ) -> FollowUp {
-    // A local path is of no use to reviewers, and would make the text differ between machines.
+    // Local paths are of no use to reviewers, and would make the text differ between machines.
     let repository = RepositoryOptions {
         path: ".".into(),
         base: request.repository.base.clone(),
     };
-    let clusters = recovery
-        .plan
-        .clusters
-        .iter()
-        .filter_map(|plan| {
-            Some(ClusterFollowUp {
-                state: plan.state?,
-                verify_command: verify_command(
-                    recovery,
-                    plan,
-                    &repository,
-                    request.access.as_ref(),
-                ),
-            })
-        })
-        .collect();
+    let access = request.access.clone().map(|access| KubeOptions {
+        kubeconfig: None,
+        ..access
+    });
 
     FollowUp {
-        plan_command: request.plan_command(&repository),
+        verify_command: verify_command(recovery, &repository, access.as_ref()),
         base: repository.base,
         forge: forge.map(ForgeKind::flag_value),
         cluster_flags: select_planned_clusters(recovery, request),
-        access_flags: failback_access_flags(recovery, request),
+        access_flags: failback_access_flags(recovery, access.as_ref()),
         incident_to_undo: choose_incident_to_undo(recovery),
-        clusters,
     }
 }
 
@@ -183,11 +191,11 @@ fn select_planned_clusters(recovery: &Recovery, request: &RecoveryRequest) -> Ar
 }
 
 /// Returns the flags with which a later failback can read the Backups of all planned clusters.
-fn failback_access_flags(recovery: &Recovery, request: &RecoveryRequest) -> Arguments {
+fn failback_access_flags(recovery: &Recovery, access: Option<&KubeOptions>) -> Arguments {
     let has_configured_context =
         |plan: &ClusterPlan| recovery.config.context(&plan.cluster.id).is_some();
 
-    match &request.access {
+    match access {
         Some(access) => access.to_flags(),
         None if recovery.plan.clusters.iter().all(has_configured_context) => Arguments::new(),
         None => Arguments::new().flag("--context", placeholder("NAME")),
@@ -201,12 +209,18 @@ fn step_after_merge(plan: &ClusterPlan) -> Option<NextStep> {
     ))
 }
 
+/// Returns the `verify` command for the first cluster that waits for a test backup, or else for the
+/// first cluster.
 fn verify_command(
     recovery: &Recovery,
-    plan: &ClusterPlan,
     repository: &RepositoryOptions,
     access: Option<&KubeOptions>,
 ) -> Option<SuggestedCommand> {
+    let clusters = &recovery.plan.clusters;
+    let awaiting_backup = clusters
+        .iter()
+        .find(|plan| step_after_merge(plan) == Some(NextStep::TakeTestBackup));
+    let plan = awaiting_backup.or(clusters.first())?;
     let step = step_after_merge(plan)?;
     if step == NextStep::Done {
         return None;

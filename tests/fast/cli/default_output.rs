@@ -70,7 +70,7 @@ fn twelve_clusters_fit_in_25_lines_with_all_warnings() {
     assert!(run.code == 0 && lines <= 25, "{lines} lines: {run:?}");
 
     for part in [
-        "Move the backups of 12 clusters from minio-a to minio-b",
+        "Fail over backups of 12 clusters from minio-a to minio-b",
         " … and 9 more: daily, weekly → ",
         "\nNext: ",
     ] {

@@ -44,8 +44,12 @@ pub(crate) struct HostedRepo {
 
 impl HostedRepo {
     pub(crate) fn new(kind: ForgeKind) -> Self {
+        Self::with_local(kind, TestRepo::gitops())
+    }
+
+    /// Hosts a repository that has no remote yet.
+    pub(crate) fn with_local(kind: ForgeKind, mut local: TestRepo) -> Self {
         let project = endpoints::project_path(kind);
-        let mut local = TestRepo::gitops();
         let origin = local.clone_to(&format!("remote/{project}.git"), &["--bare"]);
 
         let root = local.temp_dir().join("remote");

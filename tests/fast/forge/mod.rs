@@ -5,6 +5,7 @@ mod ci_jobs;
 mod ci_variables;
 mod comment_flag;
 mod comments;
+mod description;
 mod errors;
 mod fake;
 mod fixture;

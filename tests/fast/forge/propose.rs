@@ -32,10 +32,7 @@ fn opens_one_pull_request_and_writes_nothing_the_second_time() {
             last_line_with_prefix(&first, "Next"),
             format!("Next: leeward preview --head {BRANCH}")
         );
-        assert_eq!(
-            created.title,
-            "backup: failover of 2 clusters from minio-a to minio-b, stage protect"
-        );
+        assert_eq!(created.title, "Fail over backups of 2 clusters to minio-b");
         assert_eq!(
             (created.head.as_str(), created.base.as_str()),
             (BRANCH, "main")
@@ -46,10 +43,10 @@ fn opens_one_pull_request_and_writes_nothing_the_second_time() {
         assert_eq!(labels, ["leeward", "leeward/protect"]);
 
         for part in [
-            "## Failover: incident minio-a-1122, stage protect",
-            "schedule  daily: minio-a → minio-b-daily",
-            "### How to verify",
-            "### How to go back",
+            "**Why:** `minio-a`",
+            "+        storageName: minio-b-daily",
+            "**After the merge:**",
+            "**To undo:**",
         ] {
             assert!(created.body.contains(part), "{part}: {}", created.body);
         }
@@ -238,7 +235,7 @@ fn opens_a_draft_on_each_forge() {
         };
 
         assert!(
-            created.title.starts_with(&format!("{prefix}backup: ")),
+            created.title.starts_with(&format!("{prefix}Fail over ")),
             "{}",
             created.title
         );

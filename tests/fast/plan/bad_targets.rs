@@ -50,7 +50,7 @@ fn refuses_a_missing_or_unknown_storage_and_an_unknown_or_failed_target() {
         assert_eq!((run.stderr.as_str(), run.code), (stderr, REFUSED));
         assert!(
             run.stdout.starts_with(
-                "Refused, nothing was changed: move the backups of pxc-a/cluster1 from"
+                "Refused, nothing was changed: fail over backups of pxc-a/cluster1 from"
             ),
             "{run:?}"
         );

@@ -363,7 +363,7 @@ fn a_flow_style_components_list_falls_back_to_a_patch() {
 
     assert!(
         run.stdout
-            .contains("active by the patch at the end of the root's `patches`"),
+            .contains("applied   as the last entry of `patches` in the kustomization"),
         "{run:?}"
     );
 }

@@ -166,7 +166,8 @@ fn an_unknown_namespace_is_shown_as_a_dash_and_not_written() {
 
     run.assert_clean_exit();
     assert!(
-        run.stdout.contains("\nMove the backups of -/cluster1 from"),
+        run.stdout
+            .contains("\nFail over backups of -/cluster1 from"),
         "{run:?}"
     );
 
@@ -205,7 +206,7 @@ fn only_storage_is_refused_while_binlogs_stay_on_the_endpoint() {
 
     assert!(
         run.stdout
-            .contains("\nMove the backups of pxc-a/cluster1 from minio-a to"),
+            .contains("\nFail over backups of pxc-a/cluster1 from minio-a to"),
         "{run:?}"
     );
 }

@@ -206,7 +206,7 @@ fn the_storage_flag_accepts_the_name_of_a_target() {
     run.assert_clean_exit();
     assert!(
         run.stdout
-            .starts_with("Move the backups of pxc-a/cluster1 from minio-b-daily to nas\n"),
+            .starts_with("Divert backups of pxc-a/cluster1 from minio-b-daily to nas (volumes)\n"),
         "{run:?}"
     );
 }

@@ -15,5 +15,6 @@ pub(crate) mod push;
 mod repair;
 mod resume;
 mod resume_live;
+mod site_checks;
 mod sites;
 mod stored_incident;

@@ -126,8 +126,9 @@ pub(super) fn rejection_reason(run: &Run) -> String {
     let reason = run
         .stderr
         .strip_prefix(prefix)
-        .and_then(|rest| rest.strip_suffix(&format!("\n{VERIFY_HINT}")));
-    reason.unwrap_or_else(|| panic!("{run:?}")).to_owned()
+        // The hint can end with the run's own `--context`.
+        .and_then(|rest| rest.split_once(&format!("\n{}", VERIFY_HINT.trim_end())));
+    reason.unwrap_or_else(|| panic!("{run:?}")).0.to_owned()
 }
 
 /// Returns the reason why leeward rejects a patched verdict.

@@ -235,6 +235,7 @@ fn commands_for_one_cluster_refuse_the_context_of_another() {
 #[test]
 fn a_configured_context_replaces_the_current_one() {
     let sites = DeployedSites::after_failover(CONTEXTS);
+    let requests_of_failover = sites.eu.request_lines();
 
     for (code, command) in [
         (0, "backups --cluster us:shop/db"),
@@ -255,7 +256,7 @@ fn a_configured_context_replaces_the_current_one() {
             .contains("--context=us")
     );
     sites.run(REFUSED, "backups --cluster usa:shop/db");
-    assert_eq!(sites.eu.request_lines(), Vec::<String>::new());
+    assert_eq!(sites.eu.request_lines(), requests_of_failover);
 }
 
 #[test]

@@ -88,11 +88,12 @@ fn a_reverted_incident_is_listed_for_a_month_even_without_its_branch() {
         [RevertFinding::without_hint(consequence)]
     );
 
-    let message = "leeward/minio-a-1122/protect was merged, but is no longer in main; ID `Revert \"backup: failover of pxc-a/cluster1 from minio-a to minio-b, stage protect\"` removed it";
+    let message = "leeward/minio-a-1122/protect was merged, but is no longer in main; ID `Revert \"Fail over backups of pxc-a/cluster1 to minio-b\"` removed it";
     assert_status(&repo, "taken-out", message, DIAGNOSE);
 
     repo.git(&["branch", "-q", "-D", PROTECT_BRANCH]);
-    let message = "it was in main; ID `Revert \"backup: failover of pxc-a/cluster1 from minio-a to minio-b, stage protect\"` removed it";
+    let message =
+        "it was in main; ID `Revert \"Fail over backups of pxc-a/cluster1 to minio-b\"` removed it";
     assert_status(&repo, "taken-out", message, DIAGNOSE);
 
     let run = repo.leeward_with_env(
@@ -204,7 +205,7 @@ fn reverting_resume_returns_the_incident_to_protect() {
         [RevertFinding::without_hint(consequence)]
     );
 
-    let message = "in main since ID; ID `Revert \"backup: failover of pxc-a/cluster1 from minio-a to minio-b, stage resume\"` took stage resume out";
+    let message = "in main since ID; ID `Revert \"Re-enable point-in-time recovery for pxc-a/cluster1\"` took stage resume out";
     assert_status(
         &repo,
         "in-base",

@@ -269,6 +269,13 @@ impl Storage {
         (!bucket.is_empty()).then(|| format!("{}/{bucket}{slash}{prefix}", self.endpoint()))
     }
 
+    /// Like [`Self::location`], for the folder of [`Self::binlog_folder`].
+    pub fn binlog_location(&self) -> Option<String> {
+        let (bucket, folder) = self.binlog_folder();
+        let slash = if folder.is_empty() { "" } else { "/" };
+        (!bucket.is_empty()).then(|| format!("{}/{bucket}{slash}{folder}", self.endpoint()))
+    }
+
     /// Returns whether the storage has a bucket, a container or a volume claim.
     pub fn has_location(&self) -> bool {
         match self.kind() {

@@ -23,9 +23,12 @@ mod request;
 mod retention;
 mod rotate;
 mod schedule_name;
+mod site_check;
 mod stage;
 #[cfg(test)]
 mod tests;
+
+use std::collections::BTreeSet;
 
 use serde::Serialize;
 
@@ -49,6 +52,7 @@ pub use request::{
     BackupProof, ForeignSecret, PlanSubject, PriorStorageFailure, RenamedSecret, StageRequest,
     StorageRecovery, StorageScope,
 };
+pub use site_check::{RequiredSecret, SecretContent, SecretState, SiteFacts};
 pub use stage::cleanup::keep_storages;
 pub use stage::failback::failback_proof_storages;
 
@@ -62,6 +66,7 @@ use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::name::IncidentId;
+use crate::model::repair::RepairSettings;
 use crate::model::target::Target;
 use crate::model::version::VersionRules;
 
@@ -130,6 +135,34 @@ impl Plan {
     /// Returns whether any cluster was refused.
     pub fn is_refused(&self) -> bool {
         self.clusters.iter().any(ClusterPlan::is_refused)
+    }
+
+    /// Returns a text that is the same for plans with the same action, target and repaired values.
+    /// The clusters and the reason are not part of it: a plan that a person has rejected stays
+    /// rejected if they change.
+    pub fn identity(&self) -> String {
+        let mut parts = BTreeSet::new();
+        for cluster in &self.clusters {
+            let Some(incident) = &cluster.incident else {
+                continue;
+            };
+            let destination = &incident.destination;
+            parts.insert(format!("target {}", destination.target));
+
+            // A target that flags define can keep its name and change its address.
+            let names = (destination.storages.iter()).chain([&destination.binlog_storage]);
+            let buckets = names
+                .filter(|name| !cluster.cluster.backup.storages.contains_key(*name))
+                .filter_map(|name| cluster.desired_spec.storages.get(name))
+                .filter_map(|storage| Some((storage.endpoint(), storage.bucket()?)));
+            parts.extend(buckets.map(|(endpoint, bucket)| format!("bucket {endpoint}/{bucket}")));
+
+            let settings = RepairSettings::from_recorded(&incident.settings);
+            parts.insert(format!("settings {}", settings.to_flags()));
+        }
+
+        let parts = Vec::from_iter(parts).join("\n");
+        format!("{}\n{parts}", self.action.as_str())
     }
 }
 

@@ -12,7 +12,7 @@ static LONG_BACKTICK_RUN: LazyLock<Regex> =
     LazyLock::new(|| Regex::new("`{65,}").expect("the pattern is constant"));
 /// The bytes that are reserved in each part for the marker, the heading, the fences and the
 /// `details` element.
-pub(super) const MARKUP_BYTES: usize = 400;
+const MARKUP_BYTES: usize = 400;
 const MIN_FENCE_LENGTH: usize = 3;
 const TRUNCATION_NOTICE: &str = "\nCut to fit.\n";
 

@@ -47,11 +47,11 @@ pub use key::{KeyCall, KeyFolder, KeyOperation, KeyReport};
 pub use overview::{Overview, OverviewError, render_overview};
 pub use phrases::abbreviate_list;
 pub use plan::{
-    BuildProof, ChangedFileReport, ClusterReport, PlanReport, ProposalReport, PullRequestResult,
-    RefusalReport, changed_lines, describe_repair, unified_diff,
+    BuildProof, ChangedFileReport, ClusterOutcome, ClusterReport, Destination, LiveWarning,
+    PlanReport, ProposalReport, PullRequestResult, RefusalReport, changed_lines, unified_diff,
 };
 pub use preview::{PreviewReport, PreviewSummary};
-pub use pull::{ClusterFollowUp, FollowUp, pull_body, pull_title};
+pub use pull::{FollowUp, PullRequestBody};
 pub use revision::NamedCommit;
 pub use status::{
     Advice, IncidentGitState, IncidentStatus, LiveBackup, LiveStatus, ProposalStatus,

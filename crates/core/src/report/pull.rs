@@ -1,85 +1,223 @@
-//! The title and the body of the pull request for a plan.
+//! The body of the pull request for a plan.
+//!
+//! The first screen has what the approver decides on, and its size does not depend on the number of
+//! clusters. The rest is in collapsed sections. Nothing in the body depends on the time or the
+//! machine of the run, so a repeated run does not edit the pull request.
 
+mod destinations;
+mod diff;
+mod document;
+mod findings;
 mod follow_up;
+mod inline;
+mod reason;
 
-pub use follow_up::{ClusterFollowUp, FollowUp};
+pub use follow_up::FollowUp;
 
-use super::escape::escaped;
-use super::markdown;
-use super::{PlanReport, PreviewReport, Report as _};
-use crate::model::incident::{Action, Stage};
+use std::collections::BTreeMap;
 
-/// Returns the title of the pull request.
-pub fn pull_title(report: &PlanReport) -> String {
-    let clusters = match report.clusters.as_slice() {
-        [only] => only.cluster.clone(),
-        several => format!("{} clusters", several.len()),
-    };
-    let to = if report.target.is_empty() {
-        String::new()
-    } else {
-        format!(" to {}", report.target)
-    };
-    let action = report.action.as_str();
-    let from = &report.storage;
-    let undo = if report.stage == Stage::Failback {
-        "undo the "
-    } else {
-        ""
-    };
+use super::{BuildProof, ClusterReport, PlanReport, PreviewReport};
+use crate::preview::{ObjectAction, ObjectPreview};
+use crate::redact;
+use document::Document;
+use findings::SortedFindings;
+use inline::{code, prose};
 
-    if report.action == Action::Repair {
-        return escaped(&format!(
-            "backup: {undo}repair of {} for {clusters}, stage {}",
-            report.describe_repair(),
-            report.stage.as_str()
-        ));
-    }
+/// The most clusters that are named in one place.
+const MAX_NAMED_CLUSTERS: usize = 3;
 
-    escaped(&format!(
-        "backup: {undo}{action} of {clusters} from {from}{to}, stage {}",
-        report.stage.as_str()
-    ))
+/// The input for the body of a pull request.
+pub struct PullRequestBody<'a> {
+    pub report: &'a PlanReport,
+    pub preview: Option<&'a PreviewReport>,
+    /// The `--context` of this run, which applies to clusters without one in `leeward.yaml`.
+    pub context: Option<&'a str>,
+    pub follow_up: &'a FollowUp,
 }
 
-/// Returns the body in at most `max_bytes`. If it is too long, the diffs of the objects are dropped
-/// first.
-pub fn pull_body(
-    report: &PlanReport,
-    preview: Option<&PreviewReport>,
-    follow_up: &FollowUp,
-    max_bytes: usize,
-) -> String {
-    let mut report = report.clone();
-    // Leave out values that change between runs, so that a rerun does not edit the pull request.
-    report.base.commit.clear();
-    report.proposal = None;
-    report.next = None;
-    let preview = preview.map(|preview| {
-        let mut preview = preview.clone();
-        preview.base.commit.clear();
-        preview.request_count = None;
-        preview
-    });
+/// A cluster of the plan, with its live object.
+struct ClusterView<'a> {
+    report: &'a ClusterReport,
+    /// The preview of its object, if it exists and the effect of the merge on it is known.
+    live: Option<&'a ObjectPreview>,
+    context: Option<&'a str>,
+    /// A name that is unique together with `context`.
+    name: String,
+}
 
-    let render = |report: &PlanReport, with_details: bool| {
-        let live = preview
-            .as_ref()
-            .map(|preview| format!("\nlive cluster: {}", preview.text(with_details)));
-        report.text(with_details) + &live.unwrap_or_default()
-    };
-    let short = render(&report, false);
-    let closing_sections = follow_up.to_markdown(&report);
-    let max_bytes = max_bytes.saturating_sub(closing_sections.len());
-
-    if short.len() + render(&report, true).len() + markdown::MARKUP_BYTES > max_bytes {
-        report
-            .clusters
-            .iter_mut()
-            .for_each(|cluster| cluster.diff.clear());
+impl ClusterView<'_> {
+    /// Returns the context and the name as Markdown.
+    fn label(&self) -> String {
+        match self.context {
+            Some(context) => format!("{} {}", inline::literal(context), code(&self.name)),
+            None => code(&self.name),
+        }
     }
 
-    markdown::page(&report.heading(), &short, &render(&report, true), max_bytes) + &closing_sections
+    /// Returns the context and the name for a code block.
+    fn plain_label(&self) -> String {
+        match self.context {
+            Some(context) => format!("{context} {}", self.name),
+            None => self.name.clone(),
+        }
+    }
+}
+
+impl PullRequestBody<'_> {
+    /// Returns the Markdown in at most `max_bytes`. The collapsed sections are shortened to fit.
+    pub fn render(&self, max_bytes: usize) -> String {
+        let report = self.report;
+        let clusters = self.view_clusters();
+        let findings = SortedFindings::new(report, &clusters);
+        let diffs = diff::Diffs::new(&clusters);
+
+        let mut document = Document::new(max_bytes);
+        document.push(&reason::explain(report));
+        document.push(&findings.alert());
+        document.push(&destinations::summary_table(&clusters));
+        document.push(&diffs.first_screen());
+        document.push(&self.list_checks(&clusters));
+        document.push(&follow_up::describe_next_steps(report));
+        document.push(&findings.consequences());
+        document.push(&follow_up::describe_undo(report));
+
+        findings.fold_other_warnings(&mut document);
+        self.follow_up.fold_commands(report, &mut document);
+        findings.fold_notes(self.describe_evidence(), &mut document);
+        destinations::fold_full_table(&clusters, &mut document);
+        diffs.fold(&mut document);
+        document.finish()
+    }
+
+    fn view_clusters(&self) -> Vec<ClusterView<'_>> {
+        let clusters = &self.report.clusters;
+        let objects = match self.preview {
+            Some(preview) => self.report.find_live_objects(preview),
+            None => vec![None; clusters.len()],
+        };
+        let mut name_counts = BTreeMap::new();
+        for cluster in clusters {
+            let outcome = &cluster.outcome;
+            let key = (&outcome.context, outcome.id.namespaced_name());
+            *name_counts.entry(key).or_insert(0_usize) += 1;
+        }
+
+        let mut views = Vec::new();
+        for (report, object) in clusters.iter().zip(objects) {
+            let live = object.filter(|object| {
+                matches!(
+                    object.action,
+                    ObjectAction::Change | ObjectAction::Unchanged
+                )
+            });
+            let configured = &report.outcome.context;
+            let short_name = report.outcome.id.namespaced_name();
+            let is_unique =
+                configured.is_some() && name_counts[&(configured, short_name.clone())] == 1;
+
+            views.push(ClusterView {
+                report,
+                live,
+                // `--context` says nothing about a cluster that was not found there.
+                context: (configured.as_deref()).or(self.context.filter(|_| live.is_some())),
+                name: if is_unique {
+                    short_name
+                } else {
+                    report.cluster.clone()
+                },
+            });
+        }
+        views
+    }
+
+    /// Returns the paragraphs "Checked" and "Not checked".
+    fn list_checks(&self, clusters: &[ClusterView]) -> String {
+        let report = self.report;
+        let mut passed = Vec::new();
+        let mut skipped = Vec::new();
+        if let BuildProof::Holds { unbuilt, .. } = report.proof {
+            passed.push("the result builds, and nothing else changes in Git".to_owned());
+            if unbuilt > 0 {
+                skipped.push("other folders that read these files and do not build".to_owned());
+            }
+        }
+
+        let names = |is_live: bool| -> Vec<&str> {
+            (clusters.iter())
+                .filter(|cluster| cluster.live.is_some() == is_live)
+                .map(|cluster| cluster.report.cluster.as_str())
+                .collect()
+        };
+        let compared = names(true);
+        if !compared.is_empty() {
+            passed.push(report.qualify("what the merge changes in the live cluster", &compared));
+        }
+        let not_compared = names(false);
+        if !not_compared.is_empty() {
+            skipped.push(report.qualify("manual changes in the live cluster", &not_compared));
+        }
+
+        passed.extend(report.passed_checks());
+        skipped.extend(report.skipped_checks());
+        [("Checked", passed), ("Not checked", skipped)]
+            .into_iter()
+            .filter(|(_, phrases)| !phrases.is_empty())
+            .map(|(label, phrases)| {
+                let phrases: Vec<String> = phrases.iter().map(|phrase| prose(phrase)).collect();
+                format!("**{label}:** {}.", phrases.join("; "))
+            })
+            .collect::<Vec<_>>()
+            .join("\n\n")
+    }
+
+    /// Returns list items that say what the plan rests on.
+    fn describe_evidence(&self) -> Vec<String> {
+        let report = self.report;
+        let mut items = vec![format!(
+            "- Incident {}, action {}, stage {}. Planned on {}, built by {}.",
+            code(&report.incident),
+            code(report.action.as_str()),
+            code(report.stage.as_str()),
+            code(&report.base.name),
+            prose(&report.builder)
+        )];
+        items.extend(reason::list_evidence(report));
+        items.extend(self.preview.map(|preview| {
+            let source = redact::redact_url_credentials(&preview.live_source);
+            format!("- Live objects: {}", prose(&source))
+        }));
+        items
+    }
+}
+
+/// Joins the labels of some of the `total` clusters, or counts them if there are many.
+fn name_clusters(labels: &[String], total: usize) -> String {
+    match labels.len() {
+        count if count <= MAX_NAMED_CLUSTERS => labels.join(", "),
+        count if count == total => format!("all {total} clusters"),
+        count => {
+            let listed = MAX_NAMED_CLUSTERS - 1;
+            format!(
+                "{} and {} more",
+                labels[..listed].join(", "),
+                count - listed
+            )
+        }
+    }
+}
+
+/// Groups values by their keys in `O(n log n)`, in the order in which the keys first appear.
+fn group<K: Ord + Clone, V>(pairs: impl IntoIterator<Item = (K, V)>) -> Vec<(K, Vec<V>)> {
+    let mut positions = BTreeMap::new();
+    let mut groups: Vec<(K, Vec<V>)> = Vec::new();
+    for (key, value) in pairs {
+        let position = *positions.entry(key.clone()).or_insert(groups.len());
+        if position == groups.len() {
+            groups.push((key, Vec::new()));
+        }
+        groups[position].1.push(value);
+    }
+    groups
 }
 
 #[cfg(test)]

@@ -183,7 +183,7 @@ impl<'a> LiveBackups<'a> {
 
     /// Returns the live state of a cluster, or `None` if no API server is selected for it. The
     /// first call reads all clusters.
-    fn observation(&self, id: &ClusterId) -> anyhow::Result<Option<&Observation>> {
+    pub(super) fn observation(&self, id: &ClusterId) -> anyhow::Result<Option<&Observation>> {
         if !self.requested.contains(id) {
             return Ok(None);
         }

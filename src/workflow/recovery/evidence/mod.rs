@@ -9,4 +9,5 @@ pub(super) mod live_backups;
 mod new_endpoint;
 pub(super) mod repair;
 mod requirement;
+pub(super) mod site;
 pub(super) mod storage_reader;

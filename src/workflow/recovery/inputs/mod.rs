@@ -40,23 +40,19 @@ use target::resolve_target;
 /// Returns a subject for each selected cluster, in the same order.
 pub(crate) fn collect_subjects(
     state: &BaseState,
+    live: &LiveBackups,
     without_incident: &BaseWithoutIncident,
     selected: &[SelectedCluster],
     this_incident: &ResolvedIncident,
     now: Timestamp,
 ) -> anyhow::Result<Vec<PlanSubject>> {
-    let ids = selected
-        .iter()
-        .map(|selected_cluster| selected_cluster.id.clone())
-        .collect();
-    let live = LiveBackups::new(state, &ids);
     let failed_storages = find_failed_storages(state, this_incident);
 
     let mut subjects = Vec::new();
     for selected_cluster in selected {
         let subject = build_subject(
             state,
-            &live,
+            live,
             without_incident,
             selected_cluster,
             this_incident,
@@ -72,10 +68,10 @@ pub(crate) fn collect_subjects(
         subjects.push(subject);
     }
 
-    attach_repair_facts(&mut subjects, state, &live, this_incident, now)?;
-    attach_backup_proofs(&mut subjects, state, &live, this_incident, now)?;
+    attach_repair_facts(&mut subjects, state, live, this_incident, now)?;
+    attach_backup_proofs(&mut subjects, state, live, this_incident, now)?;
     live.count_by_storage(&mut subjects, this_incident.stage)?;
-    attach_storage_evidence(&mut subjects, state, &live, this_incident.stage, now)?;
+    attach_storage_evidence(&mut subjects, state, live, this_incident.stage, now)?;
     Ok(subjects)
 }
 

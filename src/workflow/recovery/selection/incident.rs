@@ -202,7 +202,10 @@ fn resolve_cause(request: &RecoveryRequest, continued: Option<&Incident>) -> Inc
         .as_ref()
         .map(|diagnosis| sanitize_line(&diagnosis.summarize()));
     let given = request.incident.reason.as_deref().map(sanitize_line);
-    let has_new_reason = given.is_some() || diagnosed.is_some();
+    // Another diagnosis of the same cause quotes a newer line, which is no reason for a commit.
+    let is_same_cause =
+        (request.diagnosis.as_ref()).is_some_and(|diagnosis| diagnosis.cause() == recorded.name);
+    let has_new_reason = given.is_some() || (diagnosed.is_some() && !is_same_cause);
     let reasons: Vec<String> = given
         .into_iter()
         .chain(diagnosed)

@@ -51,10 +51,7 @@ fn the_plan_and_the_commit_name_the_setting_and_both_values() {
     let next = planned.stdout.rsplit("Next: leeward ").next().unwrap();
     run(&sites, next).success();
     let subject = (sites.repo).git(&["log", "-1", "--format=%s", "leeward/old-1122/protect"]);
-    assert_eq!(
-        subject.trim(),
-        "backup: repair of s3.region of old for 2 clusters, stage protect"
-    );
+    assert_eq!(subject.trim(), "Repair s3.region of old for 2 clusters");
 }
 
 #[test]

@@ -9,6 +9,8 @@ use crate::model::duration::format_duration;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
 
+const TIME_FORMAT: &str = "%Y-%m-%d %H:%M UTC";
+
 /// The age of the oldest binlog that the location needs, and the age at which it is purged.
 struct Backlog {
     since: Timestamp,
@@ -27,10 +29,11 @@ impl BinlogSwitch<'_> {
     /// half is for review and merge.
     pub(super) fn check_expiry(&self) -> Option<Finding> {
         let Backlog { since, age, expiry } = self.backlog()?;
+        // A fixed time instead of the age keeps the text of a pull request the same between runs.
         let facts = format!(
-            "`{}` needs the binlogs of the last {}, and the nodes purge them after {}",
+            "`{}` needs the binlogs since {}, and the nodes purge them after {}",
             self.storage.name,
-            format_duration(age.as_secs()),
+            since.strftime(TIME_FORMAT),
             format_duration(expiry.as_secs())
         );
 
@@ -41,10 +44,7 @@ impl BinlogSwitch<'_> {
             return Some(Finding::warn("binlogs-expired", message));
         }
 
-        let deadline = since
-            .checked_add(expiry)
-            .ok()?
-            .strftime("%Y-%m-%d %H:%M UTC");
+        let deadline = since.checked_add(expiry).ok()?.strftime(TIME_FORMAT);
         let message = format!("{facts}: merge before {deadline}, or take a full backup afterwards");
         (age > expiry / 2).then(|| Finding::warn("binlogs-expiring", message))
     }

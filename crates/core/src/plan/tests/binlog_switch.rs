@@ -338,7 +338,7 @@ fn a_full_backup_follows_a_failback_whose_binlogs_have_expired() {
     let soon = at(failback(PlanCase::resume()), "2026-11-24T09:30:00Z");
     soon.assert_findings(
         "binlogs-expiring",
-        "warn: `minio-a` needs the binlogs of the last 1 d 23 h, and the nodes purge them after 2 d: merge before \
+        "warn: `minio-a` needs the binlogs since 2026-11-22 10:00 UTC, and the nodes purge them after 2 d: merge before \
          2026-11-24 10:00 UTC, or take a full backup afterwards",
     );
     assert_eq!(step(&soon), NextStep::Verify);

@@ -15,6 +15,7 @@ mod resume;
 mod schedule;
 mod shared_names;
 mod shared_root;
+mod site_check;
 mod stage;
 mod storage;
 mod volume;

@@ -4,15 +4,23 @@
 //! overlay (a Kustomize Component) to each affected root (a kustomization that is deployed).
 
 mod change;
+mod checks;
 mod diff;
+mod live;
+mod outcome;
 mod text;
+mod title;
 
+pub(super) use checks::is_summarized;
 pub use diff::{changed_lines, unified_diff};
+pub use live::LiveWarning;
+pub use outcome::{ClusterOutcome, Destination};
+pub(super) use title::Effect;
 
 use serde::Serialize;
 
 use super::clock::ClockReport;
-use super::revision::NamedCommit;
+use super::revision::{NamedCommit, abbreviate_commit};
 use super::{Report, StyledText, next_step};
 use crate::lifecycle::StageNumber;
 use crate::model::finding::Finding;
@@ -43,6 +51,9 @@ pub struct PlanReport {
     pub clock: Vec<ClockReport>,
     /// The findings that do not belong to one cluster.
     pub findings: Vec<Finding>,
+    /// With `--pr`, the warnings from comparing the commit with the live objects.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub live_warnings: Vec<LiveWarning>,
     /// The files that change; empty if the plan is refused or the base has them already.
     pub files: Vec<ChangedFileReport>,
     pub proof: BuildProof,
@@ -107,14 +118,22 @@ impl PullRequestResult {
         self.operation == "closed"
     }
 
-    /// Returns, in one word, what this run did to the pull request, or else why it did nothing.
-    fn outcome(&self) -> &str {
-        match (self.operation.as_str(), self.state.as_str()) {
+    /// Returns the line that says what this run did to the pull request, or why it did nothing.
+    fn describe(&self) -> String {
+        let outcome = match (self.operation.as_str(), self.state.as_str()) {
             ("created", _) => "opened",
             ("none", "open" | "draft") => "unchanged",
+            ("none", "closed") => {
+                return format!("not opened: {} had the same plan and was closed", self.url);
+            }
             ("none", state) => state,
             (operation, _) => operation,
-        }
+        };
+        let merge_note = (self.merged_as.as_deref())
+            .map(|commit| format!(" as {}", abbreviate_commit(commit)))
+            .unwrap_or_default();
+
+        format!("{outcome:<9} {}{merge_note}", self.url)
     }
 }
 
@@ -160,6 +179,8 @@ pub struct ClusterReport {
     pub activation: Option<String>,
     /// A unified diff of the cluster object, with secrets redacted.
     pub diff: String,
+    #[serde(skip)]
+    pub outcome: ClusterOutcome,
 }
 
 /// A file that changes.
@@ -174,23 +195,18 @@ pub struct ChangedFileReport {
 impl PlanReport {
     /// Returns what a repair changes, for example `s3.region of minio-a`.
     pub(super) fn describe_repair(&self) -> String {
-        describe_repair(&self.settings, &self.storage)
-    }
-}
+        let storage = &self.storage;
+        let mut names: Vec<&str> = (self.settings.iter())
+            .map(|setting| setting.field.as_str())
+            .collect();
+        names.dedup();
 
-/// Names the settings of a repair and their storage, for a title.
-pub fn describe_repair(settings: &[RepairedSetting], storage: &str) -> String {
-    let mut names: Vec<&str> = settings
-        .iter()
-        .map(|setting| setting.field.as_str())
-        .collect();
-    names.dedup();
-
-    match names.as_slice() {
-        [] => format!("the settings of {storage}"),
-        [only] => format!("{only} of {storage}"),
-        [first, second] => format!("{first} and {second} of {storage}"),
-        several => format!("{} settings of {storage}", several.len()),
+        match names.as_slice() {
+            [] => format!("the settings of {storage}"),
+            [only] => format!("{only} of {storage}"),
+            [first, second] => format!("{first} and {second} of {storage}"),
+            several => format!("{} settings of {storage}", several.len()),
+        }
     }
 }
 

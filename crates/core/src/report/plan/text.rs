@@ -10,7 +10,7 @@ use std::slice;
 
 use serde_json::Value;
 
-use super::{BuildProof, ClusterReport, PlanReport, ProposalReport, change};
+use super::{BuildProof, ClusterReport, PlanReport, ProposalReport, change, is_summarized};
 use crate::lifecycle::StageNumber;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Stage};
@@ -22,21 +22,8 @@ use crate::report::revision::abbreviate_commit;
 use crate::report::writer::TextWriter;
 use crate::report::{Style, StyledText, clock};
 
-/// The ids of notes about skipped checks, each with its phrase in the row `unchecked`.
-const UNCHECKED: [(&str, &str); 9] = [
-    ("secret-declared", "whether the Secret exists"),
-    ("not-checked", "running backups and restores"),
-    ("backup-not-checked", "whether the named backup succeeded"),
-    (
-        "binlogs-not-declared-empty",
-        "whether the new binlog folder is empty",
-    ),
-    ("collector-not-checked", "whether the cluster is ready"),
-    ("same-server-not-checked", "whether it is the same server"),
-    ("bucket-lifecycle", "lifecycle rules of the bucket"),
-    ("clusters-unread", "clusters of other folders"),
-    ("version-assumed", "the operator's version"),
-];
+/// The most reasons for failed reads that the summary shows.
+const MAX_READ_FAILURES: usize = 2;
 
 pub(super) fn render(report: &PlanReport, with_details: bool) -> StyledText {
     if !report.direct_script.is_empty() {
@@ -44,6 +31,17 @@ pub(super) fn render(report: &PlanReport, with_details: bool) -> StyledText {
     }
 
     let mut writer = TextWriter::default();
+    // A surprise in the live cluster matters more than anything that was planned. No number of
+    // subjects is "all", so each warning names its own.
+    writer.important_findings(
+        usize::MAX,
+        (report.live_warnings.iter()).map(|warning| {
+            (
+                warning.subject.as_str(),
+                FindingReport::new(&warning.finding),
+            )
+        }),
+    );
     if let Some(proposal) = &report.proposal {
         write_proposal(&mut writer, proposal);
     }
@@ -62,6 +60,16 @@ pub(super) fn render(report: &PlanReport, with_details: bool) -> StyledText {
         write_details(&mut writer, report);
     } else {
         write_summary(&mut writer, report);
+    }
+
+    let has_accepted = report.clusters.iter().any(|cluster| !cluster.is_refused);
+    if let Some(refusal) = report
+        .refusal
+        .as_ref()
+        .filter(|_| is_refused && has_accepted)
+    {
+        writer.line("The other clusters can go ahead:");
+        writer.hint(2, refusal.hint.as_ref());
     }
 
     writer.next_commands(&report.next);
@@ -91,6 +99,7 @@ fn write_summary(writer: &mut TextWriter, report: &PlanReport) {
         report.clusters.len(),
         findings
             .iter()
+            .filter(|(_, finding)| !is_summarized(finding))
             .map(|(cluster, finding)| (*cluster, FindingReport::new(finding))),
     );
     clock::write_summary(writer, &report.clock);
@@ -98,46 +107,57 @@ fn write_summary(writer: &mut TextWriter, report: &PlanReport) {
     write_notes_summary(writer, report, findings.iter().map(|(_, finding)| *finding));
 }
 
-/// Writes the notes about the size of backup volumes and about skipped checks, then a last line
-/// that counts the files and all notes.
+/// Writes the notes about the size of backup volumes and about the checks, then a last line that
+/// counts the files and all notes.
 fn write_notes_summary<'a>(
     writer: &mut TextWriter,
     report: &PlanReport,
     findings: impl Iterator<Item = &'a Finding>,
 ) {
     let mut capacities = BTreeSet::new();
+    let mut read_failures = BTreeSet::new();
     let mut notes = BTreeSet::new();
     for finding in findings {
         if finding.id == "buffer-capacity" {
             capacities.insert(format!("{} for each cluster", finding.message));
         }
-        if finding.level == Level::Note {
+        if finding.id == "read-failed" {
+            read_failures.insert(&finding.message);
+        }
+        if finding.level == Level::Note || is_summarized(finding) {
             notes.insert((finding.id, &finding.message));
         }
     }
 
     writer.rows("space", capacities);
 
-    let has_note = |wanted: &str| notes.iter().any(|(id, _)| *id == wanted);
-    let unchecked: Vec<&str> = UNCHECKED
-        .iter()
-        .filter(|(id, _)| has_note(id))
-        .map(|(_, phrase)| *phrase)
-        .collect();
-    if !unchecked.is_empty() {
-        writer.rows("unchecked", [unchecked.join(", ")]);
+    for (label, phrases) in [
+        ("checked", report.passed_checks()),
+        ("unchecked", report.skipped_checks()),
+    ] {
+        writer.rows(label, (!phrases.is_empty()).then(|| phrases.join(", ")));
     }
+    writer.rows(
+        "unchecked",
+        read_failures.into_iter().take(MAX_READ_FAILURES),
+    );
 
     let mut counts = Vec::new();
     if !report.files.is_empty() {
         counts.push(pluralize(report.files.len(), "file", "files"));
     }
-    counts.push(pluralize(notes.len(), "note", "notes"));
-    writer.line(&format!(
-        "{} {}: --details",
-        describe_proof(report),
-        counts.join(", ")
-    ));
+    if !notes.is_empty() {
+        counts.push(pluralize(notes.len(), "note", "notes"));
+    }
+    let proof = describe_proof(report);
+    if counts.is_empty() {
+        writer.line(proof);
+    } else {
+        writer.line(&format!(
+            "{proof} --details shows {}.",
+            counts.join(" and ")
+        ));
+    }
 }
 
 /// Returns the script for `--direct`, with the headline and the warnings as shell comments.
@@ -183,7 +203,7 @@ fn write_cluster_details(writer: &mut TextWriter, cluster: &ClusterReport) {
             .chain(unchanged),
     );
 
-    writer.unwrapped_rows("active by", &cluster.activation);
+    writer.unwrapped_rows("applied", &cluster.activation);
     writer.findings(cluster.findings.iter().map(FindingReport::new));
     for line in cluster.diff.lines() {
         let style = match line.chars().next() {
@@ -242,51 +262,7 @@ fn write_details(writer: &mut TextWriter, report: &PlanReport) {
 
 /// Returns a sentence with the plan's action and its step in the recovery.
 fn headline(report: &PlanReport) -> String {
-    let from = &report.storage;
-    let clusters = match report.clusters.as_slice() {
-        [only] => only.cluster.clone(),
-        several => format!("{} clusters", several.len()),
-    };
-    let action_text = match (report.stage, report.action) {
-        (Stage::Failback, Action::Rotate) => {
-            format!("take back the new keys of {from} for {clusters}")
-        }
-        (Stage::Failback, Action::Repair) => {
-            format!(
-                "undo the repair of {} for {clusters}",
-                report.describe_repair()
-            )
-        }
-        (Stage::Cleanup, Action::Repair) => format!(
-            "write the repaired settings of {clusters} into the manifests and remove the overlay"
-        ),
-        (Stage::Protect, Action::Repair) => {
-            format!("repair {} for {clusters}", report.describe_repair())
-        }
-        (Stage::Failback, _) => {
-            format!(
-                "bring the backups of {clusters} back to {}",
-                original_storages(report, &report.clusters)
-            )
-        }
-        (Stage::Cleanup, _) => {
-            format!("write the storages of {clusters} into the manifests and remove the overlay")
-        }
-        (Stage::Protect, Action::Move) => format!(
-            "add storage {} for the backups of {clusters}",
-            report.target
-        ),
-        (Stage::Resume, action) if action != Action::Move => {
-            format!("turn point-in-time recovery of {clusters} on again")
-        }
-        (_, Action::Rotate) => format!("change the keys of {from} for {clusters}"),
-        _ if report.target.is_empty() => format!("move the backups of {clusters} from {from}"),
-        _ => format!(
-            "move the backups of {clusters} from {from} to {}",
-            report.target
-        ),
-    };
-
+    let title = report.title_with_source();
     let StageNumber {
         step: number,
         total,
@@ -302,11 +278,14 @@ fn headline(report: &PlanReport) -> String {
         String::new()
     };
     if report.clusters.iter().any(|cluster| cluster.is_refused) {
-        return format!("Refused, nothing was changed: {action_text}{step}");
+        let (first, rest) = title.split_at(1);
+        return format!(
+            "Refused, nothing was changed: {}{rest}{step}",
+            first.to_lowercase()
+        );
     }
 
-    let (first, rest) = action_text.split_at(1);
-    format!("{}{rest}{step}", first.to_uppercase())
+    format!("{title}{step}")
 }
 
 /// Returns, for example, `daily, weekly → minio-b; no point-in-time recovery until step 2`.
@@ -369,7 +348,7 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
                 other_changes.push(format!("new storage {name}"));
             }
             BackupChange::RemoveStorage { name } => {
-                other_changes.push(format!("{name} goes: nothing needs it any more"));
+                other_changes.push(format!("removes {name}, which nothing needs any more"));
             }
             BackupChange::SetStorageField { .. }
             | BackupChange::SetPitr { .. }
@@ -378,7 +357,7 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
     }
 
     let destination = if report.stage == Stage::Failback {
-        original_storages(report, slice::from_ref(cluster))
+        report.original_storages(slice::from_ref(cluster))
     } else {
         report.target.clone()
     };
@@ -390,29 +369,14 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
     parts.join("; ")
 }
 
-/// Returns the storages that schedules return to.
-fn original_storages(report: &PlanReport, clusters: &[ClusterReport]) -> String {
-    let changes = clusters.iter().flat_map(|cluster| &cluster.changes);
-    let storages: BTreeSet<&str> = changes
-        .filter_map(|change| match change {
-            BackupChange::MoveSchedule { now, .. } => Some(now.storage.as_str()),
-            _ => None,
-        })
-        .collect();
-
-    if storages.is_empty() {
-        report.storage.clone()
-    } else {
-        storages.into_iter().collect::<Vec<_>>().join(", ")
-    }
-}
-
 /// Describes the result of building the changed files and comparing the build with the plan.
 fn describe_proof(report: &PlanReport) -> &'static str {
     match report.proof {
         BuildProof::NotTried => "Nothing was built.",
         BuildProof::Holds { .. } if report.files.is_empty() => "Git has all of this already.",
-        BuildProof::Holds { unbuilt: 0, .. } => "The result builds and changes nothing else.",
+        BuildProof::Holds { unbuilt: 0, .. } => {
+            "The result builds, and nothing else changes in Git."
+        }
         BuildProof::Holds { .. } => {
             "The result builds. In the folders that build, nothing else changes."
         }
@@ -431,14 +395,7 @@ fn write_proposal(writer: &mut TextWriter, proposal: &ProposalReport) {
     }
 
     if let Some(pull) = &proposal.pull_request {
-        let outcome = pull.outcome();
-        let merge_note = pull
-            .merged_as
-            .as_deref()
-            .map(|commit| format!(" as {}", abbreviate_commit(commit)))
-            .unwrap_or_default();
-
-        writer.line(&format!("{outcome:<9} {}{merge_note}", pull.url));
+        writer.line(&pull.describe());
     }
 
     proposal

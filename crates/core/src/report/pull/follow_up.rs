@@ -1,26 +1,25 @@
-//! The closing sections of a pull request: how to verify the change and how to undo it.
+//! What follows the merge of a pull request, and how to undo it.
 //!
 //! [`crate::lifecycle`] decides both. This module only puts its results into words.
 
+use super::document::Document;
+use super::group;
 use crate::lifecycle::{
     self, BackupEvidence, FailbackCondition, IncidentState, NextStep, Rollout, Undo,
 };
-use crate::model::incident::Stage;
+use crate::model::incident::{Action, Stage};
 use crate::plan::new_incident_command;
 use crate::report::escape::escaped;
+use crate::report::phrases::pluralize;
 use crate::report::{PlanReport, markdown};
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
 
-/// The most `verify` commands that are listed for clusters in the same state.
-const MAX_VERIFY_COMMANDS: usize = 5;
 /// The state after the merge, once a backup has succeeded on the storage that is then in use.
 const VERIFIED: Rollout = Rollout::Merged(BackupEvidence::OnCurrentStorage);
 
-/// The input for the closing sections of a pull request.
+/// The input for the commands in a pull request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FollowUp {
-    /// The command that prints the whole plan again.
-    pub plan_command: SuggestedCommand,
     /// The `--base` of this run, which later commands need too.
     pub base: Option<String>,
     /// The `--forge` of this run, for commands that open or close a pull request.
@@ -31,52 +30,33 @@ pub struct FollowUp {
     pub access_flags: Arguments,
     /// The id of the incident whose failback undoes this stage.
     pub incident_to_undo: String,
-    pub clusters: Vec<ClusterFollowUp>,
-}
-
-/// A cluster after the merge.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ClusterFollowUp {
-    pub state: IncidentState,
     /// `None` if the stage has nothing to verify.
     pub verify_command: Option<SuggestedCommand>,
 }
 
 impl FollowUp {
-    pub(super) fn to_markdown(&self, report: &PlanReport) -> String {
-        let mut blocks = vec![
-            "\nPrint the whole plan:".to_owned(),
-            code_block(&[&self.plan_command]),
+    pub(super) fn fold_commands(&self, report: &PlanReport, document: &mut Document) {
+        let undo_command = |rollout| {
+            let state = states(report).next()?;
+            self.undo_command(lifecycle::undo(state, rollout), report)
+        };
+        let commands = [
+            ("Verify after the merge:", self.verify_command.clone()),
+            (
+                "Withdraw before the merge:",
+                undo_command(Rollout::Proposed),
+            ),
+            ("Undo after the merge:", undo_command(VERIFIED)),
         ];
 
-        // The clusters share the action and the stage. They differ only in the state of their
-        // binlogs.
-        let (with_paused_pitr, others): (Vec<_>, Vec<_>) = self
-            .clusters
-            .iter()
-            .partition(|cluster| cluster.state.is_pitr_paused);
-        let (with_binlogs_away, others): (Vec<_>, Vec<_>) = others
+        let items: Vec<String> = commands
             .into_iter()
-            .partition(|cluster| cluster.state.binlogs_remain_on_target);
-        blocks.push("### How to verify".to_owned());
-        blocks.extend(describe_verification(&with_paused_pitr));
-        blocks.extend(describe_verification(&with_binlogs_away));
-        blocks.extend(describe_verification(&others));
-
-        blocks.push("### How to go back".to_owned());
-        if let Some(cluster) = self.clusters.first() {
-            // Explain both cases: before the merge and after it.
-            for rollout in [Rollout::Proposed, VERIFIED] {
-                let undo = lifecycle::undo(cluster.state, rollout);
-                blocks.push(describe_undo(undo).to_owned());
-                blocks.extend(
-                    self.undo_command(undo, report)
-                        .map(|command| code_block(&[&command])),
-                );
-            }
-        }
-
-        blocks.join("\n\n") + "\n"
+            .filter_map(|(purpose, command)| {
+                let block = markdown::fenced("sh", &escaped(&command?.to_string()));
+                Some(format!("{purpose}\n\n{block}"))
+            })
+            .collect();
+        document.fold("Commands", "", &items);
     }
 
     fn undo_command(&self, undo: Undo, report: &PlanReport) -> Option<SuggestedCommand> {
@@ -106,109 +86,102 @@ impl FollowUp {
     }
 }
 
-/// Returns the Markdown blocks for clusters that are in the same state.
-fn describe_verification(clusters: &[&ClusterFollowUp]) -> Vec<String> {
-    let Some(first) = clusters.first() else {
-        return Vec::new();
-    };
-    let commands: Vec<_> = clusters
-        .iter()
-        .filter_map(|cluster| cluster.verify_command.as_ref())
-        .collect();
-    let (listed, omitted) = commands.split_at(commands.len().min(MAX_VERIFY_COMMANDS));
-
-    let mut blocks = Vec::new();
-    if !listed.is_empty() {
-        blocks.push(
-            "After the merge, check that the change is applied and that a backup succeeds:"
-                .to_owned(),
-        );
-        blocks.push(code_block(listed));
-    }
-
-    if !omitted.is_empty() {
-        blocks.push(format!(
-            "`leeward status` prints this command for {} more.",
-            omitted.len()
-        ));
-    }
-
-    blocks.extend(describe_next_stage(first.state).map(str::to_owned));
-    blocks
+fn states(report: &PlanReport) -> impl Iterator<Item = IncidentState> {
+    (report.clusters.iter()).filter_map(|cluster| cluster.outcome.state)
 }
 
-/// Describes the stage that follows this one. In the sentences, "then" is the successful backup
-/// that the preceding paragraph asks for.
-fn describe_next_stage(state: IncidentState) -> Option<&'static str> {
-    let sentence = match (lifecycle::next_step(state, VERIFIED), state.is_pitr_paused) {
-        (NextStep::Propose(Stage::Resume), true) => {
-            "Point-in-time recovery stays off until then. Stage `resume` turns it on again."
-        }
-        (NextStep::Propose(Stage::Resume), false) => {
-            "Stage `resume` then moves the backups. Until it is merged, they go to the current storage."
-        }
-        (NextStep::Propose(Stage::Failback), false) => {
-            "Binlogs keep going to their current storage. Once the warning about their original location is resolved, \
-             a second `failback` returns them."
-        }
-        (NextStep::Propose(Stage::Failback), true) => {
-            "Point-in-time recovery stays off until then. A second `failback` turns it on again."
-        }
-        (NextStep::Propose(Stage::Cleanup), _) => {
-            "Stage `cleanup` then removes the overlay and ends the incident."
-        }
-        (NextStep::AwaitOriginalStorage, true) => {
-            "Point-in-time recovery stays off while backups go to volumes. Fail over to another S3 storage, \
-             or use stage `failback` once the original storage works again."
-        }
-        (NextStep::AwaitOriginalStorage, false) => {
-            "Once the original storage works again, stage `failback` brings the backups back."
-        }
-        (NextStep::Done, _) => {
-            "Backups keep going to the same storage, so no new backup is needed. The incident ends with this merge."
-        }
-        _ => return None,
+/// Returns the paragraph "After the merge". Clusters can differ in the state of their binlogs.
+pub(super) fn describe_next_steps(report: &PlanReport) -> String {
+    let groups = group(states(report).map(|state| (describe_next_step(state), ())));
+    let sentences: Vec<String> = match groups.as_slice() {
+        [] => return String::new(),
+        [(only, _)] => vec![only.clone()],
+        several => several
+            .iter()
+            .map(|(sentence, members)| {
+                let clusters = pluralize(members.len(), "cluster", "clusters");
+                format!("For {clusters}, {sentence}")
+            })
+            .collect(),
     };
 
-    Some(sentence)
+    format!("**After the merge:** {}", sentences.join(" "))
 }
 
-fn describe_undo(undo: Undo) -> &'static str {
-    match undo {
-        Undo::Withdraw => "Before the merge, withdraw this proposal:",
-        Undo::Failback(FailbackCondition::BackupOnOriginalStorage) => {
-            "After the merge, **do not revert it**: a revert is not checked, and can stop backups or point-in-time \
-             recovery. Fail back instead, once a backup has succeeded on the original storage:"
+fn describe_next_step(state: IncidentState) -> String {
+    let then = match lifecycle::next_step(state, VERIFIED) {
+        NextStep::Propose(Stage::Resume | Stage::Failback) if state.is_pitr_paused => {
+            "then proposes to re-enable point-in-time recovery."
         }
+        NextStep::Propose(Stage::Resume) => {
+            "then proposes to move the backups. Until then, they go to the current storage."
+        }
+        NextStep::Propose(Stage::Failback) => {
+            "then proposes to bring the binlogs back, once the warning about their location is resolved."
+        }
+        NextStep::Propose(Stage::Cleanup) => {
+            "then proposes the cleanup, which removes the overlay and ends the incident."
+        }
+        NextStep::AwaitOriginalStorage if state.action == Action::Buffer => {
+            "then waits for the original storage and proposes to fail back. To leave the volumes sooner, \
+             fail over to an S3 target."
+        }
+        NextStep::AwaitOriginalStorage => {
+            "then waits for the original storage and proposes to fail back. To stay on the new storage, \
+             propose `--stage cleanup`."
+        }
+        _ => return "nothing is left to do. Backups keep going to the same storage.".to_owned(),
+    };
+
+    let first = if state.needs_full_backup {
+        "takes a full backup, because binlogs may have expired"
+    } else {
+        "verifies a backup"
+    };
+    format!("`leeward advance` {first}, {then}")
+}
+
+/// Returns the paragraph "To undo". All clusters share the action and the stage.
+pub(super) fn describe_undo(report: &PlanReport) -> String {
+    let Some(state) = states(report).next() else {
+        return String::new();
+    };
+
+    let advice = match lifecycle::undo(state, VERIFIED) {
+        Undo::Failback(FailbackCondition::BackupOnOriginalStorage) => match state.stage {
+            Stage::Protect => {
+                "do not revert. While the original storage is down, a revert stops all backups. Propose \
+                 `--stage failback` once it works again, or fail over to another target."
+            }
+            _ if state.action == Action::Move => {
+                "do not revert: nothing would check the old storage or its binlogs. Propose `--stage failback` \
+                 once a backup has succeeded there."
+            }
+            _ => {
+                "do not revert: that only turns point-in-time recovery off again. To return to the original \
+                 storage, propose `--stage failback` once a backup has succeeded there."
+            }
+        },
         Undo::Failback(FailbackCondition::OldKeysWork) => {
-            "After the merge, **do not revert it**: a revert is not checked, and can stop backups or point-in-time \
-             recovery. Make sure that the old keys work, then fail back:"
+            "do not revert: a revert is not checked, and can stop backups. Make sure that the old keys work, \
+             then propose `--stage failback`."
         }
         Undo::Failback(FailbackCondition::OldSettingsWork) => {
-            "After the merge, **do not revert it**: a revert is not checked, and can stop backups or point-in-time \
-             recovery. To try another value, propose a second repair. To restore the old settings, fail back:"
+            "do not revert: a revert is not checked, and can stop backups. To try another value, propose a \
+             second repair. To restore the old settings, propose `--stage failback`."
         }
         Undo::Failback(FailbackCondition::Unconditional) => {
-            "After the merge, fail back. Unlike a revert, this keeps the new storage while a Backup needs it:"
+            "propose `--stage failback`. Unlike a revert, it keeps the new storage while a Backup needs it."
         }
         Undo::NewIncident => {
-            "After the merge, **do not revert it**: a revert is not checked, and can stop backups or point-in-time \
-             recovery. Plan a new incident instead:"
+            "do not revert: a revert is not checked, and can stop backups or point-in-time recovery. Plan a \
+             new incident instead."
         }
         Undo::Revert => {
-            "After the merge, you can revert it. That restores the files and does not change where backups go."
+            "revert the merge. That restores the files and does not change where backups go."
         }
-        Undo::LaterIncidentFirst => "Undo the later incident first.",
-        Undo::Nothing => "There is nothing to undo.",
-    }
-}
+        Undo::Withdraw | Undo::LaterIncidentFirst | Undo::Nothing => return String::new(),
+    };
 
-fn code_block(commands: &[&SuggestedCommand]) -> String {
-    let lines: Vec<String> = commands
-        .iter()
-        .map(|command| escaped(&command.to_string()))
-        .collect();
-    markdown::fenced("sh", &lines.join("\n"))
-        .trim_end()
-        .to_owned()
+    format!("**To undo:** {advice}")
 }

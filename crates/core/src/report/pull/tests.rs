@@ -1,20 +1,27 @@
-//! Tests of the pull request body: its advice at each stage, and how it is shortened to fit a
-//! forge.
+//! Tests of the pull request body: its advice in each state, and its size.
 
 use proptest::prelude::*;
+use serde_json::json;
 
 use super::*;
 use crate::lifecycle::tests::{describe_state, reachable_states};
 use crate::lifecycle::{IncidentState, StageNumber};
+use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
-use crate::report::{BuildProof, ChangedFileReport, ClusterReport, NamedCommit};
+use crate::model::incident::{Action, Stage};
+use crate::model::path::RepoPath;
+use crate::report::{ClusterOutcome, Destination, NamedCommit};
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
 
 /// The smallest limit on the body of a pull request among the Git hosting services (forges).
 const SMALLEST_BODY_LIMIT: usize = 65_024;
 
-/// Returns a cluster report with Markdown syntax in its finding.
-fn cluster(number: usize, diff: &str) -> ClusterReport {
+/// Returns a cluster that fails over. `text` is its warning, its bucket and a changed value.
+fn cluster(number: usize, text: &str) -> ClusterReport {
+    let before = json!({"spec": {"backup": {"pitr": {"enabled": true}, "storages": {}}}});
+    let storages = json!({"minio-b": {"s3": {"prefix": format!("c/{number}")}}});
+    let backup = json!({"pitr": {"enabled": false, "note": text}, "storages": storages});
+
     ClusterReport {
         cluster: format!("pxc-{number}/cluster"),
         stage_number: StageNumber { step: 1, total: 2 },
@@ -22,13 +29,34 @@ fn cluster(number: usize, diff: &str) -> ClusterReport {
         changes: Vec::new(),
         unchanged_schedules: Vec::new(),
         is_refused: false,
-        findings: vec![Finding::warn("retention-frozen", "backups | of ``` a\n```").hint("a | b")],
-        activation: Some("a line".to_owned()),
-        diff: diff.to_owned(),
+        findings: vec![Finding::warn("pitr-stays", text).hint(text)],
+        activation: None,
+        diff: String::new(),
+        outcome: ClusterOutcome {
+            id: ClusterId {
+                root: RepoPath::parse("prod").unwrap(),
+                namespace: Some(format!("pxc-{number}")),
+                name: "cluster".to_owned(),
+            },
+            context: Some(["eu", "us"][number % 2].to_owned()),
+            incident: None,
+            state: Some(IncidentState {
+                is_pitr_paused: true,
+                ..IncidentState::without_binlog_work(Action::Failover, Stage::Protect)
+            }),
+            backups: vec![Destination {
+                storage: "minio-b".to_owned(),
+                location: Some(format!("b:9000/{text}/c/{number}")),
+            }],
+            binlogs: None,
+            unused_additions: Vec::new(),
+            manifests: Some((before, json!({"spec": {"backup": backup}}))),
+            last_backup_at: None,
+        },
     }
 }
 
-fn report(clusters: usize, diff: &str, reason: &str) -> PlanReport {
+fn report(clusters: impl IntoIterator<Item = ClusterReport>, reason: &str) -> PlanReport {
     PlanReport {
         settings: Vec::new(),
         clock: Vec::new(),
@@ -43,14 +71,10 @@ fn report(clusters: usize, diff: &str, reason: &str) -> PlanReport {
             commit: "0123456789".to_owned(),
         },
         builder: "the built-in builder".to_owned(),
-        clusters: (0..clusters).map(|number| cluster(number, diff)).collect(),
+        clusters: clusters.into_iter().collect(),
         findings: vec![Finding::note("pitr-gap", "a gap")],
-        files: (0..clusters)
-            .map(|n| ChangedFileReport {
-                path: format!("c/{n}"),
-                change_summary: "new".to_owned(),
-            })
-            .collect(),
+        live_warnings: Vec::new(),
+        files: Vec::new(),
         proof: BuildProof::Holds {
             conditions: 6,
             unbuilt: 0,
@@ -62,116 +86,115 @@ fn report(clusters: usize, diff: &str, reason: &str) -> PlanReport {
     }
 }
 
-fn follow_up_at(state: IncidentState) -> FollowUp {
-    let verify_command =
-        (state.stage != Stage::Cleanup).then(|| SuggestedCommand::leeward(Subcommand::Verify));
-
-    FollowUp {
-        plan_command: SuggestedCommand::leeward(Subcommand::Plan).switch("--all"),
+fn render(report: &PlanReport, max_bytes: usize) -> String {
+    let follow_up = FollowUp {
         base: None,
         forge: Some("gitea".to_owned()),
         cluster_flags: Arguments::new().flag("--cluster", "eu:shop/db"),
         access_flags: Arguments::new().flag("--context", "eu"),
         incident_to_undo: "minio-a-1122".to_owned(),
-        clusters: vec![ClusterFollowUp {
-            state,
-            verify_command,
-        }],
-    }
+        verify_command: Some(SuggestedCommand::leeward(Subcommand::Verify)),
+    };
+    let body = PullRequestBody {
+        report,
+        preview: None,
+        context: None,
+        follow_up: &follow_up,
+    };
+    body.render(max_bytes)
 }
 
-fn follow_up() -> FollowUp {
-    follow_up_at(IncidentState {
-        is_pitr_paused: true,
-        ..IncidentState::without_binlog_work(Action::Failover, Stage::Protect)
-    })
+fn first_screen(body: &str) -> &str {
+    body.split("\n<details>").next().unwrap()
+}
+
+/// Asserts that every code fence and every collapsed section is closed.
+fn assert_well_formed(body: &str) {
+    let count = |prefix: &str| body.lines().filter(|line| line.starts_with(prefix)).count();
+    assert!(count("```").is_multiple_of(2), "{body}");
+    assert_eq!(count("<details>"), count("</details>"), "{body}");
 }
 
 #[test]
 fn advice_for_every_state() {
-    let mut sections = Vec::new();
+    let mut lines = Vec::new();
     for state in reachable_states() {
-        let report = PlanReport {
+        let mut report = PlanReport {
             action: state.action,
             stage: state.stage,
-            ..report(1, "", "")
+            ..report([cluster(0, "dr")], "")
         };
-        sections.push(format!(
-            "# {}\n{}",
-            describe_state(state),
-            follow_up_at(state).to_markdown(&report)
-        ));
+        report.clusters[0].outcome.state = Some(state);
+
+        lines.push(format!("\n# {}", describe_state(state)));
+        let body = render(&report, usize::MAX);
+        let is_advice = |line: &&str| {
+            ["**After", "**To undo", "leeward p"]
+                .iter()
+                .any(|prefix| line.starts_with(prefix))
+        };
+        lines.extend(body.lines().filter(is_advice).map(str::to_owned));
     }
 
-    insta::assert_snapshot!(sections.join("\n"));
+    insta::assert_snapshot!(lines.join("\n"));
 }
 
-/// Asserts that every code fence is closed and that the closing sections are present.
-fn assert_well_formed(text: &str) {
-    assert!(
-        text.lines()
-            .filter(|line| line.starts_with("```"))
-            .count()
-            .is_multiple_of(2),
-        "{text}"
+#[test]
+fn two_hundred_clusters_share_a_row_a_warning_and_a_diff() {
+    let body = render(
+        &report((0..200).map(|number| cluster(number, "dr")), "It burns."),
+        SMALLEST_BODY_LIMIT,
     );
 
+    insta::assert_snapshot!(first_screen(&body));
+    assert!(body.contains("| us `pxc-199/cluster` | `b:9000/dr/c/199` |"));
+    assert_well_formed(&body);
+}
+
+#[test]
+fn a_warning_about_many_clusters_has_their_complete_list() {
+    let mut report = report((0..10).map(|number| cluster(number, "dr")), "");
+    report.clusters[0].findings.clear();
+    let body = render(&report, SMALLEST_BODY_LIMIT);
+
+    assert!(first_screen(&body).contains(" and 7 more: "), "{body}");
+    assert!(body.contains("\n  - us `pxc-9/cluster`\n"), "{body}");
+}
+
+#[test]
+fn thousands_of_different_clusters_fit_the_smallest_forge() {
+    let clusters = (0..3000).map(|number| cluster(number, &format!("@{number} ").repeat(200)));
+    let body = render(
+        &report(clusters, &"reason ".repeat(20_000)),
+        SMALLEST_BODY_LIMIT,
+    );
+
+    assert!(body.len() <= SMALLEST_BODY_LIMIT, "{}", body.len());
+    assert!(first_screen(&body).lines().count() < 100);
     for part in [
-        "## Failover: incident minio-a-1122, stage protect\n",
-        "leeward plan --all",
-        "### How to verify",
-        "### How to go back",
+        "**Why:**",
+        "See 2997 more warnings below.",
+        "**To undo:**",
+        "leeward withdraw",
+        "more did not fit.",
     ] {
-        assert!(text.contains(part), "{part}: {text}");
+        assert!(body.contains(part), "{part}");
     }
-}
-
-#[test]
-fn diffs_are_dropped_first_when_the_body_is_too_long() {
-    let report = report(3, &"+ a line of a diff\n".repeat(40), "it burns");
-    let whole = pull_body(&report, None, &follow_up(), usize::MAX);
-    assert!(whole.contains("+ a line of a diff") && !whole.contains("Cut to fit"));
-    assert_well_formed(&whole);
-
-    // One byte less drops the diffs, but keeps the list of files down to its last entry, `c/2`.
-    let shorter = pull_body(&report, None, &follow_up(), whole.len() - 1);
-    assert!(
-        !shorter.contains("+ a line of a diff")
-            && shorter.contains("c/2  new")
-            && !shorter.contains("Cut to fit")
-    );
-    assert_well_formed(&shorter);
-}
-
-#[test]
-fn a_thousand_clusters_fit_the_smallest_forge() {
-    let report = report(
-        3000,
-        &"+ a line of a diff\n".repeat(40),
-        &"reason ".repeat(20_000),
-    );
-    let text = pull_body(&report, None, &follow_up(), SMALLEST_BODY_LIMIT);
-
-    assert!(
-        text.len() <= SMALLEST_BODY_LIMIT && text.contains("\nCut to fit.\n"),
-        "{}",
-        text.len()
-    );
-    assert_well_formed(&text);
+    assert_well_formed(&body);
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn truncation_never_leaves_a_code_fence_open(
-        clusters in 1_usize..12,
-        diff in "([-+ ][`|<>a-z ]{0,30}\n|```\n|````yaml\n|</details>\n){0,20}",
-        reason in "[`|<>@a-z ]{0,60}",
-        max_bytes in 2_000_usize..30_000,
+    fn no_text_and_no_limit_breaks_the_markup(
+        count in 1_usize..12,
+        text in "([`|<>@a-z ]{0,30}\n|```\n|````yaml\n|</details>\n){0,8}",
+        max_bytes in 500_usize..30_000,
     ) {
-        let text = pull_body(&report(clusters, &diff, &reason), None, &follow_up(), max_bytes);
-        prop_assert!(text.len() <= max_bytes, "{} of {max_bytes}", text.len());
-        assert_well_formed(&text);
+        let clusters = (0..count).map(|number| cluster(number, &text));
+        let body = render(&report(clusters, &text), max_bytes);
+        prop_assert!(body.len() <= max_bytes, "{} of {max_bytes}", body.len());
+        assert_well_formed(&body);
     }
 }

@@ -1,0 +1,315 @@
+//! Checks a plan against its site, the API server that runs the cluster.
+//!
+//! The guards see only Git, and note what they assume. Which Secrets and folders to read is known
+//! only from the finished plan, so these checks run afterwards and replace the notes with results.
+//! They never refuse: a problem on one site must not hold up the other clusters of the commit.
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+use serde_json::Value;
+
+use super::ClusterPlan;
+use crate::model::backup::Storage;
+use crate::model::finding::Finding;
+use crate::model::incident::{Action, Stage};
+use crate::model::live::{ErrorReason, RequestError};
+use crate::model::observed::{BackupObject, BackupState};
+use crate::model::version::Quirk;
+use crate::suggestion::{ArgumentValue, SuggestedCommand, placeholder};
+
+/// A Secret that backups need after the merge.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct RequiredSecret {
+    pub name: String,
+    pub content: SecretContent,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum SecretContent {
+    S3Keys,
+    /// The credentials of another kind of storage.
+    OtherKeys,
+    Certificate {
+        key: String,
+    },
+}
+
+/// The result of reading a [`RequiredSecret`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SecretState {
+    /// Only its metadata was read.
+    Exists,
+    HasBothKeys,
+    /// It lacks a key, as the message explains.
+    Incomplete(String),
+    Missing,
+    /// The read failed, as the message explains.
+    Unread(String),
+}
+
+/// What was read from an API server that is known to run the cluster.
+pub struct SiteFacts<'a> {
+    pub context: Option<&'a str>,
+    pub secrets: Vec<(RequiredSecret, SecretState)>,
+    /// The names of the Secrets that the build produces in the cluster's namespace.
+    pub secrets_in_git: BTreeSet<String>,
+    pub is_paused: bool,
+    /// The cluster's Backups, or the reason why they are unknown.
+    pub backups: Result<&'a [BackupObject], &'a str>,
+    /// The Restores of the cluster's namespace, or the reason why they are unknown.
+    pub restores: Result<&'a [Value], &'a str>,
+}
+
+impl ClusterPlan {
+    /// Returns the Secrets of the storages that the stage sends backups or binlogs to.
+    pub fn required_secrets(&self, stage: Stage) -> BTreeSet<RequiredSecret> {
+        let Some(incident) = &self.incident else {
+            return BTreeSet::new();
+        };
+        let destination = &incident.destination;
+        let is_relevant = |name: &String| match stage {
+            Stage::Cleanup => false,
+            _ if stage == Stage::Failback || incident.action.is_in_place() => {
+                incident.affected.storages.contains(name) && self.desired_spec.uses(name)
+                    || (stage != Stage::Failback && destination.binlog_storage == *name)
+            }
+            _ => destination.storages.contains(name) || destination.binlog_storage == *name,
+        };
+
+        (self.desired_spec.storages.values())
+            .filter(|storage| is_relevant(&storage.name))
+            .flat_map(secrets_of)
+            .collect()
+    }
+
+    /// Returns whether the guards have left running backups and restores unchecked.
+    pub fn needs_activity_check(&self) -> bool {
+        self.has_finding("not-checked")
+    }
+
+    /// Returns the new storage for binlogs, if the guards need to know that it is empty.
+    pub fn binlog_storage_to_list(&self) -> Option<&Storage> {
+        let name = &self.incident.as_ref()?.destination.binlog_storage;
+        let storage = self.desired_spec.storages.get(name)?;
+        self.has_finding("binlogs-not-declared-empty")
+            .then_some(storage)
+    }
+
+    /// Returns when the newest successful Backup on the affected storages ended.
+    pub fn last_backup_at(&self, backups: &[BackupObject]) -> Option<Timestamp> {
+        self.affected_backups(backups)
+            .filter(|backup| backup.state == BackupState::Succeeded)
+            .filter_map(|backup| backup.completed_at)
+            .max()
+    }
+
+    /// Records why a check was not possible. The note of the guard stays.
+    pub fn note_failed_read(&mut self, subject: &str, reason: &str) {
+        let message = format!("failed to read {subject}: {reason}");
+        self.findings.push(Finding::note("read-failed", message));
+    }
+
+    pub fn check_site(&mut self, facts: &SiteFacts) {
+        self.check_secrets(facts);
+        if self.needs_activity_check() {
+            self.check_activity(facts);
+        }
+    }
+
+    /// `listing` is the number of objects in the folder of [`Self::binlog_storage_to_list`].
+    pub fn check_binlog_folder(&mut self, listing: Result<usize, RequestError>) {
+        let storage = self.binlog_storage_to_list();
+        let Some(location) = storage.and_then(Storage::binlog_location) else {
+            return;
+        };
+
+        let finding = match listing {
+            Ok(0) => Finding::note("binlog-folder-empty", format!("`{location}` is empty")),
+            Ok(_) => {
+                let message = format!(
+                    "`{location}` is not empty, and binlogs in it would be mistaken for this cluster's"
+                );
+                Finding::warn("binlog-folder-not-empty", message)
+                    .hint("move its objects elsewhere before point-in-time recovery uses it")
+            }
+            Err(error) => {
+                match error.reason {
+                    // The user has not allowed any keys.
+                    ErrorReason::NotRequested => {}
+                    ErrorReason::Absent | ErrorReason::Unauthorized => {
+                        let message =
+                            format!("backups to the target would fail: {}", error.message);
+                        self.findings
+                            .push(Finding::warn("target-unusable", message));
+                    }
+                    _ => self.note_failed_read("the new binlog folder", &error.message),
+                }
+                return;
+            }
+        };
+
+        self.remove_findings("binlogs-not-declared-empty");
+        self.findings.push(finding);
+    }
+
+    fn check_secrets(&mut self, facts: &SiteFacts) {
+        let mut states = facts.secrets.iter().map(|(_, state)| state);
+        if !facts.secrets.is_empty() && !states.any(|state| matches!(state, SecretState::Unread(_)))
+        {
+            self.remove_findings("secret-declared");
+            self.remove_findings("secret-unknown");
+        }
+
+        for (secret, state) in &facts.secrets {
+            let name = &secret.name;
+            let finding = match state {
+                SecretState::Exists => {
+                    Finding::note("secret-found", format!("Secret `{name}` exists"))
+                }
+                SecretState::HasBothKeys => Finding::note(
+                    "secret-found",
+                    format!("Secret `{name}` exists and has both keys"),
+                ),
+                SecretState::Incomplete(reason) => Finding::warn(
+                    "secret-incomplete",
+                    format!("Secret `{name}` is incomplete, so backups would fail: {reason}"),
+                )
+                .hint("give it the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`"),
+                SecretState::Missing => self.warn_missing_secret(secret, facts),
+                SecretState::Unread(reason) => {
+                    self.note_failed_read(&format!("Secret `{name}`"), reason);
+                    continue;
+                }
+            };
+            self.findings.push(finding);
+        }
+    }
+
+    fn warn_missing_secret(&self, secret: &RequiredSecret, facts: &SiteFacts) -> Finding {
+        let name = &secret.name;
+        if facts.secrets_in_git.contains(name) {
+            let message = format!("Secret `{name}` is in Git, but not yet in the cluster");
+            return Finding::warn("secret-not-applied", message)
+                .hint("check that the controller applies this folder");
+        }
+
+        let create = SuggestedCommand::kubectl("create")
+            .operand("secret")
+            .operand("generic")
+            .operand(name)
+            .optional_flag("--context", facts.context)
+            .flag(
+                "-n",
+                ArgumentValue::known_or(self.cluster.id.namespace.as_ref(), "NAMESPACE"),
+            );
+        let (create, file) = match &secret.content {
+            SecretContent::S3Keys => (
+                create.flag("--from-env-file", placeholder("FILE")),
+                ", from a file that sets `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`",
+            ),
+            SecretContent::OtherKeys => (create.flag("--from-env-file", placeholder("FILE")), ""),
+            SecretContent::Certificate { key } => (
+                create.flag("--from-file", placeholder(format!("{key}=FILE"))),
+                "",
+            ),
+        };
+        let message = format!(
+            "Secret `{name}` does not exist, so backups would fail. Create it before the merge{file}"
+        );
+        Finding::warn("secret-missing", message).hint(create)
+    }
+
+    fn check_activity(&mut self, facts: &SiteFacts) {
+        if facts.is_paused && !self.has_finding("cluster-paused") {
+            let message = "the live cluster is paused (`spec.pause`), so no backup runs";
+            self.findings.push(Finding::warn("cluster-paused", message));
+        }
+
+        let (backups, restores) = match (facts.backups, facts.restores) {
+            (Ok(backups), Ok(restores)) => (backups, restores),
+            (Err(reason), _) => return self.note_failed_read("the Backups", reason),
+            (_, Err(reason)) => return self.note_failed_read("the Restores", reason),
+        };
+
+        let mut findings: Vec<Finding> = restores
+            .iter()
+            .filter_map(|restore| self.warn_running_restore(restore))
+            .collect();
+        let unfinished: BTreeSet<&str> = self
+            .affected_backups(backups)
+            .filter(|backup| !backup.state.is_finished())
+            .map(|backup| backup.storage.as_str())
+            .collect();
+        for storage in unfinished {
+            let message = format!("a Backup on `{storage}` has not finished");
+            findings.push(Finding::note("backup-unfinished", message));
+        }
+        if findings.is_empty() {
+            let message = "no restore is running, and no backup on the affected storages";
+            findings.push(Finding::note("cluster-idle", message));
+        }
+
+        let action = self.incident.as_ref().map(|incident| incident.action);
+        if action == Some(Action::Buffer) && self.rules.has_quirk(Quirk::HasSidecar) {
+            let message =
+                "backups to volumes fail if the operator's feature gate `XtrabackupSidecar` is on";
+            findings.push(Finding::note("sidecar-not-checked", message));
+        }
+
+        self.remove_findings("not-checked");
+        self.findings.extend(findings);
+    }
+
+    fn warn_running_restore(&self, restore: &Value) -> Option<Finding> {
+        let has_ended = matches!(
+            restore["status"]["state"].as_str(),
+            Some("Succeeded" | "Failed")
+        );
+        if has_ended || restore["spec"]["pxcCluster"] != self.cluster.id.name.as_str() {
+            return None;
+        }
+
+        let name = restore["metadata"]["name"].as_str().unwrap_or_default();
+        let message = format!("Restore `{name}` has not finished");
+        Some(Finding::warn("restore-unfinished", message).hint("merge after it has ended"))
+    }
+
+    fn affected_backups<'a>(
+        &self,
+        backups: &'a [BackupObject],
+    ) -> impl Iterator<Item = &'a BackupObject> {
+        backups.iter().filter(move |backup| {
+            (self.incident.as_ref())
+                .is_some_and(|incident| incident.affected.storages.contains(&backup.storage))
+        })
+    }
+
+    fn has_finding(&self, id: &str) -> bool {
+        self.findings.iter().any(|finding| finding.id == id)
+    }
+
+    fn remove_findings(&mut self, id: &str) {
+        self.findings.retain(|finding| finding.id != id);
+    }
+}
+
+fn secrets_of(storage: &Storage) -> impl Iterator<Item = RequiredSecret> {
+    let keys = storage.credentials_secret().map(|name| RequiredSecret {
+        name: name.to_owned(),
+        content: if storage.kind() == "s3" {
+            SecretContent::S3Keys
+        } else {
+            SecretContent::OtherKeys
+        },
+    });
+    let bundle = &storage.value["s3"]["caBundle"];
+    let certificate = bundle["name"].as_str().map(|name| RequiredSecret {
+        name: name.to_owned(),
+        content: SecretContent::Certificate {
+            key: bundle["key"].as_str().unwrap_or("ca.crt").to_owned(),
+        },
+    });
+
+    keys.into_iter().chain(certificate)
+}

@@ -1,0 +1,126 @@
+//! Tests of the checks against the live cluster, which replace the assumptions of the guards.
+
+use std::collections::BTreeSet;
+
+use serde_json::json;
+
+use super::fixture::PlanCase;
+use crate::model::incident::Stage;
+use crate::model::live::{ErrorReason, RequestError};
+use crate::model::observed::BackupObject;
+use crate::plan::{ClusterPlan, SecretState, SiteFacts};
+
+/// Returns the facts of an idle cluster whose Secrets are all in `state`.
+fn facts<'a>(plan: &ClusterPlan, state: &SecretState) -> SiteFacts<'a> {
+    let secrets = plan.required_secrets(Stage::Protect).into_iter();
+    SiteFacts {
+        context: Some("eu"),
+        secrets: secrets.map(|secret| (secret, state.clone())).collect(),
+        secrets_in_git: BTreeSet::new(),
+        is_paused: false,
+        backups: Ok(&[]),
+        restores: Ok(&[]),
+    }
+}
+
+/// Returns the ids that `check` adds to a plan, and those that it removes.
+fn changed_ids(plan: &ClusterPlan, check: impl FnOnce(&mut ClusterPlan)) -> [Vec<&'static str>; 2] {
+    let ids = |plan: &ClusterPlan| -> BTreeSet<&'static str> {
+        plan.findings.iter().map(|finding| finding.id).collect()
+    };
+    let mut checked = plan.clone();
+    check(&mut checked);
+    assert!(!checked.is_refused());
+
+    let (before, after) = (ids(plan), ids(&checked));
+    [&after - &before, &before - &after].map(Vec::from_iter)
+}
+
+#[test]
+fn a_secret_that_was_read_is_no_longer_assumed() {
+    let plan = PlanCase::failover().plan();
+    for (state, is_in_git, id) in [
+        (SecretState::Exists, false, "secret-found"),
+        (SecretState::HasBothKeys, false, "secret-found"),
+        (
+            SecretState::Incomplete("no key".to_owned()),
+            false,
+            "secret-incomplete",
+        ),
+        (SecretState::Missing, false, "secret-missing"),
+        (SecretState::Missing, true, "secret-not-applied"),
+    ] {
+        let mut facts = facts(&plan, &state);
+        facts
+            .secrets_in_git
+            .extend(is_in_git.then(|| "b-keys".to_owned()));
+        assert_eq!(
+            changed_ids(&plan, |plan| plan.check_site(&facts)),
+            [["cluster-idle", id], ["not-checked", "secret-declared"]]
+        );
+    }
+}
+
+#[test]
+fn a_failed_read_keeps_the_assumptions() {
+    let plan = PlanCase::failover().plan();
+    let facts = SiteFacts {
+        restores: Err("forbidden"),
+        ..facts(&plan, &SecretState::Unread("forbidden".to_owned()))
+    };
+    assert_eq!(
+        changed_ids(&plan, |plan| plan.check_site(&facts)),
+        [vec!["read-failed"], vec![]]
+    );
+}
+
+#[test]
+fn reports_a_pause_and_unfinished_backups_and_restores() {
+    let plan = PlanCase::buffer().plan();
+    let backup = json!({
+        "metadata": {"name": "b"},
+        "spec": {"pxcCluster": "cluster1", "storageName": "minio-a"},
+        "status": {"state": "Running"},
+    });
+    let backups = BackupObject::from_namespace_list(&[backup], "1.20.0");
+    let restores = [json!({"metadata": {"name": "r"}, "spec": {"pxcCluster": "cluster1"}})];
+    let facts = SiteFacts {
+        is_paused: true,
+        backups: Ok(&backups),
+        restores: Ok(&restores),
+        ..facts(&plan, &SecretState::Exists)
+    };
+
+    let [added, removed] = changed_ids(&plan, |plan| plan.check_site(&facts));
+    assert_eq!(
+        added,
+        [
+            "backup-unfinished",
+            "cluster-paused",
+            "restore-unfinished",
+            "sidecar-not-checked"
+        ]
+    );
+    assert_eq!(removed, ["not-checked"]);
+}
+
+#[test]
+fn only_a_listing_settles_whether_the_binlog_folder_is_empty() {
+    let case =
+        PlanCase::failover().with_subject(|subject| subject.is_binlog_location_empty = false);
+    let plan = case.plan();
+    let error = |reason| Err(RequestError::new(reason, "it failed"));
+
+    for (listing, id, is_settled) in [
+        (Ok(0), "binlog-folder-empty", true),
+        (Ok(2), "binlog-folder-not-empty", true),
+        (error(ErrorReason::Absent), "target-unusable", false),
+        (error(ErrorReason::Forbidden), "read-failed", false),
+    ] {
+        let removed = Vec::from_iter(is_settled.then_some("binlogs-not-declared-empty"));
+        assert_eq!(
+            changed_ids(&plan, |plan| plan.check_binlog_folder(listing)),
+            [vec![id], removed]
+        );
+    }
+}

@@ -1,0 +1,108 @@
+//! Sums up which checks of a plan have passed and which did not run, from the ids of its findings.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::PlanReport;
+use crate::model::finding::{Finding, Level};
+
+/// The ids of findings about checks that passed, each with its phrase.
+const PASSED: [(&str, &str); 3] = [
+    ("backup-verified", "a full backup succeeded on the storage"),
+    ("binlog-folder-empty", "the new binlog folder is empty"),
+    ("cluster-idle", "no running restore or backup is in the way"),
+];
+/// Its messages name the Secrets, so they are quoted.
+const SECRET_FOUND: &str = "secret-found";
+const MAX_QUOTED_SECRETS: usize = 3;
+
+/// The ids of findings about skipped checks, each with its phrase.
+const SKIPPED: [(&str, &str); 10] = [
+    ("secret-declared", "whether the Secret exists"),
+    ("not-checked", "running backups and restores"),
+    ("backup-not-checked", "whether the named backup succeeded"),
+    (
+        "binlogs-not-declared-empty",
+        "whether the new binlog folder is empty",
+    ),
+    ("collector-not-checked", "whether the cluster is ready"),
+    ("same-server-not-checked", "whether it is the same server"),
+    (
+        "sidecar-not-checked",
+        "that the feature gate `XtrabackupSidecar` is off",
+    ),
+    ("bucket-lifecycle", "lifecycle rules of the bucket"),
+    ("clusters-unread", "clusters of other folders"),
+    ("version-assumed", "the operator's version"),
+];
+
+/// Returns whether a phrase of this module stands for the finding.
+pub(in crate::report) fn is_summarized(finding: &Finding) -> bool {
+    let is_listed = |(id, _): &(&str, &str)| *id == finding.id;
+    finding.id == SECRET_FOUND
+        || PASSED.iter().any(is_listed)
+        || (SKIPPED.iter().any(is_listed) && is_plain_note(finding))
+}
+
+/// A warning needs its full text, unless it is about a folder that leeward chose to be new.
+fn is_plain_note(finding: &Finding) -> bool {
+    finding.level == Level::Note || finding.id == "binlogs-not-declared-empty"
+}
+
+impl PlanReport {
+    /// Lists the checks of the live clusters and their storages that have passed.
+    pub(in crate::report) fn passed_checks(&self) -> Vec<String> {
+        let mut secrets: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+        for cluster in &self.clusters {
+            for finding in &cluster.findings {
+                if finding.id == SECRET_FOUND {
+                    let clusters = secrets.entry(&finding.message).or_default();
+                    clusters.insert(&cluster.cluster);
+                }
+            }
+        }
+
+        let mut phrases: Vec<String> = if secrets.len() > MAX_QUOTED_SECRETS {
+            let count: usize = secrets.values().map(BTreeSet::len).sum();
+            vec![format!("{count} Secrets exist")]
+        } else {
+            (secrets.into_iter())
+                .map(|(message, clusters)| self.qualify(message, &Vec::from_iter(clusters)))
+                .collect()
+        };
+        phrases.extend(self.find_phrases(&PASSED));
+        phrases
+    }
+
+    pub(in crate::report) fn skipped_checks(&self) -> Vec<String> {
+        self.find_phrases(&SKIPPED)
+    }
+
+    fn find_phrases(&self, table: &[(&str, &str)]) -> Vec<String> {
+        let find_phrase = |(id, phrase): &(&str, &str)| {
+            let has_finding = |findings: &[Finding]| {
+                (findings.iter()).any(|finding| finding.id == *id && is_summarized(finding))
+            };
+            if has_finding(&self.findings) {
+                return Some((*phrase).to_owned());
+            }
+
+            let clusters: Vec<&str> = (self.clusters.iter())
+                .filter(|cluster| has_finding(&cluster.findings))
+                .map(|cluster| cluster.cluster.as_str())
+                .collect();
+            (!clusters.is_empty()).then(|| self.qualify(phrase, &clusters))
+        };
+
+        table.iter().filter_map(find_phrase).collect()
+    }
+
+    /// Adds the clusters to a phrase, unless it holds for all of them.
+    pub(in crate::report) fn qualify(&self, phrase: &str, clusters: &[&str]) -> String {
+        let total = self.clusters.len();
+        match clusters {
+            _ if clusters.len() == total => phrase.to_owned(),
+            [only] => format!("{phrase} (only `{only}`)"),
+            _ => format!("{phrase} ({} of {total} clusters)", clusters.len()),
+        }
+    }
+}

@@ -1,0 +1,206 @@
+//! Sorts the findings of a plan and its preview into the parts of a pull request.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::document::Document;
+use super::inline::{code, literal, prose, sentence, whole_code};
+use super::{ClusterView, MAX_NAMED_CLUSTERS, group, name_clusters};
+use crate::model::finding::{Finding, Level};
+use crate::report::PlanReport;
+use crate::report::phrases::pluralize;
+use crate::report::plan::is_summarized;
+use crate::suggestion::Hint;
+
+/// Warnings that describe the normal result of a stage, and need nothing before the merge.
+const CONSEQUENCES: [&str; 7] = [
+    "backups-held",
+    "backups-keep-settings",
+    "incident-ends-too",
+    "old-secret",
+    "retention-continues",
+    "retention-frozen",
+    "schedules-overridden",
+];
+/// Findings about the run and not about the change.
+const ABOUT_THE_RUN: [&str; 2] = ["incident-continued", "config-uncommitted"];
+/// Flags whose values are paths on the machine of the run.
+const LOCAL_FLAGS: [&str; 4] = ["--repo", "--kubeconfig", "--credentials", "--ca-file"];
+
+const MAX_ALERT_ITEMS: usize = 6;
+const MAX_CONSEQUENCE_ITEMS: usize = 3;
+/// The most messages with the same id on the first screen or among the notes.
+const MAX_ITEMS_PER_ID: usize = 3;
+
+/// Markdown sentences, each for a message and all clusters that have it.
+#[derive(Default)]
+pub(super) struct SortedFindings {
+    alert: Vec<String>,
+    consequences: Vec<String>,
+    /// The warnings that have no room on the first screen.
+    other_warnings: Vec<String>,
+    notes: Vec<String>,
+    /// For each warning in the alert that cannot name all its clusters, the complete list.
+    cluster_lists: Vec<String>,
+}
+
+impl SortedFindings {
+    pub(super) fn new(report: &PlanReport, clusters: &[ClusterView]) -> Self {
+        let labels: BTreeMap<&str, String> = (clusters.iter())
+            .map(|cluster| (cluster.report.cluster.as_str(), cluster.label()))
+            .collect();
+
+        let live = (report.live_warnings.iter())
+            .map(|warning| (warning.subject.as_str(), &warning.finding));
+        let of_clusters = report.clusters.iter().flat_map(|cluster| {
+            (cluster.findings.iter()).map(|finding| (cluster.cluster.as_str(), finding))
+        });
+        let of_run = report.findings.iter().map(|finding| ("", finding));
+        let findings = (live.chain(of_clusters).chain(of_run))
+            .filter(|(_, finding)| !is_summarized(finding) && !ABOUT_THE_RUN.contains(&finding.id))
+            .map(|(subject, finding)| {
+                let key = (finding.level, finding.id, &finding.message);
+                (key, (subject, finding))
+            });
+
+        let mut sorted = Self::default();
+        let mut counts = BTreeMap::new();
+        let mut omitted_notes = 0_usize;
+        for ((level, id, _), members) in group(findings) {
+            let count = counts.entry(id).or_insert(0);
+            *count += 1;
+            let is_sampled = *count <= MAX_ITEMS_PER_ID;
+
+            let list = match (level, CONSEQUENCES.contains(&id)) {
+                (Level::Note, _) if !is_sampled => {
+                    omitted_notes += 1;
+                    continue;
+                }
+                (Level::Note, _) => &mut sorted.notes,
+                (_, false) if is_sampled && sorted.alert.len() < MAX_ALERT_ITEMS => {
+                    sorted
+                        .cluster_lists
+                        .extend(list_subjects(&members, &labels));
+                    &mut sorted.alert
+                }
+                (_, true) if sorted.consequences.len() < MAX_CONSEQUENCE_ITEMS => {
+                    &mut sorted.consequences
+                }
+                _ => &mut sorted.other_warnings,
+            };
+            list.push(describe(&members, &labels));
+        }
+
+        if omitted_notes > 0 {
+            let notes = pluralize(omitted_notes, "similar note", "similar notes");
+            sorted.notes.push(format!("And {notes}."));
+        }
+        sorted
+    }
+
+    /// Returns the box with the warnings that the approver has to read.
+    pub(super) fn alert(&self) -> String {
+        let mut items = self.alert.clone();
+        if !self.other_warnings.is_empty() {
+            items.push(format!("See {} below.", self.count_other_warnings()));
+        }
+
+        match items.as_slice() {
+            [] => String::new(),
+            [only] => format!("> [!WARNING]\n> {only}"),
+            several => format!("> [!WARNING]\n> - {}", several.join("\n> - ")),
+        }
+    }
+
+    pub(super) fn consequences(&self) -> String {
+        to_list(&self.consequences).join("\n")
+    }
+
+    pub(super) fn fold_other_warnings(&self, document: &mut Document) {
+        document.fold("All clusters with these warnings", "", &self.cluster_lists);
+        let items = to_list(&self.other_warnings);
+        document.fold(&self.count_other_warnings(), "", &items);
+    }
+
+    pub(super) fn fold_notes(&self, evidence: Vec<String>, document: &mut Document) {
+        let summary = if self.notes.is_empty() {
+            "Evidence"
+        } else {
+            "Evidence and notes"
+        };
+        let items = [evidence, to_list(&self.notes)].concat();
+        document.fold(summary, "", &items);
+    }
+
+    fn count_other_warnings(&self) -> String {
+        pluralize(self.other_warnings.len(), "more warning", "more warnings")
+    }
+}
+
+fn to_list(items: &[String]) -> Vec<String> {
+    items.iter().map(|item| format!("- {item}")).collect()
+}
+
+/// Returns a list item for a warning, with a nested item for each of its subjects. Returns nothing
+/// if [`describe`] names all subjects, or if the warning is about every cluster.
+fn list_subjects(members: &[(&str, &Finding)], labels: &BTreeMap<&str, String>) -> Vec<String> {
+    if members.len() <= MAX_NAMED_CLUSTERS || members.len() == labels.len() {
+        return Vec::new();
+    }
+
+    let (_, finding) = members[0];
+    let subjects = (members.iter()).map(|(subject, _)| format!("  - {}", label(subject, labels)));
+    std::iter::once(format!("- {}", code(finding.id)))
+        .chain(subjects)
+        .collect()
+}
+
+fn label(subject: &str, labels: &BTreeMap<&str, String>) -> String {
+    let cluster = labels.get(subject).cloned();
+    cluster.unwrap_or_else(|| code(subject))
+}
+
+/// `members` are findings with the same message, each with its subject. `labels` has the label of
+/// each cluster of the plan.
+fn describe(members: &[(&str, &Finding)], labels: &BTreeMap<&str, String>) -> String {
+    let subjects: BTreeSet<&str> = (members.iter())
+        .map(|(subject, _)| *subject)
+        .filter(|subject| !subject.is_empty())
+        .collect();
+    let is_about_all =
+        subjects.len() == labels.len() && subjects.iter().all(|name| labels.contains_key(name));
+
+    let (first_subject, finding) = members[0];
+    let mut text = sentence(&finding.message);
+    if !subjects.is_empty() && !is_about_all {
+        let names: Vec<String> = subjects
+            .iter()
+            .map(|subject| label(subject, labels))
+            .collect();
+        // The subjects are not all clusters, so no total applies.
+        text = format!("{}: {text}", name_clusters(&names, usize::MAX));
+    }
+
+    let Some(hint) = finding.hint.as_ref().and_then(describe_hint) else {
+        return text;
+    };
+    if members.iter().all(|(_, other)| other.hint == finding.hint) {
+        format!("{text} Hint: {hint}")
+    } else {
+        format!("{text} Hint for {}: {hint}", label(first_subject, labels))
+    }
+}
+
+/// Returns `None` for a command that is too long to show whole.
+fn describe_hint(hint: &Hint) -> Option<String> {
+    match hint {
+        Hint::Command(command) => whole_code(&command.clone().without(&LOCAL_FLAGS).to_string()),
+        Hint::Flags(_) => {
+            whole_code(&hint.to_string()).map(|flags| format!("propose again with {flags}"))
+        }
+        // Advice is a phrase with names in backticks, or else may be a setting or a shell line.
+        Hint::Advice(text) if text.contains('`') => Some(prose(text)),
+        Hint::Advice(text) | Hint::RepositoryScript(text) => {
+            whole_code(text).map(|_| literal(text))
+        }
+    }
+}

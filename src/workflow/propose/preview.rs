@@ -1,0 +1,62 @@
+//! Previews the commit of a proposal, for its pull request.
+
+use super::PushOptions;
+use crate::git::Repository;
+use crate::kubernetes::KubeOptions;
+use crate::report::{PreviewReport, ProposalReport};
+use crate::workflow::RepositoryOptions;
+use crate::workflow::errors::error_messages;
+use crate::workflow::preview::{self, LiveOptions, PreviewRequest};
+use crate::workflow::recovery::{ProvenChanges, Recovery, RecoveryRequest};
+
+/// Returns the preview, if there is something to merge and a source of live objects. If the preview
+/// fails, adds the reason to `notes`.
+pub(super) fn preview_merge(
+    repository: &Repository,
+    request: &RecoveryRequest,
+    push: &PushOptions,
+    recovery: &Recovery,
+    proposal: &ProposalReport,
+    notes: &mut Vec<String>,
+) -> Option<PreviewReport> {
+    let has_contexts = (recovery.plan.clusters.iter())
+        .all(|plan| recovery.config.context(&plan.cluster.id).is_some());
+    let has_source = has_contexts || request.access.is_some() || !push.live_files.is_empty();
+    let is_merged = (recovery.proven.as_ref()).is_some_and(ProvenChanges::is_already_merged);
+    if is_merged || !has_source {
+        return None;
+    }
+
+    let mut access = (request.access.clone())
+        .unwrap_or_else(|| KubeOptions::new(None, None, request.build.timeout));
+    // With `--context`, the preview would leave out the other sites.
+    if has_contexts {
+        access.context = None;
+    }
+
+    let preview_request = PreviewRequest {
+        repository: RepositoryOptions {
+            path: request.repository.path.clone(),
+            base: Some(recovery.base.name.clone()),
+        },
+        head: Some(proposal.commit.clone()),
+        clusters: Vec::new(),
+        restrictor: request.restrictor,
+        build: request.build,
+        live: LiveOptions {
+            files: push.live_files.clone(),
+            access,
+            operator_version: request.operator_version.map(|version| version.to_string()),
+            ..LiveOptions::default()
+        },
+    };
+
+    match preview::run(repository, &preview_request) {
+        Ok(outcome) => Some(outcome.report),
+        Err(error) => {
+            let reason = error_messages(&error).join(": ");
+            notes.push(format!("the pull request has no preview: {reason}"));
+            None
+        }
+    }
+}

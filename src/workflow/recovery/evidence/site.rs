@@ -1,0 +1,274 @@
+//! Reads what a finished plan needs from each site: the Secrets of its storages, running Backups
+//! and Restores, and the new binlog folder.
+//!
+//! A read that fails is recorded as not checked, and does not end the run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::Timestamp;
+
+use super::live_backups::LiveBackups;
+use crate::kubernetes::{KubeClient, ListRequest, ListResult, ReadDetail, ReadRequest};
+use crate::model::backup::Storage;
+use crate::model::cluster::ClusterId;
+use crate::model::incident::Stage;
+use crate::model::live::{ErrorReason, ReadResult, RequestError};
+use crate::model::object::{Object, ObjectId, PXC_GROUP};
+use crate::plan::{ClusterPlan, Plan, RequiredSecret, SecretContent, SecretState, SiteFacts};
+use crate::render::proof::produced_secrets;
+use crate::s3::S3Credentials;
+use crate::suggestion::Hint;
+use crate::workflow::integrity::{ClusterStorages, StorageKeys};
+use crate::workflow::recovery::base::BaseState;
+use crate::workflow::sites::{Observation, access_for};
+
+/// The clusters of one API server, each with its live state.
+type SiteClusters<'a> = Vec<(&'a mut ClusterPlan, &'a Observation)>;
+
+/// Adds the results of the checks to the findings of `plan`. Returns the time of the last
+/// successful backup of each cluster for which it is known.
+pub(crate) fn check_sites(
+    state: &BaseState,
+    live: &LiveBackups,
+    plan: &mut Plan,
+    now: Timestamp,
+) -> anyhow::Result<BTreeMap<ClusterId, Timestamp>> {
+    // A cleanup sends nothing to a new place.
+    if plan.is_refused() || plan.stage == Stage::Cleanup {
+        return Ok(BTreeMap::new());
+    }
+
+    let mut reader = SiteReader::new(state, plan, now);
+    let mut by_context: BTreeMap<Option<String>, SiteClusters> = BTreeMap::new();
+    let mut without_site = Vec::new();
+    // An unusable kubeconfig or context fails the same way for every cluster.
+    let mut access_error = None;
+    for cluster in &mut plan.clusters {
+        let observation = match &access_error {
+            Some(reason) => Err(String::clone(reason)),
+            None => live
+                .observation(&cluster.cluster.id)
+                .map_err(|error| access_error.insert(format!("{error:#}")).clone()),
+        };
+
+        match observation {
+            Ok(None) => {}
+            Ok(Some(observation)) => match &observation.state {
+                Ok(_) => {
+                    let access = access_for(&state.config, &cluster.cluster.id, &live.access());
+                    let clusters = by_context.entry(access.context).or_default();
+                    clusters.push((cluster, observation));
+                    continue;
+                }
+                Err(reason) => cluster.note_failed_read("the cluster", &reason.failure.message),
+            },
+            Err(reason) => cluster.note_failed_read("the cluster", &reason),
+        }
+        without_site.push(cluster);
+    }
+
+    let mut last_backups = BTreeMap::new();
+    for mut clusters in by_context.into_values() {
+        let access = access_for(&state.config, &clusters[0].0.cluster.id, &live.access());
+        let mut client = KubeClient::connect(&access)?;
+        reader.check_objects(&client, access.context.as_deref(), &mut clusters)?;
+
+        for (cluster, observation) in clusters {
+            // Reading a bucket can outlast the API server's time limit.
+            client.restart_time_limit();
+            reader.check_binlog_folder(Some(&client), cluster);
+
+            let backups = observation.backups.as_deref().unwrap_or_default();
+            let time = cluster.last_backup_at(backups);
+            last_backups.extend(time.map(|time| (cluster.cluster.id.clone(), time)));
+        }
+    }
+    for cluster in without_site {
+        reader.check_binlog_folder(None, cluster);
+    }
+
+    for cluster in &mut plan.clusters {
+        cluster.findings.sort_by_key(|finding| finding.level);
+    }
+    Ok(last_backups)
+}
+
+struct SiteReader<'a> {
+    state: &'a BaseState<'a>,
+    stage: Stage,
+    /// `None` if the user has allowed no keys.
+    keys: Option<Result<StorageKeys, RequestError>>,
+    /// The endpoints that did not answer, so that each is waited for only once.
+    outages: BTreeMap<String, RequestError>,
+    now: Timestamp,
+}
+
+impl<'a> SiteReader<'a> {
+    fn new(state: &'a BaseState<'a>, plan: &Plan, now: Timestamp) -> Self {
+        let options = &state.request.keys;
+        let storages: Vec<&Storage> = (plan.clusters.iter())
+            .filter_map(ClusterPlan::binlog_storage_to_list)
+            .collect();
+        // One file holds the keys of one server.
+        let endpoints: BTreeSet<String> =
+            storages.iter().map(|storage| storage.endpoint()).collect();
+        let uses_key_file = options.credentials.is_some() && endpoints.len() == 1;
+
+        let load_keys = || {
+            StorageKeys::from_secrets(options.reads_secrets, Hint::switch("--read-secrets"))
+                .with_files(options.credentials.as_deref(), options.ca_file.as_deref())
+                .map(|keys| keys.for_storages(storages.iter().copied().filter(|_| uses_key_file)))
+                .map_err(|error| RequestError::new(ErrorReason::Rejected, format!("{error:#}")))
+        };
+
+        Self {
+            state,
+            stage: plan.stage,
+            keys: (options.has_keys() && !storages.is_empty()).then(load_keys),
+            outages: BTreeMap::new(),
+            now,
+        }
+    }
+
+    /// Reads the Secrets and Restores of all `clusters` at once.
+    fn check_objects(
+        &self,
+        client: &KubeClient,
+        context: Option<&str>,
+        clusters: &mut SiteClusters,
+    ) -> anyhow::Result<()> {
+        let mut details = BTreeMap::new();
+        let mut namespaces = BTreeSet::new();
+        for (cluster, _) in clusters.iter() {
+            for secret in cluster.required_secrets(self.stage) {
+                let detail = details
+                    .entry(secret_id(cluster, &secret))
+                    .or_insert(ReadDetail::MetadataOnly);
+                if self.reads_values(&secret) {
+                    *detail = ReadDetail::Whole;
+                }
+            }
+            if cluster.needs_activity_check() {
+                namespaces.insert(namespace(cluster).to_owned());
+            }
+        }
+
+        let reads: Vec<ReadRequest> = details
+            .into_iter()
+            .map(|(id, detail)| ReadRequest { id, detail })
+            .collect();
+        let listings: Vec<ListRequest> = (namespaces.iter())
+            .map(|name| {
+                ListRequest::in_namespace(PXC_GROUP, "v1", "PerconaXtraDBClusterRestore", name)
+            })
+            .collect();
+        let (secrets, restores) = client.read_and_list(&reads, &listings);
+        let restores: BTreeMap<String, ListResult> = namespaces.into_iter().zip(restores).collect();
+
+        for (cluster, observation) in clusters {
+            let with_state = |secret: RequiredSecret| {
+                let state = self.interpret_secret(&secret, &secrets[&secret_id(cluster, &secret)]);
+                (secret, state)
+            };
+            let secrets: Vec<_> = (cluster.required_secrets(self.stage).into_iter())
+                .map(with_state)
+                .collect();
+            let has_missing_secret =
+                (secrets.iter()).any(|(_, state)| *state == SecretState::Missing);
+
+            let facts = SiteFacts {
+                context,
+                secrets,
+                secrets_in_git: if has_missing_secret {
+                    self.secrets_in_git(&cluster.cluster.id)?
+                } else {
+                    BTreeSet::new()
+                },
+                is_paused: (observation.state.as_ref()).is_ok_and(|live| live.is_paused),
+                backups: (observation.backups.as_deref())
+                    .map_err(|reason| reason.failure.message.as_str()),
+                restores: match restores.get(namespace(cluster)) {
+                    Some(list) => list.as_deref().map_err(|error| error.message.as_str()),
+                    None => Err("they were not requested"),
+                },
+            };
+            cluster.check_site(&facts);
+        }
+
+        Ok(())
+    }
+
+    fn reads_values(&self, secret: &RequiredSecret) -> bool {
+        self.state.request.keys.reads_secrets && secret.content == SecretContent::S3Keys
+    }
+
+    fn interpret_secret(&self, secret: &RequiredSecret, result: &ReadResult) -> SecretState {
+        match result {
+            ReadResult::Found(object) if self.reads_values(secret) => {
+                match S3Credentials::from_secret(object, secret.name.clone()) {
+                    Ok(_) => SecretState::HasBothKeys,
+                    Err(reason) => SecretState::Incomplete(reason),
+                }
+            }
+            ReadResult::Found(_) => SecretState::Exists,
+            ReadResult::Absent(_) => SecretState::Missing,
+            ReadResult::Unread(error) => SecretState::Unread(error.message.clone()),
+        }
+    }
+
+    fn secrets_in_git(&self, id: &ClusterId) -> anyhow::Result<BTreeSet<String>> {
+        let built = &self.state.root(&id.root)?.built;
+        let objects: Vec<&Object> = built.objects.iter().map(|built| &built.object).collect();
+        Ok(produced_secrets(&objects, id.namespace.as_deref()))
+    }
+
+    /// Without a `client`, only the keys from a file are used.
+    fn check_binlog_folder(&mut self, client: Option<&KubeClient>, cluster: &mut ClusterPlan) {
+        let Some(storage) = cluster.binlog_storage_to_list() else {
+            return;
+        };
+        // Once the stage is merged, the folder has the cluster's own binlogs.
+        let is_in_use = (self.state.cluster(&cluster.cluster.id))
+            .is_some_and(|current| current.backup.active_pitr_storage() == Some(&storage.name));
+        let keys = match &self.keys {
+            Some(Ok(keys)) if !is_in_use => keys,
+            Some(Err(error)) => return cluster.check_binlog_folder(Err(error.clone())),
+            _ => return,
+        };
+        if let Some(error) = self.outages.get(&storage.endpoint()) {
+            return cluster.check_binlog_folder(Err(error.clone()));
+        }
+
+        let storages = client.map(|client| ClusterStorages {
+            client,
+            namespace: namespace(cluster),
+            spec: &cluster.desired_spec,
+        });
+        let (bucket_name, folder) = storage.binlog_folder();
+        // There are no keys, or the check of the Secret has reported the problem.
+        let Ok(bucket) = keys.open(storages, storage, &bucket_name, self.now) else {
+            return;
+        };
+
+        let listing = bucket.list_folder(&folder).map(|listing| {
+            // Some tools create a folder as an empty object.
+            let objects = listing.objects.iter();
+            objects.filter(|object| !object.key.ends_with('/')).count()
+        });
+        if let Err(error) = &listing
+            && error.reason.is_outage()
+        {
+            self.outages.insert(storage.endpoint(), error.clone());
+        }
+        cluster.check_binlog_folder(listing);
+    }
+}
+
+/// A cluster that was found on an API server has a namespace.
+fn namespace(cluster: &ClusterPlan) -> &str {
+    cluster.cluster.id.namespace.as_deref().unwrap_or_default()
+}
+
+fn secret_id(cluster: &ClusterPlan, secret: &RequiredSecret) -> ObjectId {
+    ObjectId::namespaced("", "v1", "Secret", namespace(cluster), &secret.name)
+}
