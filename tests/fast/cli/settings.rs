@@ -115,7 +115,7 @@ fn read_secrets_does_not_apply_to_a_preview() {
         "{:?}",
         traffic.run
     );
-    assert!(!traffic.has_read_secret);
+    assert!(!traffic.has_read_secret && !traffic.run.stdout.contains("sesame"));
     assert!(observe(&stored, "preview --secrets metadata", &[]).has_read_secret);
 }
 

@@ -49,7 +49,7 @@ impl Comment {
 
 /// Returns text that cannot end a code span.
 fn format_subject(subject: &str) -> String {
-    let mut text = escaped(&redact::redact_url_credentials(subject)).replace('`', "'");
+    let mut text = escaped(&redact::redact_url_credentials(subject)).replace('`', "");
     if text.len() > MAX_SUBJECT_BYTES {
         text.truncate(text.floor_char_boundary(MAX_SUBJECT_BYTES));
         text.push('…');

@@ -40,14 +40,17 @@ pub(super) struct Edit {
     pub(super) is_intended: bool,
 }
 
-/// Returns what the controller will change in an object that it creates or updates.
+/// Returns what the controller will change in an object that it creates or updates. If that is not
+/// known, returns the change in Git.
 pub(super) fn from_object(object: &ObjectPreview) -> Vec<Edit> {
-    let mut edits = Vec::new();
-    if object.action == ObjectAction::Delete {
-        return edits;
-    }
+    let changes: &[FieldChange] = match object.action {
+        ObjectAction::Delete => &[],
+        ObjectAction::CannotTell => &object.intended_changes,
+        _ => &object.effective_changes,
+    };
 
-    for change in &object.effective_changes {
+    let mut edits = Vec::new();
+    for change in changes {
         let mut collector = Collector {
             edits: &mut edits,
             is_cluster: object.id.kind == PXC_KIND,
@@ -68,21 +71,10 @@ struct Collector<'a> {
 impl Collector<'_> {
     fn add_change(&mut self, change: &FieldChange) {
         let (before, after) = (change.before.as_ref(), change.after.as_ref());
-        if let ("", None, Some(Value::Object(fields))) = (change.path.as_str(), before, after) {
-            // The heading of a new object already has its type and name.
-            for (name, value) in fields {
-                match (name.as_str(), value) {
-                    ("apiVersion" | "kind", _) => {}
-                    ("metadata" | "spec", Value::Object(fields)) => fields
-                        .iter()
-                        .filter(|(field, _)| {
-                            name == "spec" || !["name", "namespace"].contains(&field.as_str())
-                        })
-                        .for_each(|(field, value)| {
-                            self.add_whole(&join(name, field), Sign::Added, value);
-                        }),
-                    _ => self.add_whole(name, Sign::Added, value),
-                }
+        // Each part of a new object gets its own path, which tells its backup settings apart.
+        if let ("" | "spec", None, Some(Value::Object(fields))) = (&*change.path, before, after) {
+            for (field, value) in fields {
+                self.add_whole(&join(&change.path, field), Sign::Added, value);
             }
             return;
         }

@@ -104,8 +104,10 @@ fn write_problems(
     }
     add_problems(WHOLE_RUN, &others, None);
 
+    // An error that an object shares with its root must not count as one of all objects.
+    let has_root_error = report.roots.iter().any(|root| root.read_error.is_some());
     writer.important_findings(
-        objects.len(),
+        if has_root_error { 0 } else { objects.len() },
         problems
             .iter()
             .map(|(subject, line)| (subject.as_str(), line.clone())),
@@ -143,6 +145,7 @@ fn write_section(writer: &mut TextWriter, section: &Section<'_>, notation: Notat
         format!("{kind} {}", names.join(", "))
     };
     let (marker, style, effect) = match section.action {
+        ObjectAction::CannotTell => ('#', Style::Plain, ", in Git (the live effect is not known)"),
         _ if section.is_addition => ('#', Style::Plain, ", in addition"),
         ObjectAction::Create => ('+', Style::Added, ": created"),
         ObjectAction::Delete => ('-', Style::Removed, ": deleted"),

@@ -28,6 +28,7 @@ pub(super) fn group<'a>(
             ObjectAction::Delete => 0,
             ObjectAction::Change => 1,
             ObjectAction::Create => 2,
+            ObjectAction::CannotTell if !object.intended_changes.is_empty() => 3,
             ObjectAction::Unchanged | ObjectAction::CannotTell => continue,
         };
         by_kind

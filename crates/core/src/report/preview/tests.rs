@@ -595,6 +595,10 @@ fn shortens_other_fields_but_never_backup_settings() {
     assert_eq!(text.matches("+ spec.backup.").count(), 50);
     assert_eq!(text.matches("+ spec.a.").count(), 20);
     assert!(text.contains("… 30 more lines: --details"), "{text}");
+
+    let fields: serde_json::Map<_, _> = (0..50).map(|n| (format!("f{n}"), json!(n))).collect();
+    let spec = change("spec", Value::Null, json!({"backup": fields}));
+    assert_eq!(changed_lines(vec![spec]).len(), 51);
 }
 
 #[test]
