@@ -28,7 +28,9 @@ fn observe(stored: &StoredSites, line: &str, variables: &[(&str, &str)]) -> Traf
     let before = requests();
     let args: Vec<&str> = line.split_whitespace().collect();
     let variables = [variables, &[("KUBECONFIG", "../kubeconfig")]].concat();
-    let run = stored.sites.repo.leeward_with_env(&args, &variables);
+    // The usual helpers also follow hints such as `--secrets metadata`, which adds requests.
+    let mut command = stored.sites.repo.leeward_command(&args);
+    let run = Run::from_output(command.envs(variables).output().unwrap());
 
     let mut traffic = Traffic {
         sites: Vec::new(),

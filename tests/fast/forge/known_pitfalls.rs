@@ -356,11 +356,9 @@ fn a_long_preview_is_split_into_well_formed_comments() {
 
     let github_comment_limit = 65_536;
     for (index, comment) in comments.iter().enumerate() {
-        assert!(comment.body.starts_with(&format!(
-            "<!-- leeward:preview part={} of={} -->\n",
-            index + 1,
-            comments.len()
-        )));
+        let marker = comment.body.lines().next().unwrap();
+        let numbers = format!(" part={} of={} -->", index + 1, comments.len());
+        assert!(marker.starts_with("<!-- leeward:preview/") && marker.ends_with(&numbers));
         assert!(
             comment.body.len() <= github_comment_limit,
             "{}",
