@@ -221,7 +221,7 @@ fn resolve_requirements(
         };
         // Without `--to`, `LEEWARD_ENDPOINT` is the only destination that the user named. Ignoring
         // it could send the backups somewhere else, so report what is missing.
-        if flag_from_variable == "endpoint" && !is_set(matches, "to") {
+        if flag_from_variable == "endpoint" && command != "backups" && !is_set(matches, "to") {
             return Err(missing_flag_error(flag_from_variable, missing_flag));
         }
         // Other unused variables have no effect, so they can stay set.

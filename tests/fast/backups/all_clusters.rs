@@ -153,6 +153,9 @@ fn a_local_endpoint_applies_to_the_copy_but_not_to_its_manifests() {
         "{run:?}"
     );
 
+    let variables = [("LEEWARD_ENDPOINT", target.as_str())];
+    (live.sites.repo.leeward_with_env(&["backups"], &variables)).success();
+
     for value in [format!("nas={target}"), format!("{target}/bucket")] {
         assert_eq!(live.run(&format!("{copy} --endpoint {value}")).code, USAGE);
     }
