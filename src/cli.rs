@@ -262,8 +262,10 @@ pub enum SchemaArg {
     DiagnosisList,
     /// What `status --format json` prints
     Status,
-    /// What `verify --format json` prints
+    /// What `verify --format json` prints for one cluster
     Verdict,
+    /// What `verify --format json` prints for several clusters
+    VerdictList,
 }
 
 /// Arguments of `demo`.

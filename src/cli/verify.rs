@@ -49,7 +49,7 @@ pub struct ProposalArgs {
     #[arg(long, env = "LEEWARD_STAGE")]
     pub stage: Option<Stage>,
 
-    /// Cluster to verify, if the incident has several
+    /// Cluster to verify [default: every cluster of the incident]
     #[arg(long, env = "LEEWARD_CLUSTER", value_name = "[ROOT:][NAMESPACE/]NAME")]
     pub cluster: Option<String>,
 
@@ -152,7 +152,7 @@ pub struct BackupArgs {
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Waiting")]
 pub struct WaitArgs {
-    /// Give up after this many seconds, or check only once with 0
+    /// Give up on all clusters after this many seconds, or check only once with 0
     #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "SECONDS")]
     #[arg(default_value_t = 1800, value_parser = clap::value_parser!(u64).range(0..=604_800))]
     pub timeout: u64,

@@ -1,6 +1,6 @@
 //! Converts the flags that `plan` and `propose` share into a request, and the outcome into output.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 
@@ -16,16 +16,14 @@ use crate::model::version::Version;
 use crate::plan::StorageScope;
 use crate::redact;
 use crate::render::overlay::ActivationMethod;
-use crate::report::parse_verdict;
+use crate::report::parse_verdicts;
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::{
     ConfigFile, IncidentOptions, KeyOptions, MissingOption, RecoveryFlags, RecoveryOutcome,
     RecoveryRequest, SavedDiagnosis, SavedVerdict, SelectionOptions, TargetOptions, sanitize_line,
 };
+use crate::workflow::verify::MAX_VERDICT_BYTES;
 use crate::workflow::{RepositoryOptions, files};
-
-/// The size limit for a saved verdict.
-const MAX_REPORT_BYTES: u64 = 4 << 20;
 
 /// Validates the flags and reads the files that they name.
 pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<RecoveryRequest> {
@@ -109,11 +107,7 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
             .map(Version::parse)
             .transpose()?,
         diagnosis,
-        verdicts: incident
-            .verdict
-            .iter()
-            .map(|path| read_verdict_file(path))
-            .collect::<anyhow::Result<_>>()?,
+        verdicts: read_verdict_files(&incident.verdict)?,
         access: incident
             .api_server
             .as_ref()
@@ -144,17 +138,25 @@ fn read_diagnosis_file(path: &Path, args: &RecoveryArgs) -> anyhow::Result<Saved
         .with_context(|| format!("failed to read diagnosis `{}`", path.display()))
 }
 
-fn read_verdict_file(path: &Path) -> anyhow::Result<SavedVerdict> {
-    let file = path.display().to_string();
+fn read_verdict_files(paths: &[PathBuf]) -> anyhow::Result<Vec<SavedVerdict>> {
     let hint = SuggestedCommand::leeward(Subcommand::Verify)
         .flag("--incident", placeholder("ID"))
         .switch("--test-backup")
         .flag("--verdict-out", placeholder("FILE"));
-    let report = files::read_text(path, MAX_REPORT_BYTES, hint)
-        .and_then(|text| parse_verdict(&text))
-        .with_context(|| format!("failed to read verdict `{file}`"))?;
 
-    Ok(SavedVerdict { file, report })
+    let mut verdicts = Vec::new();
+    for path in paths {
+        let file = path.display().to_string();
+        let reports = files::read_text(path, MAX_VERDICT_BYTES, hint.clone())
+            .and_then(|text| parse_verdicts(&text))
+            .with_context(|| format!("failed to read verdict `{file}`"))?;
+        verdicts.extend(reports.into_iter().map(|report| SavedVerdict {
+            file: file.clone(),
+            report,
+        }));
+    }
+
+    Ok(verdicts)
 }
 
 /// Sorts the flags of this run into three groups, so that a suggested command can repeat some

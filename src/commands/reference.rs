@@ -6,7 +6,8 @@ use super::CommandOutput;
 use crate::cli::{Cli, SchemaArg};
 use crate::model::config::Config;
 use crate::report::{
-    BackupVerificationReport, DiagnosisList, DiagnosisReport, StatusReport, VerdictReport,
+    BackupVerificationReport, DiagnosisList, DiagnosisReport, StatusReport, VerdictListReport,
+    VerdictReport,
 };
 
 pub(super) fn schema(document: SchemaArg) -> anyhow::Result<CommandOutput> {
@@ -17,6 +18,7 @@ pub(super) fn schema(document: SchemaArg) -> anyhow::Result<CommandOutput> {
         SchemaArg::DiagnosisList => schemars::schema_for!(DiagnosisList),
         SchemaArg::Status => schemars::schema_for!(StatusReport),
         SchemaArg::Verdict => schemars::schema_for!(VerdictReport),
+        SchemaArg::VerdictList => schemars::schema_for!(VerdictListReport),
     };
     Ok(CommandOutput::success(
         serde_json::to_string_pretty(&schema)? + "\n",

@@ -1,6 +1,7 @@
 //! `leeward verify`: checks that backups succeed after a merge. Also passes the verdict to the pull
 //! request and to the CI pipeline.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -15,13 +16,14 @@ use crate::git::Repository;
 use crate::integrity::Depth;
 use crate::kubernetes::ReadDetail;
 use crate::model::name::IncidentId;
-use crate::report::Report as _;
+use crate::report::{Report, VerdictReport};
 use crate::suggestion::Arguments;
 use crate::suggestion::Subcommand::Verify;
+use crate::verify::Outcome;
 use crate::workflow::comments::{PullSearch, ScopedReport};
 use crate::workflow::incidents::{ProposalQuery, branch_name};
 use crate::workflow::verify::{
-    BackupSelection, STEP_TIMEOUT, VerifyOutcome, VerifyRequest, verify_proposal,
+    BackupSelection, STEP_TIMEOUT, Verification, VerifyOutcome, VerifyRequest, verify_incident,
 };
 use crate::workflow::{BuildOptions, RepositoryOptions};
 
@@ -36,8 +38,17 @@ pub(super) fn run(
     now: Timestamp,
     on_progress: &dyn Fn(&str),
 ) -> anyhow::Result<CommandOutput> {
-    let result = verify_proposal(&to_request(args), now, on_progress)
-        .and_then(|outcome| publish(outcome, args, format));
+    let verification = verify_incident(&to_request(args), now, on_progress);
+    let result = verification.and_then(|verification| match &verification {
+        Verification::OneCluster(outcome) => {
+            let report = &outcome.report;
+            publish(outcome, report.verdict, &[report], args, format)
+        }
+        Verification::SeveralClusters(outcome) => {
+            let reports: Vec<&VerdictReport> = outcome.report.reports().collect();
+            publish(outcome, outcome.report.verdict, &reports, args, format)
+        }
+    });
     outputs::finish_step(&args.pipeline, &PIPELINE_OUTPUTS, result)
 }
 
@@ -123,65 +134,65 @@ fn rerun_flags(args: &VerifyArgs) -> Arguments {
         "--timeout",
         "--reconcile",
         "--pull-request",
-        "--forge",
     ])
 }
 
-/// Renders the report, collects the pipeline outputs, and posts the comment if it was requested.
-fn publish(outcome: VerifyOutcome, args: &VerifyArgs, format: Format) -> StepResult {
-    let VerifyOutcome {
-        report,
-        notes,
-        write_errors,
-    } = outcome;
+/// Renders the report, collects the pipeline outputs, and posts one comment for each of `clusters`
+/// if comments were requested.
+fn publish(
+    outcome: &VerifyOutcome<impl Report>,
+    verdict: Outcome,
+    clusters: &[&VerdictReport],
+    args: &VerifyArgs,
+    format: Format,
+) -> StepResult {
     let mut output = CommandOutput {
-        exit_code: report.verdict.exit_code(),
-        notes,
-        ..CommandOutput::from_report(&report, format)
+        exit_code: verdict.exit_code(),
+        notes: outcome.notes.clone(),
+        ..CommandOutput::from_report(&outcome.report, format)
     };
-    for error in &write_errors {
+    for error in &outcome.write_errors {
         output.add_failure(error);
     }
 
-    let backup_name = report
-        .backup
-        .as_ref()
-        .map(|backup| backup.name.clone())
-        .unwrap_or_default();
+    let backups = clusters.iter().filter_map(|report| report.backup.as_ref());
+    let backup_names: Vec<&str> = backups.map(|backup| backup.name.as_str()).collect();
     let mut step_outputs = StepOutputs {
         values: vec![
-            ("verdict", report.verdict.as_str().replace(' ', "-")),
-            ("backup", backup_name),
+            ("verdict", verdict.as_str().replace(' ', "-")),
+            ("backup", backup_names.join(",")),
         ],
-        summary: Some(report.markdown(usize::MAX)),
+        summary: Some(outcome.report.markdown(usize::MAX)),
         exit_1_meaning: Some("failed"),
         ..StepOutputs::default()
     };
 
-    // The pull request is usually merged by now. The marker that `propose` put into its description
-    // still identifies it.
-    let marker = Marker::new(&IncidentId::parse(&report.incident)?, report.stage);
-    let comment_step = CommentStep {
-        args: &args.comment,
-        timeout: FORGE_TIMEOUT,
-        kind: "verify",
-        branch: &branch_name(&report.incident, report.stage),
-        search: PullSearch::IncludeClosed {
-            base: &report.base,
-            marker: &marker,
-        },
-    };
-
     let repository = Repository::open(&args.proposal.repo)?;
-    comment_step.post_if_requested(
-        &repository,
-        &[ScopedReport {
-            scope: report.cluster.qualified_name(),
-            report: &report,
-        }],
-        &mut output,
-        &mut step_outputs,
-    );
+    // Clusters at different stages have different pull requests.
+    let mut by_branch: BTreeMap<String, Vec<ScopedReport<'_, VerdictReport>>> = BTreeMap::new();
+    for &report in clusters {
+        let scope = report.cluster.qualified_name();
+        let reports = by_branch.entry(branch_name(&report.incident, report.stage));
+        reports.or_default().push(ScopedReport { scope, report });
+    }
+
+    for (branch, reports) in &by_branch {
+        let report = reports[0].report;
+        // The pull request is usually merged by now. The marker that `propose` put into its
+        // description still identifies it.
+        let marker = Marker::new(&IncidentId::parse(&report.incident)?, report.stage);
+        let comment_step = CommentStep {
+            args: &args.comment,
+            timeout: FORGE_TIMEOUT,
+            kind: "verify",
+            branch,
+            search: PullSearch::IncludeClosed {
+                base: &report.base,
+                marker: &marker,
+            },
+        };
+        comment_step.post_if_requested(&repository, reports, &mut output, &mut step_outputs);
+    }
 
     Ok((output, step_outputs))
 }

@@ -191,6 +191,24 @@ impl Remote<'_> {
         Ok(listed.is_ok_and(|listed| listed.refs.contains(&(name, id))))
     }
 
+    /// Returns whether the remote's branch has commits that `commit` lacks. Returns `None` if the
+    /// remote is unreachable or has no such branch. Fetches nothing.
+    pub fn is_branch_ahead_of(
+        &self,
+        branch: &str,
+        commit: &Commit,
+    ) -> anyhow::Result<Option<bool>> {
+        let name = format!("refs/heads/{branch}");
+        let listed = RemoteError::catch(self.list(&self.name, std::slice::from_ref(&name)))?;
+        let mut refs = listed.iter().flat_map(|listed| &listed.refs);
+        let Some((_, tip)) = refs.find(|(listed, _)| *listed == name) else {
+            return Ok(None);
+        };
+
+        let has_tip = self.repository.has_ancestor_id(commit, &tip.to_string())?;
+        Ok(Some(!has_tip))
+    }
+
     /// Fetches a branch and the base (`None` for the default branch).
     ///
     /// # Errors

@@ -11,10 +11,12 @@ use serde_json::Value;
 use tempfile::NamedTempFile;
 
 use crate::failure::{external, refused};
+use crate::report::{Report as _, VerdictListReport, VerdictReport};
 use crate::suggestion::{Hint, placeholder};
 
-/// How much of an existing file is read to recognize earlier output.
-const MAX_INSPECTED_BYTES: u64 = 4 << 20;
+/// The size limit for a saved verdict, which takes about 4 KiB for each cluster. No more than this
+/// is read of an existing file to recognize earlier output.
+pub(crate) const MAX_VERDICT_BYTES: u64 = 32 << 20;
 
 #[derive(Debug, Clone, Copy)]
 pub(super) enum OutputKind {
@@ -40,9 +42,9 @@ impl OutputKind {
 
     fn matches_content(self, text: &str) -> bool {
         match self {
-            Self::Verdict => {
-                serde_json::from_str(text).is_ok_and(|value: Value| value["kind"] == "Verdict")
-            }
+            Self::Verdict => serde_json::from_str(text).is_ok_and(|value: Value| {
+                value["kind"] == VerdictReport::KIND || value["kind"] == VerdictListReport::KIND
+            }),
             Self::Restores => {
                 let header = text.lines().next().unwrap_or_default();
                 header.starts_with("# Restores of ") && header.contains("made by `leeward ")
@@ -145,7 +147,7 @@ fn ensure_replaceable(file: &Path, kind: OutputKind) -> anyhow::Result<()> {
 fn is_empty_or_earlier_output(file: &Path, kind: OutputKind) -> std::io::Result<bool> {
     let mut bytes = Vec::new();
     File::open(file)?
-        .take(MAX_INSPECTED_BYTES)
+        .take(MAX_VERDICT_BYTES)
         .read_to_end(&mut bytes)?;
     Ok(
         bytes.is_empty()

@@ -8,7 +8,9 @@ use std::time::Duration;
 use super::RepositoryOptions;
 use super::errors::to_external_failure;
 use super::forges::{connect, detect_project, pull_request_result};
-use super::incidents::{IncidentBranches, IncidentStages, branch_name, read_branches};
+use super::incidents::{
+    IncidentBranches, IncidentStages, branch_name, find_linked_ids, read_branches,
+};
 use crate::failure::{Failure, refused};
 use crate::forge::{self, Marker, PullRequestAction, PullRequestOutcome, PullRequestState};
 use crate::git::{Base, BranchDeletion, Remote, Repository};
@@ -49,10 +51,12 @@ pub(crate) fn withdraw(request: &WithdrawRequest) -> anyhow::Result<WithdrawOutc
     // An unreadable branch is no error here, because deleting it fails later and names the commit
     // that broke it.
     let branches = read_branches(&repository, &base, None)?;
-    let stages = IncidentStages::read(&repository, &base, &branches, request.incident.as_str())?;
+    let incident = select_incident(&repository, &base, &branches, request)?;
+    let stages = IncidentStages::read(&repository, &base, &branches, incident.as_str())?;
 
     Withdrawal {
         request,
+        incident,
         repository: &repository,
         remote,
         base,
@@ -60,6 +64,42 @@ pub(crate) fn withdraw(request: &WithdrawRequest) -> anyhow::Result<WithdrawOutc
         stages,
     }
     .run()
+}
+
+/// Returns the requested incident. If that has nothing to withdraw, returns the buffer or failover
+/// of the same outage that has.
+fn select_incident(
+    repository: &Repository,
+    base: &Base,
+    branches: &IncidentBranches,
+    request: &WithdrawRequest,
+) -> anyhow::Result<IncidentId> {
+    let has_proposal = |id: &str| {
+        Stage::ALL
+            .into_iter()
+            .filter(|stage| request.stage.is_none_or(|requested| requested == *stage))
+            .any(|stage| branches.open_tips.contains_key(&branch_name(id, stage)))
+    };
+    let requested = request.incident.as_str();
+    // An unreadable branch is not among the open ones, but it is what the user has to hear about.
+    if has_proposal(requested) || !branches.findings.is_empty() {
+        return Ok(request.incident.clone());
+    }
+
+    let mut linked = Vec::from_iter(find_linked_ids(repository, base, branches, requested)?);
+    linked.retain(|id| has_proposal(id));
+    match linked.as_slice() {
+        [] => Ok(request.incident.clone()),
+        [only] => Ok(IncidentId::parse(only)?),
+        [first, ..] => {
+            let message = format!(
+                "incident `{requested}` has several proposals, under the ids `{}`",
+                linked.join("`, `")
+            );
+            let withdraw = SuggestedCommand::leeward(Subcommand::Withdraw).operand(first);
+            Err(refused(message).hint(withdraw).into())
+        }
+    }
 }
 
 /// Fetches from the remote and returns it. Returns `None` for a repository without remotes.
@@ -85,6 +125,7 @@ fn fetch_remote<'a>(
 /// A request together with the state of Git before anything is deleted.
 struct Withdrawal<'a> {
     request: &'a WithdrawRequest,
+    incident: IncidentId,
     repository: &'a Repository,
     remote: Option<Remote<'a>>,
     base: Base,
@@ -95,7 +136,7 @@ struct Withdrawal<'a> {
 impl Withdrawal<'_> {
     fn run(&self) -> anyhow::Result<WithdrawOutcome> {
         let stage = self.select_stage()?;
-        let branch = branch_name(self.request.incident.as_str(), stage);
+        let branch = branch_name(self.incident.as_str(), stage);
         let deletion = self
             .repository
             .withdraw(&branch, &self.base.name, self.remote.as_ref())?;
@@ -133,7 +174,7 @@ impl Withdrawal<'_> {
         let needs_new_plan = stage == Stage::Protect && was_withdrawn && forge_failure.is_none();
 
         let report = WithdrawalReport {
-            incident: self.request.incident.to_string(),
+            incident: self.incident.to_string(),
             stage,
             branch,
             commit: deletion
@@ -185,7 +226,7 @@ impl Withdrawal<'_> {
                 first_unmerged.ok_or_else(|| self.already_merged_error(Stage::Cleanup))
             }
             (None, [.., latest]) => {
-                let message = format!("several stages of `{}` are proposed", self.request.incident);
+                let message = format!("several stages of `{}` are proposed", self.incident);
                 Err(refused(message).hint(Hint::flag("--stage", latest.as_str())))
             }
         }
@@ -195,7 +236,7 @@ impl Withdrawal<'_> {
         let message = format!(
             "stage {} of `{}` is merged into {}",
             stage.as_str(),
-            self.request.incident,
+            self.incident,
             self.base.name
         );
         let nothing_to_withdraw = || {
@@ -272,7 +313,7 @@ impl Withdrawal<'_> {
             Err(error) => return Err(error.into()),
         };
 
-        let marker = Marker::new(&self.request.incident, stage);
+        let marker = Marker::new(&self.incident, stage);
         let Some(result) =
             forge.close(branch, remote.short_branch_name(&self.base.name), &marker)?
         else {
@@ -304,7 +345,7 @@ impl Withdrawal<'_> {
     /// requested one.
     fn open_incident_ids(&self) -> Vec<String> {
         let mut ids: Vec<&str> = self.branches.open_incident_ids().into_iter().collect();
-        let most_similar = closest_name(self.request.incident.as_str(), ids.iter().copied());
+        let most_similar = closest_name(self.incident.as_str(), ids.iter().copied());
         // `false` sorts first, and the other ids keep their order.
         ids.sort_by_key(|id| Some(*id) != most_similar);
         ids.into_iter().map(str::to_owned).collect()
@@ -327,7 +368,7 @@ impl Withdrawal<'_> {
     }
 
     fn command_for_incident(&self, subcommand: Subcommand) -> SuggestedCommand {
-        SuggestedCommand::leeward(subcommand).flag("--incident", &self.request.incident)
+        SuggestedCommand::leeward(subcommand).flag("--incident", &self.incident)
     }
 }
 

@@ -1,21 +1,23 @@
-//! Finds a proposal, which is one stage of one incident for one cluster, and determines whether it
-//! is merged.
+//! Finds proposals and determines whether they are merged. A proposal is one stage of one incident
+//! for one cluster.
 //!
 //! A proposal adds or updates an overlay, the folder with the incident's patch, in the base branch.
 //! Merged files are not enough: the cluster's kustomization also has to include the overlay.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry as MapEntry;
 
 use super::files::{
     INCIDENT_FILE, ensure_readable, find_missing_include, read_stage, read_valid_incidents,
 };
 use super::history::OverlayHistory;
+use super::overlays::IncidentOverlays;
 use super::{IncidentBranches, ProposalQuery, branch_name, read_branches};
 use crate::failure::{Failure, refused, usage};
 use crate::git::{Base, ChangeStatus, Commit, Repository, Tree};
 use crate::kustomize::files::{Entry, Files as _};
-use crate::lifecycle::first_in_chain;
-use crate::model::incident::{FoundIncident, Incident, Stage};
+use crate::lifecycle::{BufferLinks, first_in_chain};
+use crate::model::incident::{FoundIncident, Incident, IncidentCluster, Stage};
 use crate::model::name::IncidentId;
 use crate::plan::repair_command;
 use crate::suggestion::{Subcommand, SuggestedCommand};
@@ -36,20 +38,41 @@ pub(crate) struct Proposal {
     /// The first incident in a chain of failovers. Its failback returns the backups to the original
     /// storage.
     pub(crate) first_incident_id: String,
+    /// The storages that this failback returns the backups to.
+    pub(crate) first_storages: Vec<String>,
     /// Tells backups of this version of the change from older ones.
     pub(crate) bounds: BackupBounds,
 }
 
-impl Proposal {
-    /// Finds the proposal that `query` describes. The kubeconfig `context` helps to select the
-    /// cluster.
+/// The clusters of an incident that a search covers.
+#[derive(Clone, Copy)]
+pub(crate) enum ClusterScope<'a> {
+    /// Those that match the query and the kubeconfig context.
+    Matching { context: Option<&'a str> },
+    /// Those that an earlier search found.
+    Exactly(&'a [IncidentCluster]),
+}
+
+/// The proposals of one incident.
+pub(crate) struct Proposals {
+    pub(crate) base: Base,
+    pub(crate) incident_id: String,
+    /// The selected clusters, sorted by name. Never empty.
+    pub(crate) selected: Vec<(IncidentCluster, anyhow::Result<Proposal>)>,
+    /// The incident files of the base that are in effect for the other clusters.
+    pub(crate) unselected: Vec<Incident>,
+}
+
+impl Proposals {
+    /// Finds the proposals that `query` describes. The id of a buffer and that of the failover after
+    /// it select the same ones.
     ///
     /// # Errors
-    /// Fails unless exactly one proposal matches.
+    /// Fails unless exactly one incident and at least one of its clusters match.
     pub(crate) fn find(
         repository: &Repository,
         query: &ProposalQuery,
-        context: Option<&str>,
+        scope: ClusterScope<'_>,
     ) -> anyhow::Result<Self> {
         if query.stage == Some(Stage::Cleanup) {
             let failure =
@@ -75,48 +98,63 @@ impl Proposal {
             ensure_readable(&tree, requested_id)?;
         }
 
-        let id = query.select_incident(repository, &base, &base_overlays, &branches)?;
-        // If the user named no incident, the files of the selected one have not been checked yet.
-        ensure_readable(&tree, Some(&id))?;
-
+        let links = BufferLinks::new(base_overlays.iter().map(|overlay| &overlay.incident));
+        let id = query.select_incident(repository, &base, &base_overlays, &links, &branches)?;
         let search = ProposalSearch {
             repository,
             base: &base,
+            tree: &tree,
+            base_overlays: &base_overlays,
+            links: &links,
             branches: &branches,
             query,
-            id: &id,
         };
-        let (overlay, stage) = search.select_overlay(&tree, &base_overlays, context)?;
-        let state = search.merge_state(&tree, &overlay, stage)?;
-
-        // These incidents currently send backups somewhere other than the original storage.
-        let mut redirecting_incidents: Vec<&Incident> =
-            base_overlays.iter().map(|other| &other.incident).collect();
-        redirecting_incidents.retain(|other| other.writes_to_target());
-
-        Ok(Self {
-            merge: ProposalMerge {
-                base: base.name.clone(),
-                branch: branch_name(&id, stage),
-                state,
-            },
-            bounds: find_backup_bounds(
-                repository,
-                &base.commit,
-                &overlay.folder,
-                &overlay.incident,
+        let named = search.read_overlays(&id)?;
+        let clusters = match scope {
+            ClusterScope::Matching { context } => query.select_clusters(
+                named.clusters(query.cluster.is_some()),
+                &read_committed_config(&tree)?.unwrap_or_default(),
+                context,
             )?,
-            target_storages: overlay.incident.destination_storages(),
-            original_storages: find_original_storages(&redirecting_incidents, &overlay.incident),
-            first_incident_id: first_in_chain(&overlay.incident, &redirecting_incidents)
-                .id
-                .clone(),
-            base,
-            overlay,
-            stage,
+            ClusterScope::Exactly(clusters) => clusters.iter().collect(),
+        };
+
+        let mut linked = BTreeMap::new();
+        let mut selected = Vec::new();
+        for &cluster in &clusters {
+            let resolved = named
+                .latest_record(cluster)
+                .map(|record| links.resolve(record, query.stage))
+                .filter(|resolved| resolved.id != id);
+            let proposal = match resolved {
+                None => search.find(&named, cluster),
+                Some(resolved) => {
+                    let overlays = match linked.entry(&resolved.id) {
+                        MapEntry::Occupied(entry) => entry.into_mut(),
+                        MapEntry::Vacant(entry) => {
+                            entry.insert(search.read_overlays(&resolved.id)?)
+                        }
+                    };
+                    search.find(overlays, &resolved.cluster)
+                }
+            };
+            selected.push((cluster.clone(), proposal));
+        }
+
+        let unselected = named
+            .merged_except(&clusters)
+            .map(|incident| links.resolve(incident, None).clone())
+            .collect();
+        Ok(Self {
+            base: base.clone(),
+            incident_id: id.clone(),
+            selected,
+            unselected,
         })
     }
+}
 
+impl Proposal {
     pub(crate) fn incident(&self) -> &Incident {
         &self.overlay.incident
     }
@@ -147,136 +185,71 @@ impl Proposal {
     }
 }
 
-/// The search for the cluster and the stage, once the incident is known.
-struct ProposalSearch<'a> {
+/// The state of Git that the proposals of all clusters are looked up in.
+struct ProposalSearch<'a, 'repo> {
     repository: &'a Repository,
     base: &'a Base,
+    tree: &'a Tree<'repo>,
+    base_overlays: &'a [FoundIncident],
+    links: &'a BufferLinks<'a>,
     branches: &'a IncidentBranches,
     query: &'a ProposalQuery,
-    id: &'a str,
 }
 
-/// The overlays, one per cluster, that were proposed for a stage.
-struct ProposedStage {
-    stage: Stage,
-    overlays: Vec<FoundIncident>,
-}
+impl ProposalSearch<'_, '_> {
+    fn read_overlays(&self, id: &str) -> anyhow::Result<IncidentOverlays> {
+        ensure_readable(self.tree, Some(id))?;
+        // A merged branch can hold an incident that was removed since, so it counts only if the
+        // user names the incident.
+        let reads_merged_branches = self.query.incident.is_some();
+        IncidentOverlays::read(
+            self.repository,
+            self.base,
+            self.base_overlays,
+            self.branches,
+            id,
+            reads_merged_branches,
+        )
+    }
 
-impl ProposalSearch<'_> {
-    /// Selects the cluster, then the stage, and returns the overlay that has this stage.
-    fn select_overlay(
+    fn find(
         &self,
-        base_tree: &Tree<'_>,
-        base_overlays: &[FoundIncident],
-        context: Option<&str>,
-    ) -> anyhow::Result<(FoundIncident, Stage)> {
-        let merged: Vec<&FoundIncident> = base_overlays
-            .iter()
-            .filter(|overlay| overlay.incident.id == self.id)
-            .collect();
-        let mut proposed = self.read_stages_from_branches()?;
-        if merged.is_empty() && proposed.is_empty() {
-            proposed.extend(self.read_stage_from_history()?);
-        }
-
-        let overlays = merged
-            .iter()
-            .copied()
-            .chain(proposed.iter().flat_map(|proposal| &proposal.overlays));
-        let clusters = overlays.map(|overlay| &overlay.incident.cluster).collect();
-        let cluster = self.query.select_cluster(
-            clusters,
-            &read_committed_config(base_tree)?.unwrap_or_default(),
-            context,
-        )?;
-        let is_for_cluster =
-            |overlay: &&FoundIncident| overlay.incident.cluster.to_selector() == cluster;
-
-        let in_base = merged.into_iter().find(is_for_cluster);
-        let merged_stage = in_base.map(|overlay| overlay.incident.stage);
-        let latest_proposed_stage = proposed.last().map(|proposal| proposal.stage);
-        let stage = self
-            .query
-            .stage
-            .or(merged_stage)
-            .or(latest_proposed_stage)
-            .unwrap_or(Stage::Protect);
-
-        let proposal = proposed.iter().find(|proposal| proposal.stage == stage);
-        let on_branch = proposal.and_then(|proposal| proposal.overlays.iter().find(is_for_cluster));
-        let is_stage_merged = merged_stage.is_some_and(|merged| merged.has_reached(stage));
-        let overlay = if is_stage_merged {
-            in_base
-        } else {
-            on_branch.or(in_base)
-        };
-
+        overlays: &IncidentOverlays,
+        cluster: &IncidentCluster,
+    ) -> anyhow::Result<Proposal> {
+        let id = overlays.id();
+        let (stage, overlay) = overlays.select(cluster, self.query.stage);
         let Some(overlay) = overlay else {
-            let message = format!("incident `{}` has no stage {}", self.id, stage.as_str());
+            let message = format!("incident `{id}` has no stage {}", stage.as_str());
             return Err(refused(message)
                 .hint(self.query.suggest(Subcommand::Status))
                 .into());
         };
-        Ok((overlay.clone(), stage))
+        let FoundIncident { folder, incident } = overlay;
+
+        // These incidents currently send backups somewhere other than the original storage.
+        let mut redirecting_incidents: Vec<&Incident> = self.links.of_cluster(incident).collect();
+        redirecting_incidents.retain(|other| other.writes_to_target());
+        let first = first_in_chain(incident, &redirecting_incidents);
+
+        Ok(Proposal {
+            merge: ProposalMerge {
+                base: self.base.name.clone(),
+                branch: branch_name(id, stage),
+                state: self.merge_state(overlay, stage)?,
+            },
+            bounds: find_backup_bounds(self.repository, &self.base.commit, folder, incident)?,
+            target_storages: incident.destination_storages(),
+            original_storages: find_original_storages(&redirecting_incidents),
+            first_incident_id: first.id.clone(),
+            first_storages: first.original_storages(),
+            base: self.base.clone(),
+            overlay: overlay.clone(),
+            stage,
+        })
     }
 
-    /// Returns the stages that have a branch, in chronological order.
-    fn read_stages_from_branches(&self) -> anyhow::Result<Vec<ProposedStage>> {
-        let mut proposed = Vec::new();
-
-        for stage in [Stage::Protect, Stage::Resume, Stage::Failback] {
-            let branch = branch_name(self.id, stage);
-            let mut tip = self.branches.open_tips.get(&branch);
-            // A merged branch can hold an incident that was removed since, so it counts only if the
-            // user names it.
-            if self.query.incident.is_some() {
-                tip = tip.or(self.branches.merged_tips.get(&branch));
-            }
-
-            if let Some(tip) = tip {
-                proposed.push(ProposedStage {
-                    stage,
-                    overlays: self.read_overlays(tip)?,
-                });
-            }
-        }
-
-        Ok(proposed)
-    }
-
-    /// Reads leeward's last commit for an incident whose files and branches are gone.
-    fn read_stage_from_history(&self) -> anyhow::Result<Option<ProposedStage>> {
-        let Some(commit) = self
-            .repository
-            .latest_incident_commit(&self.base.commit, self.id)?
-        else {
-            return Ok(None);
-        };
-
-        let overlays = self.read_overlays(&commit)?;
-        let latest = overlays
-            .iter()
-            .map(|overlay| overlay.incident.stage)
-            .max_by_key(|stage| stage.position());
-
-        Ok(Some(ProposedStage {
-            stage: latest.unwrap_or(Stage::Protect),
-            overlays,
-        }))
-    }
-
-    fn read_overlays(&self, commit: &Commit) -> anyhow::Result<Vec<FoundIncident>> {
-        let mut overlays = read_valid_incidents(&self.repository.tree(commit)?)?;
-        overlays.retain(|overlay| overlay.incident.id == self.id);
-        Ok(overlays)
-    }
-
-    fn merge_state(
-        &self,
-        base_tree: &Tree<'_>,
-        overlay: &FoundIncident,
-        stage: Stage,
-    ) -> anyhow::Result<MergedState> {
+    fn merge_state(&self, overlay: &FoundIncident, stage: Stage) -> anyhow::Result<MergedState> {
         let FoundIncident { folder, incident } = overlay;
         let history = OverlayHistory {
             repository: self.repository,
@@ -284,12 +257,15 @@ impl ProposalSearch<'_> {
             folder,
             incident,
         };
-        let open_tip = self.branches.open_tips.get(&branch_name(self.id, stage));
+        let open_tip = self
+            .branches
+            .open_tips
+            .get(&branch_name(&incident.id, stage));
         let short_id = |commit: &Commit| commit.short_id().to_owned();
 
         Ok(match (history.trace_stage(stage)?, open_tip) {
             (ChangeStatus::Merged { commit, merge }, _) => {
-                match find_missing_include(base_tree, overlay)? {
+                match find_missing_include(self.tree, overlay)? {
                     Some(kustomization) => {
                         let repair = self.query.repository.apply_to(repair_command(incident));
                         MergedState::Inactive {
@@ -325,12 +301,12 @@ impl ProposalSearch<'_> {
 
         refused(format!(
             "incident `{}` is at stage {current}, and {requested} is not proposed",
-            self.id
+            incident.id
         ))
         .hint(
             self.query
                 .suggest(Subcommand::Propose)
-                .flag("--incident", self.id)
+                .flag("--incident", &incident.id)
                 .flag("--stage", requested),
         )
     }
@@ -348,15 +324,9 @@ fn read_hydrator_source(tree: &Tree<'_>) -> anyhow::Result<Option<String>> {
 }
 
 /// Maps each storage that the cluster's backups were moved away from to the id of that incident.
-fn find_original_storages(
-    redirecting_incidents: &[&Incident],
-    incident: &Incident,
-) -> BTreeMap<String, String> {
+fn find_original_storages(redirecting_incidents: &[&Incident]) -> BTreeMap<String, String> {
     let mut storages = BTreeMap::new();
-    for other in redirecting_incidents
-        .iter()
-        .filter(|other| other.cluster.is_same_cluster(&incident.cluster))
-    {
+    for other in redirecting_incidents {
         for storage in other.original_storages() {
             storages.insert(storage, other.id.clone());
         }

@@ -1,11 +1,12 @@
-//! Selects one incident and one of its clusters. The user can leave out a name if there is only one
-//! candidate. Several candidates are an error: leeward does not guess.
+//! Selects one incident and its clusters. The user can leave out the incident if only one is open.
+//! An ambiguous name is an error: leeward does not guess.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::IncidentBranches;
 use crate::failure::{Failure, refused};
 use crate::git::{Base, Repository};
+use crate::lifecycle::BufferLinks;
 use crate::model::config::Config;
 use crate::model::incident::{FoundIncident, IncidentCluster, Stage};
 use crate::model::name::{closest_cluster_name, closest_name};
@@ -33,23 +34,30 @@ impl ProposalQuery {
     }
 
     /// Returns the id of the named incident, or else of the only one that is open and not
-    /// superseded by a later one. `merged` has the incidents of the base branch.
+    /// superseded by a later one. `merged` has the incidents of the base branch, and `links` theirs.
     pub(super) fn select_incident(
         &self,
         repository: &Repository,
         base: &Base,
         merged: &[FoundIncident],
+        links: &BufferLinks<'_>,
         branches: &IncidentBranches,
     ) -> anyhow::Result<String> {
-        let successors = find_successors(merged);
-        let merged_ids = merged.iter().map(|overlay| overlay.incident.id.as_str());
-        let proposed_ids = branches
-            .open
+        let successors = find_successors(merged, links);
+        let proposed = branches.open.iter().map(|(_, incident)| incident);
+        let open = merged
             .iter()
-            .map(|(_, incident)| incident.id.as_str());
-        let open_ids: BTreeSet<&str> = merged_ids
-            .chain(proposed_ids)
-            .filter(|id| !successors.contains_key(id))
+            .map(|overlay| &overlay.incident)
+            .chain(proposed);
+        let open = open.filter(|incident| !successors.contains_key(incident.id.as_str()));
+        // The id of a buffer also selects the failover after it.
+        let open_ids: BTreeSet<&str> = open
+            .clone()
+            .map(|incident| {
+                let buffer = links.buffer_before(incident);
+                let buffer = buffer.filter(|buffer| buffer.writes_to_target());
+                buffer.unwrap_or(incident).id.as_str()
+            })
             .collect();
 
         let Some(id) = self.incident.as_deref() else {
@@ -65,7 +73,7 @@ impl ProposalQuery {
         }
 
         // An incident that was removed can still be selected by name.
-        if open_ids.contains(id)
+        if open.clone().any(|incident| incident.id == id)
             || branches.used_ids.contains(id)
             || repository
                 .latest_incident_commit(&base.commit, id)?
@@ -121,16 +129,17 @@ impl ProposalQuery {
         )
     }
 
-    /// Returns the full name of the only matching cluster.
+    /// Returns the matching clusters, sorted by name. There is at least one, and exactly one if
+    /// `--cluster` is given.
     ///
     /// A cluster that `leeward.yaml` assigns to a kubeconfig context other than `context` is
     /// considered only if no other cluster matches.
-    pub(super) fn select_cluster(
+    pub(super) fn select_clusters<'a>(
         &self,
-        mut candidates: Vec<&IncidentCluster>,
+        mut candidates: Vec<&'a IncidentCluster>,
         config: &Config,
         context: Option<&str>,
-    ) -> Result<String, Failure> {
+    ) -> Result<Vec<&'a IncidentCluster>, Failure> {
         let matches_requested_name = |cluster: &&IncidentCluster| {
             self.cluster
                 .as_deref()
@@ -158,7 +167,7 @@ impl ProposalQuery {
         let listed = list_names(&names);
 
         let message = match (matching.as_slice(), &self.cluster) {
-            ([only], _) => return Ok(only.to_selector()),
+            ([_], _) | ([_, ..], None) => return Ok(matching),
             ([], None) => {
                 let history = SuggestedCommand::git("log")
                     .switch("--")
@@ -169,8 +178,10 @@ impl ProposalQuery {
                 "no cluster `{}` in the incident, only {listed}",
                 name.escape_debug()
             ),
-            _ => format!(
-                "the incident has several clusters, but only one can be verified at a time: {listed}"
+            (_, Some(name)) => format!(
+                "`{}` names several clusters of the incident: {}",
+                name.escape_debug(),
+                list_names(matching.iter().map(|cluster| cluster.to_selector()))
             ),
         };
 
@@ -184,16 +195,20 @@ impl ProposalQuery {
 
 /// Maps the id of each incident that is superseded in all of its clusters to the id of the later
 /// incident.
-fn find_successors(merged: &[FoundIncident]) -> BTreeMap<&str, &str> {
+fn find_successors<'a>(
+    merged: &'a [FoundIncident],
+    links: &BufferLinks<'a>,
+) -> BTreeMap<&'a str, &'a str> {
     let mut successors = BTreeMap::new();
     let mut still_current = BTreeSet::new();
 
     for FoundIncident { incident, .. } in merged {
-        if let Some(later) = merged
-            .iter()
-            .find(|other| other.incident.supersedes(incident))
+        let current = links.resolve(incident, None);
+        if let Some(later) = links
+            .of_cluster(current)
+            .find(|other| other.supersedes(current))
         {
-            successors.insert(incident.id.as_str(), later.incident.id.as_str());
+            successors.insert(incident.id.as_str(), later.id.as_str());
         } else {
             still_current.insert(incident.id.as_str());
         }

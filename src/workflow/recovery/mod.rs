@@ -64,6 +64,7 @@ use overlay::ineffective::IneffectiveOverlays;
 use overlay::prove_overlays;
 use plain_folder::cleanup::remove_created_kustomizations;
 use plain_folder::describe_conversions;
+use selection::buffer::{resolve_requested_incident, start_at_buffer};
 use selection::clusters::select_clusters;
 use selection::incident::resolve_incident;
 use selection::repair::narrow_to_repairable;
@@ -172,10 +173,11 @@ pub fn recover(
     let builder = request.build.create_builder();
     let mut state = BaseState::read(repository, &base, &tree, request, &builder)?;
 
+    state.requested = resolve_requested_incident(&state)?;
     let selection = narrow_to_repairable(&state, select_clusters(&state)?)?;
-    let selected = &selection.selected;
+    let selected = &start_at_buffer(&state, &selection.selected);
     state.target = choose_target(&state, selected, selection.question)?;
-    let incident = resolve_incident(&state, selected, now)?;
+    let incident = resolve_incident(&state, selected, &selection.selected, now)?;
 
     let ids: BTreeSet<ClusterId> = selected
         .iter()

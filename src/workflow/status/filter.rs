@@ -7,6 +7,7 @@ use super::StatusRequest;
 use super::built_roots::BuiltRoots;
 use crate::failure::{Failure, refused};
 use crate::git::{Base, Repository};
+use crate::lifecycle::BufferLinks;
 use crate::model::name::{closest_cluster_name, closest_name};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::incidents::IncidentRecord;
@@ -31,7 +32,9 @@ pub(super) fn retain_requested(
 
     if let Some(id) = &request.incident {
         ensure_incident_exists(records, id)?;
-        records.retain(|record| record.id == *id);
+        let links = BufferLinks::new(records.iter().filter_map(|record| record.incident.as_ref()));
+        let linked: BTreeSet<String> = links.linked_ids(id).into_iter().map(Into::into).collect();
+        records.retain(|record| record.id == *id || linked.contains(&record.id));
     }
 
     let mut failure = None;

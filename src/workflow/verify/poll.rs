@@ -61,6 +61,10 @@ pub(super) struct PollResult {
     pub(super) transient_error: Option<RequestError>,
     /// Whether the API server responded to any request.
     pub(super) has_response: bool,
+    /// Whether the rollout is waiting, although the controller may be ahead of the base.
+    pub(super) may_be_ahead_of_base: bool,
+    /// Whether the remote has confirmed that. Only a fetch can then end the wait.
+    pub(super) is_base_outdated: bool,
 }
 
 pub(super) struct Poll<'a> {
@@ -88,11 +92,15 @@ impl Poll<'_> {
             return Ok(result);
         }
 
-        let desired = &self.git.desired;
+        let desired = self.git.desired;
         let mut reader = PollReader::new(client, &desired.namespace);
         let live_cluster = controller::read_controller_and_cluster(&mut reader, desired);
         let applied_at =
             self.check_rollout(&reader, live_cluster.as_ref(), history, &mut result.verdict)?;
+
+        if result.verdict.outcome() == Outcome::Waiting {
+            result.may_be_ahead_of_base = !self.is_controller_within_base(&reader)?;
+        }
 
         let is_rolled_out = result.verdict.outcome() == Outcome::Passed;
         let has_requested_sync = !history.sync_notes.is_empty();
@@ -131,6 +139,19 @@ impl Poll<'_> {
         result.has_response = reader.has_response();
         result.watched = reader.watched;
         Ok(result)
+    }
+
+    /// Returns whether Flux or Argo CD reports only commits that the base contains.
+    fn is_controller_within_base(&self, reader: &PollReader<'_>) -> anyhow::Result<bool> {
+        let commits = verify::find_controller(&reader.cache, self.git.desired).commits();
+        for id in &commits {
+            let base = &self.git.proposal.base.commit;
+            if !self.git.repository.has_ancestor_id(base, id)? {
+                return Ok(false);
+            }
+        }
+
+        Ok(!commits.is_empty())
     }
 
     /// Checks that Flux or Argo CD has applied the change and that the live cluster has it. Returns

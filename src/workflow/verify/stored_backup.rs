@@ -77,7 +77,7 @@ impl StoredBackupCheck<'_> {
         backup: &BackupObject,
         checker: &mut BackupChecker,
     ) -> Restorability {
-        let desired = &self.git.desired;
+        let desired = self.git.desired;
         let cluster = ClusterStorages {
             client: self.client,
             namespace: &desired.namespace,

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 
 use super::poll::PollResult;
-use crate::kubernetes::KubeClient;
+use crate::kubernetes::{KubeClient, WatchedObject};
 use crate::redact;
 use crate::verify::{CheckName, Outcome};
 
@@ -28,6 +28,7 @@ const MIN_PAUSE: Duration = Duration::from_millis(250);
 /// How long to keep retrying an API server that has responded before.
 const MAX_API_OUTAGE: Duration = Duration::from_mins(3);
 
+#[derive(Clone)]
 pub(super) struct PollTimer {
     started: Instant,
     /// The wall-clock time at `started`.
@@ -67,21 +68,19 @@ impl PollTimer {
         self.timeout.saturating_sub(self.started.elapsed())
     }
 
-    /// Returns the pause before the next poll, or `None` if the verdict is final or the time is up.
-    pub(super) fn next_pause(
-        &mut self,
-        result: &PollResult,
-        is_fetching: bool,
-    ) -> Option<Duration> {
+    pub(super) fn record_poll(&mut self, result: &PollResult) {
         // An outage is measured from `last_contact`. A poll with transient errors can set that time
         // once, but never advances it, so that lasting errors end the wait.
         let is_first_response = result.has_response && self.last_contact.is_none();
         if result.transient_error.is_none() || is_first_response {
             self.last_contact = Some(Instant::now());
         }
+    }
 
+    /// Returns the pause before the next poll, or `None` if the time is up.
+    pub(super) fn next_pause(&mut self) -> Option<Duration> {
         let remaining = self.remaining();
-        if remaining.is_zero() || !self.can_verdict_change(result, is_fetching) {
+        if remaining.is_zero() {
             return None;
         }
 
@@ -90,7 +89,7 @@ impl PollTimer {
         Some(pause)
     }
 
-    fn can_verdict_change(&self, result: &PollResult, is_fetching: bool) -> bool {
+    pub(super) fn can_verdict_change(&self, result: &PollResult, is_fetching: bool) -> bool {
         let awaits_merge = result
             .verdict
             .check(CheckName::Merged)
@@ -99,7 +98,7 @@ impl PollTimer {
         match result.verdict.outcome() {
             Outcome::Failed | Outcome::Passed => false,
             // The merge of a pull request only becomes visible through `git fetch`.
-            Outcome::Waiting => is_fetching || !awaits_merge,
+            Outcome::Waiting => is_fetching || !(awaits_merge || result.is_base_outdated),
             // Retry after a transient error, unless the API server never responded or has been
             // failing for too long.
             Outcome::CannotTell => {
@@ -118,11 +117,11 @@ impl PollTimer {
 
 /// Waits until a watched object changes or the pause is over. Without permission to watch, it waits
 /// the whole pause.
-pub(super) fn wait_for_change(client: &KubeClient, result: &PollResult, pause: Duration) {
+pub(super) fn wait_for_change(client: &KubeClient, watched: &[WatchedObject], pause: Duration) {
     // Sleep for the minimum pause by watching nothing, then watch for the rest of the pause.
     let minimum = MIN_PAUSE.min(pause);
     client.wait_for_change(&[], minimum);
-    client.wait_for_change(&result.watched, pause.saturating_sub(minimum));
+    client.wait_for_change(watched, pause.saturating_sub(minimum));
 }
 
 /// Describes the first waiting check, or else the error that is being retried.

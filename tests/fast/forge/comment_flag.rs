@@ -242,6 +242,24 @@ fn commenting_fails_without_an_open_pull_request() {
 }
 
 #[test]
+fn verify_posts_one_comment_for_each_cluster() {
+    let repo = HostedRepo::new(ForgeKind::Gitea);
+    repo.leeward(&["propose", "--storage", "minio-a", "--to", "minio-b", "--pr"])
+        .success();
+    repo.local
+        .write("kubeconfig", &kubeconfig_for(closed_port(), "{}"));
+
+    for _ in 0..2 {
+        let run = repo.leeward(&["verify", "--kubeconfig", "kubeconfig", "--comment"]);
+        assert_eq!(run.code, FOUND, "{run:?}");
+
+        let [first, second] = repo.forge.state().comments.try_into().unwrap();
+        assert!(first.body.contains("pxc-a/cluster1"), "{}", first.body);
+        assert!(second.body.contains("pxc-b/cluster1"), "{}", second.body);
+    }
+}
+
+#[test]
 fn verify_keeps_its_verdict_in_one_comment() {
     for repo in HostedRepo::on_each_forge() {
         repo.propose(&[]).success();

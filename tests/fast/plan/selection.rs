@@ -337,3 +337,28 @@ fn another_clusters_target_with_the_same_name_does_not_decide_the_action() {
         assert_eq!(run.success().json()["action"], action);
     }
 }
+
+#[test]
+fn a_storage_name_with_an_endpoint_per_site_names_every_site() {
+    let sites = TwoSites::new("");
+    sites.unshare_base("us");
+    let manifest = sites.repo.read("us/db.yaml");
+    sites.repo.write(
+        "us/db.yaml",
+        &manifest.replace("127.0.0.1:1", "127.0.0.1:3"),
+    );
+    sites.repo.commit("Give one site its own server");
+    let endpoints =
+        "`127.0.0.1:1` in `eu:shop/db`; `127.0.0.1:3` in `us:shop/db`; a run handles one endpoint";
+
+    let missing = sites.repo.leeward(&["plan"]);
+    let expected = format!(
+        "error: `--storage` is missing: backups go to `old` ({endpoints})\n\
+         hint: leeward plan --storage old --cluster eu:shop/db\n"
+    );
+    assert_eq!(missing.stderr, expected);
+
+    let ambiguous = sites.repo.leeward(&["plan", "--storage", "old"]);
+    assert_eq!(ambiguous.code, REFUSED);
+    assert!(ambiguous.stderr.contains(endpoints), "{ambiguous:?}");
+}

@@ -94,6 +94,7 @@ fn schemas_match_their_snapshots_and_describe_every_field() {
         (&["schema", "diagnosis"], "diagnosis.schema.json"),
         (&["schema", "diagnosis-list"], "diagnosis-list.schema.json"),
         (&["schema", "verdict"], "verdict.schema.json"),
+        (&["schema", "verdict-list"], "verdict-list.schema.json"),
         (
             &["schema", "backup-verification"],
             "backup-verification.schema.json",

@@ -104,6 +104,18 @@ fn a_backup_on_a_volume_is_enough_for_a_failback_to_volumes() {
     incident
         .sites
         .propose_and_merge("--incident buffer --storage new --to disk --size 1Gi");
+    // Once the volumes are in the user's own manifest, they are where the backups belong.
+    let repo = &incident.sites.repo;
+    let cluster = json!({
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBCluster",
+        "metadata": {"name": "db", "namespace": "shop"},
+        "spec": {"crVersion": "1.20.0", "backup": incident.sites.build_spec("eu")},
+    });
+    repo.git(&["rm", "-q", "-r", "eu/recovery"]);
+    repo.write("eu/db.yaml", &serde_yaml::to_string(&cluster).unwrap());
+    repo.write("eu/kustomization.yaml", "resources:\n  - db.yaml\n");
+    repo.commit("Keep the volumes");
     let later = "propose --cluster eu:db --incident later --storage disk --to third --endpoint https://third.example --bucket b --region r --credentials-secret keys";
     incident.run(later).success();
     incident.sites.repo.fast_forward("leeward/later/protect");

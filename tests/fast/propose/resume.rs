@@ -407,11 +407,11 @@ fn refuses_invalid_verdict_files() {
         &format!("{context} `name`\ncaused by: {message}\n{hint}"),
     );
 
-    std::fs::write(repo.path().join("large"), vec![b' '; (4 << 20) + 1]).unwrap();
+    std::fs::write(repo.path().join("large"), vec![b' '; (32 << 20) + 1]).unwrap();
     repo.assert_refuses(
         &args_with_verdict("large"),
         REFUSED,
-        &format!("{context} `large`\ncaused by: it has more than 4 MiB\n{create_hint}"),
+        &format!("{context} `large`\ncaused by: it has more than 32 MiB\n{create_hint}"),
     );
 }
 

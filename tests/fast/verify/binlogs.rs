@@ -250,3 +250,26 @@ fn a_test_backup_with_a_gap_is_replaced_once() {
         assert_eq!(api.objects(BACKUP_RESOURCE).len(), 2);
     }
 }
+
+#[test]
+fn an_empty_binlog_folder_does_not_pass() {
+    let incident = StoredIncident::resumed();
+    incident.add_backup("recent", "10:58", &BackupFiles::new(100));
+
+    let check = incident.check("binlogs", &[]);
+
+    assert_eq!(
+        (check.outcome.as_str(), check.exit_code),
+        ("waiting", FOUND)
+    );
+}
+
+#[test]
+fn a_test_backup_is_taken_if_the_binlogs_begin_after_the_scheduled_backup() {
+    let (incident, _) = with_backup();
+    incident.add_binlog("10:40", "408-500");
+
+    let run = incident.verify(&["--test-backup"]);
+
+    assert_eq!(run.json()["backup"]["name"], "leeward-minio-a-1122-1");
+}

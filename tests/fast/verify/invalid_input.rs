@@ -61,15 +61,31 @@ fn an_unknown_or_ambiguous_selection_is_refused() {
 
     let cluster_ids = "`clusters/prod-a/pxc:pxc-a/cluster1`, `clusters/prod-b/pxc:pxc-b/cluster1`";
     let hint = "hint: --cluster clusters/prod-a/pxc:pxc-a/cluster1\n";
-    let several_clusters = format!(
-        "error: the incident has several clusters, but only one can be verified at a time: {cluster_ids}\n{hint}"
-    );
-    assert_refused(
-        &fixture,
-        &["--incident", "both-1122"],
-        REFUSED,
-        &several_clusters,
-    );
+    for (flag, value, problem) in [
+        (
+            "--cluster",
+            "cluster1",
+            "`cluster1` names several clusters of the incident",
+        ),
+        (
+            "--backup",
+            "b",
+            "the incident has several clusters, but `--backup` applies to only one",
+        ),
+        (
+            "--restore-manifest",
+            "../restore.yaml",
+            "the incident has several clusters, but `--restore-manifest` applies to only one",
+        ),
+    ] {
+        let expected = format!("error: {problem}: {cluster_ids}\n{hint}");
+        assert_refused(
+            &fixture,
+            &["--incident", "both-1122", flag, value],
+            REFUSED,
+            &expected,
+        );
+    }
 
     let unknown_cluster =
         format!("error: no cluster `cluster9` in the incident, only {cluster_ids}\n{hint}");

@@ -4,6 +4,8 @@
 //! The tests simulate Flux, Argo CD and the operator on a fake API server. `tests/real` uses the
 //! real programs.
 
+mod after_buffer;
+mod all_clusters;
 mod applied;
 mod backup_files;
 mod backup_validity;
@@ -21,5 +23,6 @@ mod rbac;
 mod reconcile;
 mod restore_manifests;
 mod saved_verdict;
+mod sites;
 mod stored_incident;
 mod test_backup;

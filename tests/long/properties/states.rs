@@ -339,7 +339,9 @@ fn suggested_commands(line: &str, run: &Run) -> Vec<String> {
 
     let lines = hint
         .into_iter()
-        .chain(next.filter(|line| line.starts_with("leeward ")));
+        .chain(next.filter(|line| line.starts_with("leeward ")))
+        // The simulation has no storage server on which a key could be revoked.
+        .filter(|line| !line.starts_with("leeward key "));
 
     // A hint is either a whole command or flags to add to the previous one.
     let to_command = |text: &str| {

@@ -73,6 +73,20 @@ impl From<RequestError> for Unchecked {
 }
 
 impl Restorability {
+    /// Removes the hints, which name the flags of the command that ran the check.
+    #[must_use]
+    pub fn without_hints(mut self) -> Self {
+        if let Completeness::NotChecked(unchecked) = &mut self.data {
+            unchecked.hint = None;
+        }
+        for binlogs in &mut self.binlogs {
+            if let Continuity::NotChecked(unchecked) = &mut binlogs.continuity {
+                unchecked.hint = None;
+            }
+        }
+        self
+    }
+
     pub fn is_complete(&self) -> bool {
         matches!(self.data, Completeness::Complete(_))
     }

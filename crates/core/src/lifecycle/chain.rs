@@ -1,9 +1,93 @@
-//! Decides which incident a failback applies to if a cluster has had several outages in a row.
+//! Decides which incident a command applies to if a cluster has had several incidents in a row.
 //!
-//! Such outages form a chain: each starts at the storage that the one before moved the backups to.
-//! The failback of an incident also ends the later ones of its chain.
+//! Such incidents form a chain: each starts at the storage that the one before moved the backups
+//! to. The failback of an incident also ends the later ones of its chain.
 
-use crate::model::incident::{Action, Incident};
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::model::cluster::ClusterId;
+use crate::model::incident::{Action, Incident, Stage};
+
+/// Links each buffer to the failover that moved its backups from the volumes to S3.
+///
+/// Git records the two as separate incidents. They handle one outage, so the id of either selects
+/// both.
+pub struct BufferLinks<'a> {
+    by_cluster: BTreeMap<ClusterId, Vec<&'a Incident>>,
+}
+
+impl<'a> BufferLinks<'a> {
+    pub fn new(incidents: impl IntoIterator<Item = &'a Incident>) -> Self {
+        let mut by_cluster: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for incident in incidents {
+            let key = incident.cluster.group_key();
+            by_cluster.entry(key).or_default().push(incident);
+        }
+        Self { by_cluster }
+    }
+
+    /// Returns the incident that handles `stage` when the user names `named`. `None` stands for the
+    /// stage in effect. The links have to come from the incidents of the base branch.
+    ///
+    /// The failover has the settings in effect, so it handles every stage but the failback. That
+    /// belongs to the buffer, which records the original storage. A merged failback removes the
+    /// failover, and `named` may be the record from before that.
+    pub fn resolve(&self, named: &'a Incident, stage: Option<Stage>) -> &'a Incident {
+        let is_failback = stage == Some(Stage::Failback);
+        if let Some(buffer) = self.buffer_before(named) {
+            let is_removed = self.of_cluster(named).all(|other| other.id != named.id);
+            let applies = if buffer.writes_to_target() {
+                is_failback
+            } else {
+                is_removed && !matches!(stage, Some(Stage::Protect | Stage::Resume))
+            };
+            return if applies { buffer } else { named };
+        }
+
+        self.failover_after(named)
+            .filter(|_| named.writes_to_target() && !is_failback)
+            .unwrap_or(named)
+    }
+
+    /// Returns the buffer whose backups `failover` moved to S3.
+    pub fn buffer_before(&self, failover: &Incident) -> Option<&'a Incident> {
+        self.of_cluster(failover)
+            .filter(|buffer| leaves_buffer(failover, buffer))
+            .max_by_key(|buffer| &buffer.opened_at)
+    }
+
+    /// Returns the failover that moved the backups of `buffer` to S3.
+    pub fn failover_after(&self, buffer: &Incident) -> Option<&'a Incident> {
+        self.of_cluster(buffer)
+            .filter(|failover| leaves_buffer(failover, buffer))
+            .max_by_key(|failover| &failover.opened_at)
+    }
+
+    /// Returns the ids of the incidents that are linked to the incident `id` in any cluster.
+    pub fn linked_ids(&self, id: &str) -> BTreeSet<&'a str> {
+        let incidents = self.by_cluster.values().flatten();
+        incidents
+            .filter(|incident| incident.id == id)
+            .filter_map(|named| self.buffer_before(named).or(self.failover_after(named)))
+            .map(|linked| linked.id.as_str())
+            .collect()
+    }
+
+    /// Returns the incidents of the cluster that `incident` belongs to.
+    pub fn of_cluster(&self, incident: &Incident) -> impl Iterator<Item = &'a Incident> {
+        let group = self.by_cluster.get(&incident.cluster.group_key());
+        let incidents = group.into_iter().flatten().copied();
+        incidents.filter(|other| other.cluster.is_same_cluster(&incident.cluster))
+    }
+}
+
+fn leaves_buffer(failover: &Incident, buffer: &Incident) -> bool {
+    failover.action == Action::Failover
+        && failover.writes_to_target()
+        && buffer.action == Action::Buffer
+        && buffer.opened_at < failover.opened_at
+        && failover.affects_target_of(buffer)
+}
 
 /// Returns the incident whose failback brings the backups home: the first of the chain.
 /// `merged` are the incidents of the base branch.

@@ -17,7 +17,7 @@ mod state;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use chain::{first_in_chain, incident_to_undo, shared_incident_to_undo};
+pub use chain::{BufferLinks, first_in_chain, incident_to_undo, shared_incident_to_undo};
 pub use cleanup::{CleanupFacts, StepBeforeCleanup, step_before_cleanup};
 pub use state::{IncidentState, StageNumber};
 

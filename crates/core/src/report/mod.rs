@@ -58,7 +58,10 @@ pub use status::{
     PullRequestStatus, StatusReport,
 };
 pub use styled::{Style, StyledText};
-pub use verdict::{CheckedBackup, VerdictReport, VerifiedCluster, parse_verdict};
+pub use verdict::{
+    CheckedBackup, ClusterVerdict, LaterCommand, NextAdvice, VerdictListReport, VerdictReport,
+    VerifiedCluster, parse_verdict, parse_verdicts,
+};
 pub use withdrawal::{RemoteRemoval, Removal, WithdrawalReport};
 
 use serde::Serialize;

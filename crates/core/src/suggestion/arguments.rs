@@ -131,6 +131,16 @@ impl Arguments {
         self
     }
 
+    /// Keeps only the flags with these names.
+    pub fn only(mut self, names: &[&str]) -> Self {
+        self.0.retain(|argument| {
+            argument
+                .flag_name()
+                .is_some_and(|name| names.contains(&name))
+        });
+        self
+    }
+
     pub fn flag_names(&self) -> impl Iterator<Item = &str> {
         self.0.iter().filter_map(Argument::flag_name)
     }

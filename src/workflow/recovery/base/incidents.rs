@@ -11,12 +11,11 @@ use super::BaseState;
 use super::misplaced_overlay::describe_misplaced;
 use crate::discovery::{IncidentFile, Root};
 use crate::failure::{Failure, refused};
-use crate::lifecycle::has_resume_stage;
+use crate::lifecycle::{BufferLinks, has_resume_stage};
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::path::RepoPath;
-use crate::workflow::recovery::request::IncidentOptions;
 
 /// Returns the incidents in leeward's folders, and findings about files that only look like
 /// incidents.
@@ -79,7 +78,7 @@ impl BaseState<'_> {
     /// Returns the refusal for a merged incident whose root does not build, or no longer has the
     /// recorded cluster.
     pub(crate) fn missing_cluster_error(&self) -> Option<Failure> {
-        let requested_id = self.request.incident.id.as_ref();
+        let requested_id = self.requested.id.as_ref();
         let mut overlays = self
             .incidents
             .iter()
@@ -133,8 +132,8 @@ impl BaseState<'_> {
     /// Returns the open incidents that the request could refer to. Without an id, the stages after
     /// protect consider only merged incidents.
     pub(crate) fn candidate_incidents(&self) -> Vec<&Incident> {
-        let IncidentOptions { id, stage, .. } = &self.request.incident;
-        if let Some(id) = id {
+        let stage = self.request.incident.stage;
+        if let Some(id) = &self.requested.id {
             return self
                 .known_incidents()
                 .filter(|incident| incident.id == *id)
@@ -162,7 +161,13 @@ impl BaseState<'_> {
                     waiting
                 }
             }
-            Stage::Failback | Stage::Cleanup => self.incidents_in_base().collect(),
+            Stage::Failback | Stage::Cleanup => {
+                // Of a buffer and the failover after it, only one handles the stage.
+                let links = BufferLinks::new(self.incidents_in_base());
+                self.incidents_in_base()
+                    .filter(|incident| links.resolve(incident, Some(stage)).id == incident.id)
+                    .collect()
+            }
         }
     }
 }

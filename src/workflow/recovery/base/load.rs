@@ -18,6 +18,7 @@ use crate::workflow::recovery::changes::FileChanges;
 use crate::workflow::recovery::config::load_config;
 use crate::workflow::recovery::parallel::map_in_parallel;
 use crate::workflow::recovery::request::RecoveryRequest;
+use crate::workflow::recovery::selection::buffer::RequestedIncident;
 
 impl<'a> BaseState<'a> {
     /// Discovers and builds the roots of the base.
@@ -71,6 +72,7 @@ impl<'a> BaseState<'a> {
             has_all_roots: named.is_none(),
             incidents,
             branches: read_branches(repository, base, request.incident.id.as_deref())?,
+            requested: RequestedIncident::default(),
             target: request.target.name.clone(),
             findings: findings
                 .into_iter()

@@ -21,6 +21,7 @@ use anyhow::Context as _;
 
 use super::changes::FileChanges;
 use super::request::RecoveryRequest;
+use super::selection::buffer::RequestedIncident;
 use crate::builder::{BuildOutput, Builder};
 use crate::discovery::{self, Inventory, Root};
 use crate::failure::Failure;
@@ -72,6 +73,8 @@ pub(crate) struct BaseState<'a> {
     pub incidents: Vec<FoundIncident>,
     /// The proposals on leeward's branches.
     pub branches: IncidentBranches,
+    /// The incident that the request names.
+    pub requested: RequestedIncident,
     /// The name of the target (the new destination of backups), as requested or inferred.
     pub target: Option<String>,
     /// The findings of discovery.

@@ -108,7 +108,13 @@ fn find_requirement<'a>(
         &overlay.incident,
     )?;
 
+    let mut later_incidents = state.incidents_of(id);
+    later_incidents.retain(|other| {
+        incident.stage == Stage::Failback && other.incident.opened_at > overlay.incident.opened_at
+    });
+
     Ok(Some(BackupRequirement {
+        later_incidents,
         stage: incident.stage,
         repository: state.repository,
         base: state.base,

@@ -32,6 +32,9 @@ pub(crate) struct BackupRequirement<'a> {
     pub(crate) base: &'a Base,
     /// The incident as the base has it.
     pub(crate) merged_incident: &'a FoundIncident,
+    /// For a failback, the cluster's later incidents. `verify` reports on the latest one, even for
+    /// a backup on the original storage.
+    pub(crate) later_incidents: Vec<&'a FoundIncident>,
     /// The cluster as the base has it.
     pub(crate) cluster: &'a Cluster,
     pub(crate) bounds: BackupBounds,
@@ -109,9 +112,17 @@ impl BackupRequirement<'_> {
         })
     }
 
+    /// Returns the overlay that `verdict` has to match.
+    fn verified_overlay(&self, verdict: &VerdictReport) -> &FoundIncident {
+        let mut later = self.later_incidents.iter().copied();
+        later
+            .find(|overlay| overlay.incident.id == verdict.incident)
+            .unwrap_or(self.merged_incident)
+    }
+
     /// Rejects a verdict for another incident or stage, or with an impossible date.
     fn find_identity_mismatch(&self, verdict: &VerdictReport) -> Option<String> {
-        let incident = self.incident();
+        let incident = &self.verified_overlay(verdict).incident;
         if verdict.incident != incident.id || verdict.opened_at != incident.opened_at {
             let id = sanitize_line(&verdict.incident);
             let opened_at = sanitize_line(&verdict.opened_at);
@@ -150,6 +161,9 @@ impl BackupRequirement<'_> {
     /// Rejects a verdict from before the overlay's storages or keys changed. For a verdict without
     /// a digest, the digest is computed from its commit.
     fn find_change_mismatch(&self, verdict: &VerdictReport) -> anyhow::Result<Option<String>> {
+        let FoundIncident { folder, incident } = self.verified_overlay(verdict);
+        let digest_at =
+            |commit| overlay_digest(&self.repository.tree(commit)?, folder, incident.action);
         let commit = sanitize_line(&verdict.commit);
         let local_commit = self.repository.commit_by_id(&verdict.commit);
         let short_id = local_commit
@@ -168,16 +182,12 @@ impl BackupRequirement<'_> {
                     self.base.name
                 )));
             }
-            (None, Some(commit)) => overlay_digest(
-                &self.repository.tree(commit)?,
-                &self.merged_incident.folder,
-                self.incident().action,
-            )?,
+            (None, Some(commit)) => digest_at(commit)?,
         };
 
         let message =
             format!("is for commit `{short_id}`: the storages or their keys changed since then");
-        Ok((digest != self.bounds.change_digest).then_some(message))
+        Ok((digest != digest_at(&self.base.commit)?).then_some(message))
     }
 
     /// Checks the Backup called `confirmed_backup`, or else the newest valid one.

@@ -171,7 +171,8 @@ impl StorageReader<'_> {
         subject.binlogs.backup_taken_at = live_time.or(recorded_time);
 
         // A defect counts wherever it was found: `verify --deep` sees more than a quick check.
-        let recorded = verdict.and_then(|verdict| verdict.restorability.clone());
+        let recorded =
+            verdict.and_then(|verdict| Some(verdict.restorability.clone()?.without_hints()));
         let results = live_backup.and_then(check).into_iter().chain(recorded);
         let worst_result = results
             .min_by_key(|result| (!result.needs_replacement(), result.unchecked().is_some()));

@@ -67,6 +67,7 @@ pub(crate) fn select_clusters(state: &BaseState) -> anyhow::Result<ClusterSelect
     let (outage, question) = match options
         .storage
         .as_ref()
+        .or(state.requested.storage.as_ref())
         .map(|name| resolve_storage_name(state, name))
     {
         // The planner reports any named cluster that lacks this storage.
@@ -178,11 +179,14 @@ fn find_named_clusters<'a>(state: &'a BaseState) -> Result<Option<Vec<&'a Cluste
         incident.id.is_some() || (incident.stage != Stage::Protect && options.storage.is_none());
     let extends_incident = options.all && options.storage.is_some();
     if named.is_empty() && selects_by_incident && !extends_incident {
-        let incident_clusters: BTreeSet<&ClusterId> = state
-            .candidate_incidents()
-            .into_iter()
-            .filter_map(|incident| Some(&state.find_cluster(incident)?.id))
-            .collect();
+        let incident_clusters: BTreeSet<&ClusterId> = match &state.requested.clusters {
+            Some(clusters) => clusters.iter().collect(),
+            None => state
+                .candidate_incidents()
+                .into_iter()
+                .filter_map(|incident| Some(&state.find_cluster(incident)?.id))
+                .collect(),
+        };
         named = state
             .clusters
             .iter()

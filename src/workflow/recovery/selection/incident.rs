@@ -48,9 +48,13 @@ pub(crate) struct ResolvedIncident {
 }
 
 /// Finds the open incident that this run continues, or starts a new one. `selected` is never empty.
+///
+/// `requested` has the same clusters with the storages that the request named. They differ if the
+/// run starts at a buffer.
 pub(crate) fn resolve_incident(
     state: &BaseState,
     selected: &[SelectedCluster],
+    requested: &[SelectedCluster],
     now: Timestamp,
 ) -> anyhow::Result<ResolvedIncident> {
     let branches = &state.branches;
@@ -74,7 +78,7 @@ pub(crate) fn resolve_incident(
     let is_candidate = |incident: &&Incident| {
         may_be_same_failure(incident, &failed_storages) && !is_over(incident)
     };
-    let continued = match &state.request.incident.id {
+    let continued = match &state.requested.id {
         Some(id) => open_incidents.iter().find(|incident| incident.id == *id),
         None if action == Action::Repair => find_open_repair(
             state,
@@ -89,8 +93,7 @@ pub(crate) fn resolve_incident(
         ),
     };
     let requested_id = state
-        .request
-        .incident
+        .requested
         .id
         .as_deref()
         .map(IncidentId::parse)
@@ -123,7 +126,7 @@ pub(crate) fn resolve_incident(
     let diagnosis = state.request.diagnosis.as_ref();
     findings.extend(diagnosis.and_then(|diagnosis| diagnosis.check_action(action, &settings)));
     if let Some(foreign) =
-        diagnosis.and_then(|diagnosis| check_diagnosis_subject(diagnosis, state, selected))
+        diagnosis.and_then(|diagnosis| check_diagnosis_subject(diagnosis, state, requested))
     {
         // The value for another storage would break this one.
         if state.request.repair.diagnosed.is_some() {
@@ -335,9 +338,8 @@ fn describe_open_incidents(
 
 /// Returns the requested action, or else that of the open incident.
 pub(crate) fn known_action(state: &BaseState, selected: &[SelectedCluster]) -> Option<Action> {
-    let IncidentOptions {
-        action, id, stage, ..
-    } = &state.request.incident;
+    let IncidentOptions { action, stage, .. } = &state.request.incident;
+    let id = &state.requested.id;
     // Without `--incident`, stage protect may open a new incident, so it inherits no action.
     let is_later_stage = *stage != Stage::Protect;
     let is_candidate = |incident: &&Incident| {

@@ -1,5 +1,6 @@
 //! Completes a request: decides on the clusters, the failed storage, the target and the incident.
 
+pub(super) mod buffer;
 pub(super) mod clusters;
 pub(super) mod diagnosis;
 pub(super) mod incident;

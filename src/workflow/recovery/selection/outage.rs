@@ -12,9 +12,9 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::Stage;
 use crate::model::name::closest_name;
 use crate::plan::storage_endpoint;
+use crate::report::abbreviate_list;
 use crate::suggestion::{ArgumentValue, Arguments, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::base::BaseState;
-use crate::workflow::recovery::request::IncidentOptions;
 
 /// The storage that failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,35 +38,35 @@ struct EndpointUsage {
 impl Outage {
     /// Looks up a storage by name. It has to have the same endpoint in all clusters.
     pub(crate) fn from_name(state: &BaseState, storage: &str) -> Result<Self, Failure> {
-        let mut endpoints: Vec<String> = state
-            .clusters
-            .iter()
-            .filter_map(|cluster| storage_endpoint(cluster, storage))
-            .collect();
-        endpoints.sort();
-        endpoints.dedup();
-
-        match endpoints.as_slice() {
-            [endpoint] => Ok(Self {
-                storage: storage.to_owned(),
-                endpoint: Some(endpoint.clone()),
-            }),
-            [] => Err(unknown_storage_error(state, storage)),
-            several => {
-                let message = format!(
-                    "storage `{storage}` has different endpoints in different clusters: `{}`",
-                    several.join("`, `")
-                );
-                let has_storage = |cluster: &&Cluster| storage_endpoint(cluster, storage).is_some();
-                let example = state
-                    .clusters
-                    .iter()
-                    .find(has_storage)
-                    .map(|cluster| cluster.id.to_string());
-
-                Err(refused(message).hint(Hint::flag("--cluster", example.unwrap_or_default())))
+        let mut by_endpoint: BTreeMap<String, Vec<&ClusterId>> = BTreeMap::new();
+        for cluster in &state.clusters {
+            if let Some(endpoint) = storage_endpoint(cluster, storage) {
+                by_endpoint.entry(endpoint).or_default().push(&cluster.id);
             }
         }
+
+        let Some((first_endpoint, first_clusters)) = by_endpoint.first_key_value() else {
+            return Err(unknown_storage_error(state, storage));
+        };
+        if by_endpoint.len() == 1 {
+            return Ok(Self {
+                storage: storage.to_owned(),
+                endpoint: Some(first_endpoint.clone()),
+            });
+        }
+
+        let groups: Vec<String> = by_endpoint
+            .iter()
+            .map(|(endpoint, ids)| {
+                format!("`{endpoint}` in {}", list_clusters(ids.iter().copied()))
+            })
+            .collect();
+        let message = format!(
+            "storage `{storage}` has different endpoints in different clusters: {}; \
+             a run handles one endpoint, and the hint selects the first",
+            groups.join("; ")
+        );
+        Err(refused(message).hint(cluster_flags(first_clusters.iter().copied())))
     }
 
     /// Infers the failed storage. If that is ambiguous, returns the most used one and a question
@@ -91,8 +91,7 @@ impl Outage {
         {
             usages.retain(|usage| usage.has_binlogs);
         }
-        let outages: Vec<Self> = usages.iter().map(EndpointUsage::to_outage).collect();
-        let Some(busiest) = outages.first() else {
+        let Some(busiest) = usages.first() else {
             let name = clusters
                 .first()
                 .map(|cluster| cluster.id.namespaced_name())
@@ -105,18 +104,9 @@ impl Outage {
             ));
         };
 
-        let names: Vec<&str> = outages
-            .iter()
-            .map(|outage| outage.storage.as_str())
-            .collect();
-        let question = (outages.len() > 1).then(|| Question {
-            option: MissingOption::Storage,
-            answers: usages.iter().map(EndpointUsage::to_answer).collect(),
-            reason: format!("backups go to `{}`", names.join("`, `")),
-            example: Arguments::new().flag("--storage", &busiest.storage),
-        });
+        let question = (usages.len() > 1).then(|| storage_question(&usages));
 
-        Ok((busiest.clone(), question))
+        Ok((busiest.to_outage(), question))
     }
 
     /// Returns this cluster's name for the failed storage, or `None` if the outage has no endpoint
@@ -146,7 +136,7 @@ impl Outage {
         }
 
         // A merged incident may already have moved the backups away from the endpoint.
-        let requested_id = state.request.incident.id.as_deref();
+        let requested_id = state.requested.id.as_deref();
         let incident = state
             .incidents_of(&cluster.id)
             .into_iter()
@@ -173,14 +163,69 @@ impl EndpointUsage {
         }
     }
 
-    fn to_answer(&self) -> PossibleAnswer {
+    fn describe(&self) -> String {
         let count = self.clusters.len();
         let plural = if count == 1 { "" } else { "s" };
-        PossibleAnswer {
-            value: self.to_outage().storage,
-            description: format!("{}, {count} cluster{plural}", self.endpoint),
+        format!("{}, {count} cluster{plural}", self.endpoint)
+    }
+}
+
+/// Asks which of several endpoints failed. Sites can use one storage name for different endpoints,
+/// and the example then selects the clusters of the first.
+fn storage_question(usages: &[EndpointUsage]) -> Question {
+    let mut by_name: Vec<(String, Vec<&EndpointUsage>)> = Vec::new();
+    for usage in usages {
+        let name = usage.to_outage().storage;
+        match by_name.iter_mut().find(|(other, _)| *other == name) {
+            Some((_, group)) => group.push(usage),
+            None => by_name.push((name, vec![usage])),
         }
     }
+
+    let describe_name = |(name, group): &(String, Vec<&EndpointUsage>)| {
+        if group.len() == 1 {
+            return format!("`{name}`");
+        }
+        let endpoints: Vec<String> = group
+            .iter()
+            .map(|usage| format!("`{}` in {}", usage.endpoint, list_clusters(&usage.clusters)))
+            .collect();
+        format!(
+            "`{name}` ({}; a run handles one endpoint)",
+            endpoints.join("; ")
+        )
+    };
+    let names: Vec<String> = by_name.iter().map(describe_name).collect();
+
+    let (busiest_name, busiest_group) = &by_name[0];
+    let mut example = Arguments::new().flag("--storage", busiest_name);
+    if let [first, _, ..] = busiest_group.as_slice() {
+        example = example.append(&cluster_flags(&first.clusters));
+    }
+
+    let to_answer = |(name, group): (String, Vec<&EndpointUsage>)| {
+        let descriptions: Vec<String> = group.iter().map(|usage| usage.describe()).collect();
+        PossibleAnswer {
+            value: name,
+            description: descriptions.join("; "),
+        }
+    };
+    Question {
+        option: MissingOption::Storage,
+        answers: by_name.into_iter().map(to_answer).collect(),
+        reason: format!("backups go to {}", names.join(", ")),
+        example,
+    }
+}
+
+fn list_clusters<'a>(ids: impl IntoIterator<Item = &'a ClusterId>) -> String {
+    let names: Vec<String> = ids.into_iter().map(|id| format!("`{id}`")).collect();
+    abbreviate_list(&names)
+}
+
+fn cluster_flags<'a>(ids: impl IntoIterator<Item = &'a ClusterId>) -> Arguments {
+    ids.into_iter()
+        .fold(Arguments::new(), |flags, id| flags.flag("--cluster", id))
 }
 
 /// Returns the outage that the clusters' open incidents record, or `None` if there are none or they
@@ -189,9 +234,9 @@ fn outage_of_open_incident(
     state: &BaseState,
     clusters: &[&Cluster],
 ) -> Result<Option<Outage>, Failure> {
-    let IncidentOptions { id, action, .. } = &state.request.incident;
+    let action = state.request.incident.action;
     // An incident that the user names matches whatever its action is.
-    let expected_action = if id.is_some() {
+    let expected_action = if state.requested.id.is_some() {
         None
     } else {
         action.or_else(|| target_action(state, clusters.first()?))

@@ -93,7 +93,7 @@ fn target_of_open_incident(
     action: Option<Action>,
     failed_endpoint: &str,
 ) -> Option<String> {
-    let requested_id = state.request.incident.id.as_deref();
+    let requested_id = state.requested.id.as_deref();
     let is_continued = |incident: &&Incident| {
         let is_same_outage = match requested_id {
             Some(id) => incident.id == id,

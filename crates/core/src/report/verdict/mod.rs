@@ -1,10 +1,12 @@
 //! The report of `leeward verify`. `propose --verdict FILE` reads its JSON form as evidence that
 //! backups work, which the next stage of the incident requires.
 
+mod list;
 mod text;
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::{Report, StyledText, json, next_step};
@@ -15,6 +17,7 @@ use crate::model::name::parse_object_name;
 use crate::redact::{self, redact_lines};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::verify::{Check, Outcome, Verdict};
+pub use list::{ClusterVerdict, VerdictListReport};
 
 /// The result of `leeward verify` for one cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -61,6 +64,27 @@ pub struct VerdictReport {
     )]
     #[schemars(with = "next_step::Next")]
     pub next: Option<Hint>,
+    /// What to know about the next command; absent if it needs no explanation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_advice: Option<NextAdvice>,
+}
+
+/// The explanation of a next command.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct NextAdvice {
+    /// Why the command is needed, or what has to be true before it can succeed.
+    pub reason: String,
+    /// A command for later; null if there is none.
+    pub later: Option<LaterCommand>,
+}
+
+/// A command that follows the next one, or replaces it in another situation.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct LaterCommand {
+    /// When to run it.
+    pub when: String,
+    /// The command, as one line for a shell.
+    pub command: Hint,
 }
 
 /// The cluster of a verdict.
@@ -78,7 +102,12 @@ pub struct VerifiedCluster {
 impl VerifiedCluster {
     /// Returns `ROOT:NAMESPACE/NAME`.
     pub fn qualified_name(&self) -> String {
-        format!("{}:{}/{}", self.root, self.namespace, self.name)
+        let root = if self.root.is_empty() {
+            "."
+        } else {
+            &self.root
+        };
+        format!("{root}:{}/{}", self.namespace, self.name)
     }
 }
 
@@ -144,58 +173,86 @@ impl Report for VerdictReport {
     }
 }
 
-/// A verdict as it is saved.
+/// The fields that every saved report has.
 #[derive(Deserialize)]
-struct VerdictDocument {
+struct DocumentHeader {
     version: u32,
     kind: String,
-    #[serde(flatten)]
-    report: VerdictReport,
 }
 
-/// Parses a saved verdict.
+/// Parses the saved verdict of one cluster.
 ///
 /// # Errors
 /// Refuses another kind or version of report. Also refuses an invalid backup name or time, because
 /// both are written to Git.
 pub fn parse_verdict(text: &str) -> Result<VerdictReport, Failure> {
-    let hint = &Hint::from(
-        SuggestedCommand::leeward(Subcommand::Verify).flag("--verdict-out", placeholder("FILE")),
-    );
-    let saved: VerdictDocument = serde_json::from_str(text)
-        .map_err(|error| refused(format!("it is no verdict: {error}")).hint(hint))?;
-    if saved.kind != "Verdict" || saved.version != json::VERSION {
-        let found = format!(
-            "`{}` of version `{}`",
-            saved.kind.escape_debug(),
-            saved.version
-        );
-        return Err(refused(format!(
-            "it is {found}, not `Verdict` of version `{}`",
-            json::VERSION
-        ))
-        .hint(hint));
+    let report = parse_document(text)?;
+    validate(&report)?;
+    Ok(report)
+}
+
+/// Parses a saved `Verdict` or `VerdictList`, and returns the verdict of each cluster that has one.
+///
+/// # Errors
+/// Refuses what [`parse_verdict`] refuses, and a list without any verdict.
+pub fn parse_verdicts(text: &str) -> Result<Vec<VerdictReport>, Failure> {
+    if parse_json::<DocumentHeader>(text)?.kind != VerdictListReport::KIND {
+        return Ok(vec![parse_verdict(text)?]);
     }
 
-    let VerdictReport {
-        backup, read_at, ..
-    } = &saved.report;
+    let list: VerdictListReport = parse_document(text)?;
+    let rows = list.clusters.into_iter();
+    let reports: Vec<VerdictReport> = rows.filter_map(|row| row.report).collect();
+    if reports.is_empty() {
+        return Err(refused("none of its clusters was verified").hint(source_command()));
+    }
+
+    reports.iter().try_for_each(validate)?;
+    Ok(reports)
+}
+
+fn source_command() -> SuggestedCommand {
+    SuggestedCommand::leeward(Subcommand::Verify).flag("--verdict-out", placeholder("FILE"))
+}
+
+fn parse_json<T: DeserializeOwned>(text: &str) -> Result<T, Failure> {
+    serde_json::from_str(text)
+        .map_err(|error| refused(format!("it is no verdict: {error}")).hint(source_command()))
+}
+
+fn parse_document<T: Report + DeserializeOwned>(text: &str) -> Result<T, Failure> {
+    let DocumentHeader { version, kind } = parse_json(text)?;
+    if kind != T::KIND || version != json::VERSION {
+        let message = format!(
+            "it is `{}` of version `{version}`, not `{}` of version `{}`",
+            kind.escape_debug(),
+            T::KIND,
+            json::VERSION
+        );
+        return Err(refused(message).hint(source_command()));
+    }
+
+    parse_json(text)
+}
+
+fn validate(report: &VerdictReport) -> Result<(), Failure> {
     let check_time = |field: &str, text: &str| {
         text.parse::<Timestamp>().map_err(|_| {
             let text = text.escape_debug();
-            refused(format!("`{field}` `{text}` is not an RFC 3339 time")).hint(hint)
+            refused(format!("`{field}` `{text}` is not an RFC 3339 time")).hint(source_command())
         })
     };
-    check_time("at", read_at)?;
+    check_time("at", &report.read_at)?;
 
-    if let Some(backup) = backup {
-        parse_object_name("`backup/name`", &backup.name).map_err(|refusal| refusal.hint(hint))?;
+    if let Some(backup) = &report.backup {
+        parse_object_name("`backup/name`", &backup.name)
+            .map_err(|refusal| refusal.hint(source_command()))?;
         if let Some(completed) = &backup.completed {
             check_time("backup/completed", completed)?;
         }
     }
 
-    Ok(saved.report)
+    Ok(())
 }
 
 #[cfg(test)]

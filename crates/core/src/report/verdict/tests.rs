@@ -66,6 +66,7 @@ pub(super) fn report() -> VerdictReport {
         next: Some(Hint::Advice(
             "leeward verify --incident minio-a-1122".to_owned(),
         )),
+        next_advice: None,
     }
 }
 

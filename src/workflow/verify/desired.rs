@@ -1,0 +1,147 @@
+//! Builds clusters as one commit declares them.
+
+use anyhow::Context as _;
+
+use super::VerifyRequest;
+use crate::builder::Builder;
+use crate::discovery::{IndexedTree, Root};
+use crate::failure::refused;
+use crate::git::Tree;
+use crate::model::cluster::Cluster;
+use crate::model::config::Config;
+use crate::model::incident::IncidentCluster;
+use crate::model::live::ResourceScope;
+use crate::model::object::{Object, ObjectId};
+use crate::model::path::RepoPath;
+use crate::model::version::Version;
+use crate::preview::{self, RootChange};
+use crate::suggestion::{Hint, placeholder};
+use crate::verify::DesiredCluster;
+use crate::workflow::recovery::{self, read_committed_config};
+use crate::workflow::roots::build_cluster_manifests;
+
+/// Returns one result for each of `clusters`.
+///
+/// # Errors
+/// Fails if the tree or its `leeward.yaml` cannot be read.
+pub(super) fn build_desired_clusters(
+    tree: &Tree<'_>,
+    clusters: &[IncidentCluster],
+    request: &VerifyRequest,
+    builder: &Builder,
+) -> anyhow::Result<Vec<anyhow::Result<DesiredCluster>>> {
+    let paths = tree.walk()?;
+    let index = IndexedTree::read(tree, &paths, &tree.remote_addresses()?)?;
+    let config = read_committed_config(tree)?.unwrap_or_default();
+
+    let build = |recorded: &IncidentCluster| {
+        let mut root = index.root_at(&RepoPath::parse(&recorded.root)?)?;
+        root.restrictor = request.restrictor.unwrap_or(root.restrictor);
+        build_desired_cluster(tree, root, recorded, &config, request, builder)
+    };
+    Ok(clusters.iter().map(build).collect())
+}
+
+fn build_desired_cluster(
+    tree: &Tree<'_>,
+    root: Root,
+    recorded: &IncidentCluster,
+    config: &Config,
+    request: &VerifyRequest,
+    builder: &Builder,
+) -> anyhow::Result<DesiredCluster> {
+    let objects = build_cluster_manifests(tree, &root, builder)?
+        .objects
+        .into_iter()
+        .map(|built| built.object);
+    let object = find_cluster_object(objects, &root, recorded).ok_or_else(|| {
+        refused(format!(
+            "`{}` no longer has `PerconaXtraDBCluster {}`",
+            root.path, recorded.name
+        ))
+        .hint(Hint::flag("--base", placeholder("REV")))
+    })?;
+
+    let default_namespace = root.owners().find_map(|owner| owner.namespace.as_deref());
+    // Read the settings with Flux's variables filled in, but keep the id that is already resolved.
+    let substituted = Object {
+        id: object.id.clone(),
+        ..substitute_variables(&object, &root)
+    };
+    let cluster = Cluster::from_object(&root.path, &substituted, default_namespace)?
+        .context("it is not a cluster")?;
+    let namespace = cluster.id.namespace.clone().ok_or_else(|| {
+        refused(format!("the namespace of `{}` is not known", recorded.name))
+            .hint("`metadata.namespace` in Git")
+    })?;
+
+    let operator_version = request
+        .operator_version
+        .as_deref()
+        .map(Version::parse)
+        .transpose()?;
+    let rules = recovery::resolve_operator_rules(operator_version, config, &cluster)
+        .with_context(|| format!("failed to read `{}`", cluster.id.namespaced_name()))?;
+
+    // The comparison with the live cluster reuses `preview`, which expects a change. Give it one
+    // with the same object on both sides.
+    let empty_change = RootChange {
+        path: root.path.clone(),
+        before: vec![object.clone()],
+        after: vec![object],
+        in_base: true,
+        in_head: true,
+    };
+
+    Ok(DesiredCluster {
+        root,
+        empty_change,
+        cluster,
+        namespace,
+        rules,
+    })
+}
+
+/// Finds a cluster by name among built objects. Prefers one in the namespace that the incident
+/// recorded.
+fn find_cluster_object(
+    objects: impl Iterator<Item = Object>,
+    root: &Root,
+    recorded: &IncidentCluster,
+) -> Option<Object> {
+    // Substitute variables only in the id. `preview` does it for the content later, and it must
+    // not happen twice.
+    let candidates: Vec<Object> = objects
+        .filter(Object::is_cluster)
+        .map(|object| Object {
+            id: substitute_variables(&object, root).id,
+            ..object
+        })
+        .filter(|object| object.id.name == recorded.name)
+        .collect();
+
+    let owner = root.owner.as_ref().map(|owner| &owner.manifest);
+    let candidates = preview::resolve_namespaces(candidates, owner, &|_: &ObjectId| {
+        Some(ResourceScope::Namespaced)
+    });
+
+    let in_namespace = candidates.iter().find(|object| {
+        recorded.namespace.is_empty()
+            || object
+                .id
+                .namespace
+                .as_deref()
+                .is_none_or(|namespace| namespace == recorded.namespace)
+    });
+    in_namespace.or(candidates.first()).cloned()
+}
+
+/// Applies the `postBuild` variables of the root's Flux Kustomization.
+fn substitute_variables(object: &Object, root: &Root) -> Object {
+    let mut value = object.value.clone();
+    if let Some(variables) = root.owners().find_map(|owner| owner.substitution.as_ref()) {
+        variables.apply(&mut value);
+    }
+
+    Object::new(value)
+}

@@ -1,0 +1,105 @@
+//! Turns the last polls of a run into its report.
+
+use super::VerifyRequest;
+use super::git_state::to_failure;
+use super::next::{NextCommand, adapt_hint};
+use super::run::{FinishedCluster, FinishedRun};
+use super::site::PolledCluster;
+use crate::report::{ClusterVerdict, VerdictListReport, VerdictReport, VerifiedCluster};
+use crate::verify::Outcome;
+use crate::workflow::sites::access_for;
+
+pub(super) fn single_report(
+    request: &VerifyRequest,
+    run: &FinishedRun,
+    polled: &PolledCluster,
+) -> VerdictReport {
+    let next = NextCommand {
+        request,
+        run,
+        polled: &[polled],
+        has_unverified: false,
+    };
+    let (next, next_advice) = next.suggest();
+
+    VerdictReport {
+        next,
+        next_advice,
+        ..cluster_report(request, polled)
+    }
+}
+
+/// # Errors
+/// Returns the error of the first cluster if none was verified.
+pub(super) fn list_report(
+    request: &VerifyRequest,
+    mut run: FinishedRun,
+) -> anyhow::Result<VerdictListReport> {
+    if run.clusters.iter().all(|cluster| cluster.result.is_err()) {
+        run.clusters.remove(0).result?;
+    }
+
+    let results = run.clusters.iter().map(|cluster| cluster.result.as_ref());
+    let polled: Vec<&PolledCluster> = results.filter_map(Result::ok).collect();
+    let next = NextCommand {
+        request,
+        run: &run,
+        polled: &polled,
+        has_unverified: polled.len() < run.clusters.len(),
+    };
+
+    let to_row = |FinishedCluster { recorded, result }: &FinishedCluster| match result {
+        Ok(polled) => {
+            ClusterVerdict::verified(polled.context.clone(), cluster_report(request, polled))
+        }
+        Err(error) => {
+            let access = access_for(run.git.fleet.config(), &recorded.id(), &request.access);
+            let mut failure = to_failure(error);
+            failure.hint = failure.hint.and_then(|hint| adapt_hint(hint, request));
+            ClusterVerdict::not_verified(recorded.to_selector(), access.context, failure)
+        }
+    };
+    let rows = run.clusters.iter().map(to_row).collect();
+
+    let mut report = VerdictListReport::new(next.incident_id().to_owned(), rows);
+    (report.next, report.next_advice) = next.suggest();
+    Ok(report)
+}
+
+/// Returns the report of one cluster, without a next command.
+fn cluster_report(request: &VerifyRequest, polled: &PolledCluster) -> VerdictReport {
+    let PolledCluster { git, result, .. } = polled;
+    let (proposal, desired) = (&git.proposal, &git.desired);
+    let incident = proposal.incident();
+
+    // `verdict` and `checks` are placeholders, which `with_checks` fills in below.
+    let without_checks = VerdictReport {
+        incident: incident.id.clone(),
+        action: incident.action,
+        stage: proposal.stage,
+        cluster: VerifiedCluster {
+            root: desired.root.path.as_str().to_owned(),
+            namespace: desired.namespace.clone(),
+            name: desired.name().to_owned(),
+        },
+        verdict: Outcome::CannotTell,
+        checks: Vec::new(),
+        backup: result.backup.clone(),
+        restorability: result.restorability.clone(),
+        base: proposal.base.name.clone(),
+        commit: proposal.base.commit.id.clone(),
+        live_source: polled.api_server.clone(),
+        change_digest: Some(proposal.bounds.change_digest.clone()),
+        read_at: polled.read_at.strftime("%Y-%m-%dT%H:%M:%SZ").to_string(),
+        opened_at: incident.opened_at.clone(),
+        next: None,
+        next_advice: None,
+    };
+
+    let mut report = without_checks.with_checks(&result.verdict);
+    for check in &mut report.checks {
+        check.hint = check.hint.take().and_then(|hint| adapt_hint(hint, request));
+    }
+
+    report
+}

@@ -1,0 +1,185 @@
+//! Assigns the selected clusters to their sites, and polls all sites at the same time.
+
+use std::collections::BTreeMap;
+use std::panic::resume_unwind;
+use std::sync::{Arc, Mutex, PoisonError, mpsc};
+use std::thread;
+
+use jiff::Timestamp;
+
+use super::git_state::{GitReader, GitState};
+use super::site::{IndexedResult, PolledCluster, SiteRun};
+use super::wait::PollTimer;
+use super::{VerifyRequest, stored_backup};
+use crate::failure::{Failure, refused};
+use crate::git::Repository;
+use crate::kubernetes::KubeOptions;
+use crate::model::incident::{IncidentCluster, Stage};
+use crate::model::name::closest_name;
+use crate::suggestion::{ArgumentValue, Hint};
+use crate::workflow::forges::is_on_forge;
+use crate::workflow::incidents::Proposal;
+use crate::workflow::output_files;
+use crate::workflow::sites::access_for_single;
+
+pub(super) struct FinishedRun {
+    /// The id that selects all of `clusters`.
+    pub(super) incident_id: String,
+    /// Never empty.
+    pub(super) clusters: Vec<FinishedCluster>,
+    /// The last state of Git.
+    pub(super) git: Arc<GitState>,
+    pub(super) is_on_forge: bool,
+    pub(super) notes: Vec<String>,
+}
+
+pub(super) struct FinishedCluster {
+    pub(super) recorded: IncidentCluster,
+    pub(super) result: anyhow::Result<PolledCluster>,
+}
+
+/// Verifies the clusters that the request selects, if `check_selection` accepts them.
+pub(super) fn run(
+    request: &VerifyRequest,
+    now: Timestamp,
+    check_selection: impl FnOnce(&[IncidentCluster]) -> Result<(), Failure>,
+    on_progress: &dyn Fn(&str),
+) -> anyhow::Result<FinishedRun> {
+    let repository = Repository::open(&request.proposal.repository.path)?;
+    let keys = stored_backup::load_keys(request)?;
+    output_files::ensure_writable(
+        request.verdict_file.as_deref(),
+        request.restore_file.as_deref(),
+    )?;
+
+    let timer = PollTimer::start(now, request.timeout);
+    let reader = GitReader::read(repository, request, timer.poll_timeout(), check_selection)?;
+    let state = Arc::clone(&reader.state);
+
+    let mut results: Vec<IndexedResult> = Vec::new();
+    let mut by_context: BTreeMap<Option<String>, (KubeOptions, Vec<usize>)> = BTreeMap::new();
+    for index in 0..state.clusters.len() {
+        match choose_access(request, &state, index) {
+            Ok(access) => {
+                let site = by_context.entry(access.context.clone());
+                site.or_insert((access, Vec::new())).1.push(index);
+            }
+            Err(failure) => results.push((index, Err(failure.into()))),
+        }
+    }
+
+    let mut sites = Vec::new();
+    for site in by_context.into_values() {
+        sites.push((
+            site,
+            reader.repository.reopen_for_thread()?,
+            reader.builder.fork(),
+        ));
+    }
+
+    let reader = Mutex::new(reader);
+    let (sender, progress) = mpsc::channel::<String>();
+    thread::scope(|scope| {
+        let mut threads = Vec::new();
+        for ((access, indices), repository, builder) in sites {
+            let site = SiteRun {
+                request,
+                keys: &keys,
+                reader: &reader,
+                repository,
+                builder,
+                timer: timer.clone(),
+                started_at: now,
+                state: Arc::clone(&state),
+            };
+            let sender = sender.clone();
+            // Sending fails only if this thread has panicked.
+            let send_progress = move |message: &str| drop(sender.send(message.to_owned()));
+            threads.push(scope.spawn(move || site.run(&access, &indices, &send_progress)));
+        }
+
+        // The channel closes when the last site has finished.
+        drop(sender);
+        for message in progress {
+            on_progress(&message);
+        }
+        for thread in threads {
+            results.extend(thread.join().unwrap_or_else(|panic| resume_unwind(panic)));
+        }
+    });
+
+    let reader = reader.into_inner().unwrap_or_else(PoisonError::into_inner);
+    Ok(collect_results(reader, results))
+}
+
+fn choose_access(
+    request: &VerifyRequest,
+    state: &GitState,
+    index: usize,
+) -> Result<KubeOptions, Failure> {
+    let cluster = state.clusters[index].clone()?;
+    ensure_relevant_storage(request, &cluster.proposal)?;
+    access_for_single(&state.fleet, &cluster.desired.cluster.id, &request.access)
+}
+
+fn collect_results(reader: GitReader<'_>, mut results: Vec<IndexedResult>) -> FinishedRun {
+    results.sort_by_key(|(index, _)| *index);
+
+    let mut notes = Vec::from_iter(reader.fetch_note);
+    for polled in results
+        .iter()
+        .filter_map(|(_, result)| result.as_ref().ok())
+    {
+        let id = &polled.git.desired.cluster.id;
+        let name_cluster = |note: &String| match results.len() {
+            1 => note.clone(),
+            _ => format!("`{id}`: {note}"),
+        };
+        notes.extend(polled.notes.iter().map(name_cluster));
+    }
+    notes.extend(reader.builder.notes());
+
+    let clusters = reader.clusters.into_iter().zip(results);
+    FinishedRun {
+        incident_id: reader.incident_id,
+        clusters: clusters
+            .map(|(recorded, (_, result))| FinishedCluster { recorded, result })
+            .collect(),
+        git: reader.state,
+        is_on_forge: is_on_forge(&reader.repository),
+        notes,
+    }
+}
+
+/// Refuses a test backup on a storage that has nothing to do with the incident.
+fn ensure_relevant_storage(request: &VerifyRequest, proposal: &Proposal) -> Result<(), Failure> {
+    let Some(name) = request.storage.as_deref() else {
+        return Ok(());
+    };
+
+    // A backup on an original storage is useful too: it proves that a failback is safe.
+    let relevant: Vec<&str> = proposal
+        .target_storages
+        .iter()
+        .chain(proposal.original_storages.keys())
+        .map(String::as_str)
+        .collect();
+    // If the schedules have returned to volumes, the binlogs wait for a backup on their own storage.
+    let incident = proposal.incident();
+    let is_original_binlog_storage =
+        incident.stage == Stage::Failback && incident.pitr.original_storage == name;
+    if relevant.contains(&name) || is_original_binlog_storage {
+        return Ok(());
+    }
+
+    let message = format!(
+        "a backup on `{}` proves nothing here, only one on `{}`",
+        name.escape_debug(),
+        relevant.join("`, `")
+    );
+    let similar = closest_name(name, relevant.iter().copied()).or(relevant.first().copied());
+    Err(refused(message).hint(Hint::flag(
+        "--storage",
+        ArgumentValue::known_or(similar, "NAME"),
+    )))
+}
