@@ -19,8 +19,9 @@ pub(super) fn preview_merge(
     proposal: &ProposalReport,
     notes: &mut Vec<String>,
 ) -> Option<PreviewReport> {
-    let has_contexts = (recovery.plan.clusters.iter())
-        .all(|plan| recovery.config.context(&plan.cluster.id).is_some());
+    let has_own_contexts = (recovery.plan.clusters.iter())
+        .all(|plan| recovery.config.own_context(&plan.cluster.id).is_some());
+    let has_contexts = has_own_contexts || recovery.config.context.is_some();
     let has_source = has_contexts || request.access.is_some() || !push.live_files.is_empty();
     let is_merged = (recovery.proven.as_ref()).is_some_and(ProvenChanges::is_already_merged);
     if is_merged || !has_source {
@@ -30,7 +31,7 @@ pub(super) fn preview_merge(
     let mut access = (request.access.clone())
         .unwrap_or_else(|| KubeOptions::new(None, None, request.build.timeout));
     // With `--context`, the preview would leave out the other sites.
-    if has_contexts {
+    if has_own_contexts {
         access.context = None;
     }
 

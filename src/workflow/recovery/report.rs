@@ -62,7 +62,7 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
         .clusters
         .iter()
         .enumerate()
-        .map(|(index, plan)| build_cluster_report(recovery, index, plan))
+        .map(|(index, plan)| build_cluster_report(recovery, request, index, plan))
         .collect();
     let incident = recovery
         .plan
@@ -149,7 +149,12 @@ fn untested_builder_warning(recovery: &Recovery) -> Option<Finding> {
 }
 
 /// `index` is the position of `plan` among the clusters of the recovery.
-fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -> ClusterReport {
+fn build_cluster_report(
+    recovery: &Recovery,
+    request: &RecoveryRequest,
+    index: usize,
+    plan: &ClusterPlan,
+) -> ClusterReport {
     let name = recovery.cluster_names[index].clone();
     // The cluster as it builds with the new files. A refused plan has no such build.
     let rebuilt = recovery
@@ -165,8 +170,17 @@ fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -
     });
     let diff = (yaml.as_ref()).map(|(before, after)| report::unified_diff(before, after, &name));
     let parse = |yaml: &str| Some(redactor.redact_json(&serde_yaml::from_str(yaml).ok()?));
+    // The default context does not name the site if `--context` overrides it.
+    let context = match request
+        .access
+        .as_ref()
+        .and_then(|access| access.context.as_ref())
+    {
+        Some(_) => recovery.config.own_context(&plan.cluster.id),
+        None => recovery.config.context(&plan.cluster.id),
+    };
     let outcome = ClusterOutcome {
-        context: (recovery.config.context(&plan.cluster.id)).map(str::to_owned),
+        context: context.map(str::to_owned),
         last_backup_at: recovery.last_backups.get(&plan.cluster.id).copied(),
         manifests: yaml.and_then(|(before, after)| parse(&before).zip(parse(&after))),
         ..ClusterOutcome::from_plan(plan, &redactor)
