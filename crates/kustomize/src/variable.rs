@@ -98,7 +98,7 @@ pub(super) fn bind_to_objects(
         match found.as_slice() {
             [] => {}
             [index] => collection.edit(*index, |object| {
-                object.variables.push(variable.name.clone())
+                object.variables.push(variable.name.clone());
             }),
             _ => {
                 return Err(invalid(format!(
