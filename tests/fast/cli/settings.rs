@@ -24,7 +24,7 @@ fn sites_with(settings: &str) -> StoredSites {
 }
 
 fn observe(stored: &StoredSites, line: &str, variables: &[(&str, &str)]) -> Traffic {
-    let requests = || SITES.map(|site| stored.site(site).api.request_lines());
+    let requests = || SITES.map(|site| stored.site(site).api.requests());
     let before = requests();
     let args: Vec<&str> = line.split_whitespace().collect();
     let variables = [variables, &[("KUBECONFIG", "../kubeconfig")]].concat();
@@ -37,12 +37,17 @@ fn observe(stored: &StoredSites, line: &str, variables: &[(&str, &str)]) -> Traf
         has_read_secret: false,
         run,
     };
-    for (index, lines) in requests().iter().enumerate() {
-        let new_lines = &lines[before[index].len()..];
+    for (index, received) in requests().iter().enumerate() {
+        let new_requests = &received[before[index].len()..];
         traffic
             .sites
-            .extend((!new_lines.is_empty()).then_some(SITES[index]));
-        traffic.has_read_secret |= new_lines.iter().any(|line| line.contains("/secrets/"));
+            .extend((!new_requests.is_empty()).then_some(SITES[index]));
+        traffic.has_read_secret |= new_requests.iter().any(|request| {
+            // `plan` needs no permission to check that a Secret exists.
+            let accept = request.header("accept").unwrap_or_default();
+            let is_existence_check = args[0] == "plan" && accept.contains("PartialObjectMetadata");
+            request.path.contains("/secrets/") && !is_existence_check
+        });
     }
     traffic
 }
