@@ -69,7 +69,11 @@ impl HostedSites {
 
     fn describe(&self, pull: &StoredPull) -> String {
         let lines = pull.body.lines().filter(|line| !line.starts_with("<!--"));
-        let mut text = format!("# {}\n\n{}", pull.title, Vec::from_iter(lines).join("\n"));
+        let mut text = format!(
+            "# {}\n\n{}",
+            pull.title,
+            lines.collect::<Vec<_>>().join("\n")
+        );
         for (url, name) in [
             (self.stored.site("eu").old.endpoint(), "old.example"),
             (self.stored.new.endpoint(), "new.example"),
