@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::backups::RetainedBackup;
 use crate::failure::{Failure, usage};
-use crate::model::backup::BackupSpec;
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::location::{Endpoint, canonical_endpoint};
 use crate::render::copy::{CopyScript, RcloneRemote};
 use crate::suggestion::{Hint, placeholder};
@@ -47,14 +47,10 @@ impl LocalEndpoints {
             let backups = retained.iter().map(|entry| &entry.backup);
             let recorded = (backups.filter(|backup| backup.storage == name))
                 .map(|backup| backup.recorded_storage(spec).endpoint());
-            (spec
-                .storages
-                .get(name)
-                .map(|storage| storage.endpoint())
-                .into_iter())
-            .chain(recorded)
-            .filter(|server| sources.contains(server))
-            .collect()
+            (spec.storages.get(name).map(Storage::endpoint).into_iter())
+                .chain(recorded)
+                .filter(|server| sources.contains(server))
+                .collect()
         };
 
         let mut endpoints = BTreeMap::new();

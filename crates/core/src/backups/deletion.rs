@@ -178,7 +178,10 @@ mod tests {
             format!("{} && {}", delete("test"), delete("d1 d2"))
         );
         assert_eq!(
-            Vec::from_iter(deletions.iter().map(BackupDeletion::description)),
+            deletions
+                .iter()
+                .map(BackupDeletion::description)
+                .collect::<Vec<_>>(),
             [
                 "1 test backup of leeward (the data stays in the storage, without a Backup to restore from)",
                 "2 scheduled or on-demand backups (the data of 1 is deleted and cannot be restored)",
