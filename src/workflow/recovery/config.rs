@@ -52,13 +52,11 @@ pub(crate) fn load_config(
     if let Some(file) = &request.config {
         // Only the base revision can set the defaults for flags.
         let base = config_or_warning(tree).0;
-        let config = Config {
-            forge: base.forge,
-            context: base.context,
-            reviewers: base.reviewers,
-            read_secrets: base.read_secrets,
-            ..file.config.clone()
-        };
+        let mut config = file.config.clone();
+        config.forge = base.forge;
+        config.context = base.context;
+        config.reviewers = base.reviewers;
+        config.read_secrets = base.read_secrets;
         return Ok((config, None));
     }
     let warning = uncommitted_config(repository, tree)?.map(|path| {

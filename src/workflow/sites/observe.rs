@@ -6,13 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{access_for, check_identity};
 use crate::failure::{Failure, external, refused};
 use crate::fleet::{Fleet, context_hint};
-use crate::kubernetes::{
-    KubeClient, KubeOptions, ListRequest, ListResult, ReadDetail, ReadRequest,
-};
+use crate::kubernetes::{KubeClient, KubeOptions, ListRequest, ReadDetail, ReadRequest};
 use crate::model::cluster::ClusterId;
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
-use crate::model::observed::{BackupObject, ClusterState};
+use crate::model::observed::{BackupObject, ClusterState, NamespaceBackups};
 use crate::suggestion::{Hint, placeholder};
 
 /// The result of [`observe`].
@@ -158,7 +156,9 @@ impl SiteReader<'_> {
             .collect();
 
         let (readings, lists) = self.client.read_and_list(&requests, &listings);
-        let lists: BTreeMap<&str, ListResult> = namespaces.into_iter().zip(lists).collect();
+        let parsed =
+            (lists.into_iter()).map(|list| list.map(|objects| NamespaceBackups::parse(&objects)));
+        let lists: BTreeMap<&str, _> = namespaces.into_iter().zip(parsed).collect();
 
         let observe_one = |id: &ClusterId| {
             let Some(namespace) = id.namespace.as_deref() else {
@@ -181,7 +181,7 @@ impl SiteReader<'_> {
         &self,
         id: &ClusterId,
         cluster_result: &ReadResult,
-        backup_list: &ListResult,
+        backup_list: &Result<NamespaceBackups, RequestError>,
     ) -> Observation {
         let server = self.client.describe();
         let state = match cluster_result {
@@ -209,16 +209,12 @@ impl SiteReader<'_> {
             // with the same name.
             (Err(reason), _) if self.fleet.has_name_clash(id) => Err(reason.clone()),
             (_, Err(error)) => Err(self.request_failed(error)),
-            (_, Ok(objects)) => {
+            (_, Ok(in_namespace)) => {
                 let version = state
                     .as_ref()
                     .map(|live| live.cr_version.as_str())
                     .unwrap_or_default();
-                let in_namespace = BackupObject::from_namespace_list(objects, version);
-                Ok(in_namespace
-                    .into_iter()
-                    .filter(|backup| backup.cluster == id.name)
-                    .collect())
+                Ok(in_namespace.of_cluster(&id.name, version))
             }
         };
 

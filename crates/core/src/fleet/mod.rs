@@ -25,6 +25,8 @@ pub struct Fleet {
     config: Config,
     /// The clusters, grouped by `metadata.name`.
     by_name: BTreeMap<String, BTreeMap<ClusterId, ClusterFingerprint>>,
+    /// The ids of the clusters, by name and namespace.
+    by_namespaced_name: BTreeMap<(String, Option<String>), BTreeSet<ClusterId>>,
     /// Whether a root could not be built. It may hold a cluster of any name.
     is_incomplete: bool,
 }
@@ -105,6 +107,10 @@ impl Fleet {
         for cluster in clusters {
             let group = self.by_name.entry(cluster.id.name.clone()).or_default();
             group.insert(cluster.id.clone(), ClusterFingerprint::new(root, cluster));
+
+            let key = (cluster.id.name.clone(), cluster.id.namespace.clone());
+            let ids = self.by_namespaced_name.entry(key).or_default();
+            ids.insert(cluster.id.clone());
         }
     }
 
@@ -248,13 +254,21 @@ impl Fleet {
         &'a self,
         id: &'a ClusterId,
     ) -> impl Iterator<Item = (&'a ClusterId, &'a ClusterFingerprint)> {
-        let group = self.by_name.get(&id.name).into_iter().flatten();
-        group.filter(move |(other, _)| {
-            other.root != id.root
-                && id
-                    .namespace
-                    .as_deref()
-                    .is_none_or(|namespace| other.may_be_in(namespace))
-        })
+        // An unknown namespace may be any. The entries of one name are adjacent, and the one with
+        // an unknown namespace is first.
+        let key = |namespace: &Option<String>| (id.name.clone(), namespace.clone());
+        let index = &self.by_namespaced_name;
+        let groups: Vec<&BTreeSet<ClusterId>> = if id.namespace.is_some() {
+            let keys = [key(&None), key(&id.namespace)];
+            keys.iter().filter_map(|key| index.get(key)).collect()
+        } else {
+            let from_name = index.range(key(&None)..);
+            let with_name = from_name.take_while(|((name, _), _)| *name == id.name);
+            with_name.map(|(_, ids)| ids).collect()
+        };
+
+        (groups.into_iter().flatten())
+            .filter(move |other| other.root != id.root)
+            .filter_map(|other| Some((other, self.fingerprint(other)?)))
     }
 }

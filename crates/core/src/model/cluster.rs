@@ -41,18 +41,24 @@ impl ClusterId {
 
     /// Returns whether `selector`, in the form `[ROOT:][NAMESPACE/]NAME`, matches this cluster.
     pub fn matches_selector(&self, selector: &str) -> bool {
-        let (root, rest) = selector
-            .split_once(':')
-            .map_or((None, selector), |(root, rest)| (Some(root), rest));
-        let (namespace, name) = rest
-            .split_once('/')
-            .map_or((None, rest), |(namespace, name)| (Some(namespace), name));
-        let matches_root =
-            root.is_none_or(|text| RepoPath::parse(text).is_ok_and(|path| path == self.root));
+        let (root, namespace, name) = split_selector(selector);
         let own_namespace = self.namespace.as_deref().unwrap_or("-");
-        let matches_namespace = namespace.is_none_or(|selected| selected == own_namespace);
-        self.name == name && matches_root && matches_namespace
+
+        self.name == name
+            && namespace.is_none_or(|selected| selected == own_namespace)
+            && root.is_none_or(|text| RepoPath::parse(text).is_ok_and(|path| path == self.root))
     }
+}
+
+/// Splits `[ROOT:][NAMESPACE/]NAME` into its three parts.
+pub(super) fn split_selector(selector: &str) -> (Option<&str>, Option<&str>, &str) {
+    let (root, rest) = selector
+        .split_once(':')
+        .map_or((None, selector), |(root, rest)| (Some(root), rest));
+    let (namespace, name) = rest
+        .split_once('/')
+        .map_or((None, rest), |(namespace, name)| (Some(namespace), name));
+    (root, namespace, name)
 }
 
 impl fmt::Display for ClusterId {

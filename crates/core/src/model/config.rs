@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::cluster::ClusterId;
 use super::name::closest_name;
+use super::selector_index::SelectorIndex;
 use super::target_entry::{TargetEntry, TargetSyntax, with_context};
 use super::version::Version;
 use super::yaml;
@@ -42,6 +43,9 @@ pub struct Config {
     /// Settings for individual clusters, by `ROOT:NAMESPACE/NAME`.
     #[serde(default)]
     pub clusters: BTreeMap<String, ClusterEntry>,
+    /// The keys of `clusters`, indexed by [`Self::parse`].
+    #[serde(skip)]
+    selectors: SelectorIndex,
 }
 
 /// The type of a service that hosts Git repositories and pull requests.
@@ -74,7 +78,7 @@ impl Config {
     /// Parses and validates the file. The error for an unknown field has its line and suggests the
     /// closest known name.
     pub fn parse(text: &str) -> Result<Self, Failure> {
-        let config: Self = yaml::parse(text)
+        let mut config: Self = yaml::parse(text)
             .map_err(add_spelling_hint)
             .map_err(add_version_hint)?;
         if config.version != 1 {
@@ -100,6 +104,7 @@ impl Config {
                 .map_err(|failure| with_context(&format!("clusters.{cluster}"), failure))?;
         }
 
+        config.selectors = SelectorIndex::new(config.clusters.keys());
         Ok(config)
     }
 
@@ -163,22 +168,9 @@ impl Config {
         id: &ClusterId,
         accepts: impl Fn(&ClusterEntry) -> bool,
     ) -> Option<&ClusterEntry> {
-        let matching = self
-            .clusters
-            .iter()
-            .filter(|(name, entry)| accepts(entry) && id.matches_selector(name));
-
-        // A key with a root is the most specific, followed by a key with a namespace.
-        let specificity = |(key, _): &(&String, _)| {
-            let has_root = key.contains(':');
-            let has_namespace = key
-                .rsplit(':')
-                .next()
-                .is_some_and(|without_root| without_root.contains('/'));
-            (has_root, has_namespace)
-        };
-
-        matching.max_by_key(specificity).map(|(_, entry)| entry)
+        let keys = self.selectors.matching(id).into_iter();
+        keys.filter_map(|key| self.clusters.get(key))
+            .find(|entry| accepts(entry))
     }
 }
 

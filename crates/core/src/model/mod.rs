@@ -26,6 +26,7 @@ pub mod quantity;
 pub mod region;
 pub mod repair;
 pub mod revision;
+mod selector_index;
 pub mod setting;
 pub mod shell;
 pub mod stored_object;

@@ -187,15 +187,21 @@ impl BackupObject {
         let has_several_clusters = backups
             .iter()
             .any(|backup| backup.cluster != backups[0].cluster);
-        if has_several_clusters
-            && Version::parse(cr_version).is_ok_and(|version| version.minor <= 19)
-        {
-            for backup in &mut backups {
-                backup.latest_restorable_time = None;
-            }
+        if has_several_clusters {
+            Self::drop_unreliable_times(&mut backups, cr_version);
         }
 
         backups
+    }
+
+    /// Drops the restorable times of Backups whose namespace has several clusters, if the operator
+    /// may have mixed them up.
+    pub(super) fn drop_unreliable_times(backups: &mut [Self], cr_version: &str) {
+        if Version::parse(cr_version).is_ok_and(|version| version.minor <= 19) {
+            for backup in backups {
+                backup.latest_restorable_time = None;
+            }
+        }
     }
 
     /// Returns the name of the Backup's Job, truncated as the operator does.

@@ -6,11 +6,13 @@
 mod backup;
 mod claim;
 mod cluster;
+mod namespace_backups;
 mod workload;
 
 pub use backup::{BackupObject, BackupState, CHANGE_LABEL, INCIDENT_LABEL};
 pub use claim::ClaimState;
 pub use cluster::ClusterState;
+pub use namespace_backups::NamespaceBackups;
 pub use workload::{ContainerState, JobState, LeaseState, ObservedEvent, PodState};
 
 use jiff::Timestamp;

@@ -1,0 +1,76 @@
+//! Finds the selectors that match a cluster without testing each of them.
+
+use std::collections::BTreeMap;
+
+use super::cluster::{ClusterId, split_selector};
+use super::path::RepoPath;
+
+/// The root, the namespace and the name of a selector.
+type SelectorParts = (Option<RepoPath>, Option<String>, String);
+
+/// Selectors in the form `[ROOT:][NAMESPACE/]NAME`. One root has several spellings, such as `eu`
+/// and `./eu`.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(super) struct SelectorIndex(BTreeMap<SelectorParts, Vec<String>>);
+
+impl SelectorIndex {
+    pub(super) fn new<'a>(selectors: impl IntoIterator<Item = &'a String>) -> Self {
+        let mut index = Self::default();
+        for selector in selectors {
+            let (root, namespace, name) = split_selector(selector);
+            // An invalid root matches no cluster.
+            let Ok(root) = root.map(RepoPath::parse).transpose() else {
+                continue;
+            };
+            let parts = (root, namespace.map(str::to_owned), name.to_owned());
+            index.0.entry(parts).or_default().push(selector.clone());
+        }
+        index
+    }
+
+    /// Returns the selectors that match a cluster, the most specific first. A root is more specific
+    /// than a namespace. Among equals, the one that was added last comes first.
+    pub(super) fn matching(&self, id: &ClusterId) -> Vec<&String> {
+        let own_namespace = id.namespace.as_deref().unwrap_or("-");
+        let mut selectors = Vec::new();
+        for root in [Some(&id.root), None] {
+            for namespace in [Some(own_namespace), None] {
+                let parts = (root.cloned(), namespace.map(str::to_owned), id.name.clone());
+                selectors.extend(self.0.get(&parts).into_iter().flatten().rev());
+            }
+        }
+        selectors
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lists_the_matching_selectors_from_the_most_specific_one() {
+        let selectors = [
+            "db",
+            "crm/db",
+            "shop/db",
+            "./eu/:db",
+            "eu:shop/db",
+            "us:shop/db",
+            "../eu:db",
+        ]
+        .map(str::to_owned);
+        let id = ClusterId {
+            root: RepoPath::parse("eu").unwrap(),
+            namespace: Some("shop".to_owned()),
+            name: "db".to_owned(),
+        };
+
+        let index = SelectorIndex::new(&selectors);
+        let matching = index.matching(&id);
+
+        assert_eq!(matching, ["eu:shop/db", "./eu/:db", "shop/db", "db"]);
+        for selector in &selectors {
+            assert_eq!(matching.contains(&selector), id.matches_selector(selector));
+        }
+    }
+}
