@@ -10,7 +10,7 @@ use crate::lifecycle::NextStep;
 use crate::model::incident::Stage;
 use crate::redact;
 use crate::report::IncidentStatus;
-use crate::suggestion::{Hint, SuggestedCommand};
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 use crate::workflow::incidents::{IncidentRecord, branch_name, incident_id_of};
 
 /// The flags that apply to one cluster only.
@@ -20,6 +20,9 @@ const CLUSTER_FLAGS: [&str; 4] = [
     "--context",
     "--kubeconfig",
 ];
+
+/// The number of clusters of each merged incident.
+type ClusterCounts<'a> = BTreeMap<&'a str, usize>;
 
 /// One entry of the report, with the data that it was made from.
 pub(super) struct StatusRow<'a> {
@@ -51,14 +54,23 @@ impl StatusSources<'_> {
             !is_successor_listed && row.status.waiting_for.is_none()
         };
 
-        let mut shared = self.find_shared_proposals(rows);
+        let mut cluster_counts = ClusterCounts::new();
+        for incident in self.merged_incidents.iter() {
+            *cluster_counts.entry(&incident.id).or_default() += 1;
+        }
+
+        let verifications = find_shared_verifications(rows, &cluster_counts);
+        let mut shared = self.find_shared_proposals(rows, &cluster_counts);
         let mut seen = BTreeSet::new();
         let mut commands = Vec::new();
         for row in rows.iter().filter(is_actionable) {
             let command = match proposed_branch(row).and_then(|name| shared.get_mut(&name)) {
                 // Only the first of the clusters gets the shared command.
                 Some(command) => command.take().map(Hint::from),
-                None => row.status.next.clone(),
+                None => verification_of_all(row)
+                    .filter(|command| verifications.contains(command))
+                    .map(Hint::from)
+                    .or_else(|| row.status.next.clone()),
             };
             commands.extend(command.filter(|command| seen.insert(command.clone())));
         }
@@ -71,6 +83,7 @@ impl StatusSources<'_> {
     fn find_shared_proposals(
         &self,
         rows: &[StatusRow<'_>],
+        cluster_counts: &ClusterCounts<'_>,
     ) -> BTreeMap<String, Option<SuggestedCommand>> {
         let mut branches: BTreeMap<String, BranchClusters<'_>> = BTreeMap::new();
         for row in rows {
@@ -89,11 +102,6 @@ impl StatusSources<'_> {
                 let branch = branches.entry(open.name.clone()).or_default();
                 branch.selectors.insert(selector);
             }
-        }
-
-        let mut cluster_counts: BTreeMap<&str, usize> = BTreeMap::new();
-        for incident in self.merged_incidents.iter() {
-            *cluster_counts.entry(&incident.id).or_default() += 1;
         }
 
         let mut shared = BTreeMap::new();
@@ -127,6 +135,35 @@ impl BranchClusters<'_> {
             }
         }
         Some(command)
+    }
+}
+
+/// Returns the `verify` commands that all clusters of an incident have in common.
+fn find_shared_verifications(
+    rows: &[StatusRow<'_>],
+    cluster_counts: &ClusterCounts<'_>,
+) -> BTreeSet<SuggestedCommand> {
+    let mut counts = BTreeMap::new();
+    for row in rows {
+        if let Some(command) = verification_of_all(row) {
+            *counts.entry((row.record.id.as_str(), command)).or_default() += 1;
+        }
+    }
+
+    counts
+        .into_iter()
+        .filter(|((id, _), count)| *count > 1 && cluster_counts.get(id) == Some(count))
+        .map(|((_, command), _)| command)
+        .collect()
+}
+
+/// Returns the next command of a row without `--cluster`, if that command is `verify`.
+fn verification_of_all(row: &StatusRow<'_>) -> Option<SuggestedCommand> {
+    match &row.status.next {
+        Some(Hint::Command(command)) if command.is_leeward(Subcommand::Verify) => {
+            Some(command.clone().without(&["--cluster"]))
+        }
+        _ => None,
     }
 }
 

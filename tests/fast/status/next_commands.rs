@@ -1,5 +1,7 @@
 //! The commands that `status` prints for two sites whose clusters have the same name.
 
+use serde_json::json;
+
 use crate::support::kube_api::pxc_path;
 use crate::support::repo::Run;
 use crate::support::stored_sites::{StoredSites, unwrapped};
@@ -49,6 +51,26 @@ fn the_site_is_named_even_if_the_other_one_has_no_incident() {
 
     assert!(run.stdout.contains("\nold-1122  eu:shop/db  "), "{run:?}");
     assert_eq!(sites.read_status()["incidents"][0]["cluster"], "shop/db");
+}
+
+#[test]
+fn one_command_verifies_all_clusters_unless_they_are_at_different_stages() {
+    let sites = TwoSites::new(NO_CONTEXTS);
+    sites.run_and_merge("leeward propose --storage old --to new");
+    assert_eq!(
+        sites.read_status()["next_commands"],
+        json!(["leeward verify --incident old-1122 --test-backup"])
+    );
+
+    sites.propose_and_merge("--stage resume --confirmed-backup full-1");
+
+    assert_eq!(
+        sites.read_status()["next_commands"],
+        json!([
+            "leeward verify --incident old-1122 --cluster eu:shop/db",
+            "leeward verify --incident old-1122 --cluster us:shop/db --test-backup"
+        ])
+    );
 }
 
 #[test]
