@@ -246,9 +246,9 @@ fn redact_finding(finding: &Finding, redactor: &Redactor) -> Finding {
 /// Names the edit that makes kustomize apply the change to a cluster.
 fn describe_activation(rebuilt: &RebuiltCluster) -> String {
     let description = match rebuilt.method {
-        None => "in the cluster's own manifest",
-        Some(ActivationMethod::Component) => "as an entry of `components` in the kustomization",
-        Some(ActivationMethod::Append) => "as the last entry of `patches` in the kustomization",
+        None => "the cluster's own manifest",
+        Some(ActivationMethod::Component) => "a line in the root's `components`",
+        Some(ActivationMethod::Append) => "the patch at the end of the root's `patches`",
     };
     match &rebuilt.fallback_reason {
         Some(reason) => format!("{description}, since {reason}"),

@@ -190,7 +190,7 @@ fn falls_back_to_an_appended_patch_if_a_component_is_overridden() {
     assert!(
         component
             .stdout
-            .contains("  applied   as an entry of `components` in the kustomization\n"),
+            .contains("  added via a line in the root's `components`\n"),
         "{component:?}"
     );
 
@@ -204,7 +204,7 @@ fn falls_back_to_an_appended_patch_if_a_component_is_overridden() {
     assert!(
         append
             .stdout
-            .contains("applied   as the last entry of `patches` in the kustomization\n"),
+            .contains("added via the patch at the end of the root's `patches`\n"),
         "{append:?}"
     );
 
@@ -222,7 +222,7 @@ fn falls_back_to_an_appended_patch_if_a_component_is_overridden() {
     assert!(
         fallback
             .stdout
-            .contains("applied   as the last entry of `patches` in the kustomization, since"),
+            .contains("added via the patch at the end of the root's `patches`, since"),
         "{fallback:?}"
     );
 

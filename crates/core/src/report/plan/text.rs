@@ -203,7 +203,7 @@ fn write_cluster_details(writer: &mut TextWriter, cluster: &ClusterReport) {
             .chain(unchanged),
     );
 
-    writer.unwrapped_rows("applied", &cluster.activation);
+    writer.unwrapped_rows("added via", &cluster.activation);
     writer.findings(cluster.findings.iter().map(FindingReport::new));
     for line in cluster.diff.lines() {
         let style = match line.chars().next() {
