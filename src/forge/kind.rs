@@ -9,6 +9,7 @@ use super::gitlab::GitLab;
 use crate::model::config::ForgeName;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
 pub enum ForgeKind {
     /// GitHub, Enterprise included.
     #[value(name = "github")]
