@@ -209,8 +209,8 @@ fn step_after_merge(plan: &ClusterPlan) -> Option<NextStep> {
     ))
 }
 
-/// Returns the `verify` command for the first cluster that waits for a test backup, or else for the
-/// first cluster.
+/// Returns the `verify` command for the planned clusters. It takes test backups if any of them waits
+/// for one.
 fn verify_command(
     recovery: &Recovery,
     repository: &RepositoryOptions,
@@ -226,17 +226,26 @@ fn verify_command(
         return None;
     }
 
+    let only_cluster = (clusters.len() == 1).then_some(&plan.cluster.id);
     let mut command = repository
         .apply_to(SuggestedCommand::leeward(Subcommand::Verify))
         .flag("--incident", &recovery.plan.incident)
-        .flag("--cluster", &plan.cluster.id);
+        .optional_flag("--cluster", only_cluster);
     // Before the merge, `verify` would otherwise check the previous stage instead of waiting.
     if recovery.plan.stage != Stage::Protect {
         command = command.flag("--stage", recovery.plan.stage.as_str());
     }
     if let Some(access) = access {
-        command =
-            command.append(&access.to_flags_for(recovery.config.own_context(&plan.cluster.id)));
+        let own_context = recovery.config.own_context(&plan.cluster.id);
+        let flags = access.to_flags_for(own_context);
+        // A context would limit `verify` to the clusters of one site.
+        let has_several_sites = (clusters.iter())
+            .any(|other| recovery.config.own_context(&other.cluster.id) != own_context);
+        command = command.append(&flags.without(if has_several_sites {
+            &["--context"]
+        } else {
+            &[]
+        }));
     }
 
     Some(command.switch_if("--test-backup", step == NextStep::TakeTestBackup))
