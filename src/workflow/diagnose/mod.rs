@@ -178,31 +178,16 @@ fn diagnose_subject(
     ));
 
     let cluster = find_declared_cluster(request, git, &subject);
-    let follow_ups = FollowUps::new(
-        request,
-        shared,
-        cluster,
-        observed,
-        context.as_deref(),
-        &subject,
-    );
-
     let mut report = DiagnosisReport::new(&diagnosis, &decision, &evidence, None);
     report.set_subject(&known_clusters(&subject), subject.storage.as_ref());
+    let context = context.as_deref();
+    let follow_ups = FollowUps::new(request, shared, cluster, observed, context, &subject);
+    let cause = diagnosis.leading_suspect.cause;
     let next = match (&decision.next_step, observed) {
-        (NextStep::TakeBackup, Some(observed)) => new_backup::suggest(
-            request,
-            git,
-            &subject.clusters,
-            observed,
-            context.as_deref(),
-        ),
-        _ => next_command::build(
-            &decision,
-            diagnosis.leading_suspect.cause,
-            &subject,
-            &follow_ups,
-        ),
+        (NextStep::TakeBackup, Some(observed)) => {
+            new_backup::suggest(request, git, &subject.clusters, observed, context)
+        }
+        _ => next_command::build(&decision, cause, &subject, &follow_ups),
     };
     report.next = next.map(Into::into);
     // The risk clock is the time left until backups or binlogs are lost. A run that saves a bundle

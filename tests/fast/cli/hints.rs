@@ -128,7 +128,7 @@ fn a_mistyped_target_suggests_the_closest_name() {
 
 /// A buffer keeps backups on volumes for a while. Here, that is the target `nas`.
 #[test]
-fn retargeting_a_buffer_suggests_a_new_failover() {
+fn a_buffer_can_be_retargeted_only_after_its_merge() {
     let repo = TestRepo::gitops();
     repo.leeward(&["propose", "--storage", "minio-a", "--to", "nas"])
         .success();
@@ -140,17 +140,9 @@ fn retargeting_a_buffer_suggests_a_new_failover() {
     );
 
     repo.fast_forward("leeward/minio-a-1122/protect");
-    assert_error_ends_with(
-        &repo.leeward(&retarget),
-        "\nhint: leeward plan --storage nas --to minio-b\n",
-    );
-    assert_error_ends_with(
-        &repo.leeward(&["propose", "--storage", "minio-a", "--to", "minio-b"]),
-        "\nhint: --storage nas\n",
-    );
-
-    repo.leeward(&["propose", "--storage", "nas", "--to", "minio-b"])
-        .success();
+    let run = repo.leeward(&retarget).success();
+    let title = "Fail over backups of 2 clusters from nas to minio-b";
+    assert!(run.stdout.contains(title), "{run:?}");
 }
 
 #[test]

@@ -216,7 +216,9 @@ fn diagnoses_that_disagree_need_a_choice() {
     let report = live.run("diagnose --no-probe --format json").json();
     let recoveries = report["recoveries"].as_array().unwrap().iter();
     assert_eq!(
-        Vec::from_iter(recoveries.map(|recovery| recovery["next"].as_str().unwrap())),
+        recoveries
+            .map(|recovery| recovery["next"].as_str().unwrap())
+            .collect::<Vec<_>>(),
         [
             "leeward plan --cluster us:shop/db --storage old --action rotate",
             "leeward plan --cluster eu:shop/db --storage old --to new",

@@ -325,9 +325,13 @@ fn a_cluster_without_a_namespace_can_be_named_as_it_is_printed() {
 
     assert!(sites.run(0, "").stdout.contains("--cluster -/db"));
     sites.run(0, "plan --storage old --cluster -/db");
-    // The lookup is by name in all namespaces, which the fake API server answers with an empty
-    // list.
-    sites.run(REFUSED, "backups --cluster -/db");
+    // The lookup is by name in all namespaces.
+    assert!(
+        sites
+            .run(0, "backups --cluster -/db")
+            .stdout
+            .contains("shop/db")
+    );
     assert!(sites.eu.received("/v1/perconaxtradbclusters"));
 }
 

@@ -164,8 +164,11 @@ fn a_superseded_incident_adds_no_command_if_its_successor_is_listed() {
     let all = sites.repo.leeward(&["status"]).success();
     let first = sites.repo.leeward(&["status", "--incident", "first"]);
 
-    assert!(!all.stdout.contains("leeward status"), "{all:?}");
-    assert!(first.stdout.contains("Next: leeward status"), "{first:?}");
+    // The id of a buffer also selects the failover after it.
+    for run in [all, first] {
+        let next = "Next: leeward verify --incident second --test-backup\n";
+        assert!(run.stdout.ends_with(next), "{run:?}");
+    }
 }
 
 #[test]

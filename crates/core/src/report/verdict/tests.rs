@@ -122,7 +122,7 @@ fn markdown_has_the_text_in_code_fences() {
     );
     assert_eq!(report.markdown(usize::MAX), page);
     let subject = "clusters/prod-a/pxc:pxc/cluster1, context prod-a at https://10.0.0.1:6443";
-    let page = page.replacen("\n", &format!(" · `{subject}`\n"), 1);
+    let page = page.replacen('\n', &format!(" · `{subject}`\n"), 1);
     let marked = format!("<!-- leeward:verify part=1 of=1 -->\n{page}");
     assert_eq!(report.comments("verify", 65_536), [marked]);
 }
