@@ -4,6 +4,7 @@
 //! names of flags and variables (see `docs/command-line.md`). Field names are clap's argument ids,
 //! which other modules refer to.
 
+mod advance;
 mod backups;
 mod build;
 mod diagnose;
@@ -34,6 +35,7 @@ use serde::Serialize;
 
 use crate::kubernetes::KubeOptions;
 
+pub use advance::AdvanceArgs;
 pub use backups::BackupsArgs;
 pub use build::{BuildArgs, BuilderArgs, LoadRestrictor};
 pub use diagnose::{AccessArgs, DiagnoseArgs, EvidenceArgs, SubjectArgs};
@@ -120,6 +122,8 @@ pub enum Color {
 
 #[derive(Debug, Subcommand)]
 pub enum CliCommand {
+    /// Take the next safe step of every incident, and say what it waits for
+    Advance(Box<AdvanceArgs>),
     /// Show a recovery on a small GitOps repository in a temporary folder
     Demo(DemoArgs),
     /// Print a kustomization as `kustomize build` does
@@ -167,6 +171,7 @@ impl CliCommand {
     /// whose arguments it has.
     pub fn name(&self) -> &'static str {
         match self {
+            Self::Advance(_) => "advance",
             Self::Demo(_) => "demo",
             Self::Build(_) => "build",
             Self::Diagnose(_) => "diagnose",
@@ -188,6 +193,7 @@ impl CliCommand {
     /// flags.
     pub fn repo_and_base(&self) -> (&Path, Option<&str>) {
         let (repo, base) = match self {
+            Self::Advance(args) => (&args.repo, &args.base),
             Self::Build(args) => (&args.repo, &args.base),
             Self::Diagnose(args) => (&args.probe.repo, &args.probe.base),
             Self::Plan(args) => (
@@ -254,6 +260,8 @@ impl ApiServerArgs {
 pub enum SchemaArg {
     /// leeward.yaml
     Config,
+    /// What `advance --format json` prints
+    Advance,
     /// What `backups --verify --format json` prints
     BackupVerification,
     /// What `diagnose --format json` prints

@@ -24,8 +24,8 @@ pub mod verbose;
 pub mod workflow;
 
 pub use leeward_core::{
-    backups, diagnose, discovery, failure, fleet, integrity, lifecycle, model, plan, preview,
-    publish, redact, render, report, suggestion, verify,
+    advance, backups, diagnose, discovery, failure, fleet, integrity, lifecycle, model, plan,
+    preview, publish, redact, render, report, suggestion, verify,
 };
 /// The built-in implementation of kustomize.
 pub use leeward_kustomize as kustomize;

@@ -16,7 +16,15 @@ struct ShortHelp {
     examples: &'static [(&'static str, &'static str)],
 }
 
-const SHORT_HELP: [ShortHelp; 12] = [
+const SHORT_HELP: [ShortHelp; 13] = [
+    ShortHelp {
+        command: "advance",
+        flags: &["dry_run", "wait", "context", "read_secrets"],
+        examples: &[
+            ("leeward advance", "safe to run every five minutes"),
+            ("leeward advance --dry-run", "only say what it would do"),
+        ],
+    },
     ShortHelp {
         command: "demo",
         flags: &["dir"],
@@ -83,7 +91,7 @@ const SHORT_HELP: [ShortHelp; 12] = [
         flags: &["incident", "cluster", "context", "test_backup", "timeout"],
         examples: &[
             (
-                "leeward verify --cluster pxc-a/cluster1 --context prod-a --test-backup",
+                "leeward verify --context prod-a --secrets values --test-backup",
                 "make a backup now",
             ),
             (

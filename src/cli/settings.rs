@@ -23,6 +23,8 @@ impl Cli {
         let reads_secrets = reads_secrets && !self.has_secrets_flag;
 
         match &mut self.command {
+            // It reads the settings itself, after it has fetched the base.
+            CliCommand::Advance(args) => args.has_secrets_flag = self.has_secrets_flag,
             CliCommand::Diagnose(args) => {
                 let has_other_evidence = !args.evidence.log.is_empty()
                     || !args.evidence.evidence.is_empty()

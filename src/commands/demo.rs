@@ -1,7 +1,7 @@
 //! `leeward demo`: walks through an incident on a small GitOps repository in a temporary folder.
 //!
-//! It changes into that folder, runs real command lines there, and touches nothing outside. Steps
-//! that need a cluster use recordings.
+//! It changes into that folder, runs real command lines there, and touches nothing outside. `advance`
+//! needs a cluster and a forge, so the demo takes its steps one by one, with recordings of a cluster.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -9,14 +9,16 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use jiff::Timestamp;
 
+use super::recovery::to_recovery_request;
 use super::{CommandOutput, SCREEN_END, run as run_command};
-use crate::cli::{Cli, DemoArgs, Format};
+use crate::cli::{Cli, CliCommand, DemoArgs, Format};
 use crate::git::Repository;
 use crate::model::incident::Stage;
 use crate::report::parse_verdict;
 use crate::suggestion::{Subcommand, SuggestedCommand, quoted};
 use crate::workflow::files::check_empty_folder;
 use crate::workflow::incidents::{branch_name, incident_id_of};
+use crate::workflow::propose;
 
 /// Embeds files from a folder of `overlays/` as pairs of path and content.
 macro_rules! files {
@@ -35,6 +37,8 @@ pub(crate) const REPOSITORY_FILES: [(&str, &str); 7] = files!["gitops":
     "flux/pxc-b.yaml",
     "leeward.yaml",
 ];
+const INTRODUCTION: &str = "With real clusters and a forge, one command takes all of the following steps: `leeward advance`.\n\
+    This example has neither, so it runs the command behind each step.";
 const BACKUP_LOG: &str = include_str!("../../overlays/live/backup.log");
 const LIVE_OBJECTS: &str = include_str!("../../overlays/live/prod-a.yaml");
 /// The result of `verify`, with placeholders in capitals for the values that differ in each run.
@@ -58,28 +62,35 @@ pub(super) fn run(args: &DemoArgs, now: Timestamp) -> anyhow::Result<CommandOutp
     let mut screens = vec![format!(
         "Two clusters back up to the storage minio-a. One night it does not answer.\n\
          Flux applies their manifests from this Git repository:\n\n  cd {}\n\n\
-         1. Find the cause. The log of the failed backup is in a file:\n\n{}",
+         {INTRODUCTION}\n\n\
+         1. It finds the cause. Here, the log of the failed backup is in a file:\n\n{}",
         quoted(&dir.display().to_string()),
         run_leeward("diagnose backup.log")?
     )];
 
+    let diagnose = parse_command_line("diagnose backup.log --format json")?;
+    write_file(
+        "diagnosis.json",
+        &run_command(&diagnose, now, &|_| {})?.text,
+    )?;
+    let propose = "propose --storage minio-a --diagnosis diagnosis.json";
+    let pull_request = describe_pull_request(propose, now)?;
     screens.push(format!(
-        "2. See what moving the backups would change:\n\n{}",
-        run_leeward("plan --storage minio-a")?
+        "2. It commits the recovery as a Kustomize overlay:\n\n{}",
+        run_leeward(propose)?
     ));
     screens.push(format!(
-        "3. Commit it on a new branch:\n\n{}",
-        run_leeward("propose --storage minio-a")?
+        "3. It opens this pull request, and waits for your approval:\n\n{pull_request}"
     ));
     let branch = proposed_branch()?;
     let incident = incident_id_of(&branch).context("the branch names no incident")?;
     screens.push(format!(
-        "4. Before merging: what will change in the live cluster? (Its objects are recorded; you would use --context.)\n\n{}",
+        "4. The pull request also shows what merging changes in the live cluster (recorded here):\n\n{}",
         run_leeward(&format!("preview --head {branch} --cluster pxc-a/cluster1 --live live-prod-a.yaml"))?
     ));
     let first_merge = merge(&branch)?;
     screens.push(format!(
-        "5. Merge, then make sure that a backup succeeds. (Recorded, because it needs a cluster.)\n\n{first_merge}{}",
+        "5. You merge. It takes a test backup and checks it (recorded here):\n\n{first_merge}{}",
         replay_verify(incident, now)?
     ));
     let verdicts = "--verdict verdict-a.json --verdict verdict-b.json";
@@ -88,7 +99,8 @@ pub(super) fn run(args: &DemoArgs, now: Timestamp) -> anyhow::Result<CommandOutp
     ))?;
     let second_merge = merge(&branch_name(incident, Stage::Resume))?;
     screens.push(format!(
-        "6. Turn point-in-time recovery on again, on the new storage:\n\n{resume}{second_merge}{}\
+        "6. It proposes to turn point-in-time recovery on again, and you merge:\n\n{resume}{second_merge}{}\
+         When minio-a works again, `leeward advance` proposes the failback, and then the cleanup.\n\
          Everything is in that folder. `git log -p` shows each change.\n",
         run_leeward("status")?
     ));
@@ -100,16 +112,30 @@ pub(super) fn run(args: &DemoArgs, now: Timestamp) -> anyhow::Result<CommandOutp
 
 /// Runs leeward with the arguments in `line`, and returns a transcript.
 fn run_command_line(line: &str, now: Timestamp) -> anyhow::Result<String> {
-    let mut words = vec!["leeward"];
-    words.extend(line.split_whitespace());
-    let cli =
-        Cli::parse_without_variables(&words).context("failed to parse a command of the demo")?;
-    let output = run_command(&cli, now, &|_| {})?;
+    let output = run_command(&parse_command_line(line)?, now, &|_| {})?;
     if let Some(failure) = output.failure {
         return Err(failure.into());
     }
 
     Ok(format!("$ leeward {line}\n{}\n", output.text))
+}
+
+fn parse_command_line(line: &str) -> anyhow::Result<Cli> {
+    let mut words = vec!["leeward"];
+    words.extend(line.split_whitespace());
+    Cli::parse_without_variables(&words).context("failed to parse a command of the demo")
+}
+
+/// Returns the title and the unfolded part of the pull request for the `propose` command in `line`.
+fn describe_pull_request(line: &str, now: Timestamp) -> anyhow::Result<String> {
+    let CliCommand::Propose(args) = parse_command_line(line)?.command else {
+        anyhow::bail!("`{line}` proposes nothing");
+    };
+    let request = to_recovery_request(&args.recovery)?;
+    let (title, body) = propose::describe_pull_request(&open_repository()?, &request, now)?;
+
+    let unfolded = body.split("<details>").next().unwrap_or_default();
+    Ok(format!("# {title}\n\n{}\n\n", unfolded.trim()))
 }
 
 /// Merges a branch into `main`, and returns a transcript of the equivalent `git` command.

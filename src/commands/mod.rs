@@ -3,6 +3,7 @@
 //!
 //! Commands return their output, and `main` prints it.
 
+mod advance;
 mod backups;
 mod build;
 mod comment;
@@ -141,6 +142,7 @@ pub fn run(
         cli.format
     };
     match &cli.command {
+        CliCommand::Advance(args) => advance::run(args, format, now, show_progress),
         CliCommand::Demo(args) => demo::run(args, now),
         CliCommand::Build(args) => build::run(args),
         CliCommand::Diagnose(args) => diagnose::run(args, format, now),

@@ -6,13 +6,14 @@ use super::CommandOutput;
 use crate::cli::{Cli, SchemaArg};
 use crate::model::config::Config;
 use crate::report::{
-    BackupVerificationReport, DiagnosisList, DiagnosisReport, StatusReport, VerdictListReport,
-    VerdictReport,
+    AdvanceReport, BackupVerificationReport, DiagnosisList, DiagnosisReport, StatusReport,
+    VerdictListReport, VerdictReport,
 };
 
 pub(super) fn schema(document: SchemaArg) -> anyhow::Result<CommandOutput> {
     let schema = match document {
         SchemaArg::Config => schemars::schema_for!(Config),
+        SchemaArg::Advance => schemars::schema_for!(AdvanceReport),
         SchemaArg::BackupVerification => schemars::schema_for!(BackupVerificationReport),
         SchemaArg::Diagnosis => schemars::schema_for!(DiagnosisReport),
         SchemaArg::DiagnosisList => schemars::schema_for!(DiagnosisList),

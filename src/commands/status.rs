@@ -28,6 +28,7 @@ pub(super) fn run(
         report,
         failure,
         mut notes,
+        ..
     } = read_status(&request, now)?;
     if request.keys.has_keys() && request.access.is_none() {
         notes.push("no backup was checked: that also needs `--context NAME`".to_owned());

@@ -12,7 +12,7 @@ use git2::{Oid, Reference};
 use super::backoff::retry_delay;
 use super::remote::{Remote, RemoteError, RemoteErrorKind, RemoteRefs};
 use super::revision::{Base, Commit};
-use crate::failure::{Failure, refused};
+use crate::failure::{Failure, external, refused};
 use crate::suggestion::{Hint, SuggestedCommand};
 
 /// The number of attempts for a fetch that collides with another process.
@@ -102,6 +102,20 @@ impl Remote<'_> {
         } else {
             Err(self.unpublished_base_error(requested).into())
         }
+    }
+
+    /// Like [`Self::fetch_proposal_base`], but fails if the remote is unreachable.
+    pub fn fetch_current_base(&self, requested: Option<&str>) -> anyhow::Result<String> {
+        if let Err(error) = RemoteError::catch(self.list(&self.name, &[]))? {
+            let message = format!(
+                "failed to fetch from `{}`: {}",
+                self.name,
+                error.messages.join("; ")
+            );
+            let hint = "check the remote's address and credentials, then run the command again";
+            return Err(external(message).hint(hint).into());
+        }
+        self.fetch_proposal_base(requested)
     }
 
     /// Strips `refs/heads/`, `refs/remotes/` and the name of this remote from a branch name.

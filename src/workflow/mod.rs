@@ -2,6 +2,7 @@
 //! the adapters, lets `leeward_core` decide, and returns a report. Workflows know no command-line
 //! types and can call each other.
 
+pub(crate) mod advance;
 pub(crate) mod all_clusters;
 pub(crate) mod backups;
 pub(crate) mod build;

@@ -9,6 +9,7 @@
     reason = "test helpers panic on failure, as tests do"
 )]
 
+mod advance;
 mod backups;
 mod build;
 mod cli;

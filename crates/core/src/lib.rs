@@ -10,7 +10,7 @@
 //! 4. [`render`] turns the plan into a Kustomize overlay.
 //! 5. [`preview`] predicts what Flux or Argo CD will do with the overlay.
 //! 6. [`verify`] decides whether backups work again.
-//! 7. [`lifecycle`] picks the next step.
+//! 7. [`lifecycle`] picks the next step, and [`advance`] decides whether to take it unattended.
 //!
 //! The other modules support these steps:
 //!
@@ -34,6 +34,7 @@ macro_rules! impl_as_str {
     };
 }
 
+pub mod advance;
 pub mod backups;
 pub mod diagnose;
 pub mod discovery;

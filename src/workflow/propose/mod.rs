@@ -17,8 +17,10 @@ use jiff::Timestamp;
 use crate::forge::PullRequestState;
 use crate::git::{Repository, Signing};
 use crate::redact;
+use crate::report::PullRequestBody;
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 use crate::workflow::errors::to_external_failure;
+use crate::workflow::recovery::pull_request_follow_up;
 use crate::workflow::recovery::{
     RecoveryOutcome, RecoveryRequest, build_report, command_after_merge, failure_if_refused,
     recover,
@@ -39,6 +41,23 @@ pub fn run(
         Some(push) => publish(repository, request.recovery, push, request.signing, now),
         None => commit_locally(repository, &request.recovery, request.signing, now),
     }
+}
+
+/// Returns the title and the text that a pull request would have, as far as Git alone shows them.
+pub(crate) fn describe_pull_request(
+    repository: &Repository,
+    request: &RecoveryRequest,
+    now: Timestamp,
+) -> anyhow::Result<(String, String)> {
+    let recovery = recover(repository, request, now)?;
+    let report = build_report(&recovery, request);
+    let body = PullRequestBody {
+        report: &report,
+        preview: None,
+        context: None,
+        follow_up: &pull_request_follow_up(&recovery, request, None),
+    };
+    Ok((report.title(), body.render(usize::MAX)))
 }
 
 fn commit_locally(

@@ -39,6 +39,8 @@ pub struct Unobserved {
     pub is_fatal: bool,
     /// Whether the API server runs another cluster with the same name.
     pub is_other_site: bool,
+    /// Whether the API server has no cluster with this name.
+    pub is_absent: bool,
 }
 
 impl From<Failure> for Unobserved {
@@ -47,6 +49,7 @@ impl From<Failure> for Unobserved {
             failure,
             is_fatal: false,
             is_other_site: false,
+            is_absent: false,
         }
     }
 }
@@ -190,7 +193,10 @@ impl SiteReader<'_> {
             ReadResult::Absent(_) => {
                 let failure = refused(format!("`{}` is not in {server}", id.namespaced_name()))
                     .hint(context_hint(id));
-                Err(failure.into())
+                Err(Unobserved {
+                    is_absent: true,
+                    ..failure.into()
+                })
             }
         };
 

@@ -3,8 +3,8 @@
 use super::next::{CommandContext, StageEvidence};
 use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
 use crate::model::incident::{Incident, Stage};
+use crate::plan::revoke_command;
 use crate::report::Advice;
-use crate::suggestion::{Subcommand, SuggestedCommand, placeholder};
 
 impl CommandContext<'_> {
     /// Returns what a failback waits for, unless a backup shows that the original storage works.
@@ -58,12 +58,7 @@ impl CommandContext<'_> {
 
     fn suggest_revocation(&self, incident: &Incident) -> Option<Advice> {
         let storage = incident.affected.storages.first()?;
-        let command = SuggestedCommand::leeward(Subcommand::Key)
-            .flag("--storage", storage)
-            .flag("--credentials", placeholder("FILE"))
-            .flag("--admin-credentials", placeholder("FILE"))
-            .switch("--revoke");
-        let command = self.repository.apply_to(command);
+        let command = self.repository.apply_to(revoke_command(incident));
 
         // A revocation reads every site, so the context of one cluster may not be enough.
         Some(Advice::new(

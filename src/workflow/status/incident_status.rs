@@ -165,7 +165,7 @@ impl StatusSources<'_> {
         }
     }
 
-    fn lifecycle_state(&self, incident: &Incident) -> IncidentState {
+    pub(super) fn lifecycle_state(&self, incident: &Incident) -> IncidentState {
         // If the cluster could not be built, assume that point-in-time recovery is on.
         let is_pitr_enabled = self
             .roots

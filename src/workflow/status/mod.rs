@@ -18,6 +18,7 @@ mod kustomizations;
 mod live;
 mod next;
 mod next_commands;
+mod open_incidents;
 mod overview;
 mod pull_requests;
 mod stored_backups;
@@ -38,6 +39,7 @@ use crate::suggestion::SuggestedCommand;
 use built_roots::BuiltRoots;
 use incident_status::StatusSources;
 use live::LiveClusters;
+pub(crate) use open_incidents::OpenIncident;
 pub(crate) use overview::{OverviewOutcome, read_overview};
 pub(crate) use pull_requests::PullRequestLookup;
 use pull_requests::PullRequests;
@@ -64,6 +66,7 @@ pub(crate) struct StatusRequest {
 
 pub(crate) struct StatusOutcome {
     pub(crate) report: StatusReport,
+    pub(crate) open_incidents: Vec<OpenIncident>,
     /// The most severe reason why the report is incomplete.
     pub(crate) failure: Option<Failure>,
     /// Notes about the kustomize implementation that was used.
@@ -146,12 +149,14 @@ pub(crate) fn read_status(
         .map(|record| sources.incident_status(record))
         .collect::<anyhow::Result<_>>()?;
     let next_commands = sources.list_next_commands(&rows);
+    let incidents: Vec<_> = rows.into_iter().map(|row| row.status).collect();
+    let open_incidents = sources.open_incidents(&records, &incidents);
     let report = StatusReport {
         base: sources.base.name,
         commit: sources.base.commit.id,
         live_source: sources.live.servers,
         read_at: now.to_string(),
-        incidents: rows.into_iter().map(|row| row.status).collect(),
+        incidents,
         next_commands,
         hidden_incident_count: filtered.hidden_incident_count,
         findings: findings.iter().map(FindingReport::new).collect(),
@@ -159,6 +164,7 @@ pub(crate) fn read_status(
 
     Ok(StatusOutcome {
         report,
+        open_incidents,
         failure,
         notes: sources.roots.builder_notes,
     })

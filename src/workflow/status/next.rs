@@ -197,13 +197,21 @@ fn rollout(record: &IncidentRecord, evidence: BackupEvidence) -> Option<Rollout>
         .as_ref()
         .is_some_and(|branch| branch.stage == stage && !branch.is_abandoned());
 
+    Some(match rollout_in_base(record, evidence)? {
+        Rollout::Merged(_) if record.proposed.is_some() => Rollout::Proposed,
+        Rollout::Drifted if is_repair_proposed => Rollout::Proposed,
+        rollout => rollout,
+    })
+}
+
+/// Like [`rollout`], but ignores a branch that continues a merged incident.
+pub(super) fn rollout_in_base(
+    record: &IncidentRecord,
+    evidence: BackupEvidence,
+) -> Option<Rollout> {
     Some(match record.state {
         IncidentGitState::Proposed | IncidentGitState::Abandoned => Rollout::Proposed,
-        IncidentGitState::InBase if record.proposed.is_some() => Rollout::Proposed,
         IncidentGitState::InBase => Rollout::Merged(evidence),
-        IncidentGitState::Edited | IncidentGitState::WithoutEffect if is_repair_proposed => {
-            Rollout::Proposed
-        }
         IncidentGitState::Edited | IncidentGitState::WithoutEffect => Rollout::Drifted,
         IncidentGitState::EffectUnknown => Rollout::Unbuildable,
         IncidentGitState::Superseded => Rollout::Superseded,

@@ -51,6 +51,7 @@ fn try_read_overview(request: &StatusRequest, now: Timestamp) -> anyhow::Result<
         report,
         failure,
         mut notes,
+        ..
     } = read_status(request, now)?;
     if !report.incidents.is_empty() {
         if let Some(failure) = failure {

@@ -49,7 +49,7 @@ pub(crate) struct VerifyOutcome<R = VerdictReport> {
 
 pub(crate) enum Verification {
     OneCluster(Box<VerifyOutcome>),
-    SeveralClusters(VerifyOutcome<VerdictListReport>),
+    SeveralClusters(Box<VerifyOutcome<VerdictListReport>>),
 }
 
 /// Verifies every cluster of an incident that the request selects. Between polls, `on_progress`
@@ -82,7 +82,9 @@ pub(crate) fn verify_incident(
 
     let notes = run.notes.clone();
     let report = report::list_report(request, run)?;
-    Ok(Verification::SeveralClusters(save(request, report, notes)))
+    Ok(Verification::SeveralClusters(Box::new(save(
+        request, report, notes,
+    ))))
 }
 
 /// Like [`verify_incident`], but refuses a request that selects several clusters.

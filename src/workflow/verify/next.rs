@@ -11,11 +11,10 @@ use super::{BackupSelection, VerifyRequest};
 use crate::kubernetes::ReadDetail;
 use crate::lifecycle::IncidentState;
 use crate::model::incident::{Action, Incident, Stage};
+use crate::plan::revoke_command;
 use crate::redact;
 use crate::report::{LaterCommand, NextAdvice, abbreviate_list};
-use crate::suggestion::{
-    ArgumentValue, Arguments, Hint, Subcommand, SuggestedCommand, placeholder,
-};
+use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
 
 pub(super) struct NextCommand<'a> {
     pub(super) request: &'a VerifyRequest,
@@ -301,18 +300,9 @@ impl<'a> NextCommand<'a> {
 
     /// Puts the revocation of the old key before the `cleanup` of a rotation.
     fn revoke_old_key(&self, cleanup: SuggestedCommand, clusters: &[&PolledCluster]) -> Suggestion {
-        let storage = clusters[0]
-            .git
-            .proposal
-            .incident()
-            .affected
-            .storages
-            .first();
+        let incident = clusters[0].git.proposal.incident();
         let revoke = (self.request.proposal.repository)
-            .apply_to(SuggestedCommand::leeward(Subcommand::Key))
-            .flag("--storage", ArgumentValue::known_or(storage, "NAME"))
-            .flag("--credentials", placeholder("FILE"))
-            .switch("--revoke")
+            .apply_to(revoke_command(incident))
             .append(&self.access_flags(clusters))
             .optional_flag(
                 "--ca-file",
@@ -320,7 +310,7 @@ impl<'a> NextCommand<'a> {
             );
         let advice = NextAdvice {
             reason: "The new key works, and the old one stays valid until you disable it. \
-                     On MinIO, the next command does that; FILE is the file with the new key."
+                     On MinIO, the next command does that; `--credentials` names the file with the new key."
                 .into(),
             later: Some(LaterCommand {
                 when: "Then end the incident".into(),

@@ -145,7 +145,8 @@ fn refuses_a_broken_config() {
         &FAILOVER,
         REFUSED,
         "error: failed to read config `leeward.yaml`\n\
-        caused by: unknown field `cluster`, expected one of `version`, `targets`, `clusters` at \
+        caused by: unknown field `cluster`, expected one of `version`, `forge`, `context`, \
+        `reviewers`, `readSecrets`, `failbackAfterMinutes`, `targets`, `clusters` at \
         line 15 column 1\n\
         hint: clusters: …\n",
     );
@@ -363,7 +364,7 @@ fn a_flow_style_components_list_falls_back_to_a_patch() {
 
     assert!(
         run.stdout
-            .contains("applied   as the last entry of `patches` in the kustomization"),
+            .contains("added via the patch at the end of the root's `patches`"),
         "{run:?}"
     );
 }

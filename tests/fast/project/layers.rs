@@ -17,6 +17,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
         "lib" | "main" | "commands" | "kustomize" => return true,
         "workflow" => return !["cli", "commands", "console"].contains(&imported),
         "process" | "http_client" | "verbose" | "backups" | "integrity" => &[],
+        "advance" => &["diagnose", "integrity", "verify"],
         "diagnose" => &["integrity"],
         "verify" => &["diagnose", "discovery", "integrity", "preview", "render"],
         "discovery" => &["kustomize"],
@@ -25,6 +26,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
         "render" => &["kustomize", "plan"],
         "fleet" => &["discovery", "preview"],
         "report" => &[
+            "advance",
             "backups",
             "diagnose",
             "integrity",
@@ -94,7 +96,7 @@ fn modules_import_only_from_lower_layers() {
 #[test]
 fn commands_do_not_import_each_other() {
     assert_absent(
-        r"(commands|super)::(backups|build|demo|diagnose|key|plan|preview|propose|status|verify|withdraw)\b",
+        r"(commands|super)::(advance|backups|build|demo|diagnose|key|plan|preview|propose|status|verify|withdraw)\b",
         |file| file.module == "commands",
     );
 }
@@ -133,7 +135,8 @@ fn suggested_commands_and_flags_are_not_written_as_strings() {
     assert_absent(r#""flux (reconcile|resume|suspend) "#, |_| true);
 
     // The examples in `--help` are fixed text.
-    let subcommand = "(backups|build|diagnose|key|plan|preview|propose|status|verify|withdraw)";
+    let subcommand =
+        "(advance|backups|build|diagnose|key|plan|preview|propose|status|verify|withdraw)";
     assert_absent(&format!(r#""leeward {subcommand}\b"#), outside_of(&["cli"]));
 
     // A sentence may mention a command, but not build one from values.

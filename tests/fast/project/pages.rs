@@ -12,8 +12,9 @@ use leeward::model::config::Config;
 use crate::support::repo::env_var;
 
 /// The commands whose help has a snapshot. The empty one is `leeward` itself.
-const COMMANDS: [&[&str]; 12] = [
+const COMMANDS: [&[&str]; 13] = [
     &[],
+    &["advance"],
     &["build"],
     &["diagnose"],
     &["plan"],
@@ -165,6 +166,7 @@ fn each_shell_has_completions_and_the_man_page_lists_the_commands() {
 
     let page = leeward(&["man"]);
     for command in [
+        "advance",
         "demo",
         "build",
         "diagnose",

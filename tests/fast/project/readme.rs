@@ -18,6 +18,7 @@ fn project_path(path: &str) -> PathBuf {
 fn pages() -> Vec<PathBuf> {
     let in_docs = files_below(&project_path("docs"))
         .into_keys()
+        .filter(|page| page.extension().is_some_and(|extension| extension == "md"))
         .map(|page| project_path("docs").join(page));
     ["README.md", "CONTRIBUTING.md", "CHANGELOG.md"]
         .into_iter()
@@ -160,7 +161,8 @@ fn every_link_has_a_target() {
 #[test]
 fn the_readme_lists_every_page_and_stays_short() {
     let readme = read(&project_path("README.md"));
-    for page in files_below(&project_path("docs")).into_keys() {
+    let files = files_below(&project_path("docs")).into_keys();
+    for page in files.filter(|file| !file.starts_with("images")) {
         assert!(
             readme.contains(&format!("(docs/{})", page.display())),
             "{}",

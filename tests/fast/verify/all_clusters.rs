@@ -332,9 +332,9 @@ fn a_rotation_leads_to_the_revocation_and_then_to_the_cleanup() {
 
     assert_eq!(
         list["next"],
-        "leeward key --storage old --credentials FILE --revoke --kubeconfig ../kubeconfig"
+        "leeward key --storage old --credentials FILE --admin-credentials FILE --revoke --kubeconfig ../kubeconfig"
     );
-    assert_eq!(list["next_step"]["placeholders"], json!(["FILE"]));
+    assert_eq!(list["next_step"]["placeholders"], json!(["FILE", "FILE"]));
     let cleanup = "leeward propose --incident keys --stage cleanup --kubeconfig ../kubeconfig";
     assert_eq!(list["next_advice"]["later"]["command"], cleanup);
 }

@@ -177,6 +177,11 @@ impl FakeKubeApi {
             .insert(object_path(&object), object);
     }
 
+    /// Deletes an object, if it exists.
+    pub(crate) fn remove(&self, path: &str) {
+        self.state().store.objects.remove(path);
+    }
+
     /// Edits an existing object.
     pub(crate) fn change(&self, path: &str, edit: impl FnOnce(&mut Value)) {
         edit(

@@ -113,6 +113,4 @@ impl fmt::Display for CommitSummary {
     }
 }
 
-pub(super) fn format_time(time: Timestamp) -> String {
-    time.strftime("%Y-%m-%d %H:%M UTC").to_string()
-}
+pub(super) use crate::model::duration::format_time;

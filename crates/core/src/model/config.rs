@@ -37,6 +37,10 @@ pub struct Config {
     /// Allows reading the Secrets of storages, to check backups with their keys.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub read_secrets: bool,
+    /// For how many minutes the original storage has to work before `advance` proposes a failback.
+    /// The default is 60.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failback_after_minutes: Option<u32>,
     /// Locations that backups can be moved to, by name.
     #[serde(default)]
     pub targets: BTreeMap<String, TargetEntry>,

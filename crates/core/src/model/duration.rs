@@ -1,4 +1,11 @@
-//! Formats durations for messages.
+//! Formats durations and times for messages.
+
+use jiff::Timestamp;
+
+/// Returns, for example, `2026-11-22 10:41 UTC`.
+pub fn format_time(time: Timestamp) -> String {
+    time.strftime("%Y-%m-%d %H:%M UTC").to_string()
+}
 
 /// Returns a duration in its two largest units: `3 d 7 h`, `7 h 12 min`, `41 min`.
 pub fn format_duration(seconds: i64) -> String {

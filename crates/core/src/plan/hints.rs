@@ -34,6 +34,16 @@ pub fn repair_command(incident: &Incident) -> SuggestedCommand {
         .optional_flag("--confirmed-backup", incident.confirmed_backup.as_ref())
 }
 
+/// Returns the command that disables the key which a rotation has replaced.
+pub fn revoke_command(incident: &Incident) -> SuggestedCommand {
+    let storage = incident.affected.storages.first();
+    SuggestedCommand::leeward(Subcommand::Key)
+        .flag("--storage", ArgumentValue::known_or(storage, "NAME"))
+        .flag("--credentials", placeholder("FILE"))
+        .flag("--admin-credentials", placeholder("FILE"))
+        .switch("--revoke")
+}
+
 /// Returns the command that plans an incident again after its failback. For a key rotation,
 /// `target` is the new Secret, or empty if the Secret keeps its name. Only a repair has `settings`.
 pub fn new_incident_command(

@@ -42,7 +42,7 @@ pub use drift::{check_added_schedules, check_binlogs_away, find_returned_schedul
 pub(crate) use failover::POD_FIELDS;
 pub use failover::target_from_patch;
 pub use guard::shared_root::{ClusterInstance, check_instances, describe_instances};
-pub use hints::{new_incident_command, protect_command, repair_command};
+pub use hints::{new_incident_command, protect_command, repair_command, revoke_command};
 pub use incident_id::{find_open_incident, generate_incident_id};
 pub use repair::{
     AddressEvidence, ClusterReadiness, OtherServer, ReadinessSource, RepairFacts,

@@ -37,9 +37,7 @@ impl ClockReport {
     }
 }
 
-pub(super) fn format_time(time: Timestamp) -> String {
-    time.strftime("%Y-%m-%d %H:%M UTC").to_string()
-}
+pub(super) use crate::model::duration::format_time;
 
 /// Returns every value of the clock as a `topic: sentence` line.
 pub(super) fn detail_lines(report: &ClockReport) -> Vec<String> {

@@ -3,6 +3,7 @@
 //! This module does not write to a terminal. It marks text with a [`Style`], and the caller picks
 //! the colours.
 
+mod advance;
 mod backup_verification;
 mod backups;
 mod clock;
@@ -27,6 +28,7 @@ mod verdict;
 mod withdrawal;
 mod writer;
 
+pub use advance::{AdvanceReport, AdvanceStep, ClusterProgress, StepKind};
 pub use backup_verification::{
     BackupVerificationReport, CheckedCluster, ClusterVerification, SkippedBackup, VerifiedBackup,
 };

@@ -9,6 +9,7 @@ use super::{ArgumentValue, Arguments};
 /// A subcommand of leeward that can be suggested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Subcommand {
+    Advance,
     Backups,
     Build,
     Demo,
@@ -23,7 +24,8 @@ pub enum Subcommand {
 }
 
 impl Subcommand {
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
+        Self::Advance,
         Self::Backups,
         Self::Build,
         Self::Demo,
@@ -39,6 +41,7 @@ impl Subcommand {
 
     pub fn name(self) -> &'static str {
         match self {
+            Self::Advance => "advance",
             Self::Backups => "backups",
             Self::Build => "build",
             Self::Demo => "demo",
@@ -173,18 +176,24 @@ impl SuggestedCommand {
         self
     }
 
+    pub fn has_flag(&self, name: &str) -> bool {
+        self.arguments.has_flag(name)
+    }
+
     pub fn is_leeward(&self, subcommand: Subcommand) -> bool {
         self.program == Program::Leeward(subcommand)
     }
 
     /// Returns whether the command cannot work without the user's repository.
     pub(super) fn requires_repository(&self) -> bool {
-        use Subcommand::{Key, Plan, Preview, Propose, Status, Verify, Withdraw};
+        use Subcommand::{Advance, Key, Plan, Preview, Propose, Status, Verify, Withdraw};
 
         matches!(
             self.program,
             Program::Git { .. }
-                | Program::Leeward(Key | Plan | Preview | Propose | Status | Verify | Withdraw)
+                | Program::Leeward(
+                    Advance | Key | Plan | Preview | Propose | Status | Verify | Withdraw
+                )
         )
     }
 

@@ -32,6 +32,7 @@ use Writes::{Cluster, Files, PullRequest, Remote, Repository, Storage};
 /// Returns the effects that a subcommand has with any flags.
 fn unconditional_writes(subcommand: Subcommand) -> &'static [Writes] {
     match subcommand {
+        Subcommand::Advance => &[Repository, Remote, PullRequest, Cluster, Storage],
         Subcommand::Demo => &[Files],
         Subcommand::Key => &[Files, Storage],
         Subcommand::Propose => &[Repository],
@@ -84,7 +85,8 @@ pub fn writing_flags(subcommand: Subcommand) -> &'static [(&'static str, &'stati
             ("--annotations", &[Files]),
         ],
         Subcommand::Backups => &[("--restore-manifest", &[Files])],
-        Subcommand::Build
+        Subcommand::Advance
+        | Subcommand::Build
         | Subcommand::Demo
         | Subcommand::Key
         | Subcommand::Status

@@ -61,6 +61,6 @@ pub use restore_selection::{RestoreCandidate, select_restores};
 pub use revert_effects::describe_revert_effects;
 pub use revision::{ContainsChange, commit_id};
 pub use secret::{ObservedSecret, REQUIRED_SECRET_KEYS, SecretState, check_secrets};
-pub use stage_gate::{BlockingCheck, find_blocking_check};
+pub use stage_gate::{BlockingCheck, find_blocking_check, must_pass};
 pub use test_backup::{BackupChoice, BackupCreation, TestBackup};
 pub use verdict::{Check, CheckName, Outcome, Verdict};

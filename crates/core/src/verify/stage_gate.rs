@@ -18,6 +18,11 @@ const MUST_PASS: [CheckName; 5] = [
     CheckName::Location,
 ];
 
+/// Returns whether a check blocks the next stage even if it is only inconclusive.
+pub fn must_pass(check: CheckName) -> bool {
+    MUST_PASS.contains(&check)
+}
+
 /// A check that blocks the next stage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum BlockingCheck {

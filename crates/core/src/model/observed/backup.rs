@@ -24,6 +24,8 @@ const MAX_JOB_NAME_LENGTH: usize = 63;
 pub const INCIDENT_LABEL: &str = "leeward/incident";
 /// The label with the digest of the tested change on leeward's test backups.
 pub const CHANGE_LABEL: &str = "leeward/change";
+/// The annotation with the last time at which a probe of the Backup's storage failed.
+pub const STORAGE_FAILED_ANNOTATION: &str = "leeward/storage-failed-at";
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct BackupObject {
@@ -39,6 +41,8 @@ pub struct BackupObject {
     pub has_legacy_labels: bool,
     /// Set if this is one of leeward's test backups.
     pub tested_change: Option<TestedChange>,
+    /// The value of [`STORAGE_FAILED_ANNOTATION`].
+    pub storage_failed_at: Option<Timestamp>,
     pub state: BackupState,
     /// `status.error`. The operator leaves it empty when a Job fails (docs/operator.md 2).
     pub error: String,
@@ -167,6 +171,9 @@ impl BackupObject {
             has_legacy_labels: labels[SCHEDULE_LABEL].is_null()
                 && !labels[LEGACY_SCHEDULE_LABEL].is_null(),
             tested_change: tested_change(labels),
+            storage_failed_at: parse_time(
+                &object["metadata"]["annotations"][STORAGE_FAILED_ANNOTATION],
+            ),
             state: parse_state(status["state"].as_str().unwrap_or_default()),
             error: string_or_empty(&status["error"]),
             completed_at: parse_time(&status["completed"]),

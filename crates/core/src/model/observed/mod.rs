@@ -9,7 +9,9 @@ mod cluster;
 mod namespace_backups;
 mod workload;
 
-pub use backup::{BackupObject, BackupState, CHANGE_LABEL, INCIDENT_LABEL};
+pub use backup::{
+    BackupObject, BackupState, CHANGE_LABEL, INCIDENT_LABEL, STORAGE_FAILED_ANNOTATION,
+};
 pub use claim::ClaimState;
 pub use cluster::ClusterState;
 pub use namespace_backups::NamespaceBackups;

@@ -192,6 +192,18 @@ pub struct PullRequestStatus {
     pub state: String,
 }
 
+impl PullRequestStatus {
+    /// Returns whether the pull request can still be merged, which includes a draft.
+    pub fn is_open(&self) -> bool {
+        self.state == "open" || self.state == "draft"
+    }
+
+    /// Returns whether the pull request was closed without a merge.
+    pub fn is_closed(&self) -> bool {
+        self.state == "closed"
+    }
+}
+
 /// The live state of a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "LiveLine")]

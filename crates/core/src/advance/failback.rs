@@ -1,0 +1,140 @@
+//! Decides whether the storage that an incident left is stable enough for a failback.
+//!
+//! The storage has to respond, take a full backup, and then pass the probe of every run for a while.
+//! A failed probe restarts that period. Runs share no files, so the failure is recorded as an
+//! annotation on that Backup.
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::symptoms::is_stuck;
+use super::test_backups::Attempts;
+use super::{Progress, Reason};
+use crate::model::duration::{format_duration, format_time};
+use crate::model::observed::{BackupObject, BackupState};
+use crate::suggestion::SuggestedCommand;
+
+/// How long the original storage has to work, unless `leeward.yaml` sets another period.
+pub const DEFAULT_STABLE_PERIOD: SignedDuration = SignedDuration::from_hours(1);
+
+/// The storage that a cluster's backups were moved away from.
+#[derive(Debug, Clone, Copy)]
+pub struct OriginalStorage<'a> {
+    /// The entries that the schedules used. The first one takes the test backup.
+    pub storages: &'a [String],
+    /// When the backups left it.
+    pub left_at: Option<Timestamp>,
+    /// When the current stage was merged. No run has probed the storage before.
+    pub watched_since: Option<Timestamp>,
+    pub change_digest: &'a str,
+    /// All Backups of the cluster.
+    pub backups: &'a [BackupObject],
+    pub stable_period: SignedDuration,
+    /// The `verify` command that takes a test backup on it.
+    pub test_backup: &'a SuggestedCommand,
+}
+
+/// The step towards a failback from a storage that responds.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum FailbackStep {
+    TakeTestBackup,
+    Stay(Progress),
+    /// The storage has been stable since this time.
+    Propose(Timestamp),
+}
+
+impl<'a> OriginalStorage<'a> {
+    pub fn name(&self) -> &'a str {
+        self.storages.first().map_or("", String::as_str)
+    }
+
+    /// Returns the first backup that succeeded here after the incident. It starts the stable period,
+    /// and records failed probes.
+    pub fn first_good_backup(&self) -> Option<&'a BackupObject> {
+        self.new_backups()
+            .filter(|backup| backup.is_restorable())
+            .min_by_key(|backup| backup.meta.created_at)
+    }
+
+    /// Decides the next step after a successful probe.
+    pub fn decide(&self, now: Timestamp) -> FailbackStep {
+        let name = self.name();
+        let Some(good_backup) = self.first_good_backup() else {
+            return self.request_backup(now);
+        };
+
+        let failures = self.new_backups().flat_map(|backup| {
+            let failed_at = ended_at(backup).filter(|_| backup.state == BackupState::Failed);
+            [failed_at, backup.storage_failed_at]
+        });
+        let works_since = (failures
+            .chain([ended_at(good_backup), self.watched_since])
+            .flatten()
+            .max())
+        .unwrap_or(now);
+        let due = works_since
+            .saturating_add(self.stable_period)
+            .unwrap_or(works_since);
+        if now >= due || self.stable_period.is_zero() {
+            return FailbackStep::Propose(due);
+        }
+
+        let message = format!("{name} has received a backup, and works again");
+        let event = format!(
+            "{name} to work for {}, until {}",
+            format_duration(self.stable_period.as_secs()),
+            format_time(due)
+        );
+        FailbackStep::Stay(Progress::new(Reason::Stabilizing, message).waiting_for(event))
+    }
+
+    fn request_backup(&self, now: Timestamp) -> FailbackStep {
+        let name = self.name();
+
+        // Two full backups at once would double the load on the database.
+        let running = (self.new_backups())
+            .find(|backup| !backup.state.is_finished())
+            .or_else(|| {
+                let mut recent = self.backups.iter().filter(|backup| self.is_new(backup));
+                recent.find(|backup| backup.state == BackupState::Running)
+            });
+        if let Some(backup) = running {
+            let message = format!(
+                "{name} responds again; `{}` on {} has not finished",
+                backup.meta.name, backup.storage
+            );
+            if is_stuck(backup, now) {
+                let progress = Progress::new(Reason::Verification, message);
+                return FailbackStep::Stay(progress.hint(self.test_backup.clone()));
+            }
+            let progress = Progress::new(Reason::Backup, message);
+            return FailbackStep::Stay(progress.waiting_for(format!("a backup on {name}")));
+        }
+
+        let problem = format!("{name} responds, but the test backup there failed");
+        let attempts = Attempts::find(self.backups, self.storages, self.change_digest);
+        match attempts.check(&problem, self.test_backup, now) {
+            Ok(()) => FailbackStep::TakeTestBackup,
+            Err(progress) => FailbackStep::Stay(progress),
+        }
+    }
+
+    fn new_backups(&self) -> impl Iterator<Item = &'a BackupObject> {
+        let original = *self;
+        self.backups.iter().filter(move |backup| {
+            original.storages.contains(&backup.storage) && original.is_new(backup)
+        })
+    }
+
+    /// Returns whether a Backup was made after the incident's merge. A test backup always is, whatever
+    /// the clocks say.
+    fn is_new(&self, backup: &BackupObject) -> bool {
+        match &backup.tested_change {
+            Some(tested) if tested.digest == self.change_digest => true,
+            _ => backup.meta.created_at > self.left_at,
+        }
+    }
+}
+
+fn ended_at(backup: &BackupObject) -> Option<Timestamp> {
+    backup.completed_at.or(backup.meta.created_at)
+}

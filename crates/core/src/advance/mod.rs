@@ -1,0 +1,30 @@
+//! The decisions of `leeward advance`, which takes the next safe step for every cluster.
+//!
+//! [`crate::lifecycle`] defines the order of the stages. This module decides whether a step is safe
+//! without a person, and what to wait for if it is not due yet:
+//!
+//! - `symptoms` selects the clusters that need a diagnosis.
+//! - `rescue` decides whether a diagnosis justifies a pull request.
+//! - `stage` judges a merged stage by the checks of `verify`.
+//! - `failback` decides whether the original storage is stable again.
+//! - `test_backups` limits the test backups.
+//! - `batch` keeps the clusters of an incident in one pull request.
+//!
+//! No decision depends on an earlier run, except through Git, the forge and the cluster.
+
+mod batch;
+mod failback;
+mod progress;
+mod rescue;
+mod stage;
+mod symptoms;
+mod test_backups;
+#[cfg(test)]
+mod tests;
+
+pub use batch::should_wait_for_others;
+pub use failback::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage};
+pub use progress::{AdvanceState, Progress, Reason};
+pub use rescue::{Outage, Rescue, RescueEvidence, SiteLocation};
+pub use stage::{MergedStage, StageStep};
+pub use symptoms::has_symptoms;

@@ -1,0 +1,56 @@
+//! Selects the clusters that need a diagnosis, from the cluster object and its Backups alone.
+//!
+//! A diagnosis reads logs and probes storages, which is too much work for every cluster in every run.
+
+use jiff::{SignedDuration, Timestamp};
+
+use crate::model::backup::BackupSpec;
+use crate::model::observed::{BackupObject, BackupState, ClusterState};
+
+/// A Backup that has not begun to run after this long is stuck.
+const MAX_START_DELAY: SignedDuration = SignedDuration::from_mins(30);
+/// A Backup that has not ended after this long is stuck.
+const MAX_RUN_TIME: SignedDuration = SignedDuration::from_hours(24);
+
+/// Returns whether the cluster is in state `error`, or the newest Backup on a storage of `spec` has
+/// failed or is stuck. A failing binlog collector shows as the state `error`.
+///
+/// Backups from before `since` are ignored, because an incident has already responded to them. So are
+/// unsuccessful test backups, which have their own retries.
+pub fn has_symptoms(
+    cluster: &ClusterState,
+    backups: &[BackupObject],
+    spec: &BackupSpec,
+    since: Option<Timestamp>,
+    now: Timestamp,
+) -> bool {
+    if cluster.is_paused {
+        return false;
+    }
+
+    let is_unsuccessful =
+        |backup: &BackupObject| backup.state == BackupState::Failed || is_stuck(backup, now);
+    let is_failing = |storage: &String| {
+        let outcomes = backups.iter().filter(|backup| {
+            let has_outcome = backup.state == BackupState::Succeeded
+                || (is_unsuccessful(backup) && backup.tested_change.is_none());
+            has_outcome && backup.storage == *storage && backup.meta.created_at >= since
+        });
+        outcomes
+            .max_by_key(|backup| backup.meta.created_at)
+            .is_some_and(is_unsuccessful)
+    };
+
+    let mut used_storages = spec.storages.keys().filter(|name| spec.uses(name));
+    cluster.state == "error" || used_storages.any(is_failing)
+}
+
+/// Returns whether a Backup should have begun to run or have ended by now.
+pub(super) fn is_stuck(backup: &BackupObject, now: Timestamp) -> bool {
+    let limit = match backup.state {
+        BackupState::New | BackupState::Suspended | BackupState::Starting => MAX_START_DELAY,
+        BackupState::Running | BackupState::Other => MAX_RUN_TIME,
+        BackupState::Failed | BackupState::Succeeded => return false,
+    };
+    (backup.meta.created_at).is_some_and(|created| now.duration_since(created) > limit)
+}

@@ -1,0 +1,129 @@
+//! The text form of `leeward advance`: the steps taken, one row for each cluster, and then what the
+//! run is waiting for or what a person has to do.
+
+use std::collections::BTreeMap;
+
+use super::{AdvanceReport, ClusterProgress};
+use crate::advance::{AdvanceState, Reason};
+use crate::report::finding::WHOLE_RUN;
+use crate::report::phrases::{abbreviate_list, pluralize};
+use crate::report::writer::{TextWriter, WIDTH, wrapped};
+use crate::report::{Style, StyledText};
+use crate::suggestion::Hint;
+
+/// With more clusters than this, those with the same message share a row unless details are wanted.
+const MAX_SINGLE_ROWS: usize = 10;
+/// The most optional commands that are printed for one awaited event, without details.
+const MAX_OPTIONAL_HINTS: usize = 2;
+
+pub(super) fn render(report: &AdvanceReport, with_details: bool) -> StyledText {
+    let mut writer = TextWriter::default();
+    for step in &report.steps {
+        writer.sentence(&step.message);
+    }
+
+    let in_state = |state| -> Vec<&ClusterProgress> {
+        let clusters = report.clusters.iter();
+        clusters.filter(|cluster| cluster.state == state).collect()
+    };
+    let waiting = in_state(AdvanceState::Waiting);
+    let idle = in_state(AdvanceState::Idle);
+    if report.state == AdvanceState::Idle {
+        writer.sentence(&describe_idle(&idle));
+    }
+    if with_details {
+        write_rows(&mut writer, &idle, with_details);
+    }
+    write_rows(&mut writer, &waiting, with_details);
+    if with_details {
+        writer.findings(report.findings.iter().cloned());
+    } else {
+        let findings = report.findings.iter().cloned();
+        writer.important_findings(1, findings.map(|finding| (WHOLE_RUN, finding)));
+    }
+    write_awaited_events(&mut writer, &waiting, with_details);
+
+    for (state, heading) in [
+        (AdvanceState::CannotTell, "Cannot tell:"),
+        (AdvanceState::NeedsPerson, "Needs a person:"),
+    ] {
+        let clusters = in_state(state);
+        if !clusters.is_empty() {
+            writer.styled_line(Style::Error, heading);
+            write_rows(&mut writer, &clusters, with_details);
+            writer.next_commands(distinct_hints(&clusters));
+        }
+    }
+
+    writer.finish()
+}
+
+fn describe_idle(clusters: &[&ClusterProgress]) -> String {
+    let is_elsewhere = |cluster: &&&ClusterProgress| cluster.progress.reason == Reason::OtherSite;
+    let elsewhere = clusters.iter().filter(is_elsewhere).count();
+    let read = pluralize(clusters.len() - elsewhere, "cluster shows", "clusters show");
+
+    let summary = format!("Nothing to do: {read} no failed backup and no open incident.");
+    if elsewhere == 0 {
+        return summary;
+    }
+    let skipped = pluralize(elsewhere, "cluster", "clusters");
+    format!("{summary} Not read: {skipped} on other sites.")
+}
+
+fn write_rows(writer: &mut TextWriter, clusters: &[&ClusterProgress], with_details: bool) {
+    let with_message = || (clusters.iter()).filter(|cluster| !cluster.progress.message.is_empty());
+    if clusters.len() > MAX_SINGLE_ROWS && !with_details {
+        writer.grouped_messages(
+            with_message().map(|cluster| (cluster.name.clone(), cluster.progress.message.clone())),
+        );
+        return;
+    }
+
+    let name_lengths = with_message().map(|cluster| cluster.name.chars().count());
+    let name_width = name_lengths.max().unwrap_or_default();
+    let message_width = WIDTH.saturating_sub(name_width + 4).max(WIDTH / 2);
+    for cluster in with_message() {
+        let mut name = cluster.name.as_str();
+        for line in wrapped(&cluster.progress.message, message_width) {
+            writer.line(&format!("  {name:<name_width$}  {line}"));
+            name = "";
+        }
+    }
+}
+
+fn write_awaited_events(writer: &mut TextWriter, waiting: &[&ClusterProgress], with_details: bool) {
+    let mut by_event: BTreeMap<&str, Vec<&ClusterProgress>> = BTreeMap::new();
+    for cluster in waiting {
+        // These wait for the events of the other clusters, which are listed.
+        if cluster.progress.reason != Reason::OtherClusters
+            && let Some(event) = &cluster.progress.waiting_for
+        {
+            by_event.entry(event).or_default().push(cluster);
+        }
+    }
+
+    for (event, clusters) in by_event {
+        if clusters.len() == waiting.len() {
+            writer.sentence(&format!("Waiting for: {event}"));
+        } else {
+            let names: Vec<&str> = clusters.iter().map(|cluster| &*cluster.name).collect();
+            let names = abbreviate_list(&names);
+            writer.sentence(&format!("Waiting for: {event} ({names})"));
+        }
+
+        let hints = distinct_hints(&clusters);
+        if with_details || hints.len() <= MAX_OPTIONAL_HINTS {
+            for hint in hints {
+                writer.hint(2, Some(hint));
+            }
+        }
+    }
+}
+
+/// Returns the hints of the clusters in their order, each once.
+fn distinct_hints<'a>(clusters: &[&'a ClusterProgress]) -> Vec<&'a Hint> {
+    let mut seen = std::collections::BTreeSet::new();
+    let hints = clusters.iter().flat_map(|cluster| &cluster.progress.hints);
+    hints.filter(|hint| seen.insert(*hint)).collect()
+}

@@ -1,0 +1,94 @@
+//! The flags of `leeward advance`, which takes the next safe step of every incident.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use clap::builder::BoolishValueParser;
+
+use super::ApiServerArgs;
+use super::build::BuilderArgs;
+use super::help::describe_context;
+use crate::forge;
+
+/// Arguments of `advance`.
+#[derive(Debug, Clone, Args)]
+#[command(mut_args = describe_context("Look only at the clusters of this kubeconfig context [default: all contexts of leeward.yaml]"))]
+pub struct AdvanceArgs {
+    #[command(flatten)]
+    pub mode: AdvanceModeArgs,
+
+    /// The GitOps repository, or a folder in it
+    #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
+    #[arg(help_heading = "Repository")]
+    pub repo: PathBuf,
+
+    /// Branch that changes are merged into [default: the remote's default branch]
+    #[arg(long, env = "LEEWARD_BASE", value_name = "BRANCH")]
+    #[arg(help_heading = "Repository")]
+    pub base: Option<String>,
+
+    #[command(flatten)]
+    pub builder: BuilderArgs,
+
+    #[command(flatten)]
+    pub api_server: ApiServerArgs,
+
+    /// Probe storages and check backups with the keys in the storages' Secrets [default:
+    /// `readSecrets` of leeward.yaml]
+    ///
+    /// Each Secret is read by its name. Values are never shown.
+    #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
+    #[arg(help_heading = "Cluster")]
+    pub read_secrets: bool,
+
+    /// Whether `--read-secrets` or its variable is set, even to false.
+    #[arg(skip)]
+    pub has_secrets_flag: bool,
+
+    #[command(flatten)]
+    pub pull: AdvancePullArgs,
+}
+
+/// Selects whether to write, and whether to repeat the run.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Run")]
+pub struct AdvanceModeArgs {
+    /// Say what the run would do, and change nothing but the fetched branches
+    #[arg(long, env = "LEEWARD_DRY_RUN", value_parser = BoolishValueParser::new())]
+    pub dry_run: bool,
+
+    /// Repeat the run until a person has to approve or decide something
+    #[arg(long, env = "LEEWARD_WAIT", value_parser = BoolishValueParser::new())]
+    pub wait: bool,
+
+    /// Stop waiting after this many seconds
+    #[arg(long, env = "LEEWARD_WAIT_TIMEOUT", value_name = "SECONDS")]
+    #[arg(default_value_t = 3600, value_parser = clap::value_parser!(u64).range(1..=604_800))]
+    pub wait_timeout: u64,
+}
+
+/// Controls the pull requests that a run opens.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Pull requests")]
+pub struct AdvancePullArgs {
+    /// Remote to use [default: that of the checked-out branch, else origin, else the only one]
+    #[arg(long, env = "LEEWARD_REMOTE", value_name = "NAME")]
+    pub remote: Option<String>,
+
+    /// Type of the forge [default: `forge` of leeward.yaml, else detected]
+    #[arg(long, env = "LEEWARD_FORGE")]
+    pub forge: Option<forge::ForgeKind>,
+
+    /// Request a review from this user, repeatable [default: `reviewers` of leeward.yaml]
+    #[arg(
+        long,
+        env = "LEEWARD_REVIEWER",
+        value_name = "USER",
+        value_delimiter = ','
+    )]
+    pub reviewer: Vec<String>,
+
+    /// Do not sign commits, even if Git is configured to
+    #[arg(long, env = "LEEWARD_NO_SIGN", value_parser = BoolishValueParser::new())]
+    pub no_sign: bool,
+}

@@ -1,0 +1,226 @@
+//! Finds the proposals that a person has closed or reverted, which `advance` must not repeat.
+
+use std::collections::BTreeSet;
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::snapshot::Snapshot;
+use crate::advance::{Progress, Reason};
+use crate::forge::{Marker, PullRequest, PullRequestState};
+use crate::lifecycle::Rollout;
+use crate::model::cluster::Cluster;
+use crate::model::incident::Stage;
+use crate::model::name::IncidentId;
+use crate::plan::generate_incident_id;
+use crate::report::PullRequestStatus;
+use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::workflow::forges::state_name;
+use crate::workflow::incidents::{branch_name, incident_id_of};
+use crate::workflow::status::OpenIncident;
+
+/// How many days of an outage are searched for a closed pull request whose branch is gone.
+const MAX_SEARCH_DAYS: usize = 31;
+const DAY: SignedDuration = SignedDuration::from_hours(24);
+
+/// A decision against a proposal.
+pub(super) struct Declined {
+    pub(super) progress: Progress,
+    pub(super) pull_request: Option<PullRequestStatus>,
+}
+
+/// What earlier proposals mean for a new rescue.
+pub(super) enum EarlierRescue {
+    None,
+    /// A person has declined a rescue from this outage.
+    Declined(Box<Declined>),
+    /// A closed proposal for an earlier outage still has its branch, so the rescue needs this new id.
+    Outdated(IncidentId),
+}
+
+/// An outage that is about to get a rescue.
+pub(super) struct OutageHistory<'a> {
+    pub(super) clusters: &'a [&'a Cluster],
+    pub(super) storage: &'a str,
+    pub(super) endpoint: &'a str,
+    /// Proposals from before this time were about another outage.
+    pub(super) last_good_backup: Option<Timestamp>,
+}
+
+impl Snapshot<'_> {
+    /// Returns a person's decision against the next stage of `incidents`, which share the id `id`.
+    /// `propose` is the command that proposes the stage.
+    pub(super) fn find_declined_stage(
+        &self,
+        id: &str,
+        stage: Stage,
+        incidents: &[&OpenIncident],
+        propose: &SuggestedCommand,
+    ) -> anyhow::Result<Option<Declined>> {
+        let Some(pull) = self.find_pull_request(&IncidentId::parse(id)?, stage)? else {
+            return Ok(None);
+        };
+        let merge = match &pull.state {
+            PullRequestState::Closed => {
+                return Ok(Some(report_closed(to_status(pull), stage, propose)));
+            }
+            PullRequestState::Merged { commit: Some(id) } => self.repository.commit_by_id(id),
+            _ => None,
+        };
+        let Some(merge) = merge else {
+            return Ok(None);
+        };
+
+        // The merge may have covered other clusters only, and a failback can take two pull requests.
+        for open in incidents.iter().filter(|open| open.incident.stage != stage) {
+            if self.repository.is_ancestor(&merge, &self.base.commit)?
+                && self.repository.is_changed_by(&merge, &open.incident_file)?
+            {
+                let message = format!(
+                    "stage {} is due, but {} was reverted",
+                    stage.as_str(),
+                    pull.url
+                );
+                return Ok(Some(Declined {
+                    progress: Progress::new(Reason::Declined, message).hint(propose.clone()),
+                    pull_request: None,
+                }));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the newest pull request of a stage, even if its branch was deleted.
+    fn find_pull_request(
+        &self,
+        incident: &IncidentId,
+        stage: Stage,
+    ) -> anyhow::Result<Option<PullRequest>> {
+        let Some(forge) = &self.forge else {
+            return Ok(None);
+        };
+        let branch = branch_name(incident.as_str(), stage);
+        forge.find(&branch, &self.base_branch, &Marker::new(incident, stage))
+    }
+
+    /// Returns the closed rescue among those that were named after `storage` and `day`.
+    fn find_closed_rescue(
+        &self,
+        storage: &str,
+        day: Timestamp,
+        mut skipped_ids: BTreeSet<String>,
+    ) -> anyhow::Result<Option<(IncidentId, PullRequest)>> {
+        loop {
+            let id = generate_incident_id(storage, day, &skipped_ids)?;
+            match self.find_pull_request(&id, Stage::Protect)? {
+                Some(pull) if pull.state == PullRequestState::Closed => {
+                    return Ok(Some((id, pull)));
+                }
+                Some(_) => skipped_ids.insert(id.to_string()),
+                None => return Ok(None),
+            };
+        }
+    }
+
+    /// `propose` is the command that proposes the rescue, without an incident id.
+    pub(super) fn find_earlier_rescue(
+        &self,
+        outage: &OutageHistory<'_>,
+        propose: &SuggestedCommand,
+    ) -> anyhow::Result<EarlierRescue> {
+        let of_clusters =
+            (outage.clusters.iter()).filter_map(|cluster| self.incidents.get(&cluster.id));
+        let mut has_outdated_branch = false;
+
+        for open in of_clusters
+            .flatten()
+            .filter(|open| open.incident.affected.endpoint == outage.endpoint)
+        {
+            let Some(declined) = self.find_decision(open, propose) else {
+                continue;
+            };
+            if open.incident.opened_at.parse().ok() > outage.last_good_backup {
+                return Ok(EarlierRescue::Declined(Box::new(declined)));
+            }
+            has_outdated_branch |= open.rollout == Rollout::Proposed;
+        }
+
+        // Without its branch, a proposal is known only to the forge, by the id of its day.
+        let branches = self.repository.leeward_branches()?;
+        let branch_ids = branches.iter().filter_map(|(name, _)| incident_id_of(name));
+        let open_ids = (self.incidents.values().flatten()).map(|open| open.incident.id.as_str());
+        let taken: BTreeSet<String> = branch_ids.chain(open_ids).map(str::to_owned).collect();
+
+        for day in days_since(outage.last_good_backup, self.now) {
+            if let Some((id, pull)) = self.find_closed_rescue(outage.storage, day, taken.clone())? {
+                let propose = propose.clone().flag("--incident", &id);
+                let declined = report_closed(to_status(pull), Stage::Protect, &propose);
+                return Ok(EarlierRescue::Declined(Box::new(declined)));
+            }
+        }
+
+        Ok(if has_outdated_branch {
+            EarlierRescue::Outdated(generate_incident_id(outage.storage, self.now, &taken)?)
+        } else {
+            EarlierRescue::None
+        })
+    }
+
+    /// Returns a person's decision against an incident that Git still shows.
+    fn find_decision(&self, open: &OpenIncident, propose: &SuggestedCommand) -> Option<Declined> {
+        let id = &open.incident.id;
+        match open.rollout {
+            Rollout::Reverted => {
+                let message = format!("backups fail, and incident `{id}` was reverted");
+                let status = self.command(Subcommand::Status).flag("--incident", id);
+                Some(Declined {
+                    progress: Progress::new(Reason::Declined, message).hint(status),
+                    pull_request: None,
+                })
+            }
+            Rollout::Proposed => {
+                let pull = open.proposal.as_ref()?.pull_request.clone()?;
+                let propose = propose.clone().flag("--incident", id);
+                (pull.is_closed()).then(|| report_closed(pull, Stage::Protect, &propose))
+            }
+            _ => None,
+        }
+    }
+}
+
+fn to_status(pull: PullRequest) -> PullRequestStatus {
+    PullRequestStatus {
+        number: pull.number,
+        state: state_name(&pull.state).to_owned(),
+        url: pull.url,
+    }
+}
+
+/// Reports a closed pull request. `propose` is the command that proposes its stage.
+pub(super) fn report_closed(
+    pull: PullRequestStatus,
+    stage: Stage,
+    propose: &SuggestedCommand,
+) -> Declined {
+    let message = match stage {
+        Stage::Protect => format!("backups still fail, and {} was closed", pull.url),
+        _ => format!(
+            "stage {} is due, but {} was closed",
+            stage.as_str(),
+            pull.url
+        ),
+    };
+    Declined {
+        progress: Progress::new(Reason::Declined, message).hint(propose.clone().switch("--reopen")),
+        pull_request: Some(pull),
+    }
+}
+
+/// Returns a time on each UTC day from `now` back to `start`.
+fn days_since(start: Option<Timestamp>, now: Timestamp) -> impl Iterator<Item = Timestamp> {
+    let day_number = |time: Timestamp| time.as_second().div_euclid(DAY.as_secs());
+    let first_day = start.map(|start| day_number(start.min(now)));
+
+    std::iter::successors(Some(now), |time| time.checked_sub(DAY).ok())
+        .take_while(move |time| first_day.is_none_or(|first| day_number(*time) >= first))
+        .take(MAX_SEARCH_DAYS)
+}

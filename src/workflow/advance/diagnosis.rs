@@ -1,0 +1,157 @@
+//! Runs `diagnose` for one cluster, and reads from its report what a rescue depends on.
+
+use jiff::Timestamp;
+
+use super::snapshot::Snapshot;
+use crate::advance::{Outage, Progress, Reason, Rescue, RescueEvidence, SiteLocation};
+use crate::diagnose::{Cause, ProbeSummary};
+use crate::model::cluster::Cluster;
+use crate::model::duration::format_time;
+use crate::model::observed::BackupObject;
+use crate::report::{AdvanceStep, DiagnosisReport, StepKind};
+use crate::suggestion::Arguments;
+use crate::workflow::diagnose::{
+    self, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope,
+};
+
+/// Diagnoses one cluster from its objects, its logs and probes of its storages.
+pub(super) fn diagnose_cluster(
+    snapshot: &Snapshot<'_>,
+    cluster: &Cluster,
+    storage: Option<&str>,
+    writes_test_object: bool,
+) -> anyhow::Result<DiagnosisReport> {
+    let access = snapshot.access(cluster);
+    let request = DiagnoseRequest {
+        subject: DiagnosisSubject {
+            clusters: vec![cluster.id.to_string()],
+            storage: storage.map(str::to_owned),
+            target: None,
+        },
+        logs: Vec::new(),
+        is_stdin_implied: false,
+        bundles: Vec::new(),
+        save_to: None,
+        reads_secrets: snapshot.reads_secrets(),
+        probe: ProbeOptions {
+            scope: ProbeScope::Storages,
+            writes: writes_test_object,
+            timeout: snapshot.request.build.timeout,
+            ..ProbeOptions::default()
+        },
+        repository: snapshot.fetched_repository(),
+        access_flags: access.to_flags(),
+        probe_flags: Arguments::new().switch_if("--read-secrets", snapshot.needs_secrets_flag()),
+        live: Some(access),
+    };
+
+    Ok(diagnose::run(&request, snapshot.now)?.report)
+}
+
+/// The diagnosis of a cluster that shows a failure.
+pub(super) struct ClusterFailure<'a> {
+    pub(super) snapshot: &'a Snapshot<'a>,
+    pub(super) cluster: &'a Cluster,
+    pub(super) report: DiagnosisReport,
+}
+
+impl ClusterFailure<'_> {
+    pub(super) fn decide(&self) -> Rescue {
+        let report = &self.report;
+        let evidence = RescueEvidence {
+            remedy: report.remedy,
+            confidence: report.leading_suspect.confidence,
+            repair: report.repair.as_ref(),
+            track_record: report.worked_before.as_ref().map(|record| record.answer),
+            has_good_backup: self.last_good_backup().is_some(),
+        };
+        evidence.decide()
+    }
+
+    pub(super) fn last_good_backup(&self) -> Option<Timestamp> {
+        let backup = self.report.site.as_ref()?.last_good_backup.as_ref()?;
+        Some(backup.completed_at)
+    }
+
+    /// Returns the name and the endpoint of the diagnosed storage, if Git still sends backups or
+    /// binlogs there.
+    pub(super) fn failing_storage(&self) -> Option<(String, String)> {
+        let spec = &self.cluster.backup;
+        let name = (self.report.subject.storages.iter()).find(|name| spec.uses(name))?;
+        Some((name.clone(), spec.storages.get(name)?.endpoint()))
+    }
+
+    pub(super) fn describe_cause(&self) -> String {
+        let cause = self.report.leading_suspect.cause;
+        let storage = self.report.subject.storages.first();
+        let description = cause.description_for(storage.map_or("the storage", String::as_str));
+        format!("{description} ({})", cause.name())
+    }
+
+    /// Hands the diagnosis over to a person.
+    pub(super) fn to_progress(&self) -> Progress {
+        let message = format!("{}: {}", self.describe_cause(), self.report.advice);
+        let next = self.report.next.clone();
+        let hint = next.unwrap_or_else(|| self.snapshot.diagnose_command(self.cluster).into());
+        Progress::new(Reason::Diagnosis, message).hint(hint)
+    }
+
+    pub(super) fn to_step(&self) -> AdvanceStep {
+        let last_good = (self.last_good_backup())
+            .map(|time| format!(" Its last good backup is from {}.", format_time(time)));
+        AdvanceStep {
+            kind: StepKind::Diagnosis,
+            message: format!(
+                "Backups of {} fail: {}.{}",
+                self.snapshot.display_name(self.cluster),
+                self.describe_cause(),
+                last_good.unwrap_or_default()
+            ),
+            clusters: vec![self.cluster.id.to_string()],
+        }
+    }
+
+    /// Returns whether the outage of `endpoint` calls for a rescue of another cluster too.
+    pub(super) fn also_affects(&self, endpoint: &str, other: &Cluster) -> bool {
+        let spec = &other.backup;
+        let is_on_endpoint = |name: &String| {
+            (spec.storages.get(name)).is_some_and(|storage| storage.endpoint() == endpoint)
+        };
+        if !(spec.storages.keys()).any(|name| spec.uses(name) && is_on_endpoint(name)) {
+            return false;
+        }
+        let Ok(live) = self.snapshot.live(other) else {
+            return false;
+        };
+
+        let own_context = self.snapshot.access(self.cluster).context;
+        let other_context = self.snapshot.access(other).context;
+        let outage = Outage {
+            endpoint,
+            seen_from: SiteLocation {
+                context: own_context.as_deref(),
+                namespace: self.cluster.id.namespace.as_deref(),
+            },
+            started_at: (self.report.site.as_ref())
+                .and_then(|site| Some(site.failure_period.as_ref()?.started_at)),
+            is_confirmed_by_probe: self.is_confirmed_by_probe(),
+        };
+        let location = SiteLocation {
+            context: other_context.as_deref(),
+            namespace: other.id.namespace.as_deref(),
+        };
+        let is_there = |backup: &&BackupObject| is_on_endpoint(&backup.storage);
+        outage.also_affects(location, live.backups.iter().filter(is_there))
+    }
+
+    fn is_confirmed_by_probe(&self) -> bool {
+        let cause = self.report.leading_suspect.cause;
+        let storages = &self.report.subject.storages;
+        let confirms = |probe: &ProbeSummary| {
+            probe.cause == cause
+                && (probe.storage.as_ref()).is_some_and(|name| storages.contains(name))
+        };
+        // A name that does not resolve here may do so on the other site.
+        cause != Cause::DnsFailure && self.report.probes.iter().any(confirms)
+    }
+}

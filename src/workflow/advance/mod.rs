@@ -1,0 +1,111 @@
+//! Takes the next safe step of the life cycle for every cluster, and reports what it waits for.
+//!
+//! This workflow only connects the others, and [`crate::advance`] makes its decisions. One run
+//!
+//! 1. fetches, and reads Git, the forge and the sites (`snapshot`);
+//! 2. finds the next step of each open incident (`incidents`, `original_storage`);
+//! 3. diagnoses the clusters that show a failure, and opens incidents (`diagnosis`, `rescue`);
+//! 4. starts test backups (`verification`) and opens pull requests (`proposals`).
+//!
+//! An error that concerns one cluster becomes its entry in the report, and does not stop the others.
+
+mod declined;
+mod diagnosis;
+mod incidents;
+mod original_storage;
+mod proposals;
+mod request;
+mod rescue;
+mod snapshot;
+mod suggestions;
+mod task;
+mod verification;
+
+use std::time::{Duration, Instant};
+
+use jiff::Timestamp;
+
+use crate::advance::AdvanceState;
+use crate::git::Repository;
+use crate::report::{AdvanceReport, AdvanceStep, FindingReport, StepKind};
+pub(crate) use request::AdvanceRequest;
+use snapshot::Snapshot;
+
+const FIRST_PAUSE: Duration = Duration::from_secs(2);
+const MAX_PAUSE: Duration = Duration::from_secs(30);
+
+/// What a run has done and found so far.
+#[derive(Default)]
+struct RunLog {
+    steps: Vec<AdvanceStep>,
+    findings: Vec<FindingReport>,
+}
+
+/// Runs once, or with `request.wait` until nothing is left to wait for. Between two runs,
+/// `on_progress` receives the awaited event.
+pub(crate) fn run(
+    request: &AdvanceRequest,
+    now: Timestamp,
+    on_progress: &dyn Fn(&str),
+) -> anyhow::Result<AdvanceReport> {
+    let started = Instant::now();
+    let mut report = run_once(request, now)?;
+    let mut pause = FIRST_PAUSE;
+
+    while let Some(event) = awaited_event(&report)
+        && let Some(remaining) = request.wait.checked_sub(started.elapsed())
+    {
+        on_progress(&format!("waiting for {event}"));
+        std::thread::sleep(pause.min(remaining));
+        pause = (pause * 2).min(MAX_PAUSE);
+
+        // Each run repeats the diagnosis of a lasting failure.
+        let mut steps = report.steps;
+        steps.retain(|step| step.kind != StepKind::Diagnosis);
+        report = run_once(request, now + started.elapsed())?;
+        steps.append(&mut report.steps);
+        report.steps = steps;
+    }
+
+    Ok(report)
+}
+
+/// Returns an event that a later run can observe, unless a person has to act first.
+fn awaited_event(report: &AdvanceReport) -> Option<&str> {
+    if report.awaits_person() {
+        return None;
+    }
+    (report.clusters.iter()).find_map(|cluster| cluster.progress.waiting_for.as_deref())
+}
+
+fn run_once(request: &AdvanceRequest, now: Timestamp) -> anyhow::Result<AdvanceReport> {
+    let repository = Repository::open(&request.repository.path)?;
+    let mut log = RunLog::default();
+    let snapshot = Snapshot::read(&repository, request, now, &mut log)?;
+
+    let mut tasks = incidents::list_tasks(&snapshot);
+    rescue::rescue_failing_clusters(&snapshot, &mut tasks, &mut log);
+    verification::start_test_backups(&snapshot, &mut tasks, &mut log);
+    proposals::propose_all(&snapshot, &mut tasks, &mut log);
+
+    let clusters: Vec<_> = (tasks.into_iter())
+        .map(|task| task.into_report(&snapshot))
+        .collect();
+    let lower_bound = if snapshot.is_incomplete {
+        AdvanceState::CannotTell
+    } else {
+        AdvanceState::Idle
+    };
+
+    let report = AdvanceReport {
+        state: (clusters.iter().map(|cluster| cluster.state)).fold(lower_bound, Ord::max),
+        dry_run: request.is_dry_run,
+        base: snapshot.base.name.clone(),
+        commit: snapshot.base.commit.id.clone(),
+        read_at: now.strftime("%Y-%m-%dT%H:%M:%SZ").to_string(),
+        steps: log.steps,
+        clusters,
+        findings: log.findings,
+    };
+    Ok(report.redacted())
+}

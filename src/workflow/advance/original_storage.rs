@@ -1,0 +1,242 @@
+//! Watches the storage that an incident has left, until it is stable enough for a failback.
+
+use std::collections::BTreeMap;
+
+use jiff::SignedDuration;
+
+use super::diagnosis::diagnose_cluster;
+use super::incidents::ClusterIncident;
+use super::snapshot::Snapshot;
+use super::task::{NextStage, Step, report_error, report_failure};
+use super::verification::Verification;
+use crate::advance::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage, Progress, Reason};
+use crate::diagnose::{Cause, ProbeSummary};
+use crate::failure::external;
+use crate::kubernetes::KubeClient;
+use crate::model::incident::{Action, Incident, Stage};
+use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
+use crate::model::observed::{BackupObject, STORAGE_FAILED_ANNOTATION};
+use crate::report::PullRequestStatus;
+use crate::suggestion::{Subcommand, SuggestedCommand};
+
+/// The result of probing an original storage.
+#[derive(Clone)]
+enum ProbeResult {
+    Works,
+    /// The probe's cause, for people.
+    Fails(String),
+    /// The probe could not run.
+    Unknown(Progress),
+}
+
+/// Probes each failed endpoint once for each site. Every cluster still takes its own test backup.
+pub(super) struct OriginalStorages<'a> {
+    snapshot: &'a Snapshot<'a>,
+    results: BTreeMap<(Option<String>, String), ProbeResult>,
+}
+
+impl<'a> OriginalStorages<'a> {
+    pub(super) fn new(snapshot: &'a Snapshot<'a>) -> Self {
+        Self {
+            snapshot,
+            results: BTreeMap::new(),
+        }
+    }
+
+    /// Returns the step of a cluster whose backups work on the target. `summary` says so.
+    pub(super) fn next_step(
+        &mut self,
+        subject: &ClusterIncident<'_>,
+        verification: &Verification,
+        summary: &str,
+    ) -> Step {
+        let first = &subject.open.first_in_chain;
+        let storages = first.original_storages();
+        let test_backup = self.test_backup_command(subject, &storages);
+        let original = self.describe(subject, verification, &storages, &test_backup);
+        let name = original.name();
+
+        match self.probe_and_record(subject, &original) {
+            ProbeResult::Unknown(progress) => Step::Report(progress),
+            ProbeResult::Fails(cause) => {
+                // A buffer cannot become permanent.
+                let may_stay = subject.open.incident.action == Action::Failover;
+                let stay =
+                    may_stay.then(|| self.snapshot.propose_command(subject.id(), Stage::Cleanup));
+                let alternative = match &stay {
+                    Some(_) => format!(
+                        ", or a decision to stay on {}",
+                        subject.open.incident.destination.target
+                    ),
+                    None => String::new(),
+                };
+                let progress = Progress::new(Reason::OriginalStorage, summary)
+                    .waiting_for(format!("{name} to work again ({cause}){alternative}"));
+                Step::Report(progress.hints(stay))
+            }
+            ProbeResult::Works => match original.decide(self.snapshot.now) {
+                FailbackStep::TakeTestBackup => Step::TakeTestBackup(Some(name.to_owned())),
+                FailbackStep::Stay(progress) => Step::Report(progress),
+                FailbackStep::Propose(stable_at) => Step::Propose(NextStage {
+                    incident: first.id.clone(),
+                    stage: Stage::Failback,
+                    ready_at: Some(stable_at),
+                    summary: format!("{name} has received a backup, and has worked since"),
+                }),
+            },
+        }
+    }
+
+    /// Keeps watching while the failback is under review. Returns a warning if it should not be
+    /// merged now.
+    pub(super) fn recheck(
+        &mut self,
+        subject: &ClusterIncident<'_>,
+        verification: &Verification,
+        pull: &PullRequestStatus,
+    ) -> Option<Progress> {
+        let first = &subject.open.first_in_chain;
+        let storages = first.original_storages();
+        let test_backup = self.test_backup_command(subject, &storages);
+        let original = self.describe(subject, verification, &storages, &test_backup);
+        let name = original.name();
+
+        let has_recorded_failure =
+            (original.first_good_backup()).is_some_and(|backup| backup.storage_failed_at.is_some());
+        let problem = match self.probe_and_record(subject, &original) {
+            ProbeResult::Unknown(progress) => return Some(progress),
+            ProbeResult::Fails(cause) => format!("{name} fails again ({cause})"),
+            ProbeResult::Works => match original.decide(self.snapshot.now) {
+                FailbackStep::Stay(_) if has_recorded_failure => {
+                    format!("{name} has failed again recently")
+                }
+                _ => return None,
+            },
+        };
+
+        let withdraw = (self.snapshot.command(Subcommand::Withdraw))
+            .operand(&first.id)
+            .flag("--stage", Stage::Failback.as_str());
+        let message = format!("{problem}: do not merge {} now", pull.url);
+        Some(Progress::new(Reason::StorageFailedAgain, message).hint(withdraw))
+    }
+
+    fn test_backup_command(
+        &self,
+        subject: &ClusterIncident<'_>,
+        storages: &[String],
+    ) -> SuggestedCommand {
+        (self.snapshot.verify_command(subject.cluster, subject.id()))
+            .switch("--test-backup")
+            .optional_flag("--storage", storages.first())
+    }
+
+    fn describe<'b>(
+        &self,
+        subject: &ClusterIncident<'b>,
+        verification: &'b Verification,
+        storages: &'b [String],
+        test_backup: &'b SuggestedCommand,
+    ) -> OriginalStorage<'b> {
+        let minutes = self.snapshot.config().failback_after_minutes;
+        OriginalStorage {
+            storages,
+            left_at: verification.bounds.merged_at,
+            watched_since: verification.merged_at,
+            change_digest: &verification.bounds.change_digest,
+            backups: subject.live.backups,
+            stable_period: minutes.map_or(DEFAULT_STABLE_PERIOD, |minutes| {
+                SignedDuration::from_mins(minutes.into())
+            }),
+            test_backup,
+        }
+    }
+
+    /// Probes the storage. A failure after its first good backup restarts the stable period.
+    fn probe_and_record(
+        &mut self,
+        subject: &ClusterIncident<'_>,
+        original: &OriginalStorage<'_>,
+    ) -> ProbeResult {
+        let snapshot = self.snapshot;
+        let first = &subject.open.first_in_chain;
+        let key = (
+            snapshot.access(subject.cluster).context,
+            first.affected.endpoint.clone(),
+        );
+        let result = (self.results.entry(key))
+            .or_insert_with(|| probe(subject, first, original.name()))
+            .clone();
+
+        if let ProbeResult::Fails(_) = &result
+            && !snapshot.request.is_dry_run
+            && let Some(backup) = original.first_good_backup()
+            && let Err(error) = record_failure(subject, backup)
+        {
+            return ProbeResult::Unknown(report_error(
+                &error,
+                &snapshot.command(Subcommand::Advance),
+            ));
+        }
+        result
+    }
+}
+
+fn probe(subject: &ClusterIncident<'_>, incident: &Incident, storage: &str) -> ProbeResult {
+    let ClusterIncident {
+        snapshot, cluster, ..
+    } = *subject;
+
+    // A storage that is full, or has lost its write quorum, can still be read.
+    let needs_write = [Cause::StorageFull, Cause::QuorumLost]
+        .iter()
+        .any(|cause| cause.name() == incident.cause.name);
+    let writes = needs_write && snapshot.reads_secrets() && !snapshot.request.is_dry_run;
+
+    let command = snapshot
+        .diagnose_command(cluster)
+        .flag("--storage", storage);
+    let report = match diagnose_cluster(snapshot, cluster, Some(storage), writes) {
+        Ok(report) => report,
+        Err(error) => return ProbeResult::Unknown(report_error(&error, &command)),
+    };
+
+    let is_affected = |probe: &&ProbeSummary| {
+        (probe.storage.as_ref()).is_some_and(|name| incident.affected.storages.contains(name))
+    };
+    let probes: Vec<&ProbeSummary> = report.probes.iter().filter(is_affected).collect();
+    if probes.is_empty() {
+        let failure = external(format!("`{storage}` was not probed"));
+        return ProbeResult::Unknown(report_failure(&failure, &command));
+    }
+
+    // Without keys, a probe can only show that an S3 server responds.
+    let works = |probe: &&&ProbeSummary| {
+        probe.server_responded
+            && !probe.has_errors
+            && matches!(probe.cause, Cause::Healthy | Cause::CannotTell)
+    };
+    match probes.iter().find(|probe| !works(probe)) {
+        Some(probe) if probe.cause == Cause::CannotTell => {
+            ProbeResult::Fails("no response from here".to_owned())
+        }
+        Some(probe) => ProbeResult::Fails(probe.cause.description_for("it")),
+        None => ProbeResult::Works,
+    }
+}
+
+fn record_failure(subject: &ClusterIncident<'_>, backup: &BackupObject) -> anyhow::Result<()> {
+    let meta = &backup.meta;
+    let id = ObjectId::namespaced(PXC_GROUP, "v1", BACKUP_KIND, &meta.namespace, &meta.name);
+    let time = subject.snapshot.now.strftime("%Y-%m-%dT%H:%M:%SZ");
+
+    let client = KubeClient::connect(&subject.snapshot.access(subject.cluster))?;
+    let result = client.annotate(&id, STORAGE_FAILED_ANNOTATION, &time.to_string());
+    result.map_err(|error| {
+        let message = format!(
+            "`{}` fails again, and that could not be recorded on Backup `{}`: {}",
+            backup.storage, meta.name, error.message
+        );
+        external(message).optional_hint(error.hint).into()
+    })
+}

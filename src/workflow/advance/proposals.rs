@@ -1,0 +1,408 @@
+//! Opens the pull requests that are due, with `propose`. A cluster whose plan is refused is left
+//! out, so that it does not hold up the others.
+
+use std::collections::BTreeMap;
+
+use super::RunLog;
+use super::declined::report_closed;
+use super::snapshot::Snapshot;
+use super::task::{Step, Task, await_approval, complete_hint, report_error, report_failure};
+use crate::advance::{Progress, Reason, should_wait_for_others};
+use crate::model::cluster::Cluster;
+use crate::model::finding::Level;
+use crate::model::incident::{Action, Stage};
+use crate::plan::StorageScope;
+use crate::render::overlay::ActivationMethod;
+use crate::report::{
+    AdvanceStep, ClusterReport, DiagnosisReport, PullRequestStatus, Report as _, StepKind,
+};
+use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
+use crate::workflow::propose::{
+    self as propose_workflow, ProposeRequest, PullRequestOptions, PushOptions,
+};
+use crate::workflow::recovery::{
+    IncidentOptions, KeyOptions, RecoveryFlags, RecoveryOutcome, RecoveryRequest, RepairOptions,
+    SavedDiagnosis, SelectionOptions, TargetOptions, build_report, failure_if_refused, recover,
+};
+
+/// The change to propose, apart from its clusters.
+pub(super) struct ProposalSpec<'a> {
+    /// `None` lets `propose` find or name the incident.
+    pub(super) incident: Option<String>,
+    pub(super) stage: Stage,
+    /// For stage protect: the action, the failed storage and the diagnosis.
+    pub(super) rescue: Option<(Action, &'a str, &'a DiagnosisReport)>,
+}
+
+/// Takes the step of each task whose next stage is due, with one pull request for each incident and
+/// stage.
+pub(super) fn propose_all(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>], log: &mut RunLog) {
+    let mut batches: BTreeMap<(String, usize), Vec<usize>> = BTreeMap::new();
+    for (index, task) in tasks.iter().enumerate() {
+        if let Step::Propose(next) = &task.step {
+            let key = (next.incident.clone(), next.stage.position());
+            batches.entry(key).or_default().push(index);
+        }
+    }
+
+    for ((incident, position), members) in batches {
+        let stage = Stage::ALL[position];
+        let spec = ProposalSpec {
+            incident: Some(incident.clone()),
+            stage,
+            rescue: None,
+        };
+        let command = spec.command(snapshot, members.iter().map(|index| tasks[*index].cluster));
+
+        if let Some(event) = find_reason_to_wait(snapshot, &incident, stage, tasks, &members) {
+            for index in members {
+                let progress = Progress::new(event.0, summary(&tasks[index])).waiting_for(&event.1);
+                tasks[index].step = Step::Report(progress);
+            }
+            continue;
+        }
+
+        let incidents: Vec<_> = members
+            .iter()
+            .filter_map(|index| tasks[*index].incident)
+            .collect();
+        match snapshot.find_declined_stage(&incident, stage, &incidents, &command) {
+            Ok(None) => propose(snapshot, &spec, tasks, &members, log),
+            Ok(Some(declined)) => {
+                let pull = declined.pull_request.as_ref();
+                finish_all(tasks, &members, &declined.progress, pull);
+            }
+            Err(error) => finish_all(tasks, &members, &report_error(&error, &command), None),
+        }
+    }
+}
+
+/// Returns the event that has to come before the pull request of a batch, if there is one.
+fn find_reason_to_wait(
+    snapshot: &Snapshot<'_>,
+    incident: &str,
+    stage: Stage,
+    tasks: &[Task<'_>],
+    members: &[usize],
+) -> Option<(Reason, String)> {
+    // All clusters share the stage's branch, and a pull request under review should not change.
+    let mut proposals = (snapshot.incidents.values().flatten())
+        .filter(|open| open.incident.id == incident || open.first_in_chain.id == incident)
+        .filter_map(|open| open.proposal.as_ref());
+    let under_review = proposals.find_map(|proposal| {
+        let pull = proposal.pull_request.as_ref()?;
+        (proposal.stage == stage && pull.is_open()).then_some(pull)
+    });
+    if let Some(pull) = under_review {
+        return Some((Reason::Approval, format!("approval of {}", pull.url)));
+    }
+
+    let current = &tasks[members[0]].incident?.incident;
+    let is_at_same_stage = |task: &&Task<'_>| {
+        (task.incident).is_some_and(|open| {
+            open.incident.id == current.id && open.incident.stage == current.stage
+        })
+    };
+    let others = tasks
+        .iter()
+        .filter(is_at_same_stage)
+        .filter_map(Task::reason);
+    let ready_at = members
+        .iter()
+        .filter_map(|index| match &tasks[*index].step {
+            Step::Propose(next) => next.ready_at,
+            Step::Report(_) | Step::TakeTestBackup(_) => None,
+        });
+
+    should_wait_for_others(stage, ready_at.min(), others, snapshot.now).then(|| {
+        let event = "the other clusters of the incident".to_owned();
+        (Reason::OtherClusters, event)
+    })
+}
+
+fn summary(task: &Task<'_>) -> String {
+    match &task.step {
+        Step::Propose(next) => next.summary.clone(),
+        Step::Report(_) | Step::TakeTestBackup(_) => String::new(),
+    }
+}
+
+pub(super) fn finish_all(
+    tasks: &mut [Task<'_>],
+    members: &[usize],
+    progress: &Progress,
+    pull: Option<&PullRequestStatus>,
+) {
+    for index in members {
+        tasks[*index].finish(progress.clone(), pull);
+    }
+}
+
+/// Proposes `spec` for the tasks with the indices `members`, and records the result in them.
+pub(super) fn propose(
+    snapshot: &Snapshot<'_>,
+    spec: &ProposalSpec<'_>,
+    tasks: &mut [Task<'_>],
+    members: &[usize],
+    log: &mut RunLog,
+) {
+    let clusters: Vec<&Cluster> = members.iter().map(|index| tasks[*index].cluster).collect();
+    let command = spec.command(snapshot, clusters.iter().copied());
+    let outcome = match spec.run(snapshot, &clusters) {
+        Ok(outcome) => outcome,
+        Err(error) => return finish_all(tasks, members, &report_error(&error, &command), None),
+    };
+
+    let refused: Vec<&ClusterReport> = (outcome.report.clusters.iter())
+        .filter(|cluster| cluster.is_refused)
+        .collect();
+    let mut accepted = Vec::new();
+    for &index in members {
+        let cluster = tasks[index].cluster;
+        match (refused.iter()).find(|report| cluster.id.matches_selector(&report.cluster)) {
+            Some(report) => {
+                let command = spec.command(snapshot, [cluster]);
+                tasks[index].finish(report_refusal(report, &command), None);
+            }
+            None => accepted.push(index),
+        }
+    }
+
+    if accepted.len() == members.len() {
+        record_outcome(snapshot, spec, &outcome, tasks, members, log);
+    } else if !accepted.is_empty() {
+        propose(snapshot, spec, tasks, &accepted, log);
+    }
+}
+
+fn report_refusal(report: &ClusterReport, command: &SuggestedCommand) -> Progress {
+    let refusals = || (report.findings.iter()).filter(|finding| finding.level == Level::Refuse);
+    let messages: Vec<&str> = refusals().map(|finding| finding.message.as_str()).collect();
+    Progress::new(Reason::Refused, messages.join("; "))
+        .hints(refusals().map(|finding| complete_hint(finding.hint.as_ref(), command)))
+}
+
+fn record_outcome(
+    snapshot: &Snapshot<'_>,
+    spec: &ProposalSpec<'_>,
+    outcome: &RecoveryOutcome,
+    tasks: &mut [Task<'_>],
+    members: &[usize],
+    log: &mut RunLog,
+) {
+    let report = &outcome.report;
+    let command = spec.command(snapshot, members.iter().map(|index| tasks[*index].cluster));
+    if let Some(failure) = &outcome.failure {
+        return finish_all(tasks, members, &report_failure(failure, &command), None);
+    }
+
+    let result = (report.proposal.as_ref()).and_then(|proposal| proposal.pull_request.as_ref());
+    let pull = result.map(|pull| PullRequestStatus {
+        number: pull.number,
+        url: pull.url.clone(),
+        state: pull.state.clone(),
+    });
+    let title = report.title();
+    let message = match (result, &pull) {
+        (_, Some(pull)) if pull.is_closed() => {
+            let declined = report_closed(pull.clone(), spec.stage, &command);
+            return finish_all(tasks, members, &declined.progress, Some(pull));
+        }
+        // Another run has proposed the stage, and a person has merged it meanwhile.
+        _ if report.files.is_empty() || pull.as_ref().is_some_and(|pull| !pull.is_open()) => {
+            let message = format!("stage {} is already merged", spec.stage.as_str());
+            let progress = Progress::new(Reason::Rollout, message).waiting_for("the next run");
+            return finish_all(tasks, members, &progress, None);
+        }
+        (Some(result), _) => match result.operation.as_str() {
+            "created" => Some(format!("Opened {}: {title}", result.url)),
+            "none" => None,
+            _ => Some(format!("Updated {}: {title}", result.url)),
+        },
+        (None, _) => Some(format!("Would open a pull request: {title}")),
+    };
+
+    log.steps.extend(message.map(|message| {
+        AdvanceStep {
+            kind: StepKind::PullRequest,
+            message: [std::slice::from_ref(&message), &outcome.notes]
+                .concat()
+                .join("; "),
+            clusters: (members.iter())
+                .map(|index| tasks[*index].cluster.id.to_string())
+                .collect(),
+        }
+    }));
+    for index in members {
+        let task = &mut tasks[*index];
+        let progress = match &pull {
+            Some(pull) => await_approval(summary(task), pull),
+            None => {
+                Progress::new(Reason::DryRun, summary(task)).waiting_for("a run without --dry-run")
+            }
+        };
+        task.finish(progress, pull.as_ref());
+        task.new_incident = spec.rescue.map(|_| report.incident.clone());
+    }
+}
+
+impl ProposalSpec<'_> {
+    /// Returns the `propose` command that does the same.
+    pub(super) fn command<'a>(
+        &self,
+        snapshot: &Snapshot<'_>,
+        clusters: impl IntoIterator<Item = &'a Cluster>,
+    ) -> SuggestedCommand {
+        let flags = self.flags(snapshot, clusters);
+        (snapshot.command(Subcommand::Propose))
+            .append(&flags.settings)
+            .append(&flags.clusters)
+            .append(&flags.stage)
+            .switch("--pr")
+    }
+
+    fn flags<'a>(
+        &self,
+        snapshot: &Snapshot<'_>,
+        clusters: impl IntoIterator<Item = &'a Cluster>,
+    ) -> RecoveryFlags {
+        let mut settings = Arguments::new().optional_flag("--incident", self.incident.as_ref());
+        if let Some((action, storage, diagnosis)) = self.rescue {
+            settings = settings
+                .flag("--action", action.as_str())
+                .flag("--storage", storage);
+            if let Some(repair) = diagnosis
+                .repair
+                .as_ref()
+                .filter(|_| action == Action::Repair)
+            {
+                settings = settings.optional_flag(repair.field.flag().0, repair.value.as_ref());
+            }
+        }
+
+        let later_stage = (self.stage != Stage::Protect).then(|| self.stage.as_str());
+        RecoveryFlags {
+            settings,
+            clusters: (clusters.into_iter()).fold(Arguments::new(), |flags, cluster| {
+                flags.flag("--cluster", &cluster.id)
+            }),
+            stage: Arguments::new()
+                .optional_flag("--stage", later_stage)
+                .append(&snapshot.access_flags()),
+            ..RecoveryFlags::default()
+        }
+    }
+
+    /// Plans the change and, unless this is a dry run, pushes it and opens its pull request.
+    fn run(
+        &self,
+        snapshot: &Snapshot<'_>,
+        clusters: &[&Cluster],
+    ) -> anyhow::Result<RecoveryOutcome> {
+        let Snapshot {
+            request,
+            repository,
+            now,
+            ..
+        } = *snapshot;
+        let mut recovery = self.to_request(snapshot, clusters)?;
+
+        if request.is_dry_run {
+            recovery.repository = snapshot.fetched_repository();
+            let planned = recover(repository, &recovery, now)?;
+            let failure = failure_if_refused(&planned, &recovery);
+            return Ok(RecoveryOutcome::new(
+                build_report(&planned, &recovery),
+                failure,
+            ));
+        }
+
+        let reviewers = if request.reviewers.is_empty() {
+            &snapshot.config().reviewers
+        } else {
+            &request.reviewers
+        };
+        let push = PushOptions {
+            remote: request.remote.clone(),
+            direct_branch: None,
+            timeout: request.build.timeout,
+            pull_request: Some(PullRequestOptions {
+                forge: snapshot.forge_kind,
+                labels: Vec::new(),
+                reviewers: reviewers.clone(),
+                is_draft: false,
+                reopen: false,
+            }),
+            live_files: Vec::new(),
+        };
+        let proposal = ProposeRequest {
+            recovery,
+            signing: request.signing,
+            push: Some(push),
+        };
+        propose_workflow::run(repository, proposal, now)
+    }
+
+    fn to_request(
+        &self,
+        snapshot: &Snapshot<'_>,
+        clusters: &[&Cluster],
+    ) -> anyhow::Result<RecoveryRequest> {
+        let mut repair = RepairOptions::default();
+        let mut diagnosis = None;
+        if let Some((action, _, report)) = self.rescue {
+            diagnosis = Some(SavedDiagnosis::parse(&report.json())?);
+            if let Some(setting) = report.repair.as_ref().filter(|_| action == Action::Repair)
+                && let Some(value) = &setting.value
+            {
+                repair.settings.insert(setting.field, value)?;
+                repair.diagnosed = Some(setting.field);
+            }
+        }
+
+        Ok(RecoveryRequest {
+            repository: snapshot.request.repository.clone(),
+            selection: SelectionOptions {
+                clusters: clusters
+                    .iter()
+                    .map(|cluster| cluster.id.to_string())
+                    .collect(),
+                all: false,
+                exclude: Vec::new(),
+                // The diagnosis names the endpoint, which each cluster may know by another name.
+                storage: None,
+                scope: StorageScope::Endpoint,
+            },
+            target: TargetOptions {
+                name: None,
+                inline: None,
+                credentials_secret: None,
+                key_expires: None,
+                retention: None,
+            },
+            repair,
+            incident: IncidentOptions {
+                id: self.incident.clone(),
+                action: self.rescue.map(|(action, ..)| action),
+                stage: self.stage,
+                reason: None,
+                confirmed_backup: None,
+            },
+            config: None,
+            build: snapshot.request.build,
+            restrictor: None,
+            create_kustomization: false,
+            methods: &[ActivationMethod::Component, ActivationMethod::Append],
+            operator_version: None,
+            diagnosis,
+            verdicts: Vec::new(),
+            access: Some(snapshot.request.access.clone()),
+            keys: KeyOptions {
+                reads_secrets: snapshot.reads_secrets(),
+                credentials: None,
+                ca_file: None,
+            },
+            flags: self.flags(snapshot, clusters.iter().copied()),
+        })
+    }
+}

@@ -1,0 +1,27 @@
+//! The input of the `advance` workflow.
+
+use std::time::Duration;
+
+use crate::forge::ForgeKind;
+use crate::git::Signing;
+use crate::kubernetes::KubeOptions;
+use crate::workflow::{BuildOptions, RepositoryOptions};
+
+/// Settings that are `None` or empty come from `leeward.yaml`.
+pub(crate) struct AdvanceRequest {
+    pub(crate) repository: RepositoryOptions,
+    pub(crate) build: BuildOptions,
+    /// A context limits the run to the clusters of that site.
+    pub(crate) access: KubeOptions,
+    /// Whether the keys in the storages' Secrets may be used.
+    pub(crate) reads_secrets: Option<bool>,
+    /// `None` selects the default remote.
+    pub(crate) remote: Option<String>,
+    pub(crate) forge: Option<ForgeKind>,
+    pub(crate) reviewers: Vec<String>,
+    pub(crate) signing: Signing,
+    /// Whether to leave the remote, the forge, the clusters and the storages unchanged.
+    pub(crate) is_dry_run: bool,
+    /// For how long to repeat the run. With zero, it runs once.
+    pub(crate) wait: Duration,
+}

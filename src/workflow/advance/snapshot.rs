@@ -1,0 +1,274 @@
+//! Reads the state from which one run starts: the base branch, the open incidents with their pull
+//! requests, and each cluster with its Backups.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::Timestamp;
+
+use super::{AdvanceRequest, RunLog};
+use crate::diagnose::clock::BucketRules;
+use crate::failure::{Failure, FailureKind, refused};
+use crate::fleet::Fleet;
+use crate::forge::{Forge, ForgeKind};
+use crate::git::{Base, Remote, Repository};
+use crate::kubernetes::KubeOptions;
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::config::Config;
+use crate::model::finding::Finding;
+use crate::model::observed::{BackupObject, ClusterState};
+use crate::report::FindingReport;
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::declared_clusters::DeclaredClusters;
+use crate::workflow::errors::{error_messages, to_external_failure};
+use crate::workflow::recovery::{load_fleet, read_committed_config};
+use crate::workflow::settings::Settings;
+use crate::workflow::sites::{Observation, Unobserved, access_for, observe};
+use crate::workflow::status::{
+    KeyOptions, OpenIncident, PullRequestLookup, StatusRequest, read_status,
+};
+use crate::workflow::{RepositoryOptions, forges};
+
+pub(super) struct Snapshot<'a> {
+    pub(super) request: &'a AdvanceRequest,
+    pub(super) repository: &'a Repository,
+    pub(super) now: Timestamp,
+    pub(super) base: Base,
+    /// The name of the base without its remote.
+    pub(super) base_branch: String,
+    /// `None` only in a dry run without access to the forge.
+    pub(super) forge: Option<Forge>,
+    pub(super) forge_kind: Option<ForgeKind>,
+    pub(super) fleet: Fleet,
+    pub(super) clusters: Vec<Cluster>,
+    pub(super) incidents: BTreeMap<ClusterId, Vec<OpenIncident>>,
+    /// Whether Git has clusters or incidents that could not be read.
+    pub(super) is_incomplete: bool,
+    observations: BTreeMap<ClusterId, Observation>,
+}
+
+/// A cluster as its API server shows it.
+#[derive(Clone, Copy)]
+pub(super) struct LiveCluster<'a> {
+    pub(super) state: &'a ClusterState,
+    pub(super) backups: &'a [BackupObject],
+}
+
+/// The reason why a cluster has no live state.
+pub(super) enum NotRead<'a> {
+    OtherSite,
+    Failed(&'a Failure),
+}
+
+impl<'a> Snapshot<'a> {
+    /// # Errors
+    /// Fails if the remote or the forge cannot be read. Without them, a run could propose something
+    /// twice.
+    pub(super) fn read(
+        repository: &'a Repository,
+        request: &'a AdvanceRequest,
+        now: Timestamp,
+        log: &mut RunLog,
+    ) -> anyhow::Result<Self> {
+        let remote = repository.open_remote(request.remote.as_deref(), request.build.timeout)?;
+        let base_name = remote.fetch_current_base(request.repository.base.as_deref())?;
+        if repository.is_shallow() {
+            let unshallow = SuggestedCommand::git("fetch").switch("--unshallow");
+            let message = "the clone is shallow, so it does not show when a stage was merged";
+            return Err(refused(message).hint(unshallow).into());
+        }
+        let base = repository.base(Some(&base_name))?;
+        let tree = repository.tree(&base.commit)?;
+        let config = read_committed_config(&tree)?.unwrap_or_default();
+
+        let settings = Settings::read(repository, Some(&base_name), request.remote.as_deref());
+        let forge_kind = request.forge.or(settings.forge);
+        let forge = connect_forge(&remote, forge_kind, request, log)?;
+
+        let declared = DeclaredClusters::read(&request.repository.path, Some(&base_name))?;
+        for root in &declared.unreadable_roots {
+            let message = error_messages(&root.error).join(": ");
+            let build = SuggestedCommand::leeward(Subcommand::Build).operand(&root.path);
+            let finding =
+                Finding::warn("root-unbuildable", message).hint(request.repository.apply_to(build));
+            log.findings.push(FindingReport::new(&finding));
+        }
+        if declared.clusters.is_empty() && declared.unreadable_roots.is_empty() {
+            let message = format!("no kustomization in `{base_name}` has a `PerconaXtraDBCluster`");
+            return Err(refused(message)
+                .hint(Hint::flag("--repo", placeholder("DIR")))
+                .into());
+        }
+
+        let fleet = load_fleet(&tree, &request.build.create_builder(), config)?;
+        let is_on_selected_site = |id: &&ClusterId| {
+            let selected = request.access.context.as_deref();
+            fleet.config().conflicting_context(id, selected).is_none()
+        };
+        let ids = declared.clusters.iter().map(|cluster| &cluster.id);
+        let ids: BTreeSet<ClusterId> = ids.filter(is_on_selected_site).cloned().collect();
+        let observations = observe(&fleet, &ids, &request.access)?.clusters;
+
+        let mut snapshot = Self {
+            request,
+            repository,
+            now,
+            base_branch: remote.short_branch_name(&base_name).to_owned(),
+            base,
+            forge,
+            forge_kind,
+            fleet,
+            is_incomplete: !declared.unreadable_roots.is_empty(),
+            clusters: declared.clusters,
+            incidents: BTreeMap::new(),
+            observations,
+        };
+        snapshot.refuse_empty_selection()?;
+        snapshot.read_incidents(log)?;
+        Ok(snapshot)
+    }
+
+    /// A run that covers no cluster must not report that all is well.
+    fn refuse_empty_selection(&self) -> Result<(), Failure> {
+        let is_elsewhere =
+            |cluster: &Cluster| matches!(self.live(cluster), Err(NotRead::OtherSite));
+        if self.clusters.is_empty() || !self.clusters.iter().all(is_elsewhere) {
+            return Ok(());
+        }
+
+        let site = match &self.request.access.context {
+            Some(context) => format!("context `{}`", context.escape_debug()),
+            None => "the current context".to_owned(),
+        };
+        let configured =
+            (self.clusters.iter()).find_map(|cluster| self.config().context(&cluster.id));
+        let context = configured.map_or(placeholder("NAME"), Into::into);
+        Err(
+            refused(format!("no cluster of the repository runs in {site}"))
+                .hint(Hint::flag("--context", context)),
+        )
+    }
+
+    fn read_incidents(&mut self, log: &mut RunLog) -> anyhow::Result<()> {
+        let request = StatusRequest {
+            repository: self.fetched_repository(),
+            incident: None,
+            clusters: Vec::new(),
+            build: self.request.build,
+            restrictor: None,
+            access: None,
+            keys: KeyOptions {
+                reads_secrets: false,
+                credentials: Vec::new(),
+                ca_file: None,
+            },
+            pull_requests: PullRequestLookup {
+                is_enabled: self.forge.is_some(),
+                remote: self.request.remote.clone(),
+                forge: self.forge_kind,
+                timeout: self.request.build.timeout,
+            },
+            bucket_rules: BucketRules::default(),
+            binlog_expiry: None,
+        };
+        let status = read_status(&request, self.now)?;
+
+        // Without access to a cluster, only the forge can cause an external failure.
+        match status.failure {
+            Some(failure) if failure.kind == FailureKind::External => return Err(failure.into()),
+            Some(failure) if !self.is_incomplete => {
+                let finding = Finding::warn("incident-unreadable", failure.message);
+                let finding = finding.optional_hint(failure.hint);
+                log.findings.push(FindingReport::new(&finding));
+                self.is_incomplete = true;
+            }
+            Some(_) | None => {}
+        }
+
+        log.findings.extend(status.report.findings);
+        for incident in status.open_incidents {
+            let of_cluster = self.incidents.entry(incident.cluster.clone()).or_default();
+            of_cluster.push(incident);
+        }
+        Ok(())
+    }
+
+    pub(super) fn config(&self) -> &Config {
+        self.fleet.config()
+    }
+
+    pub(super) fn reads_secrets(&self) -> bool {
+        (self.request.reads_secrets).unwrap_or(self.config().read_secrets)
+    }
+
+    /// Returns whether a suggested command needs a flag to read Secrets as this run does.
+    pub(super) fn needs_secrets_flag(&self) -> bool {
+        self.reads_secrets() && !self.config().read_secrets
+    }
+
+    /// Returns the options with which another workflow reads the base that this run has fetched.
+    pub(super) fn fetched_repository(&self) -> RepositoryOptions {
+        RepositoryOptions {
+            path: self.request.repository.path.clone(),
+            base: Some(self.base.name.clone()),
+        }
+    }
+
+    pub(super) fn access(&self, cluster: &Cluster) -> KubeOptions {
+        access_for(self.config(), &cluster.id, &self.request.access)
+    }
+
+    pub(super) fn live(&self, cluster: &Cluster) -> Result<LiveCluster<'_>, NotRead<'_>> {
+        let Some(observation) = self.observations.get(&cluster.id) else {
+            return Err(NotRead::OtherSite);
+        };
+
+        match (&observation.state, &observation.backups) {
+            (Ok(state), Ok(backups)) => Ok(LiveCluster { state, backups }),
+            (Err(reason), _) | (_, Err(reason)) if self.is_on_other_site(cluster, reason) => {
+                Err(NotRead::OtherSite)
+            }
+            (Err(reason), _) | (_, Err(reason)) => Err(NotRead::Failed(&reason.failure)),
+        }
+    }
+
+    /// Returns whether the user has selected one site, and a cluster without a configured context is
+    /// not there. Without `--context`, every cluster has to be found.
+    fn is_on_other_site(&self, cluster: &Cluster, reason: &Unobserved) -> bool {
+        self.request.access.context.is_some()
+            && self.config().own_context(&cluster.id).is_none()
+            && (reason.is_other_site || reason.is_absent)
+    }
+
+    /// Returns a name that tells same-named clusters apart, such as `prod-eu shop/db`.
+    pub(super) fn display_name(&self, cluster: &Cluster) -> String {
+        let id = &cluster.id;
+        match self.config().own_context(id) {
+            Some(context) => format!("{context} {}", id.namespaced_name()),
+            None if self.fleet.has_name_clash(id) => id.to_string(),
+            None => id.namespaced_name(),
+        }
+    }
+}
+
+/// Connects to the forge even if all is well, so that a missing token is found before an outage.
+fn connect_forge(
+    remote: &Remote<'_>,
+    kind: Option<ForgeKind>,
+    request: &AdvanceRequest,
+    log: &mut RunLog,
+) -> Result<Option<Forge>, Failure> {
+    let connected = forges::detect_project(remote, kind)
+        .and_then(|project| forges::connect(project, request.build.timeout));
+
+    match connected {
+        Ok(forge) => Ok(Some(forge)),
+        Err(failure) if request.is_dry_run => {
+            let failure = to_external_failure(&failure.into());
+            let message = format!("pull requests were not read: {}", failure.message);
+            let finding = Finding::warn("forge-not-read", message).optional_hint(failure.hint);
+            log.findings.push(FindingReport::new(&finding));
+            Ok(None)
+        }
+        Err(failure) => Err(failure),
+    }
+}

@@ -1,0 +1,104 @@
+//! The incidents of a status report, with the data that `advance` needs to continue them.
+
+use super::incident_status::StatusSources;
+use super::next::rollout_in_base;
+use crate::lifecycle::{
+    BackupEvidence, IncidentState, NextStep, Rollout, first_in_chain, next_step,
+};
+use crate::model::cluster::ClusterId;
+use crate::model::incident::{Incident, Stage};
+use crate::model::path::RepoPath;
+use crate::report::{IncidentStatus, ProposalStatus};
+use crate::workflow::incidents::IncidentRecord;
+
+/// One incident of one cluster.
+pub(crate) struct OpenIncident {
+    pub(crate) cluster: ClusterId,
+    pub(crate) incident: Incident,
+    /// The incident whose failback returns the backups to their original storage.
+    pub(crate) first_in_chain: Incident,
+    /// The folder of the overlay.
+    pub(crate) folder: RepoPath,
+    pub(crate) incident_file: String,
+    pub(crate) state: IncidentState,
+    /// The state of the current stage, regardless of any proposal for the next one.
+    pub(crate) rollout: Rollout,
+    /// That state in a sentence.
+    pub(crate) description: String,
+    /// Whether a revert has taken the incident back to an earlier stage.
+    pub(crate) is_stage_reverted: bool,
+    /// The unmerged branch that continues the incident.
+    pub(crate) proposal: Option<ProposalStatus>,
+}
+
+impl OpenIncident {
+    /// Returns whether this is a rotation with only its cleanup left to do.
+    pub(crate) fn may_revoke_old_key(&self) -> bool {
+        let proven = Rollout::Merged(BackupEvidence::OnCurrentStorage);
+        self.is_merged()
+            && self.incident.has_new_keys()
+            && next_step(self.state, proven) == NextStep::Propose(Stage::Cleanup)
+    }
+
+    pub(crate) fn is_merged(&self) -> bool {
+        matches!(
+            self.rollout,
+            Rollout::Merged(_) | Rollout::Drifted | Rollout::Unbuildable
+        )
+    }
+}
+
+impl StatusSources<'_> {
+    /// `statuses` has one entry for each record. Leaves out unreadable incidents.
+    pub(super) fn open_incidents(
+        &self,
+        records: &[IncidentRecord],
+        statuses: &[IncidentStatus],
+    ) -> Vec<OpenIncident> {
+        let mut incidents: Vec<OpenIncident> = (records.iter().zip(statuses))
+            .filter_map(|(record, status)| self.open_incident(record, status))
+            .collect();
+        share_failback_proposals(&mut incidents);
+        incidents
+    }
+
+    fn open_incident(
+        &self,
+        record: &IncidentRecord,
+        status: &IncidentStatus,
+    ) -> Option<OpenIncident> {
+        let incident = record.incident.as_ref()?;
+        let merged = self.merged_incidents.of(&incident.cluster);
+
+        Some(OpenIncident {
+            cluster: self.roots.cluster_id(incident),
+            incident: incident.clone(),
+            first_in_chain: first_in_chain(incident, &merged).clone(),
+            folder: record.folder.clone(),
+            incident_file: record.incident_file(),
+            state: self.lifecycle_state(incident),
+            rollout: rollout_in_base(record, BackupEvidence::Unknown)?,
+            description: status.state_description.clone(),
+            is_stage_reverted: record.is_active() && record.before_revert.is_some(),
+            proposal: status.proposed.clone(),
+        })
+    }
+}
+
+/// The failback of several outages in a row is proposed under the id of the first. It continues the
+/// last one too.
+fn share_failback_proposals(incidents: &mut [OpenIncident]) {
+    let failbacks: std::collections::BTreeMap<(ClusterId, String), ProposalStatus> = (incidents
+        .iter())
+    .filter_map(|open| {
+        let proposal = open.proposal.clone()?;
+        let key = (open.cluster.clone(), open.incident.id.clone());
+        (proposal.stage == Stage::Failback).then_some((key, proposal))
+    })
+    .collect();
+
+    for open in incidents.iter_mut().filter(|open| open.proposal.is_none()) {
+        let key = (open.cluster.clone(), open.first_in_chain.id.clone());
+        open.proposal = failbacks.get(&key).cloned();
+    }
+}

@@ -1,0 +1,81 @@
+//! When `advance` brings the backups back to the original storage.
+
+use super::world::World;
+
+/// Returns a world in which `old` is back, and has just taken its test backups.
+fn after_test_at_home() -> World {
+    let mut world = World::failed_over();
+    world.old.set_down(false);
+    world.advance().assert_reasons(["backup"; 2]);
+    world.run_backups();
+    world
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_flapping_storage_causes_no_failback() {
+    let mut world = after_test_at_home();
+
+    for _ in 0..2 {
+        world.pass_minutes(50);
+        world.old.set_down(true);
+        world.advance().assert_reasons(["original-storage"; 2]);
+        world.pass_minutes(20);
+        world.old.set_down(false);
+        world.advance().assert_reasons(["stabilizing"; 2]);
+    }
+    assert!(world.open_pulls().is_empty());
+
+    world.pass_minutes(40);
+    world.advance().assert_reasons(["approval"; 2]);
+    assert_eq!(
+        world.sites[0].test_backups().len(),
+        2,
+        "one on each storage"
+    );
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn warns_if_the_storage_fails_during_the_review() {
+    let mut world = after_test_at_home();
+    world.pass_minutes(60);
+    world.advance().assert_reasons(["approval"; 2]);
+
+    world.old.set_down(true);
+    let report = world.advance();
+    report.assert_reasons(["storage-failed-again"; 2]);
+    world.old.set_down(false);
+    world.advance().assert_reasons(["storage-failed-again"; 2]);
+
+    world.follow(&report.hints()[0]).success();
+    assert!(world.open_pulls().is_empty());
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_failure_that_cannot_be_recorded_is_reported() {
+    let mut world = after_test_at_home();
+    world.sites[0]
+        .api
+        .deny("patch", "perconaxtradbclusterbackups");
+    world.old.set_down(true);
+
+    world
+        .advance()
+        .assert_reasons(["request-failed", "original-storage"]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn the_hint_to_stay_on_the_target_ends_the_incident() {
+    let mut world = World::failed_over();
+    let report = world.advance();
+    report.assert_reasons(["original-storage"; 2]);
+
+    world.follow(&report.hints()[0]).success();
+    world.advance().assert_reasons(["approval"; 2]);
+    world.merge_and_apply();
+    world.advance().assert_reasons(["no-failure"; 2]);
+    assert_eq!(world.sites[0].scheduled_storage(), "new");
+}

@@ -1,0 +1,145 @@
+//! The selection of sites, and runs that cannot read what they need.
+
+use super::world::World;
+use crate::forge::fake::endpoints;
+use crate::support::exit_code::{EXTERNAL, REFUSED};
+use crate::support::http::Response;
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_context_limits_the_run_to_its_site() {
+    let mut world = World::in_outage();
+
+    let report = world.advance_with(&["--context", "us"]);
+    report.assert_reasons(["other-site", "approval"]);
+    world.merge_and_apply();
+    assert_eq!(world.sites[0].scheduled_storage(), "old");
+    assert_eq!(world.sites[1].scheduled_storage(), "new");
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn an_unknown_context_is_refused() {
+    let mut world = World::in_outage();
+
+    let run = world.run(&["advance", "--context", "asia"]);
+    assert_eq!(run.code, REFUSED, "{run:?}");
+    assert!(run.stderr.contains("asia"), "{run:?}");
+    assert!(world.pulls().is_empty());
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_missing_token_fails_even_if_all_is_well() {
+    let mut world = World::healthy();
+    let mut without_token = |args: &[&str]| {
+        let mut command = world.command(args);
+        crate::support::repo::Run::from_output(command.env_remove("GITEA_TOKEN").output().unwrap())
+    };
+
+    let run = without_token(&["advance"]);
+    assert_ne!(run.code, 0, "{run:?}");
+    assert!(run.stderr.contains("GITEA_TOKEN"), "{run:?}");
+
+    let run = without_token(&["advance", "--dry-run"]).success();
+    assert!(run.stdout.contains("forge-not-read"), "{run:?}");
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_stale_clone_is_fetched_and_an_unreachable_remote_stops_the_run() {
+    let mut world = World::in_outage();
+    let advance = |world: &World| {
+        let now = world.now.to_string();
+        let local = &world.hosted.local;
+        local.leeward_with_env(&["advance"], &[("LEEWARD_NOW", &now)])
+    };
+    advance(&world).success();
+    world.merge_and_apply();
+
+    let url = world.hosted.local.git(&["remote", "get-url", "origin"]);
+    let set_url = |url: &str| {
+        world
+            .hosted
+            .local
+            .git(&["remote", "set-url", "origin", url])
+    };
+    set_url("http://127.0.0.1:1/team/gitops.git");
+    let run = advance(&world);
+    assert_eq!(run.code, EXTERNAL, "{run:?}");
+    assert!(run.stderr.contains("failed to fetch"), "{run:?}");
+
+    set_url(&url);
+    let run = advance(&world).success();
+    assert!(run.stdout.starts_with("Started a test backup"), "{run:?}");
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_shallow_clone_is_refused() {
+    let world = World::healthy();
+    world.person.commit("A second commit");
+    world.push();
+
+    let clone = world.hosted.origin.clone_to("shallow", &["--depth=1"]);
+    let run = clone.leeward(&["advance"]);
+    assert_eq!(run.code, REFUSED, "{run:?}");
+    assert!(run.stderr.contains("git fetch --unshallow"), "{run:?}");
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_forge_that_fails_is_not_taken_for_one_without_pull_requests() {
+    let mut world = World::in_outage();
+    world.advance();
+    let list_pulls = endpoints::list_pulls(world.hosted.forge.kind);
+    let forbidden = Response::json(403, r#"{"message": "forbidden"}"#);
+    world.hosted.forge.fail_next(&list_pulls, forbidden);
+
+    let contents = world.contents();
+    assert_eq!(world.run(&["advance"]).code, EXTERNAL);
+    assert_eq!(world.contents(), contents);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_root_that_does_not_build_is_not_reported_as_healthy() {
+    let mut world = World::healthy();
+    world
+        .person
+        .append("us/kustomization.yaml", "  - missing.yaml\n");
+    world.person.commit("Break a root");
+    world.push();
+
+    let report = world.advance();
+    assert_eq!(report.state(), "cannot-tell");
+    assert_eq!(report.0["findings"][0]["id"], "root-unbuildable");
+
+    // The other site is still rescued.
+    world.start_outage();
+    assert_eq!(world.advance().reasons(), ["approval"]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn settings_come_from_the_base() {
+    let mut world = World::healthy_with(|repo| repo.append("leeward.yaml", "reviewers: [dba]\n"));
+    world.start_outage();
+
+    let local = &world.hosted.local;
+    local.replace("leeward.yaml", "[dba]", "[nobody]\nreadSecrets: true");
+    local.commit("Change the settings");
+    let now = world.now.to_string();
+    local
+        .leeward_with_env(&["advance"], &[("LEEWARD_NOW", &now)])
+        .success();
+
+    assert_eq!(world.only_open_pull().reviewers, ["dba"]);
+    let reads_values = |request: &crate::support::http::Request| {
+        let accept = request.header("accept").unwrap_or_default();
+        request.path.contains("/secrets/") && !accept.contains("PartialObjectMetadata")
+    };
+    for site in &world.sites {
+        assert!(!site.api.requests().iter().any(reads_values));
+    }
+}

@@ -1,0 +1,194 @@
+//! When `advance` opens an incident, and when it leaves that to a person.
+
+use super::world::World;
+use crate::support::two_sites::MANIFEST;
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_storage_that_never_worked_gets_no_failover() {
+    let mut world = World::without_backups(|_| {});
+    world.start_outage();
+
+    world.advance().assert_reasons(["diagnosis"; 2]);
+    assert!(world.pulls().is_empty());
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn an_unclear_cause_changes_nothing() {
+    let mut world = World::healthy();
+    world.pass_minutes(1);
+    world.sites[0].schedule_backup(world.now);
+    world.sites[0].run_backups(world.now, |_| Some("exit status 1\n".to_owned()));
+
+    world.advance().assert_reasons(["diagnosis", "no-failure"]);
+    assert!(world.pulls().is_empty());
+
+    world.run_schedules();
+    world.advance().assert_reasons(["no-failure"; 2]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_wrong_port_is_repaired() {
+    let mut world = World::healthy();
+    let original = world.sites[0].backup_spec();
+    world.pass_minutes(5);
+    (world.person).replace(MANIFEST, &world.old.url(), "http://127.0.0.1:1");
+    world.person.commit("Change the port");
+    world.push();
+    world.apply();
+    world.run_schedules();
+
+    world.advance().assert_reasons(["approval"; 2]);
+    world.merge_and_apply();
+    for site in &world.sites {
+        assert_eq!(site.backup_spec()["storages"], original["storages"]);
+    }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_second_failing_cluster_joins_the_open_pull_request() {
+    let mut world = World::healthy();
+    world.old.set_down(true);
+    world.sites[1].api.set_down(true);
+    world.run_schedules();
+    world.advance();
+
+    world.sites[1].api.set_down(false);
+    world.advance().assert_reasons(["approval"; 2]);
+    world.merge_and_apply();
+    assert_eq!(world.pulls().len(), 1);
+    for site in &world.sites {
+        assert_eq!(site.scheduled_storage(), "new");
+    }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn one_job_for_each_site_shares_the_pull_request() {
+    let mut world = World::in_outage();
+    world.advance_with(&["--context", "eu"]);
+
+    let report = world.advance_with(&["--context", "us"]);
+    report.assert_reasons(["other-site", "approval"]);
+    world.merge_and_apply();
+    for site in &world.sites {
+        assert_eq!(site.scheduled_storage(), "new");
+    }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_rotation_under_review_does_not_hide_an_outage() {
+    let mut world = World::healthy();
+    let rotate = "leeward propose --storage old --action rotate --credentials-secret keys-2 --pr";
+    world.follow(rotate).success();
+    world.start_outage();
+
+    world.advance().assert_reasons(["approval"; 2]);
+    assert!(world.open_pulls()[1].title.starts_with("Fail over"));
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_choice_of_targets_is_left_to_a_person() {
+    let mut world = World::healthy_with(|repo| {
+        let other = "other: {type: s3, endpoint: 'http://127.0.0.1:3', bucket: dr, credentialsSecret: keys}";
+        repo.replace(
+            "leeward.yaml",
+            "targets:\n",
+            &format!("targets:\n  {other}\n"),
+        );
+    });
+    world.start_outage();
+
+    let report = world.advance();
+    assert_eq!(report.state(), "needs-person");
+    assert!(world.pulls().is_empty());
+    world.follow(&report.hints()[0]).success();
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_closed_rescue_is_not_proposed_again() {
+    for deletes_branch in [false, true] {
+        let mut world = World::in_outage();
+        world.advance();
+        let pull = world.only_open_pull();
+        world.close(&pull);
+        if deletes_branch {
+            world.delete_branch(&pull);
+        }
+
+        // A new incident would get the id of its day.
+        world.pass_minutes(2 * 24 * 60);
+        world.run_schedules();
+        let contents = world.contents();
+        let report = world.advance();
+        report.assert_reasons(["declined"; 2]);
+        assert_eq!(world.contents(), contents);
+
+        world.follow(&report.hints()[0]).success();
+        world.advance().assert_reasons(["approval"; 2]);
+    }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_closed_rescue_does_not_block_the_next_outage() {
+    let mut world = World::in_outage();
+    world.advance();
+    world.old.set_down(false);
+    world.run_schedules();
+
+    let report = world.advance();
+    assert_eq!(report.hints(), ["leeward withdraw old-1122"; 2]);
+    world.close(&world.only_open_pull());
+    world.advance().assert_reasons(["no-failure"; 2]);
+
+    world.pass_minutes(3 * 24 * 60);
+    world.run_schedules();
+    world.start_outage();
+    world.advance().assert_reasons(["approval"; 2]);
+    assert_eq!(world.only_open_pull().head, "leeward/old-1125/protect");
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_closed_later_stage_is_not_proposed_again() {
+    let mut world = World::in_outage();
+    world.advance();
+    world.merge_and_apply();
+    world.advance();
+    world.run_backups();
+    world.advance();
+
+    let pull = world.only_open_pull();
+    world.close(&pull);
+    world.advance().assert_reasons(["declined"; 2]);
+    world.delete_branch(&pull);
+    let contents = world.contents();
+    world.advance().assert_reasons(["declined"; 2]);
+    assert_eq!(world.contents(), contents);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_reverted_stage_is_not_proposed_again() {
+    let mut world = World::failed_over();
+    let merges = ["main", "main~1"].map(|revision| world.person.rev_parse(revision));
+
+    for merge in merges {
+        world
+            .person
+            .git(&["revert", "-m", "1", "--no-edit", &merge]);
+        world.push();
+        world.apply();
+        world.run_schedules();
+
+        world.advance().assert_reasons(["declined"; 2]);
+        assert!(world.open_pulls().is_empty());
+    }
+}

@@ -1,0 +1,148 @@
+//! One site of a [`super::world::World`]: a fake API server, and the work of its operator.
+
+use jiff::Timestamp;
+use serde_json::{Value, json};
+
+use crate::support::kube_api::FakeKubeApi;
+use crate::support::live_cluster::{backup_pod, failed_container};
+use crate::support::merged_incident::{collector_deployment, collector_pod, running_since};
+use crate::support::two_sites::succeeded_backup;
+
+const BACKUPS: &str = "perconaxtradbclusterbackups";
+const COLLECTOR: &str = "/apis/apps/v1/namespaces/shop/deployments/db-pitr";
+
+pub(super) struct Site {
+    pub(super) name: &'static str,
+    pub(super) api: FakeKubeApi,
+}
+
+impl Site {
+    pub(super) fn start(name: &'static str) -> Self {
+        let api = FakeKubeApi::start(Vec::new());
+        Self { name, api }
+    }
+
+    pub(super) fn cluster(&self) -> Value {
+        self.api.objects("perconaxtradbclusters").remove(0)
+    }
+
+    pub(super) fn backup_spec(&self) -> Value {
+        self.cluster()["spec"]["backup"].take()
+    }
+
+    pub(super) fn scheduled_storage(&self) -> String {
+        let spec = self.backup_spec();
+        let storage = &spec["schedule"][0]["storageName"];
+        storage.as_str().unwrap().to_owned()
+    }
+
+    pub(super) fn backups(&self) -> Vec<Value> {
+        self.api.objects(BACKUPS)
+    }
+
+    pub(super) fn test_backups(&self) -> Vec<Value> {
+        let mut backups = self.backups();
+        backups.retain(|backup| backup["metadata"]["labels"]["leeward/incident"].is_string());
+        backups
+    }
+
+    /// Stores the cluster as ready, and starts or removes its binlog collector.
+    pub(super) fn apply(&self, mut cluster: Value) {
+        cluster["metadata"]["generation"] = 1.into();
+        cluster["metadata"]["creationTimestamp"] = "2026-09-01T09:00:00Z".into();
+        cluster["status"] = json!({"state": "ready", "observedGeneration": 1});
+
+        let spec = &cluster["spec"]["backup"];
+        match spec["pitr"]["storageName"].as_str() {
+            Some(storage) if spec["pitr"]["enabled"] == true => {
+                self.start_collector(&spec["storages"][storage]["s3"]);
+            }
+            _ => self.api.remove(COLLECTOR),
+        }
+        self.api.put(cluster);
+    }
+
+    fn start_collector(&self, s3: &Value) {
+        let mut deployment = collector_deployment(s3, 1);
+        deployment["metadata"]["name"] = "db-pitr".into();
+        let pod = collector_pod("db-pitr-1", 0, &running_since("2026-11-01T00:00:00Z"));
+
+        for mut object in [deployment, pod] {
+            object["metadata"]["namespace"] = "shop".into();
+            self.api.put(object);
+        }
+        self.api
+            .set_pod_log("db-pitr-1", "initializing collector\n");
+    }
+
+    /// Creates the Backup of a schedule, without running it.
+    pub(super) fn schedule_backup(&self, now: Timestamp) {
+        self.api.put(json!({
+            "apiVersion": "pxc.percona.com/v1",
+            "kind": "PerconaXtraDBClusterBackup",
+            "metadata": {"name": format!("cron-{}", now.as_second()), "namespace": "shop"},
+            "spec": {"pxcCluster": "db", "storageName": self.scheduled_storage()},
+        }));
+    }
+
+    /// Lets each new Backup run, without ending it.
+    pub(super) fn start_backups(&self) {
+        for mut backup in self.backups() {
+            if backup["status"].is_null() {
+                backup["status"] = json!({"state": "Running"});
+                self.api.put(backup);
+            }
+        }
+    }
+
+    /// Ends each unfinished Backup. `find_error` returns the log of a backup to an S3 storage that fails.
+    pub(super) fn run_backups(
+        &self,
+        now: Timestamp,
+        find_error: impl Fn(&Value) -> Option<String>,
+    ) {
+        let cluster = self.cluster();
+        for mut backup in self.backups() {
+            if matches!(
+                backup["status"]["state"].as_str(),
+                Some("Succeeded" | "Failed")
+            ) {
+                continue;
+            }
+            let name = backup["metadata"]["name"].as_str().unwrap().to_owned();
+            let storage = backup["spec"]["storageName"].as_str().unwrap().to_owned();
+            let s3 = &cluster["spec"]["backup"]["storages"][&storage]["s3"];
+
+            backup["metadata"]["creationTimestamp"] = now.to_string().into();
+            backup["status"] = if s3.is_null() {
+                json!({"state": "Succeeded", "destination": format!("pvc/xb-{name}")})
+            } else {
+                succeeded_backup(&cluster, &storage)["status"].take()
+            };
+            match find_error(s3) {
+                Some(log) => {
+                    backup["status"]["state"] = "Failed".into();
+                    self.add_failed_pod(&name, now, &log);
+                }
+                None => backup["status"]["completed"] = now.to_string().into(),
+            }
+            self.api.put(backup);
+        }
+    }
+
+    fn add_failed_pod(&self, backup: &str, now: Timestamp, log: &str) {
+        let name = format!("xb-{backup}");
+        let time = now.to_string();
+        let mut pod = backup_pod(&name, backup, &time, "Failed", &failed_container(&time));
+        pod["metadata"]["namespace"] = "shop".into();
+        pod["metadata"]["labels"]["percona.com/cluster"] = "db".into();
+
+        self.api.put(pod);
+        self.api.set_pod_log(&name, log);
+    }
+
+    pub(super) fn delete_backup(&self, name: &str) {
+        let path = format!("/apis/pxc.percona.com/v1/namespaces/shop/{BACKUPS}/{name}");
+        self.api.remove(&path);
+    }
+}

@@ -1,0 +1,80 @@
+//! How few test backups `advance` takes.
+
+use super::world::World;
+
+fn after_failover() -> World {
+    let mut world = World::in_outage();
+    world.advance();
+    world.merge_and_apply();
+    world
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_scheduled_backup_is_proof_enough() {
+    let mut world = after_failover();
+    world.run_schedules();
+
+    world.advance().assert_reasons(["approval"; 2]);
+    assert!(
+        world
+            .sites
+            .iter()
+            .all(|site| site.test_backups().is_empty())
+    );
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn failed_test_backups_are_retried_twice_with_growing_pauses() {
+    let mut world = after_failover();
+    world.new.set_down(true);
+
+    for (count, pause) in [(1, 30), (2, 60)] {
+        world.advance().assert_reasons(["backup"; 2]);
+        world.run_backups();
+        world.pass_minutes(pause - 5);
+        world.advance().assert_reasons(["retry"; 2]);
+        assert_eq!(world.sites[0].test_backups().len(), count);
+        world.pass_minutes(5);
+    }
+    world.advance();
+    world.run_backups();
+
+    world.pass_minutes(24 * 60);
+    world.advance().assert_reasons(["too-many-attempts"; 2]);
+    assert_eq!(world.sites[0].test_backups().len(), 3);
+
+    // Any good backup ends the wait.
+    world.new.set_down(false);
+    world.run_schedules();
+    world.advance().assert_reasons(["approval"; 2]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_test_backup_that_never_starts_needs_a_person() {
+    let mut world = after_failover();
+    world.advance().assert_reasons(["backup"; 2]);
+
+    world.pass_minutes(31);
+    world.advance().assert_reasons(["verification"; 2]);
+    assert_eq!(world.sites[0].test_backups().len(), 1);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_missing_right_is_named() {
+    let mut world = after_failover();
+    world.sites[0]
+        .api
+        .deny("create", "perconaxtradbclusterbackups");
+
+    let report = world.advance();
+    report.assert_reasons(["request-failed", "backup"]);
+    assert!(report.hints()[0].contains("create"), "{:#}", report.0);
+    assert_eq!(
+        report.0["steps"][0]["clusters"],
+        serde_json::json!(["us:shop/db"])
+    );
+}

@@ -1,0 +1,382 @@
+//! Everything around `advance`: a repository on a forge, two sites, two storages, a clock, and the
+//! person who merges.
+
+use std::process::Command;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use jiff::{SignedDuration, Timestamp};
+use leeward::forge::ForgeKind;
+use serde_json::Value;
+
+use super::site::Site;
+use crate::forge::fake::state::StoredPull;
+use crate::forge::hosted_repo::{HostedRepo, run_without_leak};
+use crate::support::http::{Response, Server};
+use crate::support::repo::{LONG_AGO, NOW, Run, TestRepo, kustomize_build};
+use crate::support::suggestions::parse_leeward_args;
+use crate::support::two_sites::{CONTEXTS, SITES, files, merge_kubeconfigs};
+
+/// An S3 server that denies anonymous requests, as MinIO does, unless it is down.
+pub(super) struct Storage {
+    server: Server,
+    is_down: Arc<AtomicBool>,
+}
+
+impl Storage {
+    fn start() -> Self {
+        let is_down = Arc::new(AtomicBool::new(false));
+        let shared = Arc::clone(&is_down);
+        let server = Server::start(move |request| {
+            if shared.load(Ordering::SeqCst) {
+                Response::Disconnect
+            } else if request.path.starts_with("/minio/health/") {
+                Response::new(200, "")
+            } else {
+                let body = "<Error><Code>AccessDenied</Code></Error>";
+                let body = if request.method == "HEAD" { "" } else { body };
+                Response::new(403, body).with_header("x-amz-request-id", "1")
+            }
+        });
+        Self { server, is_down }
+    }
+
+    pub(super) fn url(&self) -> String {
+        self.server.url()
+    }
+
+    pub(super) fn set_down(&self, is_down: bool) {
+        self.is_down.store(is_down, Ordering::SeqCst);
+    }
+}
+
+pub(super) struct World {
+    pub(super) hosted: HostedRepo,
+    /// The clone of the person who merges. It pushes to the bare repository directly.
+    pub(super) person: TestRepo,
+    pub(super) sites: [Site; 2],
+    pub(super) old: Storage,
+    pub(super) new: Storage,
+    pub(super) now: Timestamp,
+    clone_count: usize,
+}
+
+impl World {
+    /// Starts a world in which both clusters have just backed up to the storage `old`.
+    pub(super) fn healthy() -> Self {
+        Self::healthy_with(|_| {})
+    }
+
+    /// Like [`Self::healthy`], but first edits the files.
+    pub(super) fn healthy_with(edit: impl FnOnce(&TestRepo)) -> Self {
+        let mut world = Self::without_backups(edit);
+        world.run_schedules();
+        world
+    }
+
+    pub(super) fn without_backups(edit: impl FnOnce(&TestRepo)) -> Self {
+        let (old, new) = (Storage::start(), Storage::start());
+        let mut repo = TestRepo::empty();
+        for (path, text) in files(&format!("forge: gitea\n{CONTEXTS}")) {
+            let text = (text.replace("'http://127.0.0.1:1'", &format!("'{}'", old.url())))
+                .replace("'http://127.0.0.1:2'", &format!("'{}'", new.url()));
+            repo.write(&path, &text);
+        }
+        edit(&repo);
+        repo.commit_at("Add two sites", LONG_AGO);
+
+        let sites = SITES.map(Site::start);
+        let kubeconfig = repo.temp_dir().join("kubeconfig");
+        let texts = sites.each_ref().map(|site| site.api.kubeconfig());
+        std::fs::write(&kubeconfig, merge_kubeconfigs(texts)).unwrap();
+        repo.set_env("KUBECONFIG", kubeconfig.to_str().unwrap());
+
+        let hosted = HostedRepo::with_local(ForgeKind::Gitea, repo);
+        let world = Self {
+            person: hosted.origin.clone_to("person", &[]),
+            hosted,
+            sites,
+            old,
+            new,
+            now: NOW.parse().unwrap(),
+            clone_count: 0,
+        };
+        world.apply();
+        world
+    }
+
+    /// Starts a world in which `old` is down, and the last backup of both clusters has failed.
+    pub(super) fn in_outage() -> Self {
+        let mut world = Self::healthy();
+        world.start_outage();
+        world
+    }
+
+    /// Starts a world in which backups and binlogs go to `new`, and `old` is still down.
+    pub(super) fn failed_over() -> Self {
+        let mut world = Self::in_outage();
+        world.advance();
+        world.merge_and_apply();
+        world.advance();
+        world.run_backups();
+        world.advance();
+        world.merge_and_apply();
+        world
+    }
+
+    pub(super) fn start_outage(&mut self) {
+        self.old.set_down(true);
+        self.run_schedules();
+    }
+
+    pub(super) fn pass_minutes(&mut self, minutes: i64) {
+        self.now += SignedDuration::from_mins(minutes);
+    }
+
+    /// Lets the schedule of each cluster run once.
+    pub(super) fn run_schedules(&mut self) {
+        self.pass_minutes(1);
+        for site in &self.sites {
+            site.schedule_backup(self.now);
+        }
+        self.run_backups();
+    }
+
+    pub(super) fn run_backups(&mut self) {
+        self.run_backups_of(&SITES);
+    }
+
+    /// Ends the new Backups of some sites. One fails if its storage is down.
+    pub(super) fn run_backups_of(&mut self, names: &[&str]) {
+        self.pass_minutes(1);
+        let find_error = |s3: &Value| {
+            let url = s3["endpointUrl"].as_str()?;
+            let works = |storage: &&Storage| {
+                storage.url() == url && !storage.is_down.load(Ordering::SeqCst)
+            };
+            let is_down = ![&self.old, &self.new].iter().any(works);
+            is_down.then(|| {
+                format!("Could not connect to the endpoint URL: \"{url}/pxc?list-type=2\"\n")
+            })
+        };
+        for site in self.sites.iter().filter(|site| names.contains(&site.name)) {
+            site.run_backups(self.now, find_error);
+        }
+        self.pass_minutes(1);
+    }
+
+    /// Returns a command that runs leeward in a new clone, as a CI job does.
+    pub(super) fn command(&mut self, args: &[&str]) -> Command {
+        self.clone_count += 1;
+        let clone = self
+            .hosted
+            .local
+            .sibling(&format!("job-{}", self.clone_count));
+        let url = self.hosted.local.git(&["remote", "get-url", "origin"]);
+        let path = clone.path();
+        (self.hosted.local).git(&["clone", "-q", "--template=", &url, path.to_str().unwrap()]);
+
+        let mut command = clone.leeward_command(args);
+        command.env("LEEWARD_NOW", self.now.to_string());
+        command
+    }
+
+    pub(super) fn run(&mut self, args: &[&str]) -> Run {
+        let run = run_without_leak(&mut self.command(args));
+        self.date_new_backups();
+        run
+    }
+
+    /// Corrects the creation time of new Backups, because the fake API server has no clock.
+    pub(super) fn date_new_backups(&self) {
+        for site in &self.sites {
+            for mut backup in site.test_backups() {
+                if backup["metadata"]["creationTimestamp"] == NOW {
+                    backup["metadata"]["creationTimestamp"] = self.now.to_string().into();
+                    site.api.put(backup);
+                }
+            }
+        }
+    }
+
+    /// Runs `advance`, and checks that its exit code fits its state and that its hints parse.
+    #[track_caller]
+    pub(super) fn advance(&mut self) -> Advance {
+        self.advance_with(&[])
+    }
+
+    #[track_caller]
+    pub(super) fn advance_with(&mut self, flags: &[&str]) -> Advance {
+        let run = self.run(&[&["advance", "--format", "json"], flags].concat());
+        let report = Advance(run.json());
+        let expected_code = match report.0["state"].as_str() {
+            Some("idle" | "waiting") => 0,
+            Some("needs-person") => 1,
+            Some("cannot-tell") => 4,
+            _ => panic!("{run:?}"),
+        };
+        assert_eq!(run.code, expected_code, "{run:?}");
+
+        for hint in report
+            .hints()
+            .iter()
+            .filter(|hint| hint.starts_with("leeward "))
+        {
+            parse_leeward_args(hint).unwrap();
+        }
+        report
+    }
+
+    pub(super) fn advance_text(&mut self) -> String {
+        let run = self.run(&["advance"]);
+        assert_eq!(run.stderr, "", "{run:?}");
+        run.stdout
+    }
+
+    /// Runs a hint that starts with `leeward`.
+    #[track_caller]
+    pub(super) fn follow(&mut self, hint: &str) -> Run {
+        let args: Vec<&str> = hint.split(' ').skip(1).collect();
+        self.run(&args)
+    }
+
+    /// Runs the printed `kubectl delete` commands. Returns whether there were any.
+    pub(super) fn run_deletions(&self, report: &Advance) -> bool {
+        let hints = report.hints();
+        let commands = hints.iter().flat_map(|hint| hint.split(['\n', ';', '&']));
+        let deletions: Vec<&str> = commands
+            .filter(|line| line.contains("kubectl delete "))
+            .collect();
+
+        for line in &deletions {
+            let is_there = |site: &&Site| line.contains(&format!("--context {}", site.name));
+            let site = self.sites.iter().find(is_there).expect("it names its site");
+            for word in line.split(' ') {
+                site.delete_backup(word);
+            }
+        }
+        !deletions.is_empty()
+    }
+
+    pub(super) fn pulls(&self) -> Vec<StoredPull> {
+        self.hosted.forge.state().pulls
+    }
+
+    pub(super) fn open_pulls(&self) -> Vec<StoredPull> {
+        let mut pulls = self.pulls();
+        pulls.retain(|pull| pull.is_open);
+        pulls
+    }
+
+    #[track_caller]
+    pub(super) fn only_open_pull(&self) -> StoredPull {
+        let mut pulls = self.open_pulls();
+        assert_eq!(pulls.len(), 1, "{pulls:?}");
+        pulls.remove(0)
+    }
+
+    #[track_caller]
+    pub(super) fn merge_and_apply(&mut self) {
+        self.merge(&self.only_open_pull());
+        self.apply();
+    }
+
+    /// Merges a pull request and deletes its branch, as forges do.
+    pub(super) fn merge(&mut self, pull: &StoredPull) {
+        self.pass_minutes(1);
+        self.person.git(&["fetch", "-q"]);
+        let branch = format!("origin/{}", pull.head);
+        self.person
+            .git(&["merge", "-q", "--no-ff", "-m", &pull.title, &branch]);
+        let commit = self.push();
+        self.delete_branch(pull);
+
+        self.hosted.forge.edit(|state| {
+            let stored = state
+                .pulls
+                .iter_mut()
+                .find(|stored| stored.number == pull.number);
+            let stored = stored.unwrap();
+            stored.is_open = false;
+            stored.merge_commit = Some(commit);
+        });
+        self.pass_minutes(1);
+    }
+
+    /// Pushes the person's newest commit, dated now, and returns its id.
+    pub(super) fn push(&self) -> String {
+        let commit = self.person.backdate(&self.now.to_string());
+        self.person.git(&["push", "-q", "origin", "main"]);
+        commit
+    }
+
+    pub(super) fn close(&self, pull: &StoredPull) {
+        self.hosted.forge.edit(|state| {
+            let stored = state
+                .pulls
+                .iter_mut()
+                .find(|stored| stored.number == pull.number);
+            stored.unwrap().is_open = false;
+        });
+    }
+
+    pub(super) fn delete_branch(&self, pull: &StoredPull) {
+        self.hosted.origin.git(&["branch", "-q", "-D", &pull.head]);
+    }
+
+    /// Deploys `main` on both sites.
+    pub(super) fn apply(&self) {
+        for site in &self.sites {
+            let built = kustomize_build(&self.person.path().join(site.name));
+            site.apply(serde_yaml::from_str(&built).unwrap());
+        }
+    }
+
+    /// Returns everything that `advance` can create or change, for comparing two moments.
+    pub(super) fn contents(&self) -> String {
+        let pulls = self.pulls();
+        let backups = self.sites.each_ref().map(|site| {
+            let names = site.backups().into_iter();
+            names
+                .map(|backup| backup["metadata"]["name"].to_string())
+                .collect::<Vec<_>>()
+        });
+        let branches = self.hosted.origin.git(&["for-each-ref", "refs/heads"]);
+        format!("{pulls:#?}\n{backups:#?}\n{branches}")
+    }
+}
+
+/// The JSON report of `advance`.
+pub(super) struct Advance(pub(super) Value);
+
+impl Advance {
+    pub(super) fn state(&self) -> &str {
+        self.0["state"].as_str().unwrap()
+    }
+
+    pub(super) fn clusters(&self) -> &[Value] {
+        self.0["clusters"].as_array().unwrap()
+    }
+
+    pub(super) fn reasons(&self) -> Vec<&str> {
+        let clusters = self.clusters().iter();
+        clusters
+            .map(|cluster| cluster["reason"].as_str().unwrap())
+            .collect()
+    }
+
+    /// Asserts the reasons of `eu` and `us`.
+    #[track_caller]
+    pub(super) fn assert_reasons(&self, expected: [&str; 2]) -> &Self {
+        assert_eq!(self.reasons(), expected, "{:#}", self.0);
+        self
+    }
+
+    pub(super) fn hints(&self) -> Vec<String> {
+        let lists = self.clusters().iter().map(|cluster| &cluster["hints"]);
+        let hints = lists.flat_map(|hints| hints.as_array().unwrap());
+        hints
+            .map(|hint| hint.as_str().unwrap().to_owned())
+            .collect()
+    }
+}
