@@ -11,6 +11,7 @@
     reason = "test helpers fail by panicking"
 )]
 
+mod advance;
 mod argocd_recovery;
 mod backup_retry;
 mod backups;
@@ -237,6 +238,14 @@ const TESTS: &[RealTest] = &[
     test!(
         verify_failures::reports_each_failure_and_passes_on_a_rerun,
         [OPERATOR, FLUX, MINIO]
+    ),
+    test!(
+        advance::drives_an_outage_to_cleanup_with_flux,
+        [OPERATOR, FLUX, MINIO, OPERATOR_FILES]
+    ),
+    test!(
+        advance::drives_an_outage_to_cleanup_with_argo_cd,
+        [OPERATOR, ARGO_CD, MINIO, OPERATOR_FILES]
     ),
     test!(
         argocd_recovery::completes_a_failover_with_argo_cd,

@@ -1,0 +1,299 @@
+//! Two sites that back up to the storage A, their repository on Gitea, and the storage B.
+
+use std::cell::Cell;
+use std::path::PathBuf;
+use std::process::Command;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::sites::{BUCKET, OperatorSite, PlainSite};
+use crate::support::two_sites::{SITES, merge_kubeconfigs};
+use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy};
+use crate::testbed::gitea::{FileTree, GiteaRepo};
+use crate::testbed::kubernetes::ControlPlane;
+use crate::testbed::operator::CLUSTER;
+use crate::testbed::process::{run_checked, search_path};
+use crate::testbed::pxc_cluster::PxcCluster;
+use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER, S3Options, S3Server};
+use crate::testbed::wait::wait_until;
+use crate::testbed::{Testbed, program, pxc_objects};
+use crate::verify_failures::recovery::GitOpsController;
+
+const SECRET: &str = "minio-keys";
+
+pub(super) struct TwoSiteEnv<'a> {
+    testbed: &'a Testbed,
+    controller: GitOpsController,
+    repository: GiteaRepo<'a>,
+    first_commit: String,
+    kubeconfig: PathBuf,
+    clone_count: Cell<usize>,
+    pub(super) storage_a: S3Server,
+    storage_b: S3Server,
+    pub(super) eu: OperatorSite<'a>,
+    pub(super) us: PlainSite<'a>,
+}
+
+impl<'a> TwoSiteEnv<'a> {
+    /// Deploys both sites through `controller`, and waits until the clusters are ready.
+    pub(super) fn start(
+        testbed: &'a Testbed,
+        controller: GitOpsController,
+        storage_names: [&'static str; 2],
+    ) -> Self {
+        let [storage_a, storage_b] = storage_names.map(|name| {
+            let server = testbed.start_s3(name, S3Options::default());
+            server.create_bucket(BUCKET).unwrap();
+            server
+        });
+
+        let single_node = json!({"size": 1});
+        let flags = json!({"pxcSize": true, "proxySize": true});
+        let spec = json!({"pxc": single_node, "haproxy": single_node, "unsafeFlags": flags});
+        let pxc = PxcCluster::new(testbed, &spec);
+        let us = PlainSite {
+            kubernetes: testbed.kubernetes(),
+            namespace: pxc.namespace.clone(),
+        };
+        pxc_objects::install_crds(us.kubernetes);
+        us.kubernetes.create_namespace(&us.namespace).unwrap();
+
+        let api_servers: [&ControlPlane; 2] = [&pxc.operator.kubernetes, us.kubernetes];
+        let kubeconfig = testbed.folder(storage_names[0]).join("kubeconfig");
+        let texts = api_servers.map(|server| std::fs::read_to_string(server.kubeconfig()).unwrap());
+        std::fs::write(&kubeconfig, merge_kubeconfigs(texts)).unwrap();
+        for server in api_servers {
+            create_secret(server, &pxc.namespace);
+        }
+
+        let repository = testbed.gitea().create_repository(storage_names[0]).unwrap();
+        let files = repository_files(&pxc, &storage_a, &storage_b);
+        let env = Self {
+            testbed,
+            controller,
+            first_commit: repository.push(&files, "Add two sites").unwrap(),
+            repository,
+            kubeconfig,
+            clone_count: Cell::new(0),
+            storage_a,
+            storage_b,
+            eu: OperatorSite { pxc },
+            us,
+        };
+        env.deploy();
+        env.apply(&env.first_commit);
+        env
+    }
+
+    fn deploy(&self) {
+        let Self {
+            testbed,
+            repository,
+            ..
+        } = self;
+        match self.controller {
+            GitOpsController::Flux => {
+                for (flux, site) in [testbed.operator_flux(), testbed.flux()].iter().zip(SITES) {
+                    flux.deploy_folders(repository, &[site], &json!({}))
+                        .unwrap();
+                }
+            }
+            GitOpsController::Argo => {
+                for (argo, site) in [testbed.operator_argo(), testbed.argo()].iter().zip(SITES) {
+                    let (mode, policy) = (ArgoApplyMode::ClientSide, ArgoSyncPolicy::Automated);
+                    argo.deploy_folders(repository, &[site], mode, policy)
+                        .unwrap();
+                }
+            }
+        }
+    }
+
+    /// Waits until both controllers have applied a revision, and the operators have seen it.
+    fn apply(&self, revision: &str) {
+        let Self {
+            testbed,
+            repository,
+            ..
+        } = self;
+        let results = match self.controller {
+            GitOpsController::Flux => [testbed.operator_flux(), testbed.flux()]
+                .map(|flux| flux.reconcile(repository, revision)),
+            GitOpsController::Argo => [testbed.operator_argo(), testbed.argo()]
+                .map(|argo| argo.sync(repository, revision)),
+        };
+        for (result, site) in results.into_iter().zip(SITES) {
+            assert_eq!(result.unwrap()[site], Ok(()));
+        }
+
+        self.run_pods();
+    }
+
+    pub(super) fn run_pods(&self) {
+        let servers = [&self.storage_a, &self.storage_b];
+        self.eu.run_pods(servers);
+        self.us.run_operator(servers);
+    }
+
+    /// Takes a backup of each cluster on A, in place of the daily schedule.
+    pub(super) fn run_schedules(&self, name: &str) {
+        // A Backup counts only if it is newer than the merge, and both times are in whole seconds.
+        std::thread::sleep(Duration::from_secs(1));
+        self.eu.pxc.create_backup(name, "minio-a");
+        self.us.create_backup(name);
+        self.run_pods();
+    }
+
+    /// Runs `leeward advance` in a fresh clone, and returns its report.
+    pub(super) fn advance(&self) -> Value {
+        let number = self.clone_count.replace(self.clone_count.get() + 1);
+        let clone = self.kubeconfig.with_file_name(format!("clone-{number}"));
+        let url = self
+            .repository
+            .git(&["remote", "get-url", "origin"])
+            .unwrap();
+        let clone_args = ["clone", "-q", &url, clone.to_str().unwrap()];
+        self.repository.git(&clone_args).unwrap();
+
+        let mut leeward = self.command(env!("CARGO_BIN_EXE_leeward"));
+        for role in ["AUTHOR", "COMMITTER"] {
+            leeward.env(format!("GIT_{role}_NAME"), "bot");
+            leeward.env(format!("GIT_{role}_EMAIL"), "bot@example.test");
+        }
+        let output = (leeward.arg("advance").current_dir(clone))
+            .env("GITEA_TOKEN", self.testbed.gitea().token())
+            .env("LEEWARD_FORMAT", "json")
+            .output()
+            .unwrap();
+
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert!(output.stderr.is_empty(), "{output:?}");
+        for secret in [ROOT_SECRET, self.testbed.gitea().token()] {
+            assert!(!text.contains(secret), "{text}");
+        }
+        serde_json::from_str(&text).unwrap()
+    }
+
+    /// Merges a pull request on the forge and waits until it is applied. Returns its stage.
+    pub(super) fn merge_and_apply(&self, number: u64) -> String {
+        let gitea = self.testbed.gitea();
+        let path = format!("{}/pulls/{number}", self.repository.api_path());
+        let pull = gitea.api("GET", &path, None).unwrap();
+
+        let options = json!({"Do": "merge", "delete_branch_after_merge": true});
+        let merge = || gitea.api("POST", &format!("{path}/merge"), Some(&options));
+        wait_until(Duration::from_mins(1), merge).unwrap();
+        self.apply(&self.fetch_main());
+
+        let branch = pull["head"]["ref"].as_str().unwrap();
+        branch.rsplit('/').next().unwrap().to_owned()
+    }
+
+    pub(super) fn run_printed_deletions(&self, clusters: &[Value]) {
+        let kubectl = program::path("kubectl").unwrap();
+        let path = format!("{}:{}", kubectl.parent().unwrap().display(), search_path());
+
+        for hint in clusters
+            .iter()
+            .flat_map(|cluster| cluster["hints"].as_array().unwrap())
+        {
+            let line = hint.as_str().unwrap();
+            assert!(line.starts_with("kubectl delete "), "{line}");
+            run_checked(self.command("sh").args(["-c", line]).env("PATH", &path));
+        }
+    }
+
+    pub(super) fn assert_original_files_are_deployed(&self) {
+        let diff = ["diff", &self.first_commit, &self.fetch_main()];
+        assert_eq!(self.repository.git(&diff).unwrap(), "");
+
+        let clusters = [self.eu.pxc.wait_until_reconciled(), self.us.cluster()];
+        for (cluster, site) in clusters.iter().zip(SITES) {
+            let expected = backup_settings(site, &self.storage_a);
+            for part in ["storages", "schedule", "pitr"] {
+                assert_eq!(cluster["spec"]["backup"][part], expected[part], "{site}");
+            }
+        }
+    }
+
+    fn fetch_main(&self) -> String {
+        self.repository.git(&["fetch", "-q", "origin"]).unwrap();
+        self.repository.git(&["rev-parse", "origin/main"]).unwrap()
+    }
+
+    fn command(&self, program: &str) -> Command {
+        let mut command = self.testbed.command(program);
+        command.env("KUBECONFIG", &self.kubeconfig);
+        command
+    }
+}
+
+fn create_secret(kubernetes: &ControlPlane, namespace: &str) {
+    let secret = json!({
+        "apiVersion": "v1",
+        "kind": "Secret",
+        "metadata": {"name": SECRET, "namespace": namespace},
+        "stringData": {"AWS_ACCESS_KEY_ID": ROOT_USER, "AWS_SECRET_ACCESS_KEY": ROOT_SECRET},
+    });
+    kubernetes.apply(&secret.to_string()).unwrap();
+}
+
+fn repository_files(pxc: &PxcCluster<'_>, storage_a: &S3Server, storage_b: &S3Server) -> FileTree {
+    let target = json!({
+        "type": "s3",
+        "endpoint": storage_b.endpoint(),
+        "bucket": BUCKET,
+        "region": "us-east-1",
+        "credentialsSecret": SECRET,
+    });
+    let mut config = json!({
+        "version": 1,
+        "forge": "gitea",
+        "readSecrets": true,
+        "failbackAfterMinutes": 0,
+        "targets": {"minio-b": target},
+    });
+
+    let mut files = FileTree::new();
+    for site in SITES {
+        let mut manifest = pxc.manifest.clone();
+        for (part, value) in backup_settings(site, storage_a).as_object().unwrap() {
+            manifest["spec"]["backup"][part] = value.clone();
+        }
+        let yaml = serde_yaml::to_string(&manifest).unwrap();
+        files.insert(format!("{site}/cluster.yaml"), yaml);
+        let kustomization = "resources:\n  - cluster.yaml\n".to_owned();
+        files.insert(format!("{site}/kustomization.yaml"), kustomization);
+
+        let id = format!("{site}:{}/{CLUSTER}", pxc.namespace);
+        config["clusters"][id] = json!({"context": site});
+    }
+
+    files.insert("leeward.yaml".to_owned(), config.to_string());
+    files
+}
+
+fn backup_settings(site: &str, server: &S3Server) -> Value {
+    let storage = |folder: &str| {
+        let s3 = json!({
+            "bucket": format!("{BUCKET}/{site}/{folder}"),
+            "endpointUrl": server.endpoint(),
+            "credentialsSecret": SECRET,
+            "region": "us-east-1",
+        });
+        json!({"type": "s3", "s3": s3})
+    };
+    // The schedule must not fire during the test.
+    let schedule = json!({"name": "daily", "schedule": "0 3 29 2 *", "storageName": "minio-a"});
+
+    json!({
+        "storages": {"minio-a": storage("full"), "minio-a-binlogs": storage("binlogs")},
+        "schedule": [schedule],
+        "pitr": {
+            "enabled": site == "eu",
+            "storageName": "minio-a-binlogs",
+            "timeBetweenUploads": 60,
+            "timeoutSeconds": 3600,
+        },
+    })
+}

@@ -1,0 +1,92 @@
+//! Takes two sites from a dead storage to cleanup, with nothing but `leeward advance`, merges on the
+//! forge, and the deletions that it prints. Each run has a fresh clone.
+//!
+//! Gitea, both MinIO servers, both API servers and their Flux or Argo CD are real. Site `eu` has the
+//! real operator with simulated pods. Only one operator can run on a machine, so the test writes the
+//! status of the cluster and the Backups on site `us`, whose cluster has the same namespace and name
+//! but no point-in-time recovery.
+
+mod environment;
+mod sites;
+
+use serde_json::Value;
+
+use crate::testbed::Testbed;
+use crate::verify_failures::recovery::GitOpsController;
+use environment::TwoSiteEnv;
+
+const MAX_ROUNDS: usize = 60;
+
+pub(crate) fn drives_an_outage_to_cleanup_with_flux(testbed: &Testbed) {
+    let storages = ["advance-flux-a", "advance-flux-b"];
+    drive(TwoSiteEnv::start(testbed, GitOpsController::Flux, storages));
+}
+
+pub(crate) fn drives_an_outage_to_cleanup_with_argo_cd(testbed: &Testbed) {
+    let storages = ["advance-argo-a", "advance-argo-b"];
+    drive(TwoSiteEnv::start(testbed, GitOpsController::Argo, storages));
+}
+
+fn drive(mut env: TwoSiteEnv<'_>) {
+    env.run_schedules("before");
+    let objects_before = env.storage_a.objects(sites::BUCKET, "").unwrap();
+    assert_eq!(env.advance()["state"], "idle");
+
+    // Only `eu` tries a backup during the outage.
+    env.storage_a.stop();
+    env.eu.fail_backup("during", &env.storage_a);
+
+    let mut merged_stages = Vec::new();
+    let mut is_a_down = true;
+    for round in 0.. {
+        let report = env.advance();
+        assert!(round < MAX_ROUNDS, "{report:#}");
+        if report["state"] == "idle" {
+            break;
+        }
+
+        let has_reason = |cluster: &Value, reason: &str| cluster["reason"] == reason;
+        let clusters = report["clusters"].as_array().unwrap();
+        let all = |reason| clusters.iter().all(|cluster| has_reason(cluster, reason));
+        let pull = clusters
+            .iter()
+            .find(|cluster| has_reason(cluster, "approval"));
+
+        if let Some(cluster) = pull {
+            let number = cluster["pull_request"]["number"].as_u64().unwrap();
+            merged_stages.push(env.merge_and_apply(number));
+        } else if report["state"] != "waiting" {
+            assert!(all("refused"), "{report:#}");
+            env.run_printed_deletions(clusters);
+        } else if all("original-storage") && is_a_down {
+            env.storage_a.restart().unwrap();
+            is_a_down = false;
+        } else if (clusters.iter())
+            .all(|cluster| cluster["waiting_for"] == "the next scheduled backup")
+        {
+            env.run_schedules("after");
+        } else {
+            env.run_pods();
+        }
+    }
+
+    assert_eq!(merged_stages, ["protect", "resume", "failback", "cleanup"]);
+    env.assert_original_files_are_deployed();
+
+    let objects_after = env.storage_a.objects(sites::BUCKET, "").unwrap();
+    for object in &objects_before {
+        assert!(objects_after.contains(object), "{object:?} is lost");
+    }
+    // Each cluster took one test backup on each storage, and the one on A remains.
+    for backups in [env.eu.pxc.backups(), env.us.backups()] {
+        let is_test =
+            |backup: &&Value| backup["metadata"]["labels"]["leeward/incident"].is_string();
+        let names: Vec<&Value> = (backups.iter().filter(is_test))
+            .map(|backup| &backup["metadata"]["name"])
+            .collect();
+        assert!(
+            matches!(names[..], [name] if name.as_str().unwrap().ends_with("-2")),
+            "{names:?}"
+        );
+    }
+}

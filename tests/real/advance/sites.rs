@@ -1,0 +1,172 @@
+//! The work of the backup pods on both sites, and of the operator on site `us`.
+
+use serde_json::{Value, json};
+
+use crate::support::stored_backup::BackupFiles;
+use crate::testbed::kubernetes::ControlPlane;
+use crate::testbed::operator::{CLUSTER, PodExit, START_TIMEOUT};
+use crate::testbed::pxc_cluster::{PxcCluster, object_name};
+use crate::testbed::s3_server::S3Server;
+use crate::testbed::wait::wait_until;
+
+/// The bucket of each storage.
+pub(super) const BUCKET: &str = "pxc";
+/// Each backup has the transactions from 1 to this number.
+const LAST_TRANSACTION: u64 = 100;
+
+/// The site with the real operator.
+pub(super) struct OperatorSite<'a> {
+    pub(super) pxc: PxcCluster<'a>,
+}
+
+impl OperatorSite<'_> {
+    /// Lets each unfinished Backup and the binlog collector upload to the server that the operator
+    /// has configured for them.
+    pub(super) fn run_pods(&self, servers: [&S3Server; 2]) {
+        let PxcCluster {
+            operator,
+            namespace,
+            ..
+        } = &self.pxc;
+
+        for backup in self
+            .pxc
+            .backups()
+            .iter()
+            .filter(|backup| !is_finished(backup))
+        {
+            let name = object_name(backup);
+            operator.wait_for_backup_pod(namespace, name).unwrap();
+            let status = self.pxc.poll_backups(START_TIMEOUT, |backups| {
+                let started = backups.iter().find(|other| object_name(other) == name)?;
+                started["status"]["destination"]
+                    .is_string()
+                    .then(|| started["status"].clone())
+            });
+            upload_backup(&status, servers);
+            self.pxc.complete_backup(name);
+        }
+
+        let cluster = self.pxc.wait_until_reconciled();
+        let spec = &cluster["spec"]["backup"];
+        if spec["pitr"]["enabled"] == true {
+            let storage = spec["pitr"]["storageName"].as_str().unwrap();
+            let server = find_server(&spec["storages"][storage]["s3"], servers);
+            let pod = operator.wait_for_collector(namespace).unwrap();
+            operator
+                .set_pod_log(&pod, "initializing collector")
+                .unwrap();
+            self.pxc.upload_binlog(server, storage, "1-150");
+        }
+    }
+
+    /// Runs a backup whose pods cannot connect to `server`.
+    pub(super) fn fail_backup(&self, name: &str, server: &S3Server) {
+        let PxcCluster {
+            operator,
+            namespace,
+            ..
+        } = &self.pxc;
+        self.pxc.create_backup(name, "minio-a");
+        let log = format!(
+            "Could not connect to the endpoint URL: \"{}/{BUCKET}?list-type=2\"",
+            server.endpoint()
+        );
+
+        // The Job retries once.
+        for _ in 0..2 {
+            let pod = operator.wait_for_backup_pod(namespace, name).unwrap();
+            operator.set_pod_log(&pod, &log).unwrap();
+            let read_log =
+                || (operator.kubernetes).kubectl(&["logs", "-n", namespace, object_name(&pod)]);
+            wait_until(START_TIMEOUT, || {
+                read_log().and_then(|text| text.contains(&log).then_some(()).ok_or(text))
+            })
+            .unwrap();
+            operator.terminate_pod(&pod, PodExit::Failed).unwrap();
+        }
+        operator.wait_for_backup(namespace, name, "Failed").unwrap();
+    }
+}
+
+/// The site without an operator.
+pub(super) struct PlainSite<'a> {
+    pub(super) kubernetes: &'a ControlPlane,
+    pub(super) namespace: String,
+}
+
+impl PlainSite<'_> {
+    pub(super) fn cluster(&self) -> Value {
+        let get = ["pxc", CLUSTER, "-n", &self.namespace];
+        self.kubernetes.get(&get).unwrap()
+    }
+
+    pub(super) fn backups(&self) -> Vec<Value> {
+        let list = self.kubernetes.get(&["pxc-backup", "-n", &self.namespace]);
+        list.unwrap()["items"].as_array().unwrap().clone()
+    }
+
+    pub(super) fn create_backup(&self, name: &str) {
+        let backup = json!({
+            "apiVersion": "pxc.percona.com/v1",
+            "kind": "PerconaXtraDBClusterBackup",
+            "metadata": {"name": name, "namespace": self.namespace},
+            "spec": {"pxcCluster": CLUSTER, "storageName": "minio-a"},
+        });
+        self.kubernetes.apply(&backup.to_string()).unwrap();
+    }
+
+    /// Marks the cluster as reconciled, and completes each unfinished Backup.
+    pub(super) fn run_operator(&self, servers: [&S3Server; 2]) {
+        let cluster = self.cluster();
+        let generation = &cluster["metadata"]["generation"];
+        let ready = json!({"state": "ready", "observedGeneration": generation});
+        self.set_status("pxc", CLUSTER, &ready);
+
+        for backup in self.backups().iter().filter(|backup| !is_finished(backup)) {
+            let name = object_name(backup);
+            let storage = backup["spec"]["storageName"].as_str().unwrap();
+            let s3 = &cluster["spec"]["backup"]["storages"][storage]["s3"];
+            let status = json!({
+                "state": "Succeeded",
+                "completed": backup["metadata"]["creationTimestamp"],
+                "destination": format!("s3://{}/{name}-full", s3["bucket"].as_str().unwrap()),
+                "s3": s3,
+            });
+
+            upload_backup(&status, servers);
+            self.set_status("pxc-backup", name, &status);
+        }
+    }
+
+    fn set_status(&self, kind: &str, name: &str, status: &Value) {
+        let patch = json!({"status": status}).to_string();
+        let flags = ["--subresource=status", "--type=merge", "-p", &patch];
+        let args = [&["patch", kind, name, "-n", &self.namespace], &flags[..]].concat();
+        self.kubernetes.kubectl(&args).unwrap();
+    }
+}
+
+fn is_finished(backup: &Value) -> bool {
+    matches!(
+        backup["status"]["state"].as_str(),
+        Some("Succeeded" | "Failed")
+    )
+}
+
+fn find_server<'a>(s3: &Value, servers: [&'a S3Server; 2]) -> &'a S3Server {
+    let is_configured = |server: &&S3Server| s3["endpointUrl"] == server.endpoint();
+    servers.into_iter().find(is_configured).unwrap()
+}
+
+/// Uploads a backup to the location in a Backup's `status`.
+fn upload_backup(status: &Value, servers: [&S3Server; 2]) {
+    let destination = status["destination"].as_str().unwrap();
+    let path = destination
+        .strip_prefix(&format!("s3://{BUCKET}/"))
+        .unwrap();
+    let objects = BackupFiles::new(LAST_TRANSACTION).objects(path);
+    find_server(&status["s3"], servers)
+        .put_all(BUCKET, &objects)
+        .unwrap();
+}
