@@ -15,7 +15,7 @@ const LAYOUTS: [(Layout, &str); 2] = [
 ];
 
 /// The number of clusters, and how often each command runs.
-const SIZES: [(usize, usize); 2] = [(100, 9), (1000, 5)];
+pub(super) const SIZES: [(usize, usize); 2] = [(100, 9), (1000, 5)];
 
 pub(super) fn bench_commands(program: &str) {
     for (layout, description) in LAYOUTS {

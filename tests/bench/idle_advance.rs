@@ -1,0 +1,85 @@
+//! Benchmarks `advance` for 100 and 1,000 healthy clusters, each in a root and namespace of its own.
+//!
+//! The API server is a fake that responds at once. The remote is a local folder, so the run needs
+//! `--dry-run`. An idle run sends no request to the forge in any case.
+
+use serde_json::{Value, json};
+
+use super::fleet::{Layout, generate_repo, measure_kubectl};
+use super::http::{Request, Response, Server};
+use super::merged_incident::SIZES;
+use super::{git, measure, print_row, write};
+
+const API_VERSION: &str = "pxc.percona.com/v1";
+const CLUSTER_KIND: &str = "PerconaXtraDBCluster";
+const BACKUP_KIND: &str = "PerconaXtraDBClusterBackup";
+const BACKUPS_PER_CLUSTER: usize = 7;
+
+pub(super) fn bench_idle(program: &str) {
+    println!("advance without an incident; the baseline is kubectl kustomize of one cluster");
+    let api_server = Server::start(respond);
+
+    for (clusters, runs) in SIZES {
+        let (temp_dir, repo) = generate_repo(clusters, Layout::RootPerCluster);
+        git::run(&repo, &["clone", "-q", "--bare", ".", "../remote.git"]);
+        git::run(&repo, &["remote", "add", "origin", "../remote.git"]);
+        let kubeconfig = json!({
+            "current-context": "bench",
+            "clusters": [{"name": "bench", "cluster": {"server": api_server.url()}}],
+            "contexts": [{"name": "bench", "context": {"cluster": "bench"}}],
+        });
+        write(&temp_dir.path().join("kubeconfig"), &kubeconfig.to_string());
+
+        let baseline = measure_kubectl(&repo, clusters);
+        let name = format!("kubectl kustomize, one of {clusters}");
+        print_row(&name, baseline, baseline);
+
+        let args = ["advance", "--dry-run", "--kubeconfig", "../kubeconfig"];
+        let name = format!("leeward advance, {clusters} clusters");
+        print_row(&name, measure(&repo, program, &args, runs), baseline);
+    }
+}
+
+/// Serves a ready cluster with successful Backups in every namespace.
+fn respond(request: &Request) -> Response {
+    let path = request.path.strip_prefix(&format!("/apis/{API_VERSION}"));
+    let segments: Vec<&str> = path.unwrap_or("?").split('/').collect();
+
+    let body = match segments[..] {
+        ["", "namespaces", namespace, "perconaxtradbclusters", name] => {
+            let mut cluster = object(CLUSTER_KIND, namespace, name);
+            cluster["status"] = json!({"state": "ready"});
+            cluster
+        }
+        ["", "namespaces", namespace, "perconaxtradbclusterbackups"] => {
+            let backups = (0..BACKUPS_PER_CLUSTER).map(|number| backup(namespace, number));
+            json!({
+                "apiVersion": API_VERSION,
+                "kind": format!("{BACKUP_KIND}List"),
+                "metadata": {},
+                "items": backups.collect::<Vec<_>>(),
+            })
+        }
+        _ => {
+            let status =
+                json!({"kind": "Status", "apiVersion": "v1", "reason": "Forbidden", "code": 403});
+            return Response::json(403, &status);
+        }
+    };
+    Response::json(200, &body)
+}
+
+fn backup(namespace: &str, number: usize) -> Value {
+    let mut backup = object(BACKUP_KIND, namespace, &format!("daily-{number}"));
+    backup["spec"] = json!({"pxcCluster": "cluster1", "storageName": "minio-a"});
+    backup["status"] = json!({"state": "Succeeded"});
+    backup
+}
+
+fn object(kind: &str, namespace: &str, name: &str) -> Value {
+    json!({
+        "apiVersion": API_VERSION,
+        "kind": kind,
+        "metadata": {"namespace": namespace, "name": name},
+    })
+}
