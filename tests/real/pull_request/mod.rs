@@ -257,7 +257,8 @@ pub(crate) fn a_merged_pull_request_names_the_next_stage(testbed: &Testbed) {
 
     let rerun = propose(testbed, &repository, &[]);
     assert_eq!(operation_and_state(&rerun), ("none", "merged"));
-    let verify = "leeward verify --incident minio-a-1122 --cluster clusters/prod-a/pxc:pxc-a/cluster1 --test-backup";
+    // Without `--cluster`, `verify` covers both clusters of the incident.
+    let verify = "leeward verify --incident minio-a-1122 --test-backup";
     assert_eq!(rerun.report["next"], verify);
     assert_eq!(list_pulls(testbed, &repository).len(), 1);
 }
