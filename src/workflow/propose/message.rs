@@ -16,7 +16,7 @@ pub(super) fn commit_message(recovery: &Recovery, request: &RecoveryRequest) -> 
         "{subject}\n\n\
          {reason}\n\n\
          Clusters: {names}.\n\
-         leeward built the result, and every check passed.\n\n\
+         leeward built the result, and nothing else changes in Git.\n\n\
          Leeward-Incident: {incident}\n\
          Leeward-Stage: {stage}\n\
          Leeward-Clusters: {ids}\n\

@@ -137,8 +137,8 @@ mine    old      Succeeded  12 d 7 h  -     you delete it: on-demand
 d1      old      Succeeded  2 d 7 h   -     about 2026-11-23, by retention of daily
 d2      old      Failed     1 d 7 h   -     you delete it: failed
 d3      old      Succeeded  7 h       -     about 2026-11-24, by retention of daily
-  keep      delete nothing yet: the cluster has no successful backup on another storage, so take one
-            first
+  keep      delete nothing yet: the cluster has no newer successful backup on another storage, so
+            take one first
 Next: leeward backups --cluster pxc/c1 --storage old --copy-to new --kubeconfig ../kubeconfig
 ";
 

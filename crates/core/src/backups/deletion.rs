@@ -10,7 +10,7 @@ const BACKUP_RESOURCE: &str = "perconaxtradbclusterbackups.pxc.percona.com";
 /// The reason why no deletion is suggested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DeletionBlocker {
-    /// The cluster would be left without a successful backup.
+    /// The cluster would lose its newest successful backup.
     OnlyBackups,
     /// A Backup is running or being deleted, and there is no other to delete.
     InProgress,
@@ -20,7 +20,7 @@ impl DeletionBlocker {
     pub fn description(self) -> &'static str {
         match self {
             Self::OnlyBackups => {
-                "the cluster has no successful backup on another storage, so take one first"
+                "the cluster has no newer successful backup on another storage, so take one first"
             }
             Self::InProgress => "wait for the Backups that are running or being deleted",
         }
@@ -66,7 +66,7 @@ impl BackupDeletion {
 /// `backups` are all Backups of one cluster. `access_flags` select its API server.
 ///
 /// # Errors
-/// Never suggests deleting the last successful backup of a cluster, or a Backup that is running.
+/// Never suggests deleting the newest successful backup of a cluster, or a Backup that is running.
 pub fn plan_deletions<'a>(
     backups: impl IntoIterator<Item = &'a BackupObject>,
     storages: &[String],
@@ -74,8 +74,12 @@ pub fn plan_deletions<'a>(
 ) -> Result<Vec<BackupDeletion>, DeletionBlocker> {
     let (on_storages, elsewhere): (Vec<&BackupObject>, Vec<&BackupObject>) =
         (backups.into_iter()).partition(|backup| storages.contains(&backup.storage));
-    let has_restorable = |list: &[&BackupObject]| list.iter().any(|backup| backup.is_restorable());
-    if has_restorable(&on_storages) && !has_restorable(&elsewhere) {
+    // An older backup may be on the storage that has failed.
+    let newest_restorable = |list: &[&BackupObject]| {
+        let restorable = list.iter().filter(|backup| backup.is_restorable());
+        restorable.map(|backup| backup.meta.created_at).max()
+    };
+    if newest_restorable(&on_storages) > newest_restorable(&elsewhere) {
         return Err(DeletionBlocker::OnlyBackups);
     }
 
@@ -123,9 +127,12 @@ fn build_deletion(backups: &[&BackupObject], access_flags: &Arguments) -> Option
         .append(access_flags);
 
     let successful = || backups.iter().filter(|backup| backup.is_restorable());
-    // The finalizer of any operator version counts, so that a loss is never understated.
+    // The finalizer of any operator version counts, so that a loss is never understated. Before
+    // 1.19, a Backup also owns its volume.
     let lost_count = successful()
-        .filter(|backup| backup.data_finalizer(None).is_some())
+        .filter(|backup| {
+            backup.data_finalizer(None).is_some() || backup.destination.starts_with("pvc/")
+        })
         .count();
     Some(BackupDeletion {
         is_of_test_backups: first.tested_change.is_some(),
@@ -190,12 +197,18 @@ mod tests {
     }
 
     #[test]
-    fn the_last_successful_backup_and_a_running_one_are_never_deleted() {
+    fn the_newest_successful_backup_and_a_running_one_are_never_deleted() {
         let only = [
             backup("d1", "old", "Succeeded"),
             backup("d2", "new", "Failed"),
         ];
         assert_eq!(plan(&only), Err(DeletionBlocker::OnlyBackups));
+
+        let mut newest = backup("d1", "old", "Succeeded");
+        newest["metadata"]["creationTimestamp"] = json!("2026-11-22T03:00:00Z");
+        let mut older = backup("d0", "failed-storage", "Succeeded");
+        older["metadata"]["creationTimestamp"] = json!("2026-11-21T03:00:00Z");
+        assert_eq!(plan(&[newest, older]), Err(DeletionBlocker::OnlyBackups));
         assert_eq!(
             plan(&[backup("d1", "old", "Running")]),
             Err(DeletionBlocker::InProgress)

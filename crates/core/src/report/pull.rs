@@ -149,7 +149,11 @@ impl PullRequestBody<'_> {
                 .collect()
         };
         let compared = names(true);
-        if !compared.is_empty() {
+        let is_from_files = (self.preview).is_some_and(|preview| preview.request_count.is_none());
+        if !compared.is_empty() && is_from_files {
+            passed.push(report.qualify("what the merge changes in the saved objects", &compared));
+            skipped.push("changes in the cluster since they were saved".to_owned());
+        } else if !compared.is_empty() {
             passed.push(report.qualify("what the merge changes in the live cluster", &compared));
         }
         let not_compared = names(false);

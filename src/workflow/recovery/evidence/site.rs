@@ -253,7 +253,7 @@ impl<'a> SiteReader<'a> {
         let listing = bucket.list_folder(&folder).map(|listing| {
             // Some tools create a folder as an empty object.
             let objects = listing.objects.iter();
-            objects.filter(|object| !object.key.ends_with('/')).count()
+            objects.filter(|object| !object.key.ends_with('/')).count() + listing.subfolders.len()
         });
         if let Err(error) = &listing
             && error.reason.is_outage()
