@@ -362,6 +362,8 @@ fn suggested_commands(line: &str, run: &Run) -> Vec<String> {
             to_command(text)
                 .replace("--context NAME", "--context here")
                 .replace("TARGET", "minio-c")
+                // The simulation has neither Secrets nor a storage server.
+                .replace(" --read-secrets", "")
         })
         .collect()
 }
