@@ -120,7 +120,9 @@ impl PlainSite<'_> {
     pub(super) fn run_operator(&self, servers: [&S3Server; 2]) {
         let cluster = self.cluster();
         let generation = &cluster["metadata"]["generation"];
-        let ready = json!({"state": "ready", "observedGeneration": generation});
+        // Argo CD's health check of this kind reads `ready` and `size`.
+        let ready =
+            json!({"state": "ready", "ready": 1, "size": 1, "observedGeneration": generation});
         self.set_status("pxc", CLUSTER, &ready);
 
         for backup in self.backups().iter().filter(|backup| !is_finished(backup)) {
