@@ -152,11 +152,7 @@ impl<'a> StorageCase<'a> {
                     "{description}: {next}"
                 );
             }
-            // The repository has no other storage.
-            "failover" => {
-                let buffer = format!("{plan} --action buffer --size SIZE");
-                assert_eq!(next, buffer, "{description}");
-            }
+            "failover" => assert_eq!(next, format!("{plan} --to TARGET"), "{description}"),
             "rotate" => assert_eq!(next, format!("{plan} --action rotate"), "{description}"),
             // A read-only probe cannot detect a full storage, so leeward suggests a write probe.
             "nothing" if text("confidence") == "possible" => {
