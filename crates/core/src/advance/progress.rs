@@ -115,7 +115,7 @@ impl Reason {
 pub struct Progress {
     /// The reason for the state.
     pub reason: Reason,
-    /// What is known about the cluster, for people.
+    /// A human-readable description of the cluster's state.
     pub message: String,
     /// The event that the cluster waits for; null unless it is waiting.
     pub waiting_for: Option<String>,

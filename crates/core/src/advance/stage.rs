@@ -16,7 +16,7 @@ use crate::verify::{Check, CheckName, Outcome, Verdict};
 /// A rollout that is still waiting this long after the merge does not finish by itself.
 const MAX_ROLLOUT_TIME: SignedDuration = SignedDuration::from_hours(1);
 
-/// What `verify` has found out about a stage, without creating a backup.
+/// A merged stage and the result of verifying it with the existing Backups.
 #[derive(Debug, Clone, Copy)]
 pub struct MergedStage<'a> {
     pub state: IncidentState,

@@ -48,7 +48,7 @@ pub enum SecretState {
     Unread(String),
 }
 
-/// What was read from an API server that is known to run the cluster.
+/// The facts read from the API server that hosts the cluster.
 pub struct SiteFacts<'a> {
     pub context: Option<&'a str>,
     pub secrets: Vec<(RequiredSecret, SecretState)>,

@@ -66,7 +66,7 @@ pub struct DeletionReport {
     pub backups: Vec<String>,
     /// Whether these are leeward's test backups.
     pub test_backups: bool,
-    /// What is lost, in words.
+    /// A human-readable description of the Backups and of the data that their deletion destroys.
     pub description: String,
     pub command: Hint,
 }

@@ -40,8 +40,8 @@ pub(super) struct Edit {
     pub(super) is_intended: bool,
 }
 
-/// Returns what the controller will change in an object that it creates or updates. If that is not
-/// known, returns the change in Git.
+/// Returns the edits that the controller will make when it creates or updates an object. Falls back
+/// to the change in Git if they cannot be predicted.
 pub(super) fn from_object(object: &ObjectPreview) -> Vec<Edit> {
     let changes: &[FieldChange] = match object.action {
         ObjectAction::Delete => &[],

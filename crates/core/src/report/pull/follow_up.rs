@@ -1,4 +1,4 @@
-//! What follows the merge of a pull request, and how to undo it.
+//! The parts of a pull request that describe the steps after its merge and how to undo it.
 //!
 //! [`crate::lifecycle`] decides both. This module only puts its results into words.
 

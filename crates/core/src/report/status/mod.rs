@@ -124,7 +124,7 @@ pub struct IncidentStatus {
     pub live: Option<LiveStatus>,
     /// The data at risk and the time that is left.
     pub clock: Option<ClockReport>,
-    /// What has to happen before the next command can succeed.
+    /// The precondition of the next command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waiting_for: Option<Advice>,
     /// Steps that the next command does not cover.

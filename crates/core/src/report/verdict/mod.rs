@@ -64,7 +64,7 @@ pub struct VerdictReport {
     )]
     #[schemars(with = "next_step::Next")]
     pub next: Option<Hint>,
-    /// What to know about the next command; absent if it needs no explanation.
+    /// An explanation of the next command, if it needs one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_advice: Option<NextAdvice>,
 }
