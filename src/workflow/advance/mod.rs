@@ -13,6 +13,7 @@ mod declined;
 mod diagnosis;
 mod incidents;
 mod original_storage;
+mod proposal_spec;
 mod proposals;
 mod request;
 mod rescue;
