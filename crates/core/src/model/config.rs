@@ -15,7 +15,7 @@ use super::target_entry::{TargetEntry, TargetSyntax, with_context};
 use super::version::Version;
 use super::yaml;
 use crate::failure::{Failure, refused};
-use crate::suggestion::SuggestedCommand;
+use crate::suggestion::{Subcommand, SuggestedCommand};
 
 pub const CONFIG_FILE_NAMES: [&str; 2] = ["leeward.yaml", "leeward.yml"];
 
@@ -84,7 +84,8 @@ impl Config {
     pub fn parse(text: &str) -> Result<Self, Failure> {
         let mut config: Self = yaml::parse(text)
             .map_err(add_spelling_hint)
-            .map_err(add_version_hint)?;
+            .map_err(add_version_hint)
+            .map_err(|failure| add_schema_hint(failure, text))?;
         if config.version != 1 {
             return Err(refused(format!(
                 "leeward.yaml has the unknown version `{}`",
@@ -232,19 +233,29 @@ fn add_version_hint(failure: Failure) -> Failure {
     }
 }
 
-/// Adds the nearest known name to serde's "unknown field `x`, expected one of `a`, `b`".
+/// Adds the nearest known name to serde's "unknown field `x`, expected one of `a`, `b`", and to the
+/// same error for a variant.
 fn add_spelling_hint(failure: Failure) -> Failure {
-    let Some((_, rest)) = failure.message.split_once("unknown field `") else {
-        return failure;
+    let closest_after = |prefix: &str| {
+        // Every second piece is a quoted name: first the unknown one, then the expected ones.
+        let mut names = failure.message.split_once(prefix)?.1.split('`').step_by(2);
+        let unknown = names.next()?;
+        closest_name(unknown, names.clone())
+            .or_else(|| closest_name(&unknown.to_lowercase(), names))
     };
 
-    // Every second piece is a quoted name: first the unknown one, then the expected ones.
-    let mut names = rest.split('`').step_by(2);
-    let Some(unknown) = names.next() else {
-        return failure;
-    };
-    let hint = closest_name(unknown, names).map(|name| format!("{name}: …"));
-    failure.optional_hint(hint)
+    let field = closest_after("unknown field `").map(|name| format!("{name}: …"));
+    let value = closest_after("unknown variant `").map(|name| format!("write `{name}`"));
+    failure.optional_hint(field.or(value))
+}
+
+/// Points to the description of all fields, if `text` is valid YAML and there is no better hint.
+fn add_schema_hint(failure: Failure, text: &str) -> Failure {
+    if failure.hint.is_none() && yaml::parse::<serde_yaml::Value>(text).is_ok() {
+        failure.hint(SuggestedCommand::leeward(Subcommand::Schema))
+    } else {
+        failure
+    }
 }
 
 #[cfg(test)]
@@ -282,6 +293,19 @@ mod tests {
             "{failure}"
         );
         assert_eq!(failure.hint_text().as_deref(), Some("endpoint: …"));
+    }
+
+    #[test]
+    fn a_wrong_value_has_a_hint() {
+        for (line, hint) in [
+            ("forge: Gitea", "write `gitea`"),
+            ("forge: GITLAB", "write `gitlab`"),
+            ("forge: bitbucket", "leeward schema"),
+            ("failbackAfterMinutes: 1h", "leeward schema"),
+        ] {
+            let failure = Config::parse(&format!("version: 1\n{line}\n")).unwrap_err();
+            assert_eq!(failure.hint_text().as_deref(), Some(hint), "{failure}");
+        }
     }
 
     #[test]

@@ -18,13 +18,14 @@ pub enum Subcommand {
     Plan,
     Preview,
     Propose,
+    Schema,
     Status,
     Verify,
     Withdraw,
 }
 
 impl Subcommand {
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::Advance,
         Self::Backups,
         Self::Build,
@@ -34,6 +35,7 @@ impl Subcommand {
         Self::Plan,
         Self::Preview,
         Self::Propose,
+        Self::Schema,
         Self::Status,
         Self::Verify,
         Self::Withdraw,
@@ -50,6 +52,7 @@ impl Subcommand {
             Self::Plan => "plan",
             Self::Preview => "preview",
             Self::Propose => "propose",
+            Self::Schema => "schema",
             Self::Status => "status",
             Self::Verify => "verify",
             Self::Withdraw => "withdraw",

@@ -38,6 +38,7 @@ fn unconditional_writes(subcommand: Subcommand) -> &'static [Writes] {
         Subcommand::Propose => &[Repository],
         Subcommand::Withdraw => &[Repository, Remote, PullRequest],
         Subcommand::Backups
+        | Subcommand::Schema
         | Subcommand::Build
         | Subcommand::Diagnose
         | Subcommand::Plan
@@ -88,6 +89,7 @@ pub fn writing_flags(subcommand: Subcommand) -> &'static [(&'static str, &'stati
         Subcommand::Advance
         | Subcommand::Build
         | Subcommand::Demo
+        | Subcommand::Schema
         | Subcommand::Key
         | Subcommand::Status
         | Subcommand::Withdraw => &[],
