@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{access_for, check_identity};
-use crate::failure::{Failure, external, refused};
+use crate::failure::{Failure, external, hint_of, refused};
 use crate::fleet::{Fleet, context_hint};
 use crate::kubernetes::{KubeClient, KubeOptions, ListRequest, ReadDetail, ReadRequest};
 use crate::model::cluster::ClusterId;
@@ -94,6 +94,7 @@ pub fn observe(
         // A `--kubeconfig` without `--context` has to define every context in `leeward.yaml`.
         let has_only_kubeconfig = flags.kubeconfig.is_some() && flags.context.is_none();
         let must_be_valid = is_selected_by_flags || has_only_kubeconfig;
+        let has_context = context.is_some();
         match KubeClient::connect(&KubeOptions {
             context,
             ..flags.clone()
@@ -114,11 +115,18 @@ pub fn observe(
             }
             Err(error) if must_be_valid => return Err(error),
             Err(error) => {
-                let failure = refused(format!("{error:#}"))
-                    .hint(Hint::flag("--kubeconfig", placeholder("FILE")));
-                let unknown = ids
-                    .into_iter()
-                    .map(|id| (id.clone(), Observation::unknown(failure.clone())));
+                // The kubeconfig has contexts to choose from, but no current one.
+                let needs_context = !has_context
+                    && matches!(hint_of(&error), Some(Hint::Flags(flags)) if flags.has_flag("--context"));
+                let unknown = ids.into_iter().map(|id| {
+                    let hint = if needs_context {
+                        context_hint(id).into()
+                    } else {
+                        Hint::flag("--kubeconfig", placeholder("FILE"))
+                    };
+                    let failure = refused(format!("{error:#}")).hint(hint);
+                    (id.clone(), Observation::unknown(failure))
+                });
                 observations.clusters.extend(unknown);
             }
         }

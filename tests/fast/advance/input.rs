@@ -1,9 +1,12 @@
 //! The selection of sites, and runs that cannot read what they need.
 
+use serde_json::Value;
+
 use super::world::World;
 use crate::forge::fake::endpoints;
 use crate::support::exit_code::{EXTERNAL, REFUSED};
 use crate::support::http::Response;
+use crate::support::two_sites::CONTEXTS;
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
@@ -26,6 +29,31 @@ fn an_unknown_context_is_refused() {
     assert_eq!(run.code, REFUSED, "{run:?}");
     assert!(run.stderr.contains("asia"), "{run:?}");
     assert!(world.pulls().is_empty());
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_cluster_without_any_context_points_to_the_config() {
+    let mut world = World::healthy_with(|repo| {
+        let config = repo.read("leeward.yaml");
+        repo.write("leeward.yaml", &config.replace(CONTEXTS, ""));
+    });
+    let path = world.hosted.local.temp_dir().join("kubeconfig");
+    let mut kubeconfig: Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
+    kubeconfig["current-context"] = "".into();
+    std::fs::write(&path, kubeconfig.to_string()).unwrap();
+
+    let report = world.advance();
+    report.assert_reasons(["request-failed"; 2]);
+    let hints = report.hints();
+    assert!(
+        hints[0].contains(r#"{"eu:shop/db": {context: NAME}}"#),
+        "{hints:?}"
+    );
+    assert!(
+        hints[1].contains(r#"{"us:shop/db": {context: NAME}}"#),
+        "{hints:?}"
+    );
 }
 
 #[test_with::executable(kustomize || kubectl)]
