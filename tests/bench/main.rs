@@ -6,7 +6,7 @@
 //! - `one`: `plan` for one cluster, in a repository with 1,000 kustomizations and 20,000 files.
 //! - `plans` and `incidents`: many clusters at once, see [`fleet`].
 //! - `merged`: one merged incident with many clusters, see [`merged_incident`].
-//! - `idle`: `advance` with many healthy clusters, see [`idle_advance`].
+//! - `advance`: `advance` with many clusters, see [`advance`].
 
 #![expect(
     clippy::print_stdout,
@@ -15,6 +15,7 @@
     reason = "a benchmark prints its results and panics on errors"
 )]
 
+mod advance;
 mod fleet;
 #[path = "../support/git.rs"]
 #[allow(
@@ -26,7 +27,6 @@ mod git;
 #[path = "../support/http.rs"]
 #[expect(dead_code, reason = "the benchmark uses only a part of this module")]
 mod http;
-mod idle_advance;
 mod merged_incident;
 #[path = "../support/programs.rs"]
 mod programs;
@@ -86,7 +86,7 @@ fn main() {
         ("plans", fleet::bench_plan_all),
         ("incidents", fleet::bench_status),
         ("merged", merged_incident::bench_commands),
-        ("idle", idle_advance::bench_idle),
+        ("advance", advance::bench_advance),
     ] {
         if selected.is_empty() || selected.iter().any(|arg| arg == part) {
             run(program);

@@ -45,7 +45,7 @@ pub(super) fn bench_commands(program: &str) {
 }
 
 /// Proposes a failover of all clusters, and merges it as a forge does.
-fn merge_failover(repo: &Path, program: &str) {
+pub(super) fn merge_failover(repo: &Path, program: &str) {
     git::run(repo, &["config", "user.name", "bench"]);
     git::run(repo, &["config", "user.email", "bench@example.org"]);
 

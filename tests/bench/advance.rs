@@ -1,13 +1,14 @@
-//! Benchmarks `advance` for 100 and 1,000 healthy clusters, each in a root and namespace of its own.
+//! Benchmarks `advance` for 100 and 1,000 clusters, each in a root and namespace of its own: while
+//! all are healthy, and while all wait for the rollout of a merged failover.
 //!
 //! The API server is a fake that responds at once. The remote is a local folder, so the run needs
-//! `--dry-run`. An idle run sends no request to the forge in any case.
+//! `--dry-run`. Neither state needs a request to the forge.
 
 use serde_json::{Value, json};
 
 use super::fleet::{Layout, generate_repo, measure_kubectl};
 use super::http::{Request, Response, Server};
-use super::merged_incident::SIZES;
+use super::merged_incident::{SIZES, merge_failover};
 use super::{git, measure, print_row, write};
 
 const API_VERSION: &str = "pxc.percona.com/v1";
@@ -15,8 +16,8 @@ const CLUSTER_KIND: &str = "PerconaXtraDBCluster";
 const BACKUP_KIND: &str = "PerconaXtraDBClusterBackup";
 const BACKUPS_PER_CLUSTER: usize = 7;
 
-pub(super) fn bench_idle(program: &str) {
-    println!("advance without an incident; the baseline is kubectl kustomize of one cluster");
+pub(super) fn bench_advance(program: &str) {
+    println!("advance; the baseline is kubectl kustomize of one cluster");
     let api_server = Server::start(respond);
 
     for (clusters, runs) in SIZES {
@@ -35,7 +36,12 @@ pub(super) fn bench_idle(program: &str) {
         print_row(&name, baseline, baseline);
 
         let args = ["advance", "--dry-run", "--kubeconfig", "../kubeconfig"];
-        let name = format!("leeward advance, {clusters} clusters");
+        let name = format!("leeward idle, {clusters} clusters");
+        print_row(&name, measure(&repo, program, &args, runs), baseline);
+
+        merge_failover(&repo, program);
+        git::run(&repo, &["push", "-q", "origin", "HEAD"]);
+        let name = format!("leeward rollout, {clusters} clusters");
         print_row(&name, measure(&repo, program, &args, runs), baseline);
     }
 }
@@ -62,8 +68,8 @@ fn respond(request: &Request) -> Response {
         }
         _ => {
             let status =
-                json!({"kind": "Status", "apiVersion": "v1", "reason": "Forbidden", "code": 403});
-            return Response::json(403, &status);
+                json!({"kind": "Status", "apiVersion": "v1", "reason": "NotFound", "code": 404});
+            return Response::json(404, &status);
         }
     };
     Response::json(200, &body)
