@@ -19,6 +19,15 @@ pub fn error_messages(error: &anyhow::Error) -> Vec<String> {
     messages
 }
 
+/// Flattens an error and its causes into a value that several clusters can share.
+pub(crate) fn to_failure(error: &anyhow::Error) -> Failure {
+    Failure {
+        kind: failure::kind_of(error),
+        message: error_messages(error).join(": "),
+        hint: failure::hint_of(error).cloned(),
+    }
+}
+
 /// Converts the error of an optional step, such as posting a comment, into a failure to show beside
 /// the report.
 pub(crate) fn to_external_failure(error: &anyhow::Error) -> Failure {

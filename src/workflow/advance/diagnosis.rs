@@ -1,28 +1,82 @@
 //! Runs `diagnose` for one cluster, and reads from its report what a rescue depends on.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
 use jiff::Timestamp;
 
 use super::snapshot::Snapshot;
 use crate::advance::{Outage, Progress, Reason, Rescue, RescueEvidence, SiteLocation};
 use crate::diagnose::{Cause, ProbeSummary};
+use crate::kubernetes::KubeClient;
 use crate::model::cluster::Cluster;
 use crate::model::duration::format_time;
 use crate::model::observed::BackupObject;
 use crate::report::{AdvanceStep, DiagnosisReport, StepKind};
 use crate::suggestion::Arguments;
 use crate::workflow::diagnose::{
-    self, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope,
+    self, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope, SharedReads,
 };
+use crate::workflow::live_cluster::LiveCluster;
 
-/// Diagnoses one cluster from its objects, its logs and probes of its storages.
-pub(super) fn diagnose_cluster(
+/// Diagnoses clusters one after the other. They share the reads of Git, the probes of storages and
+/// one connection to each site.
+pub(super) struct Diagnoser<'a> {
+    snapshot: &'a Snapshot<'a>,
+    /// `None` until the first diagnosis, so that an idle run does not build the roots again.
+    shared: Option<SharedReads<'a>>,
+    /// By kubeconfig context.
+    clients: BTreeMap<Option<String>, KubeClient>,
+}
+
+impl<'a> Diagnoser<'a> {
+    pub(super) fn new(snapshot: &'a Snapshot<'a>) -> Self {
+        Self {
+            snapshot,
+            shared: None,
+            clients: BTreeMap::new(),
+        }
+    }
+
+    /// Diagnoses a cluster that the snapshot has read, from its objects, its logs and probes of its
+    /// storages.
+    pub(super) fn diagnose(
+        &mut self,
+        cluster: &Cluster,
+        storage: Option<&str>,
+        writes_test_object: bool,
+    ) -> anyhow::Result<DiagnosisReport> {
+        let snapshot = self.snapshot;
+        let access = snapshot.access(cluster);
+        let client = self.clients.remove(&access.context);
+        let mut live = LiveCluster {
+            client: client.map_or_else(|| KubeClient::connect(&access), Ok)?,
+            // Only clusters with a known namespace are read.
+            namespace: cluster.id.namespace.clone().unwrap_or_default(),
+            name: cluster.id.name.clone(),
+            fleet: Arc::clone(&snapshot.fleet),
+            id: Some(cluster.id.clone()),
+            identity_note: None,
+        };
+        live.client.restart_time_limit();
+
+        let request = build_request(snapshot, cluster, storage, writes_test_object);
+        let shared =
+            (self.shared).get_or_insert_with(|| SharedReads::for_several(&snapshot.fetched));
+        let outcome = diagnose::run_connected(&request, shared, &mut live, snapshot.now);
+        self.clients.insert(access.context, live.client);
+        Ok(outcome?.report)
+    }
+}
+
+fn build_request(
     snapshot: &Snapshot<'_>,
     cluster: &Cluster,
     storage: Option<&str>,
     writes_test_object: bool,
-) -> anyhow::Result<DiagnosisReport> {
+) -> DiagnoseRequest {
     let access = snapshot.access(cluster);
-    let request = DiagnoseRequest {
+    DiagnoseRequest {
         subject: DiagnosisSubject {
             clusters: vec![cluster.id.to_string()],
             storage: storage.map(str::to_owned),
@@ -39,13 +93,11 @@ pub(super) fn diagnose_cluster(
             timeout: snapshot.request.build.timeout,
             ..ProbeOptions::default()
         },
-        repository: snapshot.fetched_repository(),
+        repository: snapshot.fetched.clone(),
         access_flags: access.to_flags(),
         probe_flags: Arguments::new().switch_if("--read-secrets", snapshot.needs_secrets_flag()),
         live: Some(access),
-    };
-
-    Ok(diagnose::run(&request, snapshot.now)?.report)
+    }
 }
 
 /// The diagnosis of a cluster that shows a failure.

@@ -2,10 +2,11 @@
 
 use jiff::Timestamp;
 
+use super::diagnosis::Diagnoser;
 use super::original_storage::OriginalStorages;
 use super::snapshot::{LiveCluster, NotRead, Snapshot};
 use super::task::{NextStage, Step, Task, await_approval, complete_hint, report_error};
-use super::verification::{self, Verification};
+use super::verification::{self, Verdicts, Verification};
 use crate::advance::{Progress, Reason, StageStep};
 use crate::git::ChangeStatus;
 use crate::kustomize::files::Files as _;
@@ -17,8 +18,12 @@ use crate::suggestion::Subcommand;
 use crate::workflow::status::OpenIncident;
 
 /// Returns at least one task for each cluster. Only failed probes are written here.
-pub(super) fn list_tasks<'a>(snapshot: &'a Snapshot<'a>) -> Vec<Task<'a>> {
-    let mut originals = OriginalStorages::new(snapshot);
+pub(super) fn list_tasks<'a>(
+    snapshot: &'a Snapshot<'a>,
+    diagnoser: &mut Diagnoser<'a>,
+) -> Vec<Task<'a>> {
+    let verdicts = Verdicts::read(snapshot);
+    let mut originals = OriginalStorages::new(snapshot, diagnoser);
     let mut tasks = Vec::new();
 
     for cluster in &snapshot.clusters {
@@ -39,7 +44,7 @@ pub(super) fn list_tasks<'a>(snapshot: &'a Snapshot<'a>) -> Vec<Task<'a>> {
                 live,
                 open,
             };
-            subject.to_task(&mut originals)
+            subject.to_task(&verdicts, &mut originals)
         }));
         if tasks.len() == count {
             let progress = Progress::new(Reason::NoFailure, "no failed backup");
@@ -85,14 +90,18 @@ pub(super) struct ClusterIncident<'a> {
 
 impl<'a> ClusterIncident<'a> {
     /// Returns `None` if the incident needs no attention of its own.
-    fn to_task(self, originals: &mut OriginalStorages<'_>) -> Option<Task<'a>> {
+    fn to_task(
+        self,
+        verdicts: &Verdicts<'_>,
+        originals: &mut OriginalStorages<'_, '_>,
+    ) -> Option<Task<'a>> {
         let mut merged_at = None;
         let step = match self.open.rollout {
             Rollout::Proposed => Step::Report(self.await_first_merge()?),
             Rollout::Merged(_) => {
                 let step = self.find_merge_time().and_then(|time| {
                     merged_at = time;
-                    self.continue_merged(time, originals)
+                    self.continue_merged(time, verdicts, originals)
                 });
                 let verify = self.snapshot.verify_command(self.cluster, self.id());
                 step.unwrap_or_else(|error| Step::Report(report_error(&error, &verify)))
@@ -166,9 +175,10 @@ impl<'a> ClusterIncident<'a> {
     fn continue_merged(
         &self,
         merged_at: Option<Timestamp>,
-        originals: &mut OriginalStorages<'_>,
+        verdicts: &Verdicts<'_>,
+        originals: &mut OriginalStorages<'_, '_>,
     ) -> anyhow::Result<Step> {
-        let verification = verification::check(self, merged_at)?;
+        let verification = verification::check(self, verdicts, merged_at)?;
         let proposal = self.unmerged_pull_request();
 
         if let Some((proposal, pull)) = proposal
@@ -206,7 +216,7 @@ impl<'a> ClusterIncident<'a> {
         next: NextStep,
         summary: &str,
         verification: &Verification,
-        originals: &mut OriginalStorages<'_>,
+        originals: &mut OriginalStorages<'_, '_>,
     ) -> Step {
         match next {
             NextStep::Propose(stage) => Step::Propose(NextStage {

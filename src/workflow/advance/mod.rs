@@ -29,6 +29,7 @@ use jiff::Timestamp;
 use crate::advance::AdvanceState;
 use crate::git::Repository;
 use crate::report::{AdvanceReport, AdvanceStep, FindingReport, StepKind};
+use diagnosis::Diagnoser;
 pub(crate) use request::AdvanceRequest;
 use snapshot::Snapshot;
 
@@ -84,8 +85,9 @@ fn run_once(request: &AdvanceRequest, now: Timestamp) -> anyhow::Result<AdvanceR
     let mut log = RunLog::default();
     let snapshot = Snapshot::read(&repository, request, now, &mut log)?;
 
-    let mut tasks = incidents::list_tasks(&snapshot);
-    rescue::rescue_failing_clusters(&snapshot, &mut tasks, &mut log);
+    let mut diagnoser = Diagnoser::new(&snapshot);
+    let mut tasks = incidents::list_tasks(&snapshot, &mut diagnoser);
+    rescue::rescue_failing_clusters(&snapshot, &mut diagnoser, &mut tasks, &mut log);
     verification::start_test_backups(&snapshot, &mut tasks, &mut log);
     proposals::propose_all(&snapshot, &mut tasks, &mut log);
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::SignedDuration;
 
-use super::diagnosis::diagnose_cluster;
+use super::diagnosis::Diagnoser;
 use super::incidents::ClusterIncident;
 use super::snapshot::Snapshot;
 use super::task::{NextStage, Step, report_error, report_failure};
@@ -13,14 +13,13 @@ use crate::advance::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage, Progr
 use crate::diagnose::{Cause, ProbeSummary};
 use crate::failure::external;
 use crate::kubernetes::KubeClient;
-use crate::model::incident::{Action, Incident, Stage};
+use crate::model::incident::{Action, Stage};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
 use crate::model::observed::{BackupObject, STORAGE_FAILED_ANNOTATION};
 use crate::report::PullRequestStatus;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
 /// The result of probing an original storage.
-#[derive(Clone)]
 enum ProbeResult {
     Works,
     /// The probe's cause, for people.
@@ -29,17 +28,21 @@ enum ProbeResult {
     Unknown(Progress),
 }
 
-/// Probes each failed endpoint once for each site. Every cluster still takes its own test backup.
-pub(super) struct OriginalStorages<'a> {
+/// Probes the original storages of each cluster with its own bucket and key.
+pub(super) struct OriginalStorages<'a, 'd> {
     snapshot: &'a Snapshot<'a>,
-    results: BTreeMap<(Option<String>, String), ProbeResult>,
+    diagnoser: &'d mut Diagnoser<'a>,
+    /// The cause for each server that did not respond, by kubeconfig context and endpoint. It holds
+    /// for every cluster of that site.
+    silent_servers: BTreeMap<(Option<String>, String), String>,
 }
 
-impl<'a> OriginalStorages<'a> {
-    pub(super) fn new(snapshot: &'a Snapshot<'a>) -> Self {
+impl<'a, 'd> OriginalStorages<'a, 'd> {
+    pub(super) fn new(snapshot: &'a Snapshot<'a>, diagnoser: &'d mut Diagnoser<'a>) -> Self {
         Self {
             snapshot,
-            results: BTreeMap::new(),
+            diagnoser,
+            silent_servers: BTreeMap::new(),
         }
     }
 
@@ -159,14 +162,7 @@ impl<'a> OriginalStorages<'a> {
         original: &OriginalStorage<'_>,
     ) -> ProbeResult {
         let snapshot = self.snapshot;
-        let first = &subject.open.first_in_chain;
-        let key = (
-            snapshot.access(subject.cluster).context,
-            first.affected.endpoint.clone(),
-        );
-        let result = (self.results.entry(key))
-            .or_insert_with(|| probe(subject, first, original.name()))
-            .clone();
+        let result = self.probe(subject, original.name());
 
         if let ProbeResult::Fails(_) = &result
             && !snapshot.request.is_dry_run
@@ -180,48 +176,57 @@ impl<'a> OriginalStorages<'a> {
         }
         result
     }
+
+    fn probe(&mut self, subject: &ClusterIncident<'_>, storage: &str) -> ProbeResult {
+        let (snapshot, cluster) = (self.snapshot, subject.cluster);
+        let incident = &subject.open.first_in_chain;
+        let server = (
+            snapshot.access(cluster).context,
+            incident.affected.endpoint.clone(),
+        );
+        if let Some(cause) = self.silent_servers.get(&server) {
+            return ProbeResult::Fails(cause.clone());
+        }
+
+        // A storage that is full, or has lost its write quorum, can still be read.
+        let needs_write = [Cause::StorageFull, Cause::QuorumLost]
+            .iter()
+            .any(|cause| cause.name() == incident.cause.name);
+        let writes = needs_write && snapshot.reads_secrets() && !snapshot.request.is_dry_run;
+
+        let command = (snapshot.diagnose_command(cluster)).flag("--storage", storage);
+        let report = match self.diagnoser.diagnose(cluster, Some(storage), writes) {
+            Ok(report) => report,
+            Err(error) => return ProbeResult::Unknown(report_error(&error, &command)),
+        };
+
+        let is_affected = |probe: &&ProbeSummary| {
+            (probe.storage.as_ref()).is_some_and(|name| incident.affected.storages.contains(name))
+        };
+        let probes: Vec<&ProbeSummary> = report.probes.iter().filter(is_affected).collect();
+        if probes.is_empty() {
+            let failure = external(format!("`{storage}` was not probed"));
+            return ProbeResult::Unknown(report_failure(&failure, &command));
+        }
+
+        let Some(cause) = probes.iter().copied().find_map(describe_fault) else {
+            return ProbeResult::Works;
+        };
+        if !probes.iter().any(|probe| probe.server_responded) {
+            self.silent_servers.insert(server, cause.clone());
+        }
+        ProbeResult::Fails(cause)
+    }
 }
 
-fn probe(subject: &ClusterIncident<'_>, incident: &Incident, storage: &str) -> ProbeResult {
-    let ClusterIncident {
-        snapshot, cluster, ..
-    } = *subject;
-
-    // A storage that is full, or has lost its write quorum, can still be read.
-    let needs_write = [Cause::StorageFull, Cause::QuorumLost]
-        .iter()
-        .any(|cause| cause.name() == incident.cause.name);
-    let writes = needs_write && snapshot.reads_secrets() && !snapshot.request.is_dry_run;
-
-    let command = snapshot
-        .diagnose_command(cluster)
-        .flag("--storage", storage);
-    let report = match diagnose_cluster(snapshot, cluster, Some(storage), writes) {
-        Ok(report) => report,
-        Err(error) => return ProbeResult::Unknown(report_error(&error, &command)),
-    };
-
-    let is_affected = |probe: &&ProbeSummary| {
-        (probe.storage.as_ref()).is_some_and(|name| incident.affected.storages.contains(name))
-    };
-    let probes: Vec<&ProbeSummary> = report.probes.iter().filter(is_affected).collect();
-    if probes.is_empty() {
-        let failure = external(format!("`{storage}` was not probed"));
-        return ProbeResult::Unknown(report_failure(&failure, &command));
-    }
-
-    // Without keys, a probe can only show that an S3 server responds.
-    let works = |probe: &&&ProbeSummary| {
-        probe.server_responded
-            && !probe.has_errors
-            && matches!(probe.cause, Cause::Healthy | Cause::CannotTell)
-    };
-    match probes.iter().find(|probe| !works(probe)) {
-        Some(probe) if probe.cause == Cause::CannotTell => {
-            ProbeResult::Fails("no response from here".to_owned())
-        }
-        Some(probe) => ProbeResult::Fails(probe.cause.description_for("it")),
-        None => ProbeResult::Works,
+/// Returns `None` if the probe has passed. Without keys, a probe can only show that an S3 server
+/// responds.
+fn describe_fault(probe: &ProbeSummary) -> Option<String> {
+    let is_clean = probe.server_responded && !probe.has_errors;
+    match probe.cause {
+        Cause::Healthy | Cause::CannotTell if is_clean => None,
+        Cause::CannotTell => Some("no response from here".to_owned()),
+        cause => Some(cause.description_for("it")),
     }
 }
 

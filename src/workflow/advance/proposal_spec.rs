@@ -86,7 +86,7 @@ impl ProposalSpec<'_> {
         let mut recovery = self.to_request(snapshot, clusters)?;
 
         if request.is_dry_run {
-            recovery.repository = snapshot.fetched_repository();
+            recovery.repository = snapshot.fetched.clone();
             let planned = recover(repository, &recovery, now)?;
             let failure = failure_if_refused(&planned, &recovery);
             return Ok(RecoveryOutcome::new(

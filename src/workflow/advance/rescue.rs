@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::RunLog;
 use super::declined::{EarlierRescue, OutageHistory};
-use super::diagnosis::{ClusterFailure, diagnose_cluster};
+use super::diagnosis::{ClusterFailure, Diagnoser};
 use super::proposal_spec::ProposalSpec;
 use super::proposals::{self, finish_all};
 use super::snapshot::Snapshot;
@@ -29,17 +29,22 @@ struct RescueGroup<'a> {
 /// Replaces the step of each cluster that needs a rescue.
 pub(super) fn rescue_failing_clusters<'a>(
     snapshot: &'a Snapshot<'a>,
+    diagnoser: &mut Diagnoser<'_>,
     tasks: &mut [Task<'a>],
     log: &mut RunLog,
 ) {
-    for group in find_groups(snapshot, tasks) {
+    for group in find_groups(snapshot, diagnoser, tasks) {
         log.steps.push(group.failure.to_step());
         group.propose(tasks, log);
     }
 }
 
 /// Diagnoses the failing clusters. One that gets no pull request has its result in its task.
-fn find_groups<'a>(snapshot: &'a Snapshot<'a>, tasks: &mut [Task<'a>]) -> Vec<RescueGroup<'a>> {
+fn find_groups<'a>(
+    snapshot: &'a Snapshot<'a>,
+    diagnoser: &mut Diagnoser<'_>,
+    tasks: &mut [Task<'a>],
+) -> Vec<RescueGroup<'a>> {
     // A cluster can have several tasks, and one diagnosis can cover many clusters.
     let mut skipped: BTreeSet<&ClusterId> = (tasks.iter())
         .filter(|task| is_being_rescued(task))
@@ -53,7 +58,7 @@ fn find_groups<'a>(snapshot: &'a Snapshot<'a>, tasks: &mut [Task<'a>]) -> Vec<Re
         if grouped.contains(id) || !shows_failure(snapshot, &tasks[index]) || !skipped.insert(id) {
             continue;
         }
-        let Some(mut group) = diagnose_task(snapshot, &mut tasks[index]) else {
+        let Some(mut group) = diagnose_task(snapshot, diagnoser, &mut tasks[index]) else {
             continue;
         };
 
@@ -94,9 +99,13 @@ fn shows_failure(snapshot: &Snapshot<'_>, task: &Task<'_>) -> bool {
 }
 
 /// Returns a group without members if the diagnosis calls for a pull request.
-fn diagnose_task<'a>(snapshot: &'a Snapshot<'a>, task: &mut Task<'a>) -> Option<RescueGroup<'a>> {
+fn diagnose_task<'a>(
+    snapshot: &'a Snapshot<'a>,
+    diagnoser: &mut Diagnoser<'_>,
+    task: &mut Task<'a>,
+) -> Option<RescueGroup<'a>> {
     let cluster = task.cluster;
-    let failure = match diagnose_cluster(snapshot, cluster, None, false) {
+    let failure = match diagnoser.diagnose(cluster, None, false) {
         Ok(report) => ClusterFailure {
             snapshot,
             cluster,

@@ -2,6 +2,7 @@
 //! requests, and each cluster with its Backups.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use jiff::Timestamp;
 
@@ -33,12 +34,14 @@ pub(super) struct Snapshot<'a> {
     pub(super) repository: &'a Repository,
     pub(super) now: Timestamp,
     pub(super) base: Base,
+    /// The options with which another workflow reads `base`.
+    pub(super) fetched: RepositoryOptions,
     /// The name of the base without its remote.
     pub(super) base_branch: String,
     /// `None` only in a dry run without access to the forge.
     pub(super) forge: Option<Forge>,
     pub(super) forge_kind: Option<ForgeKind>,
-    pub(super) fleet: Fleet,
+    pub(super) fleet: Arc<Fleet>,
     pub(super) clusters: Vec<Cluster>,
     pub(super) incidents: BTreeMap<ClusterId, Vec<OpenIncident>>,
     /// Whether Git has clusters or incidents that could not be read.
@@ -113,10 +116,14 @@ impl<'a> Snapshot<'a> {
             repository,
             now,
             base_branch: remote.short_branch_name(&base_name).to_owned(),
+            fetched: RepositoryOptions {
+                path: request.repository.path.clone(),
+                base: Some(base.name.clone()),
+            },
             base,
             forge,
             forge_kind,
-            fleet,
+            fleet: Arc::new(fleet),
             is_incomplete: !declared.unreadable_roots.is_empty(),
             clusters: declared.clusters,
             incidents: BTreeMap::new(),
@@ -150,7 +157,7 @@ impl<'a> Snapshot<'a> {
 
     fn read_incidents(&mut self, log: &mut RunLog) -> anyhow::Result<()> {
         let request = StatusRequest {
-            repository: self.fetched_repository(),
+            repository: self.fetched.clone(),
             incident: None,
             clusters: Vec::new(),
             build: self.request.build,
@@ -203,14 +210,6 @@ impl<'a> Snapshot<'a> {
     /// Returns whether a suggested command needs a flag to read Secrets as this run does.
     pub(super) fn needs_secrets_flag(&self) -> bool {
         self.reads_secrets() && !self.config().read_secrets
-    }
-
-    /// Returns the options with which another workflow reads the base that this run has fetched.
-    pub(super) fn fetched_repository(&self) -> RepositoryOptions {
-        RepositoryOptions {
-            path: self.request.repository.path.clone(),
-            base: Some(self.base.name.clone()),
-        }
     }
 
     pub(super) fn access(&self, cluster: &Cluster) -> KubeOptions {

@@ -4,12 +4,12 @@ use jiff::Timestamp;
 
 use super::snapshot::Snapshot;
 use crate::advance::{Progress, Reason};
-use crate::failure::{self, Failure, FailureKind};
+use crate::failure::{Failure, FailureKind};
 use crate::model::cluster::Cluster;
 use crate::model::incident::Stage;
 use crate::report::{ClusterProgress, PullRequestStatus};
 use crate::suggestion::{Hint, SuggestedCommand};
-use crate::workflow::errors::error_messages;
+use crate::workflow::errors::to_failure;
 use crate::workflow::status::OpenIncident;
 
 pub(super) struct Task<'a> {
@@ -111,12 +111,7 @@ pub(super) fn await_approval(summary: impl Into<String>, pull: &PullRequestStatu
 
 /// Reports that another workflow has failed for a cluster. `command` repeats what was tried.
 pub(super) fn report_error(error: &anyhow::Error, command: &SuggestedCommand) -> Progress {
-    let failure = Failure {
-        kind: failure::kind_of(error),
-        message: error_messages(error).join(": "),
-        hint: failure::hint_of(error).cloned(),
-    };
-    report_failure(&failure, command)
+    report_failure(&to_failure(error), command)
 }
 
 pub(super) fn report_failure(failure: &Failure, command: &SuggestedCommand) -> Progress {

@@ -1,6 +1,7 @@
-//! Runs `verify` for one cluster, once and without waiting: first only to read, and later to start
-//! the test backups that are due.
+//! Runs `verify` for the merged stages, once and without waiting: first only to read, and later to
+//! start the test backups that are due. The clusters of an incident share one call.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -8,17 +9,53 @@ use jiff::Timestamp;
 use super::RunLog;
 use super::incidents::ClusterIncident;
 use super::snapshot::Snapshot;
-use super::task::{Step, Task, complete_hint, report_error};
+use super::task::{Step, Task, complete_hint, report_failure};
 use crate::advance::{MergedStage, Progress, Reason, StageStep};
+use crate::failure::Failure;
 use crate::integrity::Depth;
 use crate::kubernetes::ReadDetail;
-use crate::model::cluster::Cluster;
+use crate::lifecycle::Rollout;
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::incident::IncidentCluster;
 use crate::report::{AdvanceStep, StepKind, VerdictReport, abbreviate_list};
-use crate::suggestion::Arguments;
+use crate::suggestion::{Arguments, SuggestedCommand};
 use crate::verify::{Outcome, ProofCriteria, Verdict};
 use crate::workflow::incidents::ProposalQuery;
 use crate::workflow::recovery::{BackupBounds, find_backup_bounds};
-use crate::workflow::verify::{BackupSelection, VerifyRequest, verify_proposal};
+use crate::workflow::status::OpenIncident;
+use crate::workflow::verify::{BackupSelection, VerifyRequest, verify_clusters};
+
+/// The verdict of each merged stage on a cluster that was read, by incident id and cluster.
+pub(super) struct Verdicts<'a>(BTreeMap<(&'a str, &'a ClusterId), Result<VerdictReport, Failure>>);
+
+impl<'a> Verdicts<'a> {
+    /// Judges the merged stages by the Backups that exist.
+    pub(super) fn read(snapshot: &'a Snapshot<'_>) -> Self {
+        let mut by_incident: BTreeMap<&str, Vec<&OpenIncident>> = BTreeMap::new();
+        let merged = (snapshot.clusters.iter())
+            .filter(|cluster| snapshot.live(cluster).is_ok())
+            .filter_map(|cluster| snapshot.incidents.get(&cluster.id))
+            .flatten()
+            .filter(|open| matches!(open.rollout, Rollout::Merged(_)));
+        for open in merged {
+            by_incident.entry(&open.incident.id).or_default().push(open);
+        }
+
+        let mut verdicts = BTreeMap::new();
+        for (id, members) in by_incident {
+            let reports = run_verify(snapshot, id, &members, BackupSelection::NewestProof, None);
+            let keys = members.iter().map(|open| (id, &open.cluster));
+            verdicts.extend(keys.zip(reports));
+        }
+        Self(verdicts)
+    }
+
+    fn get<'b>(&'b self, open: &'b OpenIncident) -> Result<&'b VerdictReport, Failure> {
+        let verdicts: &BTreeMap<(&str, &ClusterId), _> = &self.0;
+        let verdict = &verdicts[&(open.incident.id.as_str(), &open.cluster)];
+        verdict.as_ref().map_err(Failure::clone)
+    }
+}
 
 pub(super) struct Verification {
     pub(super) step: StageStep,
@@ -29,9 +66,10 @@ pub(super) struct Verification {
     pub(super) bounds: BackupBounds,
 }
 
-/// Judges the merged stage by the Backups that exist.
+/// Decides the next step of a merged stage from its verdict.
 pub(super) fn check(
     subject: &ClusterIncident<'_>,
+    verdicts: &Verdicts<'_>,
     merged_at: Option<Timestamp>,
 ) -> anyhow::Result<Verification> {
     let ClusterIncident {
@@ -49,8 +87,6 @@ pub(super) fn check(
         incident,
     )?;
 
-    // By default, `verify` follows the stage's test backup, even if that failed and a scheduled
-    // backup has succeeded since.
     let criteria = ProofCriteria {
         incident: &incident.id,
         cluster: &cluster.id.name,
@@ -60,19 +96,11 @@ pub(super) fn check(
         spec: &cluster.backup,
         settings: incident.settings_in_use(),
     };
-    let proofs = (live.backups.iter())
-        .filter(|backup| criteria.is_met_by(backup) || criteria.is_met_on_volume(backup));
-    let first_proof_at = proofs
-        .clone()
+    let first_proof_at = (criteria.proofs(live.backups))
         .filter_map(|backup| backup.completed_at)
         .min();
-    let newest_proof = proofs.max_by_key(|backup| backup.meta.created_at);
-    let selection = match newest_proof {
-        Some(backup) => BackupSelection::Named(backup.meta.name.clone()),
-        None => BackupSelection::Existing,
-    };
 
-    let report = run_verify(snapshot, cluster, &incident.id, selection, None)?;
+    let report = verdicts.get(open)?;
     let followed_name = report.backup.as_ref().map(|backup| &backup.name);
     let followed = (live.backups.iter()).find(|backup| Some(&backup.meta.name) == followed_name);
     let stage = MergedStage {
@@ -104,22 +132,26 @@ pub(super) fn start_test_backups(
     tasks: &mut [Task<'_>],
     log: &mut RunLog,
 ) {
-    let mut started: Vec<&Cluster> = Vec::new();
-    for task in tasks {
-        let (Step::TakeTestBackup(storage), Some(open)) = (&task.step, task.incident) else {
-            continue;
-        };
-
-        let result = if snapshot.request.is_dry_run {
-            let progress = Progress::new(Reason::DryRun, "a test backup is due");
-            Ok(progress.waiting_for("a run without --dry-run"))
-        } else {
-            start_test_backup(snapshot, task.cluster, &open.incident.id, storage.clone())
-        };
-        if result.is_ok() {
-            started.push(task.cluster);
+    // The indices of the tasks, by incident id and storage.
+    let mut due: BTreeMap<(&str, Option<String>), Vec<usize>> = BTreeMap::new();
+    for (index, task) in tasks.iter().enumerate() {
+        if let (Step::TakeTestBackup(storage), Some(open)) = (&task.step, task.incident) {
+            let key = (open.incident.id.as_str(), storage.clone());
+            due.entry(key).or_default().push(index);
         }
-        task.step = Step::Report(result.unwrap_or_else(|progress| progress));
+    }
+
+    let mut started: Vec<&Cluster> = Vec::new();
+    for ((incident, storage), indices) in due {
+        let members: Vec<&Task<'_>> = indices.iter().map(|&index| &tasks[index]).collect();
+        let results = start_in_incident(snapshot, incident, &members, storage.as_deref());
+
+        for (index, result) in indices.into_iter().zip(results) {
+            if result.is_ok() {
+                started.push(tasks[index].cluster);
+            }
+            tasks[index].step = Step::Report(result.unwrap_or_else(|progress| progress));
+        }
     }
 
     if !started.is_empty() {
@@ -141,19 +173,37 @@ pub(super) fn start_test_backups(
     }
 }
 
-/// Returns the progress of the new backup, or as the error the reason why there is none.
-fn start_test_backup(
+/// Returns for each task the progress of its new backup, or as the error the reason why there is none.
+fn start_in_incident(
+    snapshot: &Snapshot<'_>,
+    incident: &str,
+    tasks: &[&Task<'_>],
+    storage: Option<&str>,
+) -> Vec<Result<Progress, Progress>> {
+    if snapshot.request.is_dry_run {
+        let progress = Progress::new(Reason::DryRun, "a test backup is due");
+        return vec![Ok(progress.waiting_for("a run without --dry-run")); tasks.len()];
+    }
+
+    let members: Vec<&OpenIncident> = tasks.iter().filter_map(|task| task.incident).collect();
+    let reports = run_verify(snapshot, incident, &members, BackupSelection::Test, storage);
+    let interpret = |(task, report): (&&Task<'_>, Result<VerdictReport, Failure>)| {
+        let command = (snapshot.verify_command(task.cluster, incident))
+            .switch("--test-backup")
+            .optional_flag("--storage", storage);
+        let report = report.map_err(|failure| report_failure(&failure, &command))?;
+        find_started_backup(snapshot, task.cluster, &report, &command)
+    };
+    tasks.iter().zip(reports).map(interpret).collect()
+}
+
+/// Reads from a verdict whether `command` has started a backup.
+fn find_started_backup(
     snapshot: &Snapshot<'_>,
     cluster: &Cluster,
-    incident: &str,
-    storage: Option<String>,
+    report: &VerdictReport,
+    command: &SuggestedCommand,
 ) -> Result<Progress, Progress> {
-    let command = (snapshot.verify_command(cluster, incident))
-        .switch("--test-backup")
-        .optional_flag("--storage", storage.as_ref());
-    let report = run_verify(snapshot, cluster, incident, BackupSelection::Test, storage)
-        .map_err(|error| report_error(&error, &command))?;
-
     let existed = |name: &str| {
         let live = snapshot.live(cluster);
         live.is_ok_and(|live| live.backups.iter().any(|backup| backup.meta.name == name))
@@ -165,7 +215,7 @@ fn start_test_backup(
 
     let worst = report.checks.iter().max_by_key(|check| check.outcome);
     let message = worst.map_or("", |check| &check.message);
-    let hint = complete_hint(worst.and_then(|check| check.hint.as_ref()), &command);
+    let hint = complete_hint(worst.and_then(|check| check.hint.as_ref()), command);
     Err(match report.verdict {
         Outcome::Waiting => Progress::new(Reason::Backup, message).waiting_for("a backup"),
         Outcome::CannotTell => Progress::new(Reason::RequestFailed, message).hint(hint),
@@ -176,20 +226,21 @@ fn start_test_backup(
     })
 }
 
+/// Returns one verdict for each of `members`.
 fn run_verify(
     snapshot: &Snapshot<'_>,
-    cluster: &Cluster,
     incident: &str,
+    members: &[&OpenIncident],
     backup: BackupSelection,
-    storage: Option<String>,
-) -> anyhow::Result<VerdictReport> {
-    let access = snapshot.access(cluster);
+    storage: Option<&str>,
+) -> Vec<Result<VerdictReport, Failure>> {
+    let access = snapshot.request.access.clone();
     let request = VerifyRequest {
         proposal: ProposalQuery {
-            repository: snapshot.fetched_repository(),
+            repository: snapshot.fetched.clone(),
             incident: Some(incident.to_owned()),
             stage: None,
-            cluster: Some(cluster.id.to_string()),
+            cluster: None,
             build_flags: Arguments::new(),
         },
         fetch: false,
@@ -203,7 +254,7 @@ fn run_verify(
         reconcile: false,
         timeout: Duration::ZERO,
         backup,
-        storage,
+        storage: storage.map(str::to_owned),
         depth: Depth::Quick,
         on_download: |_, _, _| {},
         credentials_file: None,
@@ -213,5 +264,7 @@ fn run_verify(
         rerun_flags: Arguments::new(),
     };
 
-    Ok(verify_proposal(&request, snapshot.now, &|_| {})?.report)
+    let clusters: Vec<IncidentCluster> =
+        (members.iter().map(|open| open.incident.cluster.clone())).collect();
+    verify_clusters(&request, &clusters, snapshot.now)
 }

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 
 use super::next_command::RecoveryCommand;
 use super::shared_reads::SharedReads;
-use super::{DiagnoseOutcome, DiagnoseRequest, diagnose_subject, run_for_one};
+use super::{DiagnoseOutcome, DiagnoseRequest, run_connected, run_for_one};
 use crate::diagnose::{DeclaredEndpoints, RecoveryNeed, group_recoveries};
 use crate::failure::{Failure, external, refused};
 use crate::kubernetes::KubeOptions;
@@ -48,7 +48,7 @@ pub(crate) fn run_all(
         keep_clusters_with(&mut clusters, storage)?;
     }
 
-    let shared = SharedReads::for_several(request);
+    let shared = SharedReads::for_several(&request.repository);
     let results = clusters.visit(|live, selector, access| {
         let mut request = DiagnoseRequest {
             access_flags: access.to_flags(),
@@ -56,7 +56,7 @@ pub(crate) fn run_all(
             ..request.clone()
         };
         request.subject.clusters = vec![selector.to_owned()];
-        diagnose_subject(&request, &shared, Some(live), now)
+        run_connected(&request, &shared, live, now)
     });
 
     let mut notes = clusters.notes;

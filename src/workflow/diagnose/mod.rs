@@ -47,7 +47,7 @@ use next_command::FollowUps;
 pub(crate) use request::{
     CredentialsFile, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope, key_file_flags,
 };
-use shared_reads::SharedReads;
+pub(crate) use shared_reads::SharedReads;
 use subject_checks::CLUSTER_PLACEHOLDER;
 
 pub(crate) struct DiagnoseOutcome {
@@ -79,6 +79,16 @@ impl DiagnoseOutcome {
 /// Diagnoses one cluster, or the logs and probes of the request.
 pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<DiagnoseOutcome> {
     run_for_one(request, None, now)
+}
+
+/// Diagnoses one of several connected clusters.
+pub(crate) fn run_connected(
+    request: &DiagnoseRequest,
+    shared: &SharedReads<'_>,
+    cluster: &mut LiveCluster,
+    now: Timestamp,
+) -> anyhow::Result<DiagnoseOutcome> {
+    diagnose_subject(request, shared, Some(cluster), now)
 }
 
 /// Diagnoses a cluster on its own, and warns about the clusters that its recovery leaves out.

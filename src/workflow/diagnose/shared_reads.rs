@@ -4,10 +4,11 @@ use super::DiagnoseRequest;
 use super::git_history::HistoryCache;
 use super::probe::ProbeCache;
 use crate::git::Repository;
+use crate::workflow::RepositoryOptions;
 use crate::workflow::declared_clusters::LazyRepository;
 use crate::workflow::forges::is_on_forge;
 
-pub(super) struct SharedReads<'a> {
+pub(crate) struct SharedReads<'a> {
     pub(super) git: LazyRepository<'a>,
     pub(super) history: HistoryCache,
     /// `None` for a single cluster, whose probe logs may be saved and must all be its own.
@@ -18,22 +19,26 @@ pub(super) struct SharedReads<'a> {
 
 impl<'a> SharedReads<'a> {
     pub(super) fn for_one(request: &'a DiagnoseRequest) -> Self {
-        let options = &request.repository;
-        Self {
-            git: LazyRepository::new(&options.path, options.base.as_deref()),
-            history: HistoryCache::default(),
-            probes: None,
-            is_on_forge: request.live.is_some()
-                && Repository::open(&options.path).is_ok_and(|repository| is_on_forge(&repository)),
-        }
+        Self::new(&request.repository, request.live.is_some())
     }
 
-    pub(super) fn for_several(request: &'a DiagnoseRequest) -> Self {
-        let shared = Self::for_one(request);
+    /// Reads Git for the diagnoses of several live clusters.
+    pub(crate) fn for_several(options: &'a RepositoryOptions) -> Self {
+        let shared = Self::new(options, true);
         Self {
             git: shared.git.preload(),
             probes: Some(ProbeCache::default()),
             ..shared
+        }
+    }
+
+    fn new(options: &'a RepositoryOptions, is_live: bool) -> Self {
+        Self {
+            git: LazyRepository::new(&options.path, options.base.as_deref()),
+            history: HistoryCache::default(),
+            probes: None,
+            is_on_forge: is_live
+                && Repository::open(&options.path).is_ok_and(|repository| is_on_forge(&repository)),
         }
     }
 }

@@ -34,20 +34,22 @@ pub(super) struct BackupTracker<'a> {
 }
 
 impl<'a> BackupTracker<'a> {
-    /// Chooses the Backup: the one that the user named, else the one that an earlier poll has
-    /// `already_followed`, else a suitable existing one or a new test backup.
+    /// Chooses the Backup: the one that the user named, else the `preferred` one, else a suitable
+    /// existing one or a new test backup.
     pub(super) fn new(
         change: &'a ExpectedChange<'a>,
         live_cluster: &'a ClusterState,
         namespace_backups: &'a [Value],
         selection: &BackupSelection,
-        already_followed: Option<&str>,
+        preferred: Option<&str>,
     ) -> Self {
         let creation = match selection {
             BackupSelection::Test => BackupCreation::Allowed,
-            BackupSelection::Existing | BackupSelection::Named(_) => BackupCreation::NotAllowed,
+            BackupSelection::Existing
+            | BackupSelection::NewestProof
+            | BackupSelection::Named(_) => BackupCreation::NotAllowed,
         };
-        let choice = match selection.name().or(already_followed) {
+        let choice = match selection.name().or(preferred) {
             Some(name) => BackupChoice::Follow(name.to_owned()),
             None => change.test_backup().choose(namespace_backups, creation),
         };

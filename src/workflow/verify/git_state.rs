@@ -9,12 +9,12 @@ use std::time::{Duration, Instant};
 use super::VerifyRequest;
 use super::desired::build_desired_clusters;
 use crate::builder::Builder;
-use crate::failure::{Failure, hint_of, kind_of};
+use crate::failure::Failure;
 use crate::fleet::Fleet;
 use crate::git::{Base, Repository};
 use crate::model::incident::{Incident, IncidentCluster};
 use crate::verify::DesiredCluster;
-use crate::workflow::errors::error_messages;
+use crate::workflow::errors::to_failure;
 use crate::workflow::incidents::{ClusterScope, Proposal, ProposalQuery, Proposals};
 use crate::workflow::recovery::{load_fleet, read_committed_config};
 
@@ -56,14 +56,14 @@ impl<'a> GitReader<'a> {
     pub(super) fn read(
         repository: Repository,
         request: &'a VerifyRequest,
+        scope: ClusterScope<'_>,
         fetch_timeout: Duration,
         check_selection: impl FnOnce(&[IncidentCluster]) -> Result<(), Failure>,
     ) -> anyhow::Result<Self> {
         let mut query = request.proposal.clone();
         let fetch_note = fetch_if_requested(&repository, request, &mut query, fetch_timeout)?;
 
-        let context = request.access.context.as_deref();
-        let proposals = Proposals::find(&repository, &query, ClusterScope::Matching { context })?;
+        let proposals = Proposals::find(&repository, &query, scope)?;
         let selected = proposals.selected.iter();
         let clusters: Vec<IncidentCluster> = selected.map(|(cluster, _)| cluster.clone()).collect();
         check_selection(&clusters)?;
@@ -189,15 +189,6 @@ impl GitState {
             clusters,
             unselected,
         })
-    }
-}
-
-/// Flattens an error and its causes into a value that several clusters can share.
-pub(super) fn to_failure(error: &anyhow::Error) -> Failure {
-    Failure {
-        kind: kind_of(error),
-        message: error_messages(error).join(": "),
-        hint: hint_of(error).cloned(),
     }
 }
 

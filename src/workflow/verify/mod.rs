@@ -30,6 +30,8 @@ mod wait;
 
 use jiff::Timestamp;
 
+use super::errors::to_failure;
+use super::incidents::ClusterScope;
 pub(crate) use super::output_files::MAX_VERDICT_BYTES;
 use super::output_files::{self, OutputKind};
 use crate::failure::{Failure, refused};
@@ -73,7 +75,9 @@ pub(crate) fn verify_incident(
         }
     };
 
-    let run = run::run(request, now, check_selection, on_progress)?;
+    let context = request.access.context.as_deref();
+    let scope = ClusterScope::Matching { context };
+    let run = run::run(request, scope, now, check_selection, on_progress)?;
     if run.clusters.len() == 1 {
         return Ok(Verification::OneCluster(Box::new(single_outcome(
             request, run,
@@ -87,18 +91,25 @@ pub(crate) fn verify_incident(
     ))))
 }
 
-/// Like [`verify_incident`], but refuses a request that selects several clusters.
-pub(crate) fn verify_proposal(
+/// Verifies the given clusters of an incident, and returns their verdicts in the same order. The
+/// verdicts suggest no next command, and no file is written.
+pub(crate) fn verify_clusters(
     request: &VerifyRequest,
+    clusters: &[IncidentCluster],
     now: Timestamp,
-    on_progress: &dyn Fn(&str),
-) -> anyhow::Result<VerifyOutcome> {
-    let check_selection =
-        |clusters: &[IncidentCluster]| ensure_one_cluster(clusters, "only one was expected");
-    single_outcome(
-        request,
-        run::run(request, now, check_selection, on_progress)?,
-    )
+) -> Vec<Result<VerdictReport, Failure>> {
+    let scope = ClusterScope::Exactly(clusters);
+    let run = match run::run(request, scope, now, |_| Ok(()), &|_| {}) {
+        Ok(run) => run,
+        Err(error) => return vec![Err(to_failure(&error)); clusters.len()],
+    };
+
+    (run.clusters.iter())
+        .map(|cluster| match &cluster.result {
+            Ok(polled) => Ok(report::cluster_report(request, polled)),
+            Err(error) => Err(to_failure(error)),
+        })
+        .collect()
 }
 
 fn ensure_one_cluster(clusters: &[IncidentCluster], reason: &str) -> Result<(), Failure> {

@@ -249,18 +249,22 @@ impl Poll<'_> {
             history.backups = Some(backups.to_vec());
         }
 
+        let criteria = change.proof_criteria();
+        let newest_proof = (criteria.proofs(backups.unwrap_or_default()))
+            .filter(|_| self.request.backup == BackupSelection::NewestProof)
+            .max_by_key(|backup| backup.meta.created_at)
+            .map(|backup| backup.meta.name.as_str());
         let tracker = backup_objects.as_deref().map(|objects| {
             BackupTracker::new(
                 &change,
                 live_cluster,
                 objects,
                 &self.request.backup,
-                history.followed_backup.as_deref(),
+                newest_proof.or(history.followed_backup.as_deref()),
             )
         });
 
         let own_backup = tracker.as_ref().ok().and_then(BackupTracker::existing_name);
-        let criteria = change.proof_criteria();
         // A successful backup with the new settings shows that their Secrets work.
         let proving_backup = backups
             .unwrap_or_default()
@@ -315,7 +319,7 @@ impl Poll<'_> {
         checker: &mut BackupChecker,
     ) -> FollowedBackup {
         let creation = match self.request.backup {
-            BackupSelection::Named(_) => return followed,
+            BackupSelection::Named(_) | BackupSelection::NewestProof => return followed,
             BackupSelection::Test if !history.has_awaited_backup => BackupCreation::Allowed,
             BackupSelection::Test | BackupSelection::Existing => BackupCreation::NotAllowed,
         };

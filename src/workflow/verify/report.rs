@@ -1,12 +1,12 @@
 //! Turns the last polls of a run into its report.
 
 use super::VerifyRequest;
-use super::git_state::to_failure;
 use super::next::{NextCommand, adapt_hint};
 use super::run::{FinishedCluster, FinishedRun};
 use super::site::PolledCluster;
 use crate::report::{ClusterVerdict, VerdictListReport, VerdictReport, VerifiedCluster};
 use crate::verify::Outcome;
+use crate::workflow::errors::to_failure;
 use crate::workflow::sites::access_for;
 
 pub(super) fn single_report(
@@ -67,7 +67,7 @@ pub(super) fn list_report(
 }
 
 /// Returns the report of one cluster, without a next command.
-fn cluster_report(request: &VerifyRequest, polled: &PolledCluster) -> VerdictReport {
+pub(super) fn cluster_report(request: &VerifyRequest, polled: &PolledCluster) -> VerdictReport {
     let PolledCluster { git, result, .. } = polled;
     let (proposal, desired) = (&git.proposal, &git.desired);
     let incident = proposal.incident();

@@ -57,6 +57,9 @@ pub(crate) struct VerifyRequest {
 pub(crate) enum BackupSelection {
     /// Any suitable Backup that already exists, such as a scheduled one.
     Existing,
+    /// The newest Backup that proves the change, even if a test backup has failed before it. Without
+    /// one, the same as [`Self::Existing`].
+    NewestProof,
     /// A test backup, which is created unless a valid one exists.
     Test,
     Named(String),
@@ -66,7 +69,7 @@ impl BackupSelection {
     pub(super) fn name(&self) -> Option<&str> {
         match self {
             Self::Named(name) => Some(name),
-            Self::Existing | Self::Test => None,
+            Self::Existing | Self::NewestProof | Self::Test => None,
         }
     }
 }

@@ -18,7 +18,7 @@ use crate::model::incident::{IncidentCluster, Stage};
 use crate::model::name::closest_name;
 use crate::suggestion::{ArgumentValue, Hint};
 use crate::workflow::forges::is_on_forge;
-use crate::workflow::incidents::Proposal;
+use crate::workflow::incidents::{ClusterScope, Proposal};
 use crate::workflow::output_files;
 use crate::workflow::sites::access_for_single;
 
@@ -38,9 +38,10 @@ pub(super) struct FinishedCluster {
     pub(super) result: anyhow::Result<PolledCluster>,
 }
 
-/// Verifies the clusters that the request selects, if `check_selection` accepts them.
+/// Verifies the clusters in `scope`, if `check_selection` accepts them.
 pub(super) fn run(
     request: &VerifyRequest,
+    scope: ClusterScope<'_>,
     now: Timestamp,
     check_selection: impl FnOnce(&[IncidentCluster]) -> Result<(), Failure>,
     on_progress: &dyn Fn(&str),
@@ -53,7 +54,13 @@ pub(super) fn run(
     )?;
 
     let timer = PollTimer::start(now, request.timeout);
-    let reader = GitReader::read(repository, request, timer.poll_timeout(), check_selection)?;
+    let reader = GitReader::read(
+        repository,
+        request,
+        scope,
+        timer.poll_timeout(),
+        check_selection,
+    )?;
     let state = Arc::clone(&reader.state);
 
     let mut results: Vec<IndexedResult> = Vec::new();

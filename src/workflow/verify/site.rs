@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use jiff::Timestamp;
 
 use super::git_snapshot::GitSnapshot;
-use super::git_state::{ClusterInGit, GitReader, GitState, to_failure};
+use super::git_state::{ClusterInGit, GitReader, GitState};
 use super::poll::{Poll, PollHistory, PollResult};
 use super::wait::{self, PollTimer, STEP_TIMEOUT};
 use super::{VerifyRequest, restores, stored_backup};
@@ -17,6 +17,7 @@ use crate::builder::Builder;
 use crate::failure::{Failure, external};
 use crate::git::Repository;
 use crate::kubernetes::{KubeClient, KubeOptions};
+use crate::workflow::errors::to_failure;
 use crate::workflow::integrity::{BackupChecker, CheckOptions, StorageKeys};
 
 /// The last poll of a cluster.

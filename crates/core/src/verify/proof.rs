@@ -58,6 +58,14 @@ impl ProofCriteria<'_> {
             && storage.is_some_and(|storage| storage.is_own_volume(&backup.destination))
     }
 
+    /// Returns the backups that prove the change, on an S3 storage or on a volume.
+    pub fn proofs<'b>(
+        &self,
+        backups: &'b [BackupObject],
+    ) -> impl Iterator<Item = &'b BackupObject> {
+        (backups.iter()).filter(|backup| self.is_met_by(backup) || self.is_met_on_volume(backup))
+    }
+
     /// Explains why a backup does not prove the change, as a phrase that follows its name.
     pub fn rejection_reason(&self, backup: &BackupObject) -> Option<String> {
         if let Some(reason) = self.unrelated_reason(backup) {
