@@ -76,8 +76,9 @@ impl<'a> Task<'a> {
         let Step::Report(mut progress) = self.step else {
             unreachable!("a run takes every step before it reports");
         };
+        let access = snapshot.access(self.cluster);
         progress.hints = (progress.hints.into_iter())
-            .map(|hint| snapshot.restore_base(hint))
+            .map(|hint| snapshot.restore_base(hint).on_site(&access.to_flags()))
             .collect();
         if let Some(open) = self.incident.filter(|open| open.may_revoke_old_key())
             && progress.reason == Reason::Approval
@@ -94,7 +95,7 @@ impl<'a> Task<'a> {
         ClusterProgress {
             cluster: self.cluster.id.to_string(),
             name: snapshot.display_name(self.cluster),
-            context: snapshot.access(self.cluster).context,
+            context: access.context,
             stage: (continued.filter(|open| open.is_merged())).map(|open| open.incident.stage),
             incident: (continued.map(|open| open.incident.id.clone())).or(self.new_incident),
             state: progress.reason.state(),

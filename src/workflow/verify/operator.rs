@@ -59,6 +59,7 @@ pub(super) fn read_secrets(
         };
         secrets.push(ObservedSecret {
             name: format!("{}/{name}", reader.namespace),
+            required_keys: required_keys.into_iter().map(str::to_owned).collect(),
             state,
         });
     }

@@ -98,7 +98,8 @@ pub(super) fn cluster_report(request: &VerifyRequest, polled: &PolledCluster) ->
 
     let mut report = without_checks.with_checks(&result.verdict);
     for check in &mut report.checks {
-        check.hint = check.hint.take().and_then(|hint| adapt_hint(hint, request));
+        let hint = check.hint.take().and_then(|hint| adapt_hint(hint, request));
+        check.hint = hint.map(|hint| hint.on_site(&polled.access_flags));
     }
 
     report

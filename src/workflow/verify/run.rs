@@ -91,6 +91,7 @@ pub(super) fn run(
         for ((access, indices), repository, builder) in sites {
             let site = SiteRun {
                 request,
+                access,
                 keys: &keys,
                 reader: &reader,
                 repository,
@@ -102,7 +103,7 @@ pub(super) fn run(
             let sender = sender.clone();
             // Sending fails only if this thread has panicked.
             let send_progress = move |message: &str| drop(sender.send(message.to_owned()));
-            threads.push(scope.spawn(move || site.run(&access, &indices, &send_progress)));
+            threads.push(scope.spawn(move || site.run(&indices, &send_progress)));
         }
 
         // The channel closes when the last site has finished.

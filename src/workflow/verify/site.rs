@@ -17,6 +17,7 @@ use crate::builder::Builder;
 use crate::failure::{Failure, external};
 use crate::git::Repository;
 use crate::kubernetes::{KubeClient, KubeOptions};
+use crate::suggestion::Arguments;
 use crate::workflow::errors::to_failure;
 use crate::workflow::integrity::{BackupChecker, CheckOptions, StorageKeys};
 
@@ -28,6 +29,8 @@ pub(super) struct PolledCluster {
     /// The context and the address of the API server.
     pub(super) api_server: String,
     pub(super) context: Option<String>,
+    /// The flags with which `kubectl` reaches the same API server.
+    pub(super) access_flags: Arguments,
     pub(super) notes: Vec<String>,
     /// The error from writing restore manifests.
     pub(super) restore_error: Option<anyhow::Error>,
@@ -38,6 +41,7 @@ pub(super) type IndexedResult = (usize, anyhow::Result<PolledCluster>);
 
 pub(super) struct SiteRun<'a, 'r> {
     pub(super) request: &'r VerifyRequest,
+    pub(super) access: KubeOptions,
     pub(super) keys: &'a StorageKeys,
     pub(super) reader: &'a Mutex<GitReader<'r>>,
     /// A handle for this site's thread.
@@ -60,11 +64,10 @@ struct PendingCluster {
 impl<'r> SiteRun<'_, 'r> {
     pub(super) fn run(
         mut self,
-        access: &KubeOptions,
         indices: &[usize],
         on_progress: &dyn Fn(&str),
     ) -> Vec<IndexedResult> {
-        let mut client = match KubeClient::connect(access) {
+        let mut client = match KubeClient::connect(&self.access) {
             Ok(client) => client,
             Err(error) => return fail_all(indices.iter().copied(), error),
         };
@@ -193,6 +196,7 @@ impl<'r> SiteRun<'_, 'r> {
             read_at: self.timer.now(),
             api_server: client.describe(),
             context: client.context().map(str::to_owned),
+            access_flags: self.access.to_flags(),
             notes: cluster.history.sync_notes.clone(),
             restore_error: None,
         })

@@ -207,7 +207,7 @@ fn a_kustomization_with_another_path_than_in_git_fails() {
     let hint = "kubectl describe kustomization pxc-a -n flux-system";
     masked_check(&fixture, "applied")
         .assert_summary(expected)
-        .assert_hint(hint);
+        .assert_kubectl_hint(hint);
 }
 
 #[test]

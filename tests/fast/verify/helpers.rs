@@ -41,6 +41,12 @@ impl ReportedCheck {
         self
     }
 
+    /// Asserts that the hint is `command` with the kubeconfig of the run.
+    #[track_caller]
+    pub(super) fn assert_kubectl_hint(&self, command: &str) -> &Self {
+        self.assert_hint(&format!("{command} --kubeconfig ../kubeconfig"))
+    }
+
     #[track_caller]
     pub(super) fn assert_no_hint(&self) -> &Self {
         assert!(self.hint.is_empty(), "{self:?}");

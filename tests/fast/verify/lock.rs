@@ -54,7 +54,7 @@ fn a_backup_that_holds_the_lock_is_named_and_waited_for() {
     fixture
         .check("lock", &["--test-backup"])
         .assert_summary(expected)
-        .assert_hint(hint)
+        .assert_kubectl_hint(hint)
         .assert_exit_code(FOUND);
 
     assert_eq!(
@@ -190,7 +190,7 @@ fn deleting_the_lease_is_suggested_only_if_it_outlives_its_holder() {
     fixture
         .check("lock", &[])
         .assert_summary(expected)
-        .assert_hint(hint)
+        .assert_kubectl_hint(hint)
         .assert_exit_code(FOUND);
 
     // The holder releases the lock and is deleted after leeward reads the Lease, but before leeward
@@ -230,7 +230,7 @@ fn the_job_of_a_failed_backup_must_end_before_the_lease_is_deleted() {
     fixture
         .check("lock", &[])
         .assert_summary(expected)
-        .assert_hint(hint)
+        .assert_kubectl_hint(hint)
         .assert_exit_code(FOUND);
 
     fixture.api.put(job(
@@ -241,7 +241,7 @@ fn the_job_of_a_failed_backup_must_end_before_the_lease_is_deleted() {
     fixture
         .check("lock", &[])
         .assert_summary(expected)
-        .assert_hint(hint)
+        .assert_kubectl_hint(hint)
         .assert_exit_code(FOUND);
 
     fixture.api.deny("get", "jobs");

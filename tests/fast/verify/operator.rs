@@ -71,7 +71,7 @@ fn observed_needs_a_ready_cluster_at_the_current_generation() {
         let check = fixture.check("observed", &[]);
         check.assert_summary(expected).assert_exit_code(FOUND);
         if check.outcome == "failed" {
-            check.assert_hint("kubectl describe pxc cluster1 -n pxc-a");
+            check.assert_kubectl_hint("kubectl describe pxc cluster1 -n pxc-a");
         } else {
             check.assert_no_hint();
         }
@@ -141,11 +141,11 @@ fn the_secret_check_reads_as_much_as_the_flag_allows_and_prints_no_value() {
         .assert_summary("passed: `pxc-a/minio-b-credentials` is there");
 
     let expected = "failed: Secret `pxc-a/minio-b-credentials` lacks `AWS_SECRET_ACCESS_KEY`";
-    let hint = "kubectl get externalsecret,sealedsecret,secret minio-b-credentials -n pxc-a";
+    let hint = "kubectl describe secret minio-b-credentials -n pxc-a";
     fixture
         .check("secret", &["--secrets", "values"])
         .assert_summary(expected)
-        .assert_hint(hint)
+        .assert_kubectl_hint(hint)
         .assert_exit_code(FOUND);
 
     secret["data"]["AWS_SECRET_ACCESS_KEY"] = "c2VzYW1lLXR3bw==".into();

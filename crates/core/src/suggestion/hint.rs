@@ -7,6 +7,7 @@ use std::path::Path;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::command::Program;
 use super::{ArgumentValue, Arguments, SuggestedCommand, quoted};
 
 /// Something that the user can do next. In JSON, it is a string.
@@ -44,6 +45,21 @@ impl Hint {
                 "cd {} && {script}",
                 quoted(&path.to_string_lossy())
             )),
+            other => other,
+        }
+    }
+
+    /// Adds `--context` and `--kubeconfig` from `access` to a `kubectl` command that has neither.
+    /// Without them, it would act on a same-named object of the current context.
+    #[must_use]
+    pub fn on_site(self, access: &Arguments) -> Self {
+        match self {
+            Self::Command(command)
+                if matches!(command.program, Program::Kubectl { .. })
+                    && !access.flag_names().any(|name| command.has_flag(name)) =>
+            {
+                command.append(access).into()
+            }
             other => other,
         }
     }

@@ -6,8 +6,8 @@
 
 use super::verdict::{Check, CheckName};
 use crate::model::live::RequestError;
-use crate::model::shell::kubectl_command;
-use crate::suggestion::{Hint, SuggestedCommand};
+use crate::model::shell::{is_safe_operand, kubectl_command};
+use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 
 /// The keys that the operator reads (docs/operator.md 8).
 pub const REQUIRED_SECRET_KEYS: [&str; 2] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
@@ -17,6 +17,8 @@ pub const REQUIRED_SECRET_KEYS: [&str; 2] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_AC
 pub struct ObservedSecret {
     /// `namespace/name`.
     pub name: String,
+    /// The keys of `data` that the storages read.
+    pub required_keys: Vec<String>,
     pub state: SecretState,
 }
 
@@ -77,27 +79,20 @@ pub fn check_secrets(secrets: &[ObservedSecret], successful_backup: Option<&str>
 
 /// Reports the first missing Secret, or else the first one that lacks a key.
 fn find_failure(secrets: &[ObservedSecret]) -> Option<Check> {
-    let failed = |name: &str, problem: &str| {
-        Check::failed(CheckName::Secret, format!("Secret `{name}` {problem}"))
-            .optional_hint(show_sources_command(name))
+    let failed = |secret: &ObservedSecret, problem: &str| {
+        let message = format!("Secret `{}` {problem}", secret.name);
+        Check::failed(CheckName::Secret, message)
     };
 
-    if let Some(secret) = secrets
-        .iter()
-        .find(|secret| secret.state == SecretState::Absent)
-    {
-        return Some(failed(
-            &secret.name,
-            "does not exist, so pods that need it do not start",
-        ));
+    if let Some(secret) = (secrets.iter()).find(|secret| secret.state == SecretState::Absent) {
+        let check = failed(secret, "does not exist, so pods that need it do not start");
+        return Some(check.optional_hint(create_command(secret)));
     }
 
     for secret in secrets {
         if let SecretState::MissingKeys(keys) = &secret.state {
-            return Some(failed(
-                &secret.name,
-                &format!("lacks `{}`", keys.join("`, `")),
-            ));
+            let check = failed(secret, &format!("lacks `{}`", keys.join("`, `")));
+            return Some(check.optional_hint(describe_command(secret)));
         }
     }
 
@@ -128,15 +123,29 @@ fn check_unread(secrets: &[ObservedSecret], names: &str, successful_backup: Opti
         .hint(Hint::flag("--secrets", "metadata"))
 }
 
-/// Returns a command that shows the Secret and the objects that could generate it.
-fn show_sources_command(qualified_name: &str) -> Option<SuggestedCommand> {
-    let (namespace, name) = qualified_name.split_once('/')?;
-    kubectl_command(
-        "get",
-        "externalsecret,sealedsecret,secret",
-        name,
-        Some(namespace),
-    )
+/// Returns a command that shows the keys of a Secret and its owner, but no value.
+fn describe_command(secret: &ObservedSecret) -> Option<SuggestedCommand> {
+    let (namespace, name) = secret.name.split_once('/')?;
+    kubectl_command("describe", "secret", name, Some(namespace))
+}
+
+fn create_command(secret: &ObservedSecret) -> Option<SuggestedCommand> {
+    let (namespace, name) = secret.name.split_once('/')?;
+    if !is_safe_operand(name) || !is_safe_operand(namespace) {
+        return None;
+    }
+
+    let create = (SuggestedCommand::kubectl("create")
+        .operand("secret")
+        .operand("generic"))
+    .operand(name)
+    .flag("-n", namespace);
+    if secret.required_keys == REQUIRED_SECRET_KEYS {
+        return Some(create.flag("--from-env-file", placeholder("FILE")));
+    }
+    Some(secret.required_keys.iter().fold(create, |command, key| {
+        command.flag("--from-file", placeholder(format!("{key}=FILE")))
+    }))
 }
 
 #[cfg(test)]
@@ -151,6 +160,7 @@ mod tests {
             .into_iter()
             .zip(states)
             .map(|(name, state)| ObservedSecret {
+                required_keys: REQUIRED_SECRET_KEYS.map(str::to_owned).into(),
                 name: name.to_owned(),
                 state,
             });
@@ -211,6 +221,7 @@ mod tests {
         )
         .hint("grant verb `get` on `secrets` in namespace `pxc`");
         let observed = ObservedSecret {
+            required_keys: REQUIRED_SECRET_KEYS.map(str::to_owned).into(),
             name: "pxc/keys".to_owned(),
             state: SecretState::Unread(error),
         };
