@@ -1,5 +1,6 @@
 //! `leeward diagnose`: finds out why backups fail.
 
+use std::io::BufRead as _;
 use std::os::unix::fs::FileTypeExt as _;
 use std::time::Duration;
 
@@ -21,13 +22,16 @@ pub(super) fn run(
     now: Timestamp,
 ) -> anyhow::Result<CommandOutput> {
     let mut request = to_request(args);
-    if !request.has_evidence() && is_stdin_piped() {
-        // As in `--log -`.
-        request.logs = vec!["-".into()];
-        request.is_stdin_implied = true;
-    }
-    if !request.has_evidence() && has_configured_contexts(&request.repository) {
-        request.live = Some(to_kube_options(args));
+    if !request.has_evidence() {
+        let has_contexts = has_configured_contexts(&request.repository);
+        // CI jobs and `ssh` attach a pipe even if nothing is written to it.
+        if is_stdin_piped() && !(has_contexts && is_stdin_empty()) {
+            // As in `--log -`.
+            request.logs = vec!["-".into()];
+            request.is_stdin_implied = true;
+        } else if has_contexts {
+            request.live = Some(to_kube_options(args));
+        }
     }
 
     let outcome = match &request.live {
@@ -124,4 +128,12 @@ fn to_probe_options(args: &ProbeArgs) -> ProbeOptions {
 fn is_stdin_piped() -> bool {
     std::fs::metadata("/dev/stdin")
         .is_ok_and(|stdin| stdin.file_type().is_fifo() || stdin.is_file())
+}
+
+/// Waits for the first input or its end, and consumes nothing.
+fn is_stdin_empty() -> bool {
+    std::io::stdin()
+        .lock()
+        .fill_buf()
+        .is_ok_and(<[u8]>::is_empty)
 }
