@@ -8,13 +8,16 @@ use std::path::Path;
 
 use anyhow::Context as _;
 
+use super::errors::with_hint;
+use super::roots::needs_outside_files;
 use super::{BuildOptions, RepositoryOptions};
-use crate::builder::{Extent, LocalFiles};
+use crate::builder::{Builder, Extent, LocalFiles};
 use crate::failure::{Failure, hint_of, kind_of, refused};
 use crate::git::Repository;
+use crate::kustomize::files::Files;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::path::RepoPath;
-use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 
 pub(crate) struct BuildRequest<'a> {
     /// The folder to build: a path in the repository if `repository.base` is set, and otherwise on
@@ -46,11 +49,26 @@ fn build_revision(request: &BuildRequest<'_>, revision: &str) -> anyhow::Result<
         RepoPath::parse(to_utf8(request.folder)?).with_context(|| error_context(request.folder))?;
 
     let builder = request.build.create_builder();
-    let built = builder.build(&tree, &root, request.restrictor, Extent::Whole)?;
+    let built = (builder.build(&tree, &root, request.restrictor, Extent::Whole))
+        .map_err(|error| suggest_restrictor(error, &tree, &root, request, &builder))?;
     Ok(BuildReport {
         yaml: built.text,
         notes: builder.notes(),
     })
+}
+
+/// Suggests `--load-restrictor none` if `root` builds with it.
+fn suggest_restrictor(
+    error: anyhow::Error,
+    files: &dyn Files,
+    root: &RepoPath,
+    request: &BuildRequest<'_>,
+    builder: &Builder,
+) -> anyhow::Error {
+    if !needs_outside_files(files, root, request.restrictor, builder) {
+        return error;
+    }
+    with_hint(&error, Hint::flag("--load-restrictor", "none"))
 }
 
 fn build_local_folder(request: &BuildRequest<'_>) -> anyhow::Result<BuildReport> {
@@ -62,7 +80,8 @@ fn build_local_folder(request: &BuildRequest<'_>) -> anyhow::Result<BuildReport>
         .with_local_folder(format!("/{root}"));
     let built = builder
         .build(&LocalFiles, &root, request.restrictor, Extent::Whole)
-        .map_err(|error| with_absolute_paths(&error, &root))?;
+        .map_err(|error| with_absolute_paths(&error, &root))
+        .map_err(|error| suggest_restrictor(error, &LocalFiles, &root, request, &builder))?;
     let notes = builder
         .notes()
         .iter()

@@ -2,6 +2,7 @@
 
 use crate::failure::{self, Failure};
 use crate::redact;
+use crate::suggestion::Hint;
 
 /// Returns the redacted messages of an error and its causes, outermost first. Skips a cause that
 /// its parent quotes.
@@ -26,6 +27,17 @@ pub(crate) fn to_failure(error: &anyhow::Error) -> Failure {
         message: error_messages(error).join(": "),
         hint: failure::hint_of(error).cloned(),
     }
+}
+
+/// Replaces the hint of an error, and keeps its kind and the messages of its causes.
+pub(crate) fn with_hint(error: &anyhow::Error, hint: impl Into<Hint>) -> anyhow::Error {
+    let failure = Failure {
+        kind: failure::kind_of(error),
+        message: error.root_cause().to_string(),
+        hint: Some(hint.into()),
+    };
+    let contexts = error.chain().rev().skip(1).map(ToString::to_string);
+    contexts.fold(failure.into(), anyhow::Error::context)
 }
 
 /// Converts the error of an optional step, such as posting a comment, into a failure to show beside

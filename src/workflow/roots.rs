@@ -6,7 +6,10 @@
 use crate::builder::{BuildOutput, Builder, Extent};
 use crate::discovery::Root;
 use crate::kustomize::files::{Entry, Files};
+use crate::kustomize::restrict::Restrictor;
 use crate::model::cluster::Cluster;
+use crate::model::path::RepoPath;
+use crate::workflow::errors::with_hint;
 use crate::workflow::recovery::{build_manifests, read_clusters};
 
 /// Returns the database clusters that a root deploys.
@@ -15,10 +18,28 @@ pub(crate) fn load_root_clusters(
     root: &Root,
     builder: &Builder,
 ) -> anyhow::Result<Vec<Cluster>> {
-    let built = build_cluster_manifests(files, root, builder)?;
+    let built = build_cluster_manifests(files, root, builder).map_err(|error| {
+        if needs_outside_files(files, &root.path, root.restrictor, builder) {
+            let hint = "if its controller allows that, set `loadRestrictor: none` in leeward.yaml";
+            with_hint(&error, hint)
+        } else {
+            error
+        }
+    })?;
     // Flux sets `targetNamespace` and substitutes variables after kustomize has run.
     let deployed = built.with_flux_changes(root);
     read_clusters(root, &deployed)
+}
+
+/// Returns whether a kustomization that has failed to build with `restrictor` builds without one.
+pub(crate) fn needs_outside_files(
+    files: &dyn Files,
+    folder: &RepoPath,
+    restrictor: Restrictor,
+    builder: &Builder,
+) -> bool {
+    restrictor != Restrictor::None
+        && (builder.build(files, folder, Restrictor::None, Extent::Whole)).is_ok()
 }
 
 /// Builds only as much of a root as is needed to get its cluster objects. Use

@@ -17,6 +17,7 @@ mod proposal_spec;
 mod proposals;
 mod request;
 mod rescue;
+mod settings;
 mod snapshot;
 mod suggestions;
 mod task;

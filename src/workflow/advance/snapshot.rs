@@ -6,12 +6,13 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
+use super::settings::{connect_forge, read_config, warn_unmatched_keys};
 use super::{AdvanceRequest, RunLog};
 use crate::diagnose::clock::BucketRules;
 use crate::failure::{Failure, FailureKind, refused};
 use crate::fleet::Fleet;
 use crate::forge::{Forge, ForgeKind};
-use crate::git::{Base, Remote, Repository};
+use crate::git::{Base, Repository};
 use crate::kubernetes::KubeOptions;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
@@ -19,15 +20,15 @@ use crate::model::finding::Finding;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::FindingReport;
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::RepositoryOptions;
 use crate::workflow::declared_clusters::DeclaredClusters;
-use crate::workflow::errors::{error_messages, to_external_failure};
-use crate::workflow::recovery::{load_fleet, read_committed_config};
+use crate::workflow::errors::to_failure;
+use crate::workflow::recovery::load_fleet;
 use crate::workflow::settings::Settings;
 use crate::workflow::sites::{Observation, Unobserved, access_for, observe};
 use crate::workflow::status::{
     KeyOptions, OpenIncident, PullRequestLookup, StatusRequest, read_status,
 };
-use crate::workflow::{RepositoryOptions, forges};
 
 pub(super) struct Snapshot<'a> {
     pub(super) request: &'a AdvanceRequest,
@@ -81,7 +82,7 @@ impl<'a> Snapshot<'a> {
         }
         let base = repository.base(Some(&base_name))?;
         let tree = repository.tree(&base.commit)?;
-        let config = read_committed_config(&tree)?.unwrap_or_default();
+        let config = read_config(repository, &tree, &base_name, log)?;
 
         let settings = Settings::read(repository, Some(&base_name), request.remote.as_deref());
         let forge_kind = request.forge.or(settings.forge);
@@ -89,10 +90,11 @@ impl<'a> Snapshot<'a> {
 
         let declared = DeclaredClusters::read(&request.repository.path, Some(&base_name))?;
         for root in &declared.unreadable_roots {
-            let message = error_messages(&root.error).join(": ");
+            let Failure { message, hint, .. } = to_failure(&root.error);
             let build = SuggestedCommand::leeward(Subcommand::Build).operand(&root.path);
-            let finding =
-                Finding::warn("root-unbuildable", message).hint(request.repository.apply_to(build));
+            let hint = (hint.filter(|hint| !matches!(hint, Hint::Flags(_))))
+                .unwrap_or_else(|| request.repository.apply_to(build).into());
+            let finding = Finding::warn("root-unbuildable", message).hint(hint);
             log.findings.push(FindingReport::new(&finding));
         }
         if declared.clusters.is_empty() && declared.unreadable_roots.is_empty() {
@@ -100,6 +102,10 @@ impl<'a> Snapshot<'a> {
             return Err(refused(message)
                 .hint(Hint::flag("--repo", placeholder("DIR")))
                 .into());
+        }
+
+        if declared.unreadable_roots.is_empty() {
+            warn_unmatched_keys(&config, &declared.clusters, log);
         }
 
         let fleet = load_fleet(&tree, &request.build.create_builder(), config)?;
@@ -246,28 +252,5 @@ impl<'a> Snapshot<'a> {
             None if self.fleet.has_name_clash(id) => id.to_string(),
             None => id.namespaced_name(),
         }
-    }
-}
-
-/// Connects to the forge even if all is well, so that a missing token is found before an outage.
-fn connect_forge(
-    remote: &Remote<'_>,
-    kind: Option<ForgeKind>,
-    request: &AdvanceRequest,
-    log: &mut RunLog,
-) -> Result<Option<Forge>, Failure> {
-    let connected = forges::detect_project(remote, kind)
-        .and_then(|project| forges::connect(project, request.build.timeout));
-
-    match connected {
-        Ok(forge) => Ok(Some(forge)),
-        Err(failure) if request.is_dry_run => {
-            let failure = to_external_failure(&failure.into());
-            let message = format!("pull requests were not read: {}", failure.message);
-            let finding = Finding::warn("forge-not-read", message).optional_hint(failure.hint);
-            log.findings.push(FindingReport::new(&finding));
-            Ok(None)
-        }
-        Err(failure) => Err(failure),
     }
 }

@@ -94,7 +94,6 @@ pub fn observe(
         // A `--kubeconfig` without `--context` has to define every context in `leeward.yaml`.
         let has_only_kubeconfig = flags.kubeconfig.is_some() && flags.context.is_none();
         let must_be_valid = is_selected_by_flags || has_only_kubeconfig;
-        let has_context = context.is_some();
         match KubeClient::connect(&KubeOptions {
             context,
             ..flags.clone()
@@ -115,9 +114,8 @@ pub fn observe(
             }
             Err(error) if must_be_valid => return Err(error),
             Err(error) => {
-                // The kubeconfig has contexts to choose from, but no current one.
-                let needs_context = !has_context
-                    && matches!(hint_of(&error), Some(Hint::Flags(flags)) if flags.has_flag("--context"));
+                // The kubeconfig has contexts, but neither the configured nor a current one.
+                let needs_context = matches!(hint_of(&error), Some(Hint::Flags(flags)) if flags.has_flag("--context"));
                 let unknown = ids.into_iter().map(|id| {
                     let hint = if needs_context {
                         context_hint(id).into()

@@ -1,11 +1,14 @@
 //! The selection of sites, and runs that cannot read what they need.
 
+use std::process::Stdio;
+
 use serde_json::Value;
 
 use super::world::World;
 use crate::forge::fake::endpoints;
 use crate::support::exit_code::{EXTERNAL, REFUSED};
 use crate::support::http::Response;
+use crate::support::repo::Run;
 use crate::support::two_sites::CONTEXTS;
 
 #[test_with::executable(kustomize || kubectl)]
@@ -62,7 +65,7 @@ fn a_missing_token_fails_even_if_all_is_well() {
     let mut world = World::healthy();
     let mut without_token = |args: &[&str]| {
         let mut command = world.command(args);
-        crate::support::repo::Run::from_output(command.env_remove("GITEA_TOKEN").output().unwrap())
+        Run::from_output(command.env_remove("GITEA_TOKEN").output().unwrap())
     };
 
     let run = without_token(&["advance"]);
@@ -170,4 +173,85 @@ fn settings_come_from_the_base() {
     for site in &world.sites {
         assert!(!site.api.requests().iter().any(reads_values));
     }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn the_config_can_lift_the_load_restrictor() {
+    let mut world = World::healthy();
+    let commit = |world: &World, path: &str, text: &str| {
+        world.person.write(path, text);
+        world.person.commit("Edit a file");
+        world.push();
+    };
+    commit(
+        &world,
+        "us/kustomization.yaml",
+        "resources:\n  - ../base/db.yaml\n",
+    );
+    world.start_outage();
+
+    let report = world.advance_with(&["--dry-run"]);
+    assert_eq!(report.state(), "cannot-tell");
+    let hint = report.0["findings"][0]["hint"].as_str().unwrap();
+    assert!(hint.contains("`loadRestrictor: none`"), "{hint}");
+
+    let config = world.person.read("leeward.yaml") + "loadRestrictor: none\n";
+    commit(&world, "leeward.yaml", &config);
+    world.advance().assert_reasons(["approval"; 2]);
+    world.merge(&world.only_open_pull());
+    world.advance().assert_reasons(["rollout"; 2]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_config_that_is_not_pushed_is_refused() {
+    let mut world = World::healthy();
+    let config = world.person.read("leeward.yaml");
+    world.person.git(&["rm", "-q", "leeward.yaml"]);
+    world.person.commit("Remove the config");
+    world.push();
+
+    let mut command = world.command(&["advance"]);
+    let clone = command.get_current_dir().unwrap();
+    std::fs::write(clone.join("leeward.yaml"), config).unwrap();
+    let run = Run::from_output(command.output().unwrap());
+    assert_eq!(run.code, REFUSED, "{run:?}");
+    assert!(run.stderr.contains("is not in `origin/main`"), "{run:?}");
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_mistyped_key_and_a_mistyped_context_point_to_the_config() {
+    let mut world = World::healthy_with(|repo| {
+        let config = (repo.read("leeward.yaml"))
+            .replace("'eu:shop/db'", "'eu:shop/bd'")
+            .replace("context: us", "context: usa");
+        repo.write("leeward.yaml", &config);
+    });
+
+    let report = world.advance();
+    let finding = &report.0["findings"][0];
+    assert_eq!(finding["id"], "context-ignored");
+    assert_eq!(finding["hint"], "write `eu:shop/db`");
+    let hints = report.hints();
+    let expected = r#"{"us:shop/db": {context: NAME}}"#;
+    assert!(
+        hints.iter().any(|hint| hint.contains(expected)),
+        "{hints:?}"
+    );
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn diagnose_reads_all_sites_if_stdin_is_an_empty_pipe() {
+    let mut world = World::in_outage();
+
+    let mut command = world.command(&["diagnose", "--format", "json"]);
+    let run = Run::from_output(command.stdin(Stdio::piped()).output().unwrap());
+    assert_eq!(
+        run.json()["clusters"].as_array().unwrap().len(),
+        2,
+        "{run:?}"
+    );
 }

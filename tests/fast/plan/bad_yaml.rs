@@ -146,7 +146,7 @@ fn refuses_a_broken_config() {
         REFUSED,
         "error: failed to read config `leeward.yaml`\n\
         caused by: unknown field `cluster`, expected one of `version`, `forge`, `context`, \
-        `reviewers`, `readSecrets`, `failbackAfterMinutes`, `targets`, `clusters` at \
+        `reviewers`, `readSecrets`, `failbackAfterMinutes`, `loadRestrictor`, `targets`, `clusters` at \
         line 15 column 1\n\
         hint: clusters: …\n",
     );
@@ -173,7 +173,7 @@ fn refuses_a_config_with_missing_or_invalid_values() {
         REFUSED,
         "error: failed to read config `leeward.yaml`\n\
         caused by: targets.minio-b.type: unknown variant `ftp`, expected `s3` or `filesystem` at \
-        line 2 column 27\n",
+        line 2 column 27\nhint: leeward schema\n",
     );
 
     repo_with_file(

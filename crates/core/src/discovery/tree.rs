@@ -17,8 +17,10 @@ use super::scan::TreeScan;
 use super::source_ignore::SourceIgnore;
 use super::{Controller, RepoDiscovery, Root, find_incident_files, kustomization, plain};
 use crate::failure::refused;
+use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
+use crate::model::config::{CONFIG_FILE_NAMES, Config, LoadRestrictor};
 use crate::model::path::RepoPath;
 use crate::suggestion::{Hint, placeholder};
 
@@ -31,6 +33,8 @@ pub struct IndexedTree<'a> {
     ignore: SourceIgnore,
     /// The files that contain a cluster, or seem to.
     cluster_files: BTreeSet<RepoPath>,
+    /// Whether Argo CD's settings or `leeward.yaml` let every root read files outside its folder.
+    allows_outside_files: bool,
 }
 
 impl<'a> IndexedTree<'a> {
@@ -49,6 +53,8 @@ impl<'a> IndexedTree<'a> {
         let ignore = SourceIgnore::read(&scan)?;
         let cluster_files = scan.clusters.iter().map(|file| file.path.clone()).collect();
         Ok(Self {
+            allows_outside_files: owners.allows_outside_files
+                || config_allows_outside_files(files)?,
             paths,
             scan,
             graph,
@@ -191,9 +197,9 @@ impl<'a> IndexedTree<'a> {
         Ok(root)
     }
 
-    /// Lets the root's build read files outside its folder if Argo CD is configured to allow that.
+    /// Lets the root's build read files outside its folder if the repository allows that for all roots.
     pub(super) fn apply_load_restrictor(&self, root: &mut Root) {
-        if self.owners.allows_outside_files {
+        if self.allows_outside_files {
             root.restrictor = Restrictor::None;
         }
     }
@@ -262,4 +268,19 @@ impl<'a> IndexedTree<'a> {
             .cloned()
             .collect()
     }
+}
+
+/// Returns whether `leeward.yaml` sets `loadRestrictor: none`. An invalid file sets nothing, and the
+/// workflows report it.
+fn config_allows_outside_files(files: &dyn Files) -> anyhow::Result<bool> {
+    for name in CONFIG_FILE_NAMES {
+        if let Some(Entry::File { .. }) = files.entry(name)? {
+            let bytes = files.read(name)?;
+            let config = (encoding::text(&bytes).ok()).and_then(|text| Config::parse(&text).ok());
+            return Ok(
+                config.is_some_and(|config| config.load_restrictor == Some(LoadRestrictor::None))
+            );
+        }
+    }
+    Ok(false)
 }

@@ -3,7 +3,7 @@
 //!
 //! `leeward schema` prints the JSON Schema of these types.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -41,6 +41,10 @@ pub struct Config {
     /// The default is 60.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failback_after_minutes: Option<u32>,
+    /// Which files a kustomization may read, if Git does not show the controller's setting.
+    /// `--load-restrictor` overrides it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub load_restrictor: Option<LoadRestrictor>,
     /// Locations that backups can be moved to, by name.
     #[serde(default)]
     pub targets: BTreeMap<String, TargetEntry>,
@@ -60,6 +64,16 @@ pub enum ForgeName {
     GitLab,
     Gitea,
     Forgejo,
+}
+
+/// The files that a kustomization may read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum LoadRestrictor {
+    /// Files in its own folder and below, unless Git shows a controller that allows more.
+    RootOnly,
+    /// Files anywhere in the repository.
+    None,
 }
 
 /// The settings for one cluster.
@@ -164,6 +178,20 @@ impl Config {
     /// Returns whether any cluster has a context of its own.
     pub fn has_own_contexts(&self) -> bool {
         self.clusters.values().any(|entry| entry.context.is_some())
+    }
+
+    /// Returns the keys under `clusters` that set a context but match none of `ids`.
+    pub fn unmatched_context_keys<'a>(
+        &self,
+        ids: impl IntoIterator<Item = &'a ClusterId>,
+    ) -> impl Iterator<Item = &str> {
+        let matched: BTreeSet<&str> = (ids.into_iter())
+            .flat_map(|id| self.selectors.matching(id))
+            .map(String::as_str)
+            .collect();
+        (self.clusters.iter())
+            .filter(move |(key, entry)| entry.context.is_some() && !matched.contains(key.as_str()))
+            .map(|(key, _)| key.as_str())
     }
 
     /// Returns the most specific entry that matches the cluster and passes `accepts`. Keys have the

@@ -57,23 +57,11 @@ impl BaseState<'_> {
             return Vec::new();
         }
 
-        let is_used = |selector: &str| {
-            self.clusters
-                .iter()
-                .any(|cluster| cluster.id.matches_selector(selector))
-                || self
-                    .inventory
-                    .unmanaged
-                    .iter()
-                    .any(|cluster| cluster.matches_selector(selector))
-        };
-
-        let unused = self
-            .config
-            .clusters
-            .iter()
-            .filter(|(selector, entry)| entry.context.is_some() && !is_used(selector));
-        let messages = unused.map(|(selector, _)| {
+        let ids = self.clusters.iter().map(|cluster| &cluster.id);
+        let unused = self.config.unmatched_context_keys(ids).filter(|selector| {
+            !(self.inventory.unmanaged.iter()).any(|cluster| cluster.matches_selector(selector))
+        });
+        let messages = unused.map(|selector| {
             format!(
                 "`{}` in leeward.yaml matches no cluster, so its `context` has no effect",
                 selector.escape_debug()

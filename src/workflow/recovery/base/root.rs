@@ -6,7 +6,6 @@ use crate::builder::{BuildOutput, Builder, BuiltObject, Extent};
 use crate::discovery::Root;
 use crate::failure::{Failure, hint_of, refused};
 use crate::kustomize::files::Files;
-use crate::kustomize::restrict::Restrictor;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::object::Object;
@@ -18,6 +17,7 @@ use crate::workflow::recovery::changes::FileChanges;
 use crate::workflow::recovery::plain_folder::{
     Conversion, build_manifests, check_nested_incidents, convert_root, is_refusal,
 };
+use crate::workflow::roots::needs_outside_files;
 
 /// A root with its build output and its clusters.
 pub(crate) struct LoadedRoot {
@@ -101,12 +101,7 @@ fn explain_build_error(
     root: &Root,
     builder: &Builder,
 ) -> anyhow::Error {
-    let builds_unrestricted = || {
-        builder
-            .build(files, &root.path, Restrictor::None, Extent::Whole)
-            .is_ok()
-    };
-    if root.restrictor == Restrictor::None || !builds_unrestricted() {
+    if !needs_outside_files(files, &root.path, root.restrictor, builder) {
         return error;
     }
 

@@ -1,0 +1,85 @@
+//! Reads the settings of a run, and reports mistakes in them while there is no outage yet.
+
+use super::{AdvanceRequest, RunLog};
+use crate::failure::{Failure, refused};
+use crate::forge::{Forge, ForgeKind};
+use crate::git::{Remote, Repository, Tree};
+use crate::model::cluster::Cluster;
+use crate::model::config::Config;
+use crate::model::finding::Finding;
+use crate::model::name::closest_cluster_name;
+use crate::report::FindingReport;
+use crate::workflow::errors::to_external_failure;
+use crate::workflow::forges;
+use crate::workflow::recovery::{read_committed_config, uncommitted_config};
+
+/// Returns the `leeward.yaml` of the base, and warns if the work tree has changes to it.
+///
+/// # Errors
+/// Refuses a file that only the work tree has, because every setting would be ignored.
+pub(super) fn read_config(
+    repository: &Repository,
+    base: &Tree<'_>,
+    base_name: &str,
+    log: &mut RunLog,
+) -> anyhow::Result<Config> {
+    const HINT: &str = "commit it, and push it to that branch";
+
+    let config = read_committed_config(base)?;
+    if uncommitted_config(repository, base)?.is_some() {
+        if config.is_none() {
+            let message = format!("`leeward.yaml` is not in `{base_name}`");
+            return Err(refused(message).hint(HINT).into());
+        }
+        let message =
+            format!("`leeward.yaml` has changes, but this run uses the one in `{base_name}`");
+        let finding = Finding::warn("config-uncommitted", message).hint(HINT);
+        log.findings.push(FindingReport::new(&finding));
+    }
+    Ok(config.unwrap_or_default())
+}
+
+/// Warns about each key under `clusters` whose context is for none of `clusters`.
+pub(super) fn warn_unmatched_keys(config: &Config, clusters: &[Cluster], log: &mut RunLog) {
+    let ids = || clusters.iter().map(|cluster| &cluster.id);
+    let without_context: Vec<String> = ids()
+        .filter(|id| config.own_context(id).is_none())
+        .map(ToString::to_string)
+        .collect();
+    let candidates: Vec<&str> = without_context.iter().map(String::as_str).collect();
+
+    for (index, key) in config.unmatched_context_keys(ids()).enumerate() {
+        let message = format!(
+            "`{}` in leeward.yaml matches no cluster that leeward can change, so its `context` has no effect",
+            key.escape_debug()
+        );
+        // Each suggestion compares all names, so only the first key gets one.
+        let closest = (index == 0).then(|| closest_cluster_name(key, &candidates));
+        let hint = closest.flatten().map(|name| format!("write `{name}`"));
+        let finding = Finding::warn("context-ignored", message).optional_hint(hint);
+        log.findings.push(FindingReport::new(&finding));
+    }
+}
+
+/// Connects to the forge even if all is well, so that a missing token is found before an outage.
+pub(super) fn connect_forge(
+    remote: &Remote<'_>,
+    kind: Option<ForgeKind>,
+    request: &AdvanceRequest,
+    log: &mut RunLog,
+) -> Result<Option<Forge>, Failure> {
+    let connected = forges::detect_project(remote, kind)
+        .and_then(|project| forges::connect(project, request.build.timeout));
+
+    match connected {
+        Ok(forge) => Ok(Some(forge)),
+        Err(failure) if request.is_dry_run => {
+            let failure = to_external_failure(&failure.into());
+            let message = format!("pull requests were not read: {}", failure.message);
+            let finding = Finding::warn("forge-not-read", message).optional_hint(failure.hint);
+            log.findings.push(FindingReport::new(&finding));
+            Ok(None)
+        }
+        Err(failure) => Err(failure),
+    }
+}
