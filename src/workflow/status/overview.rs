@@ -12,6 +12,7 @@ use crate::model::finding::Level;
 use crate::redact;
 use crate::report::{Overview, OverviewError, StatusReport};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::all_clusters::has_configured_contexts;
 use crate::workflow::errors::error_messages;
 use crate::workflow::recovery::storages_in_use;
 use crate::workflow::roots::load_root_clusters;
@@ -41,19 +42,25 @@ pub(crate) fn read_overview(mut request: StatusRequest, now: Timestamp) -> Overv
             unmanaged: Vec::new(),
             expiring_keys: Vec::new(),
             read_errors: vec![to_read_error(&error)],
-            next: suggest_diagnosis(&[], &request),
+            next: suggest_diagnosis(&[], false, &request),
         })
     })
 }
 
 fn try_read_overview(request: &StatusRequest, now: Timestamp) -> anyhow::Result<OverviewOutcome> {
     let StatusOutcome {
-        report,
+        mut report,
         failure,
         mut notes,
         ..
     } = read_status(request, now)?;
+    // With contexts, `advance` and `diagnose` cover all clusters without flags.
+    let has_contexts = has_configured_contexts(&request.repository);
     if !report.incidents.is_empty() {
+        if has_contexts {
+            let advance = SuggestedCommand::leeward(Subcommand::Advance);
+            report.next_commands = vec![request.repository.apply_to(advance).into()];
+        }
         if let Some(failure) = failure {
             notes.insert(0, failure.message);
         }
@@ -89,16 +96,22 @@ fn try_read_overview(request: &StatusRequest, now: Timestamp) -> anyhow::Result<
             .map(|finding| finding.message.clone())
             .collect(),
         read_errors: errors,
-        next: suggest_diagnosis(&clusters, request),
+        next: suggest_diagnosis(&clusters, has_contexts, request),
     }))
 }
 
-/// Suggests diagnosing the first cluster, or a log file.
-fn suggest_diagnosis(clusters: &[Cluster], request: &StatusRequest) -> Vec<Hint> {
+/// Suggests diagnosing all clusters or else the first one, and a log file.
+fn suggest_diagnosis(
+    clusters: &[Cluster],
+    has_contexts: bool,
+    request: &StatusRequest,
+) -> Vec<Hint> {
     let diagnose = SuggestedCommand::leeward(Subcommand::Diagnose);
     let mut hints = Vec::new();
 
-    if let Some((first, others)) = clusters.split_first() {
+    if has_contexts {
+        hints.push(request.repository.apply_to(diagnose.clone()).into());
+    } else if let Some((first, others)) = clusters.split_first() {
         let is_unique = others
             .iter()
             .all(|other| other.id.namespaced_name() != first.id.namespaced_name());

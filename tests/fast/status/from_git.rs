@@ -40,8 +40,8 @@ fn an_unmerged_proposal_suggests_a_preview() {
     let run = repo.leeward_details(&["status"]);
     run.assert_clean_exit();
     insta::assert_snapshot!(run.stdout, @r"
-    INCIDENT      CLUSTER         FROM → TO                     STAGE              AGE    PULL REQUEST
-    minio-a-1122  pxc-a/cluster1  minio-a and 1 more → minio-b  protect, proposed  0 min  -
+    INCIDENT      CLUSTER         FROM → TO                     STAGE              AGE
+    minio-a-1122  pxc-a/cluster1  minio-a and 1 more → minio-b  protect, proposed  0 min
 
     minio-a-1122 of pxc-a/cluster1
       state     proposed on leeward/minio-a-1122/protect, not in main

@@ -123,8 +123,8 @@ fn details_show_the_cluster_state_its_backups_and_missed_runs() {
 
     let head = repo.git(&["rev-parse", "--short=7", "HEAD"]);
     insta::assert_snapshot!(run.stdout.replace(&head, "ID"), @r"
-    INCIDENT      CLUSTER         FROM → TO                     STAGE    AGE       PULL REQUEST
-    minio-a-1122  pxc-a/cluster1  minio-a and 1 more → minio-b  protect  3 d 23 h  -
+    INCIDENT      CLUSTER         FROM → TO                     STAGE    AGE
+    minio-a-1122  pxc-a/cluster1  minio-a and 1 more → minio-b  protect  3 d 23 h
 
     minio-a-1122 of pxc-a/cluster1
       state     in main since ID

@@ -208,7 +208,14 @@ fn write_table(writer: &mut TextWriter, entries: &[IncidentStatus]) {
             rows.push(row);
         }
     }
-    writer.table(&HEADERS, rows);
+
+    // The forge may not have been asked, so an empty column would wrongly say that there is none.
+    let has_pull_requests = (entries.iter()).any(|entry| entry.latest_pull_request().is_some());
+    let column_count = HEADERS.len() - usize::from(!has_pull_requests);
+    for row in &mut rows {
+        row.truncate(column_count);
+    }
+    writer.table(&HEADERS[..column_count], rows);
 }
 
 fn write_details(writer: &mut TextWriter, entry: &IncidentStatus) {
