@@ -202,7 +202,7 @@ pub(super) fn report_closed(
     propose: &SuggestedCommand,
 ) -> Declined {
     let message = match stage {
-        Stage::Protect => format!("backups still fail, and {} was closed", pull.url),
+        Stage::Protect => format!("backups fail, but {} for this outage was closed", pull.url),
         _ => format!(
             "stage {} is due, but {} was closed",
             stage.as_str(),

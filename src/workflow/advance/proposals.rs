@@ -206,6 +206,9 @@ fn record_outcome(
         (None, _) => Some(format!("Would open a pull request: {title}")),
     };
 
+    if message.is_some() {
+        log.findings.extend(report.warnings_for_approver());
+    }
     log.steps.extend(message.map(|message| {
         AdvanceStep {
             kind: StepKind::PullRequest,

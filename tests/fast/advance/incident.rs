@@ -37,7 +37,9 @@ fn an_outage_ends_with_the_original_files() {
     let first_commit = world.person.rev_parse("main");
     let mut transcript = String::new();
     let mut advance = |world: &mut World, event: &str| {
-        writeln!(transcript, "# {event}\n{}", world.advance_text()).unwrap();
+        let output =
+            (world.advance_text()).replace(&world.old.url(), "https://minio.a.example:9000");
+        writeln!(transcript, "# {event}\n{output}").unwrap();
         let contents = world.contents();
         let report = world.advance();
         assert_eq!(world.contents(), contents, "a second run after: {event}");

@@ -192,3 +192,29 @@ fn a_reverted_stage_is_not_proposed_again() {
         assert!(world.open_pulls().is_empty());
     }
 }
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_missing_secret_gets_a_command_for_each_site() {
+    let mut world = World::in_outage();
+    for site in &world.sites {
+        site.api.remove("/api/v1/namespaces/shop/secrets/keys");
+    }
+    let has_command = |text: &str, site: &str| {
+        let context = format!("--context {site}");
+        let mut commands = text.split("kubectl ").skip(1);
+        commands.any(|command| command.starts_with("create secret") && command.contains(&context))
+    };
+
+    let plan = world.run(&["plan", "--storage", "old", "--all"]).stdout;
+    let output = world.advance_text();
+    let body = world.only_open_pull().body;
+    world.merge_and_apply();
+    let verdict = world.run(&["verify", "--secrets", "metadata"]).stdout;
+
+    for text in [plan, output, body, verdict] {
+        for site in ["eu", "us"] {
+            assert!(has_command(&text, site), "{text}");
+        }
+    }
+}

@@ -9,6 +9,7 @@ use crate::support::merged_incident::{collector_deployment, collector_pod, runni
 use crate::support::two_sites::succeeded_backup;
 
 const BACKUPS: &str = "perconaxtradbclusterbackups";
+const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 const COLLECTOR: &str = "/apis/apps/v1/namespaces/shop/deployments/db-pitr";
 
 pub(super) struct Site {
@@ -19,6 +20,11 @@ pub(super) struct Site {
 impl Site {
     pub(super) fn start(name: &'static str) -> Self {
         let api = FakeKubeApi::start(Vec::new());
+        api.put(json!({
+            "apiVersion": "v1",
+            "kind": "Secret",
+            "metadata": {"name": "keys", "namespace": "shop"},
+        }));
         Self { name, api }
     }
 
@@ -48,6 +54,7 @@ impl Site {
 
     /// Stores the cluster as ready, and starts or removes its binlog collector.
     pub(super) fn apply(&self, mut cluster: Value) {
+        cluster["metadata"]["annotations"][LAST_APPLIED] = cluster.to_string().into();
         cluster["metadata"]["generation"] = 1.into();
         cluster["metadata"]["creationTimestamp"] = "2026-09-01T09:00:00Z".into();
         cluster["status"] = json!({"state": "ready", "observedGeneration": 1});

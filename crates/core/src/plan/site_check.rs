@@ -128,7 +128,7 @@ impl ClusterPlan {
             Ok(0) => Finding::note("binlog-folder-empty", format!("`{location}` is empty")),
             Ok(_) => {
                 let message = format!(
-                    "`{location}` is not empty, and binlogs in it would be mistaken for this cluster's"
+                    "`{location}` is not empty: binlogs of another cluster would be mistaken for this cluster's, and those of an earlier incident can cause a gap"
                 );
                 Finding::warn("binlog-folder-not-empty", message)
                     .hint("move its objects elsewhere before point-in-time recovery uses it")

@@ -1,7 +1,7 @@
 //! Findings in reports, and their text form. A finding is a refusal, a warning or a note. Its
 //! subject is the cluster or object that it is about.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -29,6 +29,8 @@ pub struct FindingReport {
 /// If more warnings than this share an id, the short output shows only a sample.
 const MAX_WARNINGS_PER_ID: usize = 6;
 const SAMPLE_SIZE: usize = 2;
+/// The most commands after the first that the short output shows for one finding.
+const MAX_OTHER_COMMANDS: usize = 2;
 /// These warnings are never sampled, because each may name a cluster without working backups.
 const ALWAYS_LISTED: [&str; 3] = [
     "cluster-left-out",
@@ -92,6 +94,8 @@ impl FindingReport {
 struct SharedFinding<'a> {
     finding: FindingReport,
     subjects: Vec<&'a str>,
+    /// The commands that differ from the hint of `finding`, such as those for other sites.
+    other_commands: BTreeSet<Hint>,
 }
 
 impl SharedFinding<'_> {
@@ -126,6 +130,19 @@ impl TextWriter {
         }
     }
 
+    fn other_commands(&mut self, commands: &BTreeSet<Hint>) {
+        for command in commands.iter().take(MAX_OTHER_COMMANDS) {
+            self.hint(INDENT, Some(command));
+        }
+        if commands.len() > MAX_OTHER_COMMANDS {
+            let count = commands.len() - MAX_OTHER_COMMANDS;
+            self.hint(
+                INDENT,
+                Some(&format!("… and {count} more: --details").into()),
+            );
+        }
+    }
+
     /// Writes all findings except notes, and merges equal ones.
     ///
     /// Each finding comes with the name of its cluster or object, or with [`WHOLE_RUN`].
@@ -141,10 +158,15 @@ impl TextWriter {
             .filter(|(_, finding)| finding.severity() != Some(Level::Note))
         {
             let key = (finding.rank(), finding.id.clone(), finding.message.clone());
+            let command = (finding.hint.clone()).filter(|hint| matches!(hint, Hint::Command(_)));
             let shared = merged.entry(key).or_insert(SharedFinding {
                 finding,
                 subjects: Vec::new(),
+                other_commands: BTreeSet::new(),
             });
+            if command != shared.finding.hint {
+                shared.other_commands.extend(command);
+            }
             if subject != WHOLE_RUN {
                 shared.subjects.push(subject);
             }
@@ -162,7 +184,10 @@ impl TextWriter {
                 same_id.len()
             });
 
-            self.findings(listed.iter().map(|shared| shared.to_report(subject_count)));
+            for shared in listed {
+                self.findings([shared.to_report(subject_count)]);
+                self.other_commands(&shared.other_commands);
+            }
             if !omitted.is_empty() {
                 self.rows(
                     WARNING,

@@ -13,6 +13,8 @@ use crate::suggestion::Hint;
 
 /// With more clusters than this, those with the same message share a row unless details are wanted.
 const MAX_SINGLE_ROWS: usize = 10;
+/// The most commands that are printed for a person, without details.
+const MAX_COMMANDS: usize = 10;
 /// The most optional commands that are printed for one awaited event, without details.
 const MAX_OPTIONAL_HINTS: usize = 2;
 
@@ -51,11 +53,27 @@ pub(super) fn render(report: &AdvanceReport, with_details: bool) -> StyledText {
         if !clusters.is_empty() {
             writer.styled_line(Style::Error, heading);
             write_rows(&mut writer, &clusters, with_details);
-            writer.next_commands(distinct_hints(&clusters));
+            write_commands(&mut writer, &clusters, with_details);
         }
     }
 
     writer.finish()
+}
+
+fn write_commands(writer: &mut TextWriter, clusters: &[&ClusterProgress], with_details: bool) {
+    let mut hints = distinct_hints(clusters);
+    let limit = if with_details {
+        hints.len()
+    } else {
+        MAX_COMMANDS
+    };
+    let omitted = hints.len().saturating_sub(limit);
+    hints.truncate(limit);
+
+    writer.next_commands(hints);
+    if omitted > 0 {
+        writer.line(&format!("  … and {omitted} more: --details"));
+    }
 }
 
 fn describe_idle(clusters: &[&ClusterProgress]) -> String {

@@ -1,7 +1,7 @@
 //! The report of `leeward diagnose` for several clusters: one row each, and the commands that
 //! recover them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -17,6 +17,8 @@ use crate::report::{Report, StyledText, next_step};
 use crate::suggestion::Hint;
 
 const HEADERS: [&str; 5] = ["SITE", "CLUSTER", "CAUSE", "STORAGE", "LAST GOOD BACKUP"];
+/// The most commands for single clusters that the output lists.
+const MAX_COMMANDS: usize = 3;
 
 /// The result of `leeward diagnose` for several clusters.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -203,6 +205,23 @@ impl DiagnosisList {
             Vec::from_iter(has_work.then(|| text::describe_remedy(report)))
         });
     }
+
+    /// Writes the next command of each failing cluster, for causes that no shared recovery fixes.
+    fn write_own_commands(&self, writer: &mut TextWriter) {
+        let of_failing = (self.reports())
+            .filter(|(_, report)| report.leading_suspect.cause != Cause::Healthy)
+            .filter_map(|(_, report)| report.next.as_ref());
+        let mut seen = BTreeSet::new();
+        let commands: Vec<&Hint> = (self.next.iter().chain(of_failing))
+            .filter(|command| seen.insert(*command))
+            .collect();
+
+        writer.next_commands(commands.iter().copied().take(MAX_COMMANDS));
+        if commands.len() > MAX_COMMANDS {
+            let count = commands.len() - MAX_COMMANDS;
+            writer.line(&format!("  … and {count} more: --details"));
+        }
+    }
 }
 
 impl Report for DiagnosisList {
@@ -242,7 +261,7 @@ impl Report for DiagnosisList {
         }
 
         if self.recoveries.is_empty() {
-            writer.next_commands(&self.next);
+            self.write_own_commands(&mut writer);
         } else {
             writer.next_commands(self.recoveries.iter().flat_map(|recovery| &recovery.next));
         }

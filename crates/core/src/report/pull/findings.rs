@@ -6,9 +6,9 @@ use super::document::Document;
 use super::inline::{code, literal, prose, sentence, whole_code};
 use super::{ClusterView, MAX_NAMED_CLUSTERS, group, name_clusters};
 use crate::model::finding::{Finding, Level};
-use crate::report::PlanReport;
-use crate::report::phrases::pluralize;
+use crate::report::phrases::{abbreviate_list, pluralize};
 use crate::report::plan::is_summarized;
+use crate::report::{FindingReport, PlanReport};
 use crate::suggestion::Hint;
 
 /// Warnings that describe the normal result of a stage, and need nothing before the merge.
@@ -31,6 +31,61 @@ const MAX_CONSEQUENCE_ITEMS: usize = 3;
 /// The most messages with the same id on the first screen or among the notes.
 const MAX_ITEMS_PER_ID: usize = 3;
 
+impl PlanReport {
+    /// Returns the warnings that the approver has to read before the merge. Each names its clusters,
+    /// and is repeated for each distinct hint.
+    pub fn warnings_for_approver(&self) -> Vec<FindingReport> {
+        let warnings = list_findings(self)
+            .filter(|(_, finding)| {
+                finding.level != Level::Note && !CONSEQUENCES.contains(&finding.id)
+            })
+            .map(|(subject, finding)| ((finding.id, &finding.message), (subject, finding)));
+
+        let mut reports = Vec::new();
+        for ((_, message), members) in group(warnings) {
+            let mut subjects: Vec<&str> = members.iter().map(|(subject, _)| *subject).collect();
+            subjects.retain(|subject| !subject.is_empty());
+            let message = match subjects.as_slice() {
+                [] => message.clone(),
+                names => format!("{message} ({})", abbreviate_list(names)),
+            };
+
+            // Flags work only with the command that made the plan.
+            let hints = members.iter().map(|(_, finding)| {
+                let hint = finding.hint.as_ref();
+                (
+                    hint.filter(|hint| !matches!(hint, Hint::Flags(_))),
+                    *finding,
+                )
+            });
+            reports.extend(
+                group(hints)
+                    .into_iter()
+                    .map(|(hint, findings)| FindingReport {
+                        message: message.clone(),
+                        hint: hint.cloned(),
+                        ..FindingReport::new(findings[0])
+                    }),
+            );
+        }
+        reports
+    }
+}
+
+/// Returns the findings that a pull request lists, each with its subject. That of the whole run is
+/// empty.
+fn list_findings(report: &PlanReport) -> impl Iterator<Item = (&str, &Finding)> {
+    let live =
+        (report.live_warnings.iter()).map(|warning| (warning.subject.as_str(), &warning.finding));
+    let of_clusters = report.clusters.iter().flat_map(|cluster| {
+        (cluster.findings.iter()).map(|finding| (cluster.cluster.as_str(), finding))
+    });
+    let of_run = report.findings.iter().map(|finding| ("", finding));
+
+    (live.chain(of_clusters).chain(of_run))
+        .filter(|(_, finding)| !is_summarized(finding) && !ABOUT_THE_RUN.contains(&finding.id))
+}
+
 /// Markdown sentences, each for a message and all clusters that have it.
 #[derive(Default)]
 pub(super) struct SortedFindings {
@@ -49,18 +104,10 @@ impl SortedFindings {
             .map(|cluster| (cluster.report.cluster.as_str(), cluster.label()))
             .collect();
 
-        let live = (report.live_warnings.iter())
-            .map(|warning| (warning.subject.as_str(), &warning.finding));
-        let of_clusters = report.clusters.iter().flat_map(|cluster| {
-            (cluster.findings.iter()).map(|finding| (cluster.cluster.as_str(), finding))
+        let findings = list_findings(report).map(|(subject, finding)| {
+            let key = (finding.level, finding.id, &finding.message);
+            (key, (subject, finding))
         });
-        let of_run = report.findings.iter().map(|finding| ("", finding));
-        let findings = (live.chain(of_clusters).chain(of_run))
-            .filter(|(_, finding)| !is_summarized(finding) && !ABOUT_THE_RUN.contains(&finding.id))
-            .map(|(subject, finding)| {
-                let key = (finding.level, finding.id, &finding.message);
-                (key, (subject, finding))
-            });
 
         let mut sorted = Self::default();
         let mut counts = BTreeMap::new();
@@ -169,7 +216,7 @@ fn describe(members: &[(&str, &Finding)], labels: &BTreeMap<&str, String>) -> St
     let is_about_all =
         subjects.len() == labels.len() && subjects.iter().all(|name| labels.contains_key(name));
 
-    let (first_subject, finding) = members[0];
+    let (_, finding) = members[0];
     let mut text = sentence(&finding.message);
     if !subjects.is_empty() && !is_about_all {
         let names: Vec<String> = subjects
@@ -180,14 +227,39 @@ fn describe(members: &[(&str, &Finding)], labels: &BTreeMap<&str, String>) -> St
         text = format!("{}: {text}", name_clusters(&names, usize::MAX));
     }
 
-    let Some(hint) = finding.hint.as_ref().and_then(describe_hint) else {
-        return text;
-    };
-    if members.iter().all(|(_, other)| other.hint == finding.hint) {
-        format!("{text} Hint: {hint}")
-    } else {
-        format!("{text} Hint for {}: {hint}", label(first_subject, labels))
+    format!("{text}{}", describe_hints(members, labels))
+}
+
+/// Returns a sentence for each distinct hint, each with a leading space. Same-named clusters need
+/// one command for each site.
+fn describe_hints(members: &[(&str, &Finding)], labels: &BTreeMap<&str, String>) -> String {
+    let by_hint = group((members.iter()).map(|(subject, finding)| (&finding.hint, *subject)));
+    let is_shared = by_hint.len() == 1;
+
+    let mut sentences = Vec::new();
+    let mut omitted = 0;
+    for (hint, subjects) in by_hint {
+        let Some(hint) = hint.as_ref().and_then(describe_hint) else {
+            continue;
+        };
+        if is_shared {
+            sentences.push(format!(" Hint: {hint}"));
+        } else if sentences.len() < MAX_NAMED_CLUSTERS {
+            let names: Vec<String> = subjects.iter().map(|name| label(name, labels)).collect();
+            sentences.push(format!(
+                " Hint for {}: {hint}",
+                name_clusters(&names, usize::MAX)
+            ));
+        } else {
+            omitted += subjects.len();
+        }
     }
+
+    if omitted > 0 {
+        let others = pluralize(omitted, "more cluster needs", "more clusters need");
+        sentences.push(format!(" ({others} a similar fix.)"));
+    }
+    sentences.concat()
 }
 
 /// Returns `None` for a command that is too long to show whole.
