@@ -14,6 +14,8 @@ use super::{git, measure, print_row, write};
 const API_VERSION: &str = "pxc.percona.com/v1";
 const CLUSTER_KIND: &str = "PerconaXtraDBCluster";
 const BACKUP_KIND: &str = "PerconaXtraDBClusterBackup";
+/// Shortly after the fixed date of the merge, so that its rollout is not overdue.
+const CLOCK: &str = "LEEWARD_NOW=2026-11-22T09:30:00Z";
 const BACKUPS_PER_CLUSTER: usize = 7;
 
 pub(super) fn bench_advance(program: &str) {
@@ -35,14 +37,21 @@ pub(super) fn bench_advance(program: &str) {
         let name = format!("kubectl kustomize, one of {clusters}");
         print_row(&name, baseline, baseline);
 
-        let args = ["advance", "--dry-run", "--kubeconfig", "../kubeconfig"];
+        let args = [
+            CLOCK,
+            program,
+            "advance",
+            "--dry-run",
+            "--kubeconfig",
+            "../kubeconfig",
+        ];
         let name = format!("leeward idle, {clusters} clusters");
-        print_row(&name, measure(&repo, program, &args, runs), baseline);
+        print_row(&name, measure(&repo, "env", &args, runs), baseline);
 
         merge_failover(&repo, program);
         git::run(&repo, &["push", "-q", "origin", "HEAD"]);
         let name = format!("leeward rollout, {clusters} clusters");
-        print_row(&name, measure(&repo, program, &args, runs), baseline);
+        print_row(&name, measure(&repo, "env", &args, runs), baseline);
     }
 }
 
