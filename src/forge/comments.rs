@@ -71,6 +71,30 @@ impl Forge {
             .with_context(|| format!("failed to update the comments on pull request {pull_number}"))
     }
 
+    /// Deletes leeward's comments with `name`, which is from [`comment_name`].
+    pub fn delete_comments(&self, pull_number: u64, name: &str) -> anyhow::Result<()> {
+        let delete = || {
+            for comment in self.list_comments(pull_number)? {
+                if part_id(&comment.body, name).is_some()
+                    && self.token_user()?.is_author(&comment.author)
+                {
+                    let operation = CommentOperation::Delete(comment.id);
+                    self.apply_operation(pull_number, &operation, &mut CommentCounts::default())?;
+                }
+            }
+            Ok(())
+        };
+        (delete().map_err(|error| self.to_failure(error)))
+            .with_context(|| format!("failed to delete a comment on pull request {pull_number}"))
+    }
+
+    fn list_comments(&self, pull_number: u64) -> Result<Vec<Comment>, ApiError> {
+        let items = (self.client).list(&self.api().comments_path(pull_number), &[])?;
+        (items.iter())
+            .filter_map(|item| parse_comment(item).transpose())
+            .collect()
+    }
+
     fn reconcile_comments(
         &self,
         pull_number: u64,
@@ -80,13 +104,7 @@ impl Forge {
         let mut counts = CommentCounts::default();
         let mut unconfirmed_creation = None;
         for _ in 0..MAX_PASSES {
-            let items = self
-                .client
-                .list(&self.api().comments_path(pull_number), &[])?;
-            let comments: Vec<Comment> = items
-                .iter()
-                .filter_map(|item| parse_comment(item).transpose())
-                .collect::<Result<_, _>>()?;
+            let comments = self.list_comments(pull_number)?;
             let operations = plan_operations(&comments, self.token_user()?, kind, parts);
 
             // The new listing settles what the previous pass left in doubt.

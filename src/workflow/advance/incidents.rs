@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 
 use super::diagnosis::Diagnoser;
-use super::original_storage::OriginalStorages;
+use super::original_storage::{OriginalStorages, suggest_staying};
 use super::snapshot::{LiveCluster, NotRead, Snapshot};
 use super::task::{NextStage, Step, Task, await_approval, complete_hint, report_error};
 use super::verification::{self, Verdicts, Verification};
@@ -52,6 +52,7 @@ pub(super) fn list_tasks<'a>(
         }
     }
 
+    suggest_staying(snapshot, &mut tasks);
     tasks
 }
 

@@ -5,12 +5,14 @@
 //! 1. fetches, and reads Git, the forge and the sites (`snapshot`);
 //! 2. finds the next step of each open incident (`incidents`, `original_storage`);
 //! 3. diagnoses the clusters that show a failure, and opens incidents (`diagnosis`, `rescue`);
-//! 4. starts test backups (`verification`) and opens pull requests (`proposals`).
+//! 4. starts test backups (`verification`), opens pull requests (`proposals`), and warns on those
+//!    that must not be merged now (`holds`).
 //!
 //! An error that concerns one cluster becomes its entry in the report, and does not stop the others.
 
 mod declined;
 mod diagnosis;
+mod holds;
 mod incidents;
 mod original_storage;
 mod proposal_spec;
@@ -91,6 +93,7 @@ fn run_once(request: &AdvanceRequest, now: Timestamp) -> anyhow::Result<AdvanceR
     rescue::rescue_failing_clusters(&snapshot, &mut diagnoser, &mut tasks, &mut log);
     verification::start_test_backups(&snapshot, &mut tasks, &mut log);
     proposals::propose_all(&snapshot, &mut tasks, &mut log);
+    holds::update_comments(&snapshot, &tasks, &mut log);
 
     let clusters: Vec<_> = (tasks.into_iter())
         .map(|task| task.into_report(&snapshot))

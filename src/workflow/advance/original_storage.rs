@@ -7,13 +7,13 @@ use jiff::SignedDuration;
 use super::diagnosis::Diagnoser;
 use super::incidents::ClusterIncident;
 use super::snapshot::Snapshot;
-use super::task::{NextStage, Step, report_error, report_failure};
+use super::task::{NextStage, Step, Task, report_error, report_failure};
 use super::verification::Verification;
 use crate::advance::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage, Progress, Reason};
 use crate::diagnose::{Cause, ProbeSummary};
 use crate::failure::external;
 use crate::kubernetes::KubeClient;
-use crate::model::incident::{Action, Stage};
+use crate::model::incident::{Action, Incident, Stage};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
 use crate::model::observed::{BackupObject, STORAGE_FAILED_ANNOTATION};
 use crate::report::PullRequestStatus;
@@ -62,20 +62,15 @@ impl<'a, 'd> OriginalStorages<'a, 'd> {
         match self.probe_and_record(subject, &original) {
             ProbeResult::Unknown(progress) => Step::Report(progress),
             ProbeResult::Fails(cause) => {
-                // A buffer cannot become permanent.
-                let may_stay = subject.open.incident.action == Action::Failover;
-                let stay =
-                    may_stay.then(|| self.snapshot.propose_command(subject.id(), Stage::Cleanup));
-                let alternative = match &stay {
-                    Some(_) => format!(
-                        ", or a decision to stay on {}",
-                        subject.open.incident.destination.target
-                    ),
-                    None => String::new(),
+                let incident = &subject.open.incident;
+                let alternative = if may_stay_on_target(incident) {
+                    format!(", or a decision to stay on {}", incident.destination.target)
+                } else {
+                    String::new()
                 };
                 let progress = Progress::new(Reason::OriginalStorage, summary)
                     .waiting_for(format!("{name} to work again ({cause}){alternative}"));
-                Step::Report(progress.hints(stay))
+                Step::Report(progress)
             }
             ProbeResult::Works => match original.decide(self.snapshot.now) {
                 FailbackStep::TakeTestBackup => Step::TakeTestBackup(Some(name.to_owned())),
@@ -117,11 +112,9 @@ impl<'a, 'd> OriginalStorages<'a, 'd> {
             },
         };
 
-        let withdraw = (self.snapshot.command(Subcommand::Withdraw))
-            .operand(&first.id)
-            .flag("--stage", Stage::Failback.as_str());
         let message = format!("{problem}: do not merge {} now", pull.url);
-        Some(Progress::new(Reason::StorageFailedAgain, message).hint(withdraw))
+        let hint = format!("repair {name}, and leave the pull request open");
+        Some(Progress::new(Reason::StorageFailedAgain, message).hint(hint))
     }
 
     fn test_backup_command(
@@ -216,6 +209,42 @@ impl<'a, 'd> OriginalStorages<'a, 'd> {
             self.silent_servers.insert(server, cause.clone());
         }
         ProbeResult::Fails(cause)
+    }
+}
+
+/// A buffer cannot become permanent.
+fn may_stay_on_target(incident: &Incident) -> bool {
+    incident.action == Action::Failover
+}
+
+/// Adds the command that makes a failover permanent. It selects only the clusters that wait for the
+/// original storage, and the first of them gets it.
+pub(super) fn suggest_staying(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>]) {
+    let mut by_incident: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+    for (index, task) in tasks.iter().enumerate() {
+        if let Some(open) = (task.incident).filter(|open| may_stay_on_target(&open.incident)) {
+            by_incident
+                .entry(&open.incident.id)
+                .or_default()
+                .push(index);
+        }
+    }
+
+    for (id, mut members) in by_incident {
+        let total = members.len();
+        members.retain(|&index| tasks[index].reason() == Some(Reason::OriginalStorage));
+        let mut command = snapshot.propose_command(id, Stage::Cleanup);
+        if members.len() < total {
+            for &index in &members {
+                command = command.flag("--cluster", &tasks[index].cluster.id);
+            }
+        }
+
+        if let Some(&first) = members.first()
+            && let Step::Report(progress) = &mut tasks[first].step
+        {
+            progress.hints.push(command.into());
+        }
     }
 }
 

@@ -42,14 +42,38 @@ fn warns_if_the_storage_fails_during_the_review() {
     world.pass_minutes(60);
     world.advance().assert_reasons(["approval"; 2]);
 
+    let comments = |world: &World| -> Vec<String> {
+        let stored = world.hosted.forge.state().comments.into_iter();
+        stored.map(|comment| comment.body).collect()
+    };
+
     world.old.set_down(true);
-    let report = world.advance();
+    let report = world.advance_with(&["--dry-run"]);
     report.assert_reasons(["storage-failed-again"; 2]);
+    assert!(comments(&world).is_empty());
+
+    world.advance().assert_reasons(["storage-failed-again"; 2]);
+    let warnings = comments(&world);
+    assert_eq!(warnings.len(), 2, "one for each site: {warnings:?}");
+    for (warning, cluster) in warnings.iter().zip(["`eu shop/db`", "`us shop/db`"]) {
+        assert!(
+            warning.contains("Do not merge") && warning.contains(cluster),
+            "{warning}"
+        );
+    }
+
     world.old.set_down(false);
     world.advance().assert_reasons(["storage-failed-again"; 2]);
+    assert_eq!(comments(&world), warnings);
 
-    world.follow(&report.hints()[0]).success();
-    assert!(world.open_pulls().is_empty());
+    // A site that is not read keeps its warning.
+    world.pass_minutes(61);
+    let report = world.advance_with(&["--context", "eu"]);
+    report.assert_reasons(["approval", "other-site"]);
+    assert_eq!(comments(&world), warnings[1..]);
+
+    world.advance().assert_reasons(["approval"; 2]);
+    assert!(comments(&world).is_empty());
 }
 
 #[test_with::executable(kustomize || kubectl)]
@@ -78,4 +102,21 @@ fn the_hint_to_stay_on_the_target_ends_the_incident() {
     world.merge_and_apply();
     world.advance().assert_reasons(["no-failure"; 2]);
     assert_eq!(world.sites[0].scheduled_storage(), "new");
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn the_hint_to_stay_leaves_out_a_site_that_was_not_read() {
+    let mut world = World::failed_over();
+    world.sites[1].api.deny("get", "perconaxtradbclusters");
+    let report = world.advance();
+    report.assert_reasons(["original-storage", "request-failed"]);
+
+    world.follow(&report.hints()[0]).success();
+    world.merge_and_apply();
+    let files = world.person.git(&["ls-files", "*/incident.yaml"]);
+    assert!(
+        files.starts_with("us/") && files.lines().count() == 1,
+        "{files}"
+    );
 }

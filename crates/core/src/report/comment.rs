@@ -41,7 +41,8 @@ impl Comment {
         (1..)
             .zip(&parts)
             .map(|(number, part)| {
-                format!("<!-- leeward:{name} part={number} of={total} -->\n## {heading}\n\n{part}")
+                let marker = part_marker(name, number, total);
+                format!("{marker}\n## {heading}\n\n{part}")
             })
             .collect()
     }
@@ -55,4 +56,9 @@ fn format_subject(subject: &str) -> String {
         text.push('…');
     }
     text
+}
+
+/// Returns the hidden first line by which leeward recognizes a comment of its own.
+pub(super) fn part_marker(name: &str, number: usize, total: usize) -> String {
+    format!("<!-- leeward:{name} part={number} of={total} -->")
 }

@@ -53,7 +53,7 @@ pub use plan::{
     PlanReport, ProposalReport, PullRequestResult, RefusalReport, changed_lines, unified_diff,
 };
 pub use preview::{PreviewReport, PreviewSummary};
-pub use pull::{FollowUp, PullRequestBody};
+pub use pull::{FollowUp, PullRequestBody, hold_comment};
 pub use revision::NamedCommit;
 pub use status::{
     Advice, IncidentGitState, IncidentStatus, LiveBackup, LiveStatus, ProposalStatus,

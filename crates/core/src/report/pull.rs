@@ -9,10 +9,12 @@ mod diff;
 mod document;
 mod findings;
 mod follow_up;
+mod hold;
 mod inline;
 mod reason;
 
 pub use follow_up::FollowUp;
+pub use hold::hold_comment;
 
 use std::collections::BTreeMap;
 
