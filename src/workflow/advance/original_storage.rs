@@ -113,7 +113,7 @@ impl<'a, 'd> OriginalStorages<'a, 'd> {
         };
 
         let message = format!("{problem}: do not merge {} now", pull.url);
-        let hint = format!("repair {name}, and leave the pull request open");
+        let hint = "leave the pull request open: a later run withdraws this warning";
         Some(Progress::new(Reason::StorageFailedAgain, message).hint(hint))
     }
 

@@ -184,6 +184,7 @@ impl<'a> Snapshot<'a> {
             binlog_expiry: None,
         };
         let status = read_status(&request, self.now)?;
+        let has_unreadable_roots = self.is_incomplete;
 
         // Without access to a cluster, only the forge can cause an external failure.
         match status.failure {
@@ -197,7 +198,10 @@ impl<'a> Snapshot<'a> {
             Some(_) | None => {}
         }
 
-        log.findings.extend(status.report.findings);
+        // `read` has reported the roots that do not build, with their hints.
+        let mut findings = status.report.findings;
+        findings.retain(|finding| !(has_unreadable_roots && finding.id == "root-unbuildable"));
+        log.findings.extend(findings);
         for incident in status.open_incidents {
             let of_cluster = self.incidents.entry(incident.cluster.clone()).or_default();
             of_cluster.push(incident);
