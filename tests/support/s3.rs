@@ -30,7 +30,8 @@ pub(crate) const ADMIN_VARIABLES: [(&str, &str); 2] = [
 
 /// The server's clock. It matches the fixed time at which the tests run leeward.
 const DATE: &str = "Sun, 22 Nov 2026 10:00:00 GMT";
-const EMPTY_LIST: &str = "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>";
+pub(crate) const EMPTY_LIST: &str =
+    "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>";
 
 type ResponseRule = Box<dyn FnMut(&Request) -> Option<Response> + Send>;
 

@@ -1,6 +1,7 @@
 //! When `advance` brings the backups back to the original storage.
 
-use super::world::World;
+use super::world::{LOST_BUCKET, World};
+use crate::support::two_sites::MANIFEST;
 
 /// Returns a world in which `old` is back, and has just taken its test backups.
 fn after_test_at_home() -> World {
@@ -118,5 +119,40 @@ fn the_hint_to_stay_leaves_out_a_site_that_was_not_read() {
     assert!(
         files.starts_with("us/") && files.lines().count() == 1,
         "{files}"
+    );
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_lost_bucket_holds_back_only_its_own_cluster() {
+    // `eu` has a second cluster on the same server, which sorts before `db`.
+    let mut world = World::healthy_with(|repo| {
+        let manifest = (repo.read(MANIFEST))
+            .replace("name: db", "name: archive")
+            .replace("bucket: pxc/", &format!("bucket: {LOST_BUCKET}/"))
+            .replace("enabled: true", "enabled: false");
+        repo.write("eu/archive.yaml", &manifest);
+        repo.replace(
+            "eu/kustomization.yaml",
+            "resources:\n",
+            "resources:\n  - archive.yaml\n",
+        );
+        repo.replace(
+            "leeward.yaml",
+            "clusters:\n",
+            "clusters:\n  'eu:shop/archive': {context: eu}\n",
+        );
+    });
+    world.start_outage();
+    world.fail_over();
+    assert_eq!(world.advance().reasons(), ["original-storage"; 3]);
+
+    world.old.set_down(false);
+    let report = world.advance_with(&["--read-secrets"]);
+    assert_eq!(
+        report.reasons(),
+        ["original-storage", "backup", "backup"],
+        "{:#}",
+        report.0
     );
 }

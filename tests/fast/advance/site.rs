@@ -8,9 +8,10 @@ use crate::support::live_cluster::{backup_pod, failed_container};
 use crate::support::merged_incident::{collector_deployment, collector_pod, running_since};
 use crate::support::two_sites::succeeded_backup;
 
+const CLUSTERS: &str = "perconaxtradbclusters";
 const BACKUPS: &str = "perconaxtradbclusterbackups";
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
-const COLLECTOR: &str = "/apis/apps/v1/namespaces/shop/deployments/db-pitr";
+const DEPLOYMENTS: &str = "/apis/apps/v1/namespaces/shop/deployments";
 
 pub(super) struct Site {
     pub(super) name: &'static str,
@@ -24,12 +25,19 @@ impl Site {
             "apiVersion": "v1",
             "kind": "Secret",
             "metadata": {"name": "keys", "namespace": "shop"},
+            "data": {"AWS_ACCESS_KEY_ID": "c2VzYW1l", "AWS_SECRET_ACCESS_KEY": "c2VzYW1l"},
         }));
         Self { name, api }
     }
 
+    /// Returns the cluster `db`, which every site has.
     pub(super) fn cluster(&self) -> Value {
-        self.api.objects("perconaxtradbclusters").remove(0)
+        self.cluster_named("db")
+    }
+
+    fn cluster_named(&self, name: &str) -> Value {
+        let mut clusters = self.api.objects(CLUSTERS).into_iter();
+        (clusters.find(|cluster| cluster["metadata"]["name"] == name)).unwrap()
     }
 
     pub(super) fn backup_spec(&self) -> Value {
@@ -52,7 +60,7 @@ impl Site {
         backups
     }
 
-    /// Stores the cluster as ready, and starts or removes its binlog collector.
+    /// Stores the cluster as ready, and starts or removes its binlog collector. Only `db` may have one.
     pub(super) fn apply(&self, mut cluster: Value) {
         cluster["metadata"]["annotations"][LAST_APPLIED] = cluster.to_string().into();
         cluster["metadata"]["generation"] = 1.into();
@@ -64,7 +72,10 @@ impl Site {
             Some(storage) if spec["pitr"]["enabled"] == true => {
                 self.start_collector(&spec["storages"][storage]["s3"]);
             }
-            _ => self.api.remove(COLLECTOR),
+            _ => {
+                let name = cluster["metadata"]["name"].as_str().unwrap();
+                self.api.remove(&format!("{DEPLOYMENTS}/{name}-pitr"));
+            }
         }
         self.api.put(cluster);
     }
@@ -82,14 +93,18 @@ impl Site {
             .set_pod_log("db-pitr-1", "initializing collector\n");
     }
 
-    /// Creates the Backup of a schedule, without running it.
+    /// Creates the Backup of each cluster's schedule, without running it.
     pub(super) fn schedule_backup(&self, now: Timestamp) {
-        self.api.put(json!({
-            "apiVersion": "pxc.percona.com/v1",
-            "kind": "PerconaXtraDBClusterBackup",
-            "metadata": {"name": format!("cron-{}", now.as_second()), "namespace": "shop"},
-            "spec": {"pxcCluster": "db", "storageName": self.scheduled_storage()},
-        }));
+        for cluster in self.api.objects(CLUSTERS) {
+            let name = cluster["metadata"]["name"].as_str().unwrap();
+            let storage = &cluster["spec"]["backup"]["schedule"][0]["storageName"];
+            self.api.put(json!({
+                "apiVersion": "pxc.percona.com/v1",
+                "kind": "PerconaXtraDBClusterBackup",
+                "metadata": {"name": format!("cron-{name}-{}", now.as_second()), "namespace": "shop"},
+                "spec": {"pxcCluster": name, "storageName": storage},
+            }));
+        }
     }
 
     /// Lets each new Backup run, without ending it.
@@ -108,7 +123,6 @@ impl Site {
         now: Timestamp,
         find_error: impl Fn(&Value) -> Option<String>,
     ) {
-        let cluster = self.cluster();
         for mut backup in self.backups() {
             if matches!(
                 backup["status"]["state"].as_str(),
@@ -116,6 +130,7 @@ impl Site {
             ) {
                 continue;
             }
+            let cluster = self.cluster_named(backup["spec"]["pxcCluster"].as_str().unwrap());
             let name = backup["metadata"]["name"].as_str().unwrap().to_owned();
             let storage = backup["spec"]["storageName"].as_str().unwrap().to_owned();
             let s3 = &cluster["spec"]["backup"]["storages"][&storage]["s3"];
@@ -129,7 +144,7 @@ impl Site {
             match find_error(s3) {
                 Some(log) => {
                     backup["status"]["state"] = "Failed".into();
-                    self.add_failed_pod(&name, now, &log);
+                    self.add_failed_pod(&cluster, &name, now, &log);
                 }
                 None => backup["status"]["completed"] = now.to_string().into(),
             }
@@ -137,12 +152,12 @@ impl Site {
         }
     }
 
-    fn add_failed_pod(&self, backup: &str, now: Timestamp, log: &str) {
+    fn add_failed_pod(&self, cluster: &Value, backup: &str, now: Timestamp, log: &str) {
         let name = format!("xb-{backup}");
         let time = now.to_string();
         let mut pod = backup_pod(&name, backup, &time, "Failed", &failed_container(&time));
         pod["metadata"]["namespace"] = "shop".into();
-        pod["metadata"]["labels"]["percona.com/cluster"] = "db".into();
+        pod["metadata"]["labels"]["percona.com/cluster"] = cluster["metadata"]["name"].clone();
 
         self.api.put(pod);
         self.api.set_pod_log(&name, log);

@@ -14,10 +14,15 @@ use crate::forge::fake::state::StoredPull;
 use crate::forge::hosted_repo::{HostedRepo, run_without_leak};
 use crate::support::http::{Response, Server};
 use crate::support::repo::{LONG_AGO, NOW, Run, TestRepo, kustomize_build};
+use crate::support::s3::{EMPTY_LIST, is_signed, minio_header_error};
 use crate::support::suggestions::parse_leeward_args;
 use crate::support::two_sites::{CONTEXTS, SITES, files, merge_kubeconfigs};
 
-/// An S3 server that denies anonymous requests, as MinIO does, unless it is down.
+/// A bucket that a probe with keys does not find.
+pub(super) const LOST_BUCKET: &str = "lost";
+
+/// An S3 server that denies anonymous requests, as MinIO does, unless it is down. A probe with keys
+/// passes only for the bucket `pxc`.
 pub(super) struct Storage {
     server: Server,
     is_down: Arc<AtomicBool>,
@@ -32,6 +37,17 @@ impl Storage {
                 Response::Disconnect
             } else if request.path.starts_with("/minio/health/") {
                 Response::new(200, "")
+            } else if request.path.starts_with(&format!("/{LOST_BUCKET}")) && is_signed(request) {
+                minio_header_error(404, "NoSuchBucket")
+            } else if request.path.starts_with("/pxc") && is_signed(request) {
+                Response::new(
+                    200,
+                    if request.method == "HEAD" {
+                        ""
+                    } else {
+                        EMPTY_LIST
+                    },
+                )
             } else {
                 let body = "<Error><Code>AccessDenied</Code></Error>";
                 let body = if request.method == "HEAD" { "" } else { body };
@@ -115,13 +131,18 @@ impl World {
     /// Starts a world in which backups and binlogs go to `new`, and `old` is still down.
     pub(super) fn failed_over() -> Self {
         let mut world = Self::in_outage();
-        world.advance();
-        world.merge_and_apply();
-        world.advance();
-        world.run_backups();
-        world.advance();
-        world.merge_and_apply();
+        world.fail_over();
         world
+    }
+
+    /// Takes an outage through the stages protect and resume.
+    pub(super) fn fail_over(&mut self) {
+        self.advance();
+        self.merge_and_apply();
+        self.advance();
+        self.run_backups();
+        self.advance();
+        self.merge_and_apply();
     }
 
     pub(super) fn start_outage(&mut self) {
@@ -328,7 +349,9 @@ impl World {
     pub(super) fn apply(&self) {
         for site in &self.sites {
             let built = kustomize_build(&self.person.path().join(site.name));
-            site.apply(serde_yaml::from_str(&built).unwrap());
+            for document in built.split("\n---\n") {
+                site.apply(serde_yaml::from_str(document).unwrap());
+            }
         }
     }
 
