@@ -1,7 +1,7 @@
 //! Diagnoses the clusters that show a failure, and proposes the first stage of an incident where the
 //! diagnosis justifies it. Clusters with the same failure share one pull request.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::RunLog;
 use super::declined::{EarlierRescue, OutageHistory};
@@ -9,11 +9,12 @@ use super::diagnosis::{ClusterFailure, Diagnoser};
 use super::proposal_spec::ProposalSpec;
 use super::proposals::{self, finish_all};
 use super::snapshot::Snapshot;
-use super::task::{Step, Task, report_error};
+use super::task::{Step, Task, await_approval, report_error};
 use crate::advance::{AdvanceState, Progress, Reason, Rescue, has_symptoms};
 use crate::lifecycle::Rollout;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Action, Stage};
+use crate::report::PullRequestStatus;
 
 /// One pull request to open or extend.
 struct RescueGroup<'a> {
@@ -33,9 +34,31 @@ pub(super) fn rescue_failing_clusters<'a>(
     tasks: &mut [Task<'a>],
     log: &mut RunLog,
 ) {
+    pause_earlier_incidents(snapshot, tasks);
     for group in find_groups(snapshot, diagnoser, tasks) {
         log.steps.push(group.failure.to_step());
         group.propose(tasks, log);
+    }
+}
+
+/// Stops the earlier incidents of each cluster whose rescue awaits its merge. Their test backups and
+/// later stages would use the storage that has failed.
+fn pause_earlier_incidents(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>]) {
+    let rescues: BTreeMap<&ClusterId, PullRequestStatus> = (tasks.iter())
+        .filter(|task| proposed_action(task).is_some_and(Action::is_outage))
+        .filter_map(|task| Some((&task.cluster.id, task.pull_request.clone()?)))
+        .collect();
+
+    for task in tasks.iter_mut().filter(|task| task.reason().is_none()) {
+        // People also leave a buffer that works, and until then it needs a backup.
+        let is_on_buffer = (task.incident).is_some_and(|open| {
+            open.incident.action == Action::Buffer && open.incident.writes_to_target()
+        });
+        if let Some(pull) = rescues.get(&task.cluster.id)
+            && (!is_on_buffer || shows_failure(snapshot, task))
+        {
+            task.step = Step::Report(await_approval("", pull));
+        }
     }
 }
 

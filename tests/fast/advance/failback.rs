@@ -156,3 +156,18 @@ fn a_lost_bucket_holds_back_only_its_own_cluster() {
         report.0
     );
 }
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn an_outage_after_the_failback_causes_no_test_backup_there() {
+    let mut world = after_test_at_home();
+    world.pass_minutes(60);
+    world.advance();
+    world.merge_and_apply();
+    world.start_outage();
+    world.advance().assert_reasons(["approval"; 2]);
+
+    let contents = world.contents();
+    assert_eq!(world.advance().reasons(), ["approval"; 4]);
+    assert_eq!(world.contents(), contents);
+}
