@@ -1,7 +1,7 @@
 //! Opens the pull requests that are due, with `propose`. A cluster whose plan is refused is left
 //! out, so that it does not hold up the others.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::RunLog;
 use super::declined::report_closed;
@@ -77,7 +77,8 @@ fn find_reason_to_wait(
         let pull = proposal.pull_request.as_ref()?;
         (proposal.stage == stage && pull.is_open()).then_some(pull)
     });
-    if let Some(pull) = under_review {
+    let conflicting = || find_conflicting_pull(incident, stage, tasks, members);
+    if let Some(pull) = under_review.or_else(conflicting) {
         return Some((Reason::Approval, format!("approval of {}", pull.url)));
     }
 
@@ -102,6 +103,30 @@ fn find_reason_to_wait(
         let event = "the other clusters of the incident".to_owned();
         (Reason::OtherClusters, event)
     })
+}
+
+/// Returns an open pull request of another incident that a cleanup could conflict with, because both
+/// may edit the kustomization of a root.
+fn find_conflicting_pull<'a>(
+    incident: &str,
+    stage: Stage,
+    tasks: &'a [Task<'_>],
+    members: &[usize],
+) -> Option<&'a PullRequestStatus> {
+    if stage != Stage::Cleanup {
+        return None;
+    }
+
+    let roots: BTreeSet<_> = (members.iter().map(|&index| &tasks[index].cluster.id.root)).collect();
+    (tasks.iter())
+        .filter(|task| roots.contains(&task.cluster.id.root))
+        .filter(|task| {
+            task.new_incident.is_some()
+                || task
+                    .incident
+                    .is_some_and(|open| open.incident.id != incident)
+        })
+        .find_map(|task| task.pull_request.as_ref().filter(|pull| pull.is_open()))
 }
 
 fn summary(task: &Task<'_>) -> String {

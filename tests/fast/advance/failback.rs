@@ -159,7 +159,7 @@ fn a_lost_bucket_holds_back_only_its_own_cluster() {
 
 #[test_with::executable(kustomize || kubectl)]
 #[test]
-fn an_outage_after_the_failback_causes_no_test_backup_there() {
+fn a_second_outage_before_the_cleanup_ends_with_both_incidents_closed() {
     let mut world = after_test_at_home();
     world.pass_minutes(60);
     world.advance();
@@ -169,5 +169,25 @@ fn an_outage_after_the_failback_causes_no_test_backup_there() {
 
     let contents = world.contents();
     assert_eq!(world.advance().reasons(), ["approval"; 4]);
-    assert_eq!(world.contents(), contents);
+    assert_eq!(
+        world.contents(),
+        contents,
+        "no test backup on the dead storage"
+    );
+
+    // The two cleanups edit the same files, so only one may be open at a time.
+    world.old.set_down(false);
+    for _ in 0..12 {
+        if !world.open_pulls().is_empty() {
+            world.merge_and_apply();
+        }
+        world.pass_minutes(61);
+        world.run_schedules();
+        let report = world.advance();
+        if report.state() == "idle" {
+            break;
+        }
+        world.run_deletions(&report);
+    }
+    assert_eq!(world.person.git(&["ls-files", "*/recovery/*"]), "");
 }
