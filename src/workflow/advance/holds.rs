@@ -8,6 +8,7 @@ use super::snapshot::Snapshot;
 use super::task::Task;
 use crate::advance::Reason;
 use crate::forge::comment_name;
+use crate::lifecycle::Rollout;
 use crate::model::finding::Finding;
 use crate::model::incident::Stage;
 use crate::report::{FindingReport, hold_comment};
@@ -24,15 +25,17 @@ pub(super) fn update_comments(snapshot: &Snapshot<'_>, tasks: &[Task<'_>], log: 
 
     // By the number of the pull request and the kubeconfig context.
     let mut by_comment: BTreeMap<(u64, String), Vec<&Task<'_>>> = BTreeMap::new();
-    for task in tasks {
+    for task in (tasks.iter()).filter(|task| task.reason() != Some(Reason::OtherSite)) {
         if let Some(number) = find_open_failback(task) {
             let context = snapshot.access(task.cluster).context.unwrap_or_default();
             by_comment.entry((number, context)).or_default().push(task);
         }
     }
 
-    for ((number, context), members) in by_comment {
-        let name = comment_name(COMMENT_KIND, &context);
+    for ((number, _), members) in by_comment {
+        // Jobs on different sites may use the same name for their context, but not for a cluster.
+        let ids: Vec<String> = (members.iter().map(|task| task.cluster.id.to_string())).collect();
+        let name = comment_name(COMMENT_KIND, &ids.join("\n"));
         let failing: Vec<String> = (members.iter())
             .filter(|task| task.reason() == Some(Reason::StorageFailedAgain))
             .map(|task| snapshot.display_name(task.cluster))
@@ -43,7 +46,7 @@ pub(super) fn update_comments(snapshot: &Snapshot<'_>, tasks: &[Task<'_>], log: 
             forge
                 .sync_comments(number, COMMENT_KIND, &[comment])
                 .map(drop)
-        } else if (members.iter()).all(|task| task.reason() == Some(Reason::Approval)) {
+        } else if members.iter().copied().all(has_passed_probe) {
             forge.delete_comments(number, &name)
         } else {
             // The storage was not probed, so an earlier warning still holds.
@@ -57,6 +60,12 @@ pub(super) fn update_comments(snapshot: &Snapshot<'_>, tasks: &[Task<'_>], log: 
             log.findings.push(FindingReport::new(&finding));
         }
     }
+}
+
+/// A cluster whose overlay was edited also awaits approval, but its storage is not probed.
+fn has_passed_probe(task: &Task<'_>) -> bool {
+    task.reason() == Some(Reason::Approval)
+        && (task.incident).is_some_and(|open| matches!(open.rollout, Rollout::Merged(_)))
 }
 
 /// Returns the number of the task's pull request, if that is an open failback.

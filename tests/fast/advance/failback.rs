@@ -191,3 +191,26 @@ fn a_second_outage_before_the_cleanup_ends_with_both_incidents_closed() {
     }
     assert_eq!(world.person.git(&["ls-files", "*/recovery/*"]), "");
 }
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn the_warning_stays_while_a_storage_is_not_probed() {
+    let mut world = after_test_at_home();
+    world.pass_minutes(60);
+    world.advance();
+    world.old.set_down(true);
+    world.advance().assert_reasons(["storage-failed-again"; 2]);
+
+    // `eu` no longer includes its overlay, and `us` cannot be read.
+    world
+        .person
+        .write("eu/kustomization.yaml", "resources:\n  - ../base\n");
+    world.person.commit("Drop the overlay");
+    world.push();
+    world.sites[1].api.deny("get", "perconaxtradbclusters");
+
+    world
+        .advance()
+        .assert_reasons(["approval", "request-failed"]);
+    assert_eq!(world.hosted.forge.state().comments.len(), 2);
+}
