@@ -59,7 +59,7 @@ fn try_read_overview(request: &StatusRequest, now: Timestamp) -> anyhow::Result<
     if !report.incidents.is_empty() {
         if has_contexts {
             let advance = SuggestedCommand::leeward(Subcommand::Advance);
-            report.next_commands = vec![request.repository.apply_to(advance).into()];
+            (report.next_commands).insert(0, request.repository.apply_to(advance).into());
         }
         if let Some(failure) = failure {
             notes.insert(0, failure.message);

@@ -255,3 +255,19 @@ fn diagnose_reads_all_sites_if_stdin_is_an_empty_pipe() {
         "{run:?}"
     );
 }
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn the_overview_suggests_the_commands_for_all_clusters() {
+    let mut world = World::in_outage();
+    let overview = world.run(&[]).success().stdout;
+    assert!(overview.contains("  leeward diagnose\n"), "{overview}");
+
+    // The commands for single steps stay, because `advance` needs a forge.
+    world.advance();
+    let overview = world.run(&[]).success().stdout;
+    assert!(
+        overview.contains("Next:\n  leeward advance\n  leeward preview "),
+        "{overview}"
+    );
+}
