@@ -168,6 +168,21 @@ impl TextWriter {
         }
     }
 
+    /// Writes the first `limit` commands as [`Self::next_commands`] does, and counts the others.
+    pub(super) fn first_commands<'a>(
+        &mut self,
+        commands: impl IntoIterator<Item = &'a Hint>,
+        limit: usize,
+    ) {
+        let mut commands = commands.into_iter();
+        self.next_commands(commands.by_ref().take(limit));
+
+        let omitted = commands.count();
+        if omitted > 0 {
+            self.line(&format!("  … and {omitted} more: --details"));
+        }
+    }
+
     /// Writes `Next:` with the commands, on the same line if there is only one and it fits.
     pub(super) fn next_commands<'a>(&mut self, commands: impl IntoIterator<Item = &'a Hint>) {
         let commands: Vec<String> = commands

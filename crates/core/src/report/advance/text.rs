@@ -53,27 +53,16 @@ pub(super) fn render(report: &AdvanceReport, with_details: bool) -> StyledText {
         if !clusters.is_empty() {
             writer.styled_line(Style::Error, heading);
             write_rows(&mut writer, &clusters, with_details);
-            write_commands(&mut writer, &clusters, with_details);
+            let limit = if with_details {
+                usize::MAX
+            } else {
+                MAX_COMMANDS
+            };
+            writer.first_commands(distinct_hints(&clusters), limit);
         }
     }
 
     writer.finish()
-}
-
-fn write_commands(writer: &mut TextWriter, clusters: &[&ClusterProgress], with_details: bool) {
-    let mut hints = distinct_hints(clusters);
-    let limit = if with_details {
-        hints.len()
-    } else {
-        MAX_COMMANDS
-    };
-    let omitted = hints.len().saturating_sub(limit);
-    hints.truncate(limit);
-
-    writer.next_commands(hints);
-    if omitted > 0 {
-        writer.line(&format!("  … and {omitted} more: --details"));
-    }
 }
 
 fn describe_idle(clusters: &[&ClusterProgress]) -> String {

@@ -212,15 +212,8 @@ impl DiagnosisList {
             .filter(|(_, report)| report.leading_suspect.cause != Cause::Healthy)
             .filter_map(|(_, report)| report.next.as_ref());
         let mut seen = BTreeSet::new();
-        let commands: Vec<&Hint> = (self.next.iter().chain(of_failing))
-            .filter(|command| seen.insert(*command))
-            .collect();
-
-        writer.next_commands(commands.iter().copied().take(MAX_COMMANDS));
-        if commands.len() > MAX_COMMANDS {
-            let count = commands.len() - MAX_COMMANDS;
-            writer.line(&format!("  … and {count} more: --details"));
-        }
+        let commands = (self.next.iter().chain(of_failing)).filter(|command| seen.insert(*command));
+        writer.first_commands(commands, MAX_COMMANDS);
     }
 }
 

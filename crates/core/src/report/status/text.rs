@@ -124,12 +124,7 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
         entry.waiting_for.as_slice()
     });
 
-    let omitted_count = report.next_commands.len().saturating_sub(MAX_COMMANDS);
-    writer.next_commands(report.next_commands.iter().take(MAX_COMMANDS));
-
-    if omitted_count > 0 {
-        writer.line(&format!("  … and {omitted_count} more: --details"));
-    }
+    writer.first_commands(&report.next_commands, MAX_COMMANDS);
 }
 
 /// Writes each distinct message once, with the commands of its first clusters.
