@@ -36,6 +36,9 @@ pub(crate) fn action_command(action: &str, inputs: &[(&str, &str)], mut bash: Co
             .strip_prefix("${{ inputs.")
             .and_then(|rest| rest.strip_suffix(" }}"));
         match input {
+            // The job's own token is the one in the environment of `bash`.
+            Some("token || github.token") if input_value("token").is_empty() => continue,
+            Some("token || github.token") => bash.env(variable, input_value("token")),
             Some(name) => bash.env(variable, input_value(name)),
             None => bash.env(variable, expression),
         };

@@ -53,7 +53,7 @@ runs:
       shell: bash
       # Every input is a variable: none becomes a part of the script.
       env:
-        GITHUB_TOKEN: ${{ inputs.token }}
+        GITHUB_TOKEN: ${{ inputs.token || github.token }}
         LEEWARD_STORAGE: ${{ inputs.storage }}
         LEEWARD_TO: ${{ inputs.to }}
         LEEWARD_CLUSTER: ${{ inputs.cluster }}
