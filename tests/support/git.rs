@@ -47,8 +47,10 @@ pub(crate) fn command(dir: &Path) -> Command {
 pub(crate) fn pin_environment(command: &mut Command) -> &mut Command {
     command.envs([
         ("LC_ALL", "C"),
-        ("GIT_CONFIG_GLOBAL", "/dev/null"),
-        ("GIT_CONFIG_SYSTEM", "/dev/null"),
+        // These paths cannot exist. With `/dev/null` itself, `git config --global` as root would
+        // replace the device with a file.
+        ("GIT_CONFIG_GLOBAL", "/dev/null/gitconfig"),
+        ("GIT_CONFIG_SYSTEM", "/dev/null/gitconfig"),
         ("GIT_AUTHOR_NAME", "Pat"),
         ("GIT_AUTHOR_EMAIL", "pat@example.org"),
         ("GIT_AUTHOR_DATE", "2026-11-22T09:00:00Z"),
