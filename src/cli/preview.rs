@@ -5,6 +5,7 @@
 
 use std::path::PathBuf;
 
+use clap::builder::BoolishValueParser;
 use clap::{Args, ValueEnum};
 
 use super::ApiServerArgs;
@@ -71,6 +72,12 @@ pub struct LiveArgs {
     /// `-` reads stdin. `kubectl get -o yaml --show-managed-fields` writes such a file.
     #[arg(long, env = "LEEWARD_LIVE", value_name = "PATH", value_delimiter = ',')]
     pub live: Vec<PathBuf>,
+
+    /// Read no cluster, and show only the difference in Git
+    ///
+    /// Use it for pull requests from forks, whose jobs get no kubeconfig.
+    #[arg(long, env = "LEEWARD_GIT_ONLY", value_parser = BoolishValueParser::new())]
+    pub git_only: bool,
 
     #[command(flatten)]
     pub api_server: ApiServerArgs,

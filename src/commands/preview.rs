@@ -71,11 +71,12 @@ fn preview_and_comment(args: &PreviewArgs, format: Format) -> StepResult {
     Ok((output, step_outputs))
 }
 
-/// Jobs that differ in `--context` or `--cluster` keep separate comments.
+/// Jobs that differ in `--context`, `--cluster` or `--git-only` keep separate comments.
 fn comment_scope(args: &PreviewArgs) -> String {
     let context = args.live.api_server.context.as_deref().unwrap_or_default();
     let clusters: BTreeSet<&str> = args.change.cluster.iter().map(String::as_str).collect();
-    format!("{context}\n{}", Vec::from_iter(clusters).join(","))
+    let mode = if args.live.git_only { "\ngit-only" } else { "" };
+    format!("{context}\n{}{mode}", Vec::from_iter(clusters).join(","))
 }
 
 fn to_request(args: &PreviewArgs) -> PreviewRequest {
@@ -92,6 +93,7 @@ fn to_request(args: &PreviewArgs) -> PreviewRequest {
         restrictor: change.load_restrictor.map(Into::into),
         build,
         live: LiveOptions {
+            is_git_only: live.git_only,
             files: live.live.clone(),
             access: live.api_server.to_kube_options(build.timeout),
             controller: live.controller,

@@ -13,6 +13,9 @@ inputs:
   cluster:
     description: Clusters, separated by commas; every root that changes where it is empty
     default: ""
+  git-only:
+    description: Whether to read no cluster and post no comment, for pull requests from forks. The job summary has the difference in Git
+    default: "false"
   token:
     description: A token that may comment on pull requests
     default: ${{ github.token }}
@@ -33,11 +36,12 @@ runs:
       shell: bash
       # Every input is a variable: none becomes a part of the script.
       env:
-        GITHUB_TOKEN: ${{ inputs.token }}
+        GITHUB_TOKEN: ${{ inputs.token || github.token }}
         LEEWARD_BASE: ${{ inputs.base }}
         LEEWARD_CONTEXT: ${{ inputs.context }}
         LEEWARD_LIVE: ${{ inputs.live }}
         LEEWARD_CLUSTER: ${{ inputs.cluster }}
+        LEEWARD_GIT_ONLY: ${{ inputs.git-only }}
         LEEWARD_COMMENT: "true"
       run: |
         [ -n "$LEEWARD_BASE" ] || LEEWARD_BASE="${GITHUB_BASE_REF:+origin/$GITHUB_BASE_REF}"
@@ -45,6 +49,11 @@ runs:
         [ -n "$LEEWARD_CONTEXT" ] || unset LEEWARD_CONTEXT
         [ -n "$LEEWARD_LIVE" ] || unset LEEWARD_LIVE
         [ -n "$LEEWARD_CLUSTER" ] || unset LEEWARD_CLUSTER
+        if [ "$LEEWARD_GIT_ONLY" = true ]; then
+          unset LEEWARD_CONTEXT LEEWARD_LIVE LEEWARD_COMMENT
+        else
+          unset LEEWARD_GIT_ONLY
+        fi
         # The token of the input and no other.
         unset GH_TOKEN GH_ENTERPRISE_TOKEN GITHUB_ENTERPRISE_TOKEN GITEA_TOKEN FORGEJO_TOKEN
         # Nothing that the answer holds is a command for the runner; what leeward has to say to it comes after.

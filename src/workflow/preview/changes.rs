@@ -13,7 +13,7 @@ use super::live_reader::Prefetch;
 use super::revision_roots::RevisionRoots;
 use super::revisions::Revisions;
 use crate::builder::Builder;
-use crate::discovery::Root;
+use crate::discovery::{Root, config_allows_outside_files};
 use crate::failure::{Failure, FailureKind, hint_of, kind_of};
 use crate::git::{Base, Repository};
 use crate::kustomize::restrict::Restrictor;
@@ -55,6 +55,11 @@ impl<'a> DiscoveredChanges<'a> {
         revisions: &'a Revisions,
         restrictor: Option<Restrictor>,
     ) -> anyhow::Result<Self> {
+        // `loadRestrictor` describes the controller, so a change that adds it also holds for the base.
+        let head_tree = repository.tree(&revisions.head.commit)?;
+        let configured = config_allows_outside_files(&head_tree)?.then_some(Restrictor::None);
+        let restrictor = restrictor.or(configured);
+
         let (base, head) = run_in_parallel(
             repository,
             |repository| RevisionRoots::discover(repository, &revisions.base, restrictor),
@@ -63,7 +68,7 @@ impl<'a> DiscoveredChanges<'a> {
         let mut base = base?;
         let mut head = head?;
         base.align_plain_roots(&head, &repository.tree(&revisions.base.commit)?)?;
-        head.align_plain_roots(&base, &repository.tree(&revisions.head.commit)?)?;
+        head.align_plain_roots(&base, &head_tree)?;
 
         let changed_files =
             repository.changed_paths(&revisions.base.commit, &revisions.head.commit)?;

@@ -11,6 +11,7 @@ mod request;
 mod reverted;
 mod revision_roots;
 mod revisions;
+mod root_contexts;
 mod sites;
 mod source;
 
@@ -64,7 +65,7 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     // only a warning, which does not block the pull request that repairs it.
     let base_tip = revisions.newer_base.as_ref().unwrap_or(&revisions.base);
     let base_tree = repository.tree(&base_tip.commit)?;
-    let reads_api_server = request.live.files.is_empty();
+    let reads_api_server = request.live.files.is_empty() && !request.live.is_git_only;
     let (config, config_warning) = if reads_api_server {
         config_or_warning(&base_tree)
     } else {
@@ -122,7 +123,10 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
                 .unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
             previewer.preview_one_site(reader, changed)?
         }
-        None => previewer.preview_configured_sites(&request.live, changed)?,
+        None => {
+            let groups = root_contexts::group_by_context(&base_tree, &fleet, changed)?;
+            previewer.preview_configured_sites(&request.live, groups)?
+        }
     };
 
     let failure = previews.failure.or(build_failure);

@@ -24,6 +24,8 @@ pub struct PreviewRequest {
 /// How the live objects are read.
 #[derive(Debug, Clone, Default)]
 pub struct LiveOptions {
+    /// Whether to read no live objects, and show only the difference in Git.
+    pub is_git_only: bool,
     /// Saved `kubectl get` output to read instead of an API server.
     pub files: Vec<PathBuf>,
     /// The API server. If this has no context, the contexts in `leeward.yaml` apply.

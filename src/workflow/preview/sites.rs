@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::LiveOptions;
 use super::live_reader::{LiveReader, Prefetch};
+use super::root_contexts::RootContext;
 use super::source::LiveSource;
 use crate::failure::{Failure, external};
 use crate::fleet::{Fleet, IdentityMismatch};
@@ -13,6 +14,7 @@ use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 use crate::preview::changed_roots::ChangedRoot;
 use crate::preview::{MergeTarget, RootPreview};
+use crate::suggestion::{Hint, placeholder};
 use crate::workflow::errors;
 use crate::workflow::sites;
 
@@ -62,22 +64,12 @@ impl<'a> SitePreviewer<'a> {
         Ok(self.previews)
     }
 
-    /// Previews each root in its kubeconfig context from `leeward.yaml`, or else in the current
-    /// one. A root without a database cluster gets the default context.
+    /// Previews each group of roots in its kubeconfig context.
     pub(super) fn preview_configured_sites(
         mut self,
         options: &LiveOptions,
-        changed: Vec<ChangedRoot>,
+        by_context: BTreeMap<RootContext<'_>, Vec<ChangedRoot>>,
     ) -> anyhow::Result<SitePreviews> {
-        let mut by_context: BTreeMap<Option<&str>, Vec<ChangedRoot>> = BTreeMap::new();
-        let config = self.fleet.config();
-        for root in changed {
-            let context = self
-                .clusters_in(&root)
-                .find_map(|id| config.own_context(id))
-                .or(config.context.as_deref());
-            by_context.entry(context).or_default().push(root);
-        }
         if by_context.is_empty() {
             self.previews.sources.push("no API server".to_owned());
         }
@@ -89,7 +81,14 @@ impl<'a> SitePreviewer<'a> {
                 .map(|root| root.built.path.to_string())
                 .collect();
             let mut options = options.clone();
-            options.access.context = context.map(str::to_owned);
+            match context {
+                RootContext::Current => {}
+                RootContext::Named(name) => options.access.context = Some(name.to_owned()),
+                RootContext::Unknown => {
+                    options.is_git_only = true;
+                    self.previews.findings.push(unknown_site_warning(&paths));
+                }
+            }
 
             match LiveReader::open(options, Prefetch::default())
                 .and_then(|reader| self.add_site(reader, roots))
@@ -122,9 +121,11 @@ impl<'a> SitePreviewer<'a> {
         reader.source.restart_timeout();
         let changed = self.keep_roots_of_site(&reader.source, changed)?;
         let (mut roots, findings) = reader.preview_roots(changed, self.merge_target.clone())?;
-        if let LiveSource::Cluster(client) = &reader.source {
-            for root in &mut roots {
-                root.context = client.context().map(str::to_owned);
+        for root in &mut roots {
+            match &reader.source {
+                LiveSource::Cluster(client) => root.context = client.context().map(str::to_owned),
+                LiveSource::Nothing => root.keep_git_changes(),
+                LiveSource::Files(_) => {}
             }
         }
 
@@ -213,4 +214,12 @@ impl<'a> SitePreviewer<'a> {
             .flatten()
             .copied()
     }
+}
+
+fn unknown_site_warning(roots: &[String]) -> Finding {
+    let message = format!(
+        "cannot tell which site deploys `{}`, so only the difference in Git is shown",
+        roots.join("`, `")
+    );
+    Finding::warn("site-unknown", message).hint(Hint::flag("--context", placeholder("NAME")))
 }

@@ -10,6 +10,7 @@ use crate::kubernetes::{DryRunRequest, KubeClient, ReadDetail, ReadRequest};
 use crate::kustomize::Gvk;
 use crate::model::live::{ErrorReason, ReadResult, RequestError, ResourceScope};
 use crate::model::object::ObjectId;
+use crate::preview::cluster_not_read;
 
 /// The OpenAPI document of each API version, or the error from reading it.
 pub(super) type SchemaDocuments = BTreeMap<String, Result<Value, RequestError>>;
@@ -17,11 +18,15 @@ pub(super) type SchemaDocuments = BTreeMap<String, Result<Value, RequestError>>;
 pub(super) enum LiveSource {
     Files(LiveFiles),
     Cluster(Box<KubeClient>),
+    /// No object is read.
+    Nothing,
 }
 
 impl LiveSource {
     pub(super) fn open(options: &LiveOptions) -> anyhow::Result<Self> {
-        if options.files.is_empty() {
+        if options.is_git_only {
+            Ok(Self::Nothing)
+        } else if options.files.is_empty() {
             Ok(Self::Cluster(Box::new(KubeClient::connect(
                 &options.access,
             )?)))
@@ -35,6 +40,7 @@ impl LiveSource {
         match self {
             Self::Files(files) => files.name.clone(),
             Self::Cluster(client) => client.describe(),
+            Self::Nothing => "not read".to_owned(),
         }
     }
 
@@ -48,7 +54,7 @@ impl LiveSource {
     /// Returns how many requests were sent, or `None` if the source is not an API server.
     pub(super) fn request_count(&self) -> Option<usize> {
         match self {
-            Self::Files(_) => None,
+            Self::Files(_) | Self::Nothing => None,
             Self::Cluster(client) => Some(client.request_count()),
         }
     }
@@ -62,6 +68,10 @@ impl LiveSource {
                 .iter()
                 .map(|id| (id.clone(), Some(scope_in_files(files, id))))
                 .collect(),
+            Self::Nothing => ids
+                .iter()
+                .map(|id| (id.clone(), Some(assumed_scope(id))))
+                .collect(),
         }
     }
 
@@ -72,7 +82,7 @@ impl LiveSource {
     ) -> BTreeMap<ObjectId, Option<ResourceScope>> {
         match self {
             Self::Cluster(client) => client.cached_scopes(ids),
-            Self::Files(_) => self.scopes(ids),
+            Self::Files(_) | Self::Nothing => self.scopes(ids),
         }
     }
 
@@ -88,6 +98,10 @@ impl LiveSource {
                 ids.iter().map(|id| (id.clone(), files.get(id))).collect(),
                 BTreeMap::new(),
             ),
+            Self::Nothing => {
+                let unread = |id: &ObjectId| (id.clone(), ReadResult::Unread(cluster_not_read()));
+                (ids.iter().map(unread).collect(), BTreeMap::new())
+            }
             Self::Cluster(client) => {
                 let to_request = |id: &ObjectId| ReadRequest {
                     id: id.clone(),
@@ -108,6 +122,7 @@ impl LiveSource {
     ) -> BTreeMap<ObjectId, Result<Value, RequestError>> {
         match self {
             Self::Cluster(client) => client.dry_run(requests),
+            Self::Nothing => BTreeMap::new(),
             Self::Files(_) => {
                 let error = RequestError::new(
                     ErrorReason::NotRequested,
@@ -125,16 +140,19 @@ impl LiveSource {
 /// An object is cluster-scoped if its kind is known to be, or if the files have it without a
 /// namespace.
 fn scope_in_files(files: &LiveFiles, id: &ObjectId) -> ResourceScope {
-    let is_cluster_scoped = Gvk::new(&id.api_version(), &id.kind).is_cluster_scoped()
-        || matches!(
-            files.get(&ObjectId {
-                namespace: None,
-                ..id.clone()
-            }),
-            ReadResult::Found(_)
-        );
+    let without_namespace = ObjectId {
+        namespace: None,
+        ..id.clone()
+    };
+    match files.get(&without_namespace) {
+        ReadResult::Found(_) => ResourceScope::Cluster,
+        ReadResult::Absent(_) | ReadResult::Unread(_) => assumed_scope(id),
+    }
+}
 
-    if is_cluster_scoped {
+/// A kind is namespaced unless it is known to be cluster-scoped.
+fn assumed_scope(id: &ObjectId) -> ResourceScope {
+    if Gvk::new(&id.api_version(), &id.kind).is_cluster_scoped() {
         ResourceScope::Cluster
     } else {
         ResourceScope::Namespaced

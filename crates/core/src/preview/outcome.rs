@@ -140,6 +140,9 @@ pub struct RootPreview {
     /// The kubeconfig context in which the live objects were read.
     #[serde(skip)]
     pub context: Option<String>,
+    /// Whether the cluster was not read, so that `objects` has only those that Git changes.
+    #[serde(rename = "git_only", skip_serializing_if = "std::ops::Not::not")]
+    pub is_git_only: bool,
     /// How its controller applies it.
     #[serde(rename = "engine")]
     pub method: ApplyMethod,

@@ -113,6 +113,7 @@ pub fn preview_among(
 
     RootPreview {
         context: None,
+        is_git_only: false,
         path: root_change.path.clone(),
         method: controller.method,
         detection_reason: controller.detection_reason.clone(),

@@ -70,7 +70,7 @@ impl Report for PreviewReport {
     const KIND: &'static str = "Preview";
 
     fn heading(&self) -> String {
-        self.build_failure_heading().unwrap_or_else(|| {
+        self.special_heading().unwrap_or_else(|| {
             let mut summary = self.summary();
             summary.unknown_count -= self.untouched_secret_count();
             summary.headline()
@@ -141,6 +141,24 @@ impl PreviewReport {
         summary.has_differences |= summary::has_warning(&self.findings);
         summary.has_failed_read |= self.is_partial;
         summary
+    }
+
+    /// Returns the heading if the numbers of predicted changes would mislead.
+    fn special_heading(&self) -> Option<String> {
+        self.build_failure_heading()
+            .or_else(|| self.git_only_heading())
+    }
+
+    fn git_only_heading(&self) -> Option<String> {
+        if self.roots.is_empty() || !self.roots.iter().all(|root| root.is_git_only) {
+            return None;
+        }
+
+        let changes = match self.roots.iter().map(|root| root.objects.len()).sum() {
+            0 => "no object".to_owned(),
+            count => pluralize(count, "object", "objects"),
+        };
+        Some(format!("Git changes {changes}; the cluster was not read"))
     }
 
     /// Returns the heading if the result of the merge cannot be built.

@@ -163,6 +163,7 @@ prop_compose! {
         RootPreview {
             path: RepoPath::parse(&format!("root-{number}")).unwrap(),
             context: Some(text.clone()),
+            is_git_only: false,
             method: ApplyMethod::Flux,
             findings: vec![Finding::note("some-note", text.clone())],
             detection_reason: text,

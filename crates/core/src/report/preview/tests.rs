@@ -69,6 +69,7 @@ fn root(path: &str, objects: Vec<ObjectPreview>) -> RootPreview {
     RootPreview {
         path: RepoPath::parse(path).unwrap(),
         context: Some("prod-a".to_owned()),
+        is_git_only: false,
         method: ApplyMethod::Flux,
         detection_reason: "kustomize.toolkit.fluxcd.io labels".to_owned(),
         owner: Some("Kustomization flux-system/pxc".to_owned()),

@@ -17,7 +17,7 @@ use crate::report::{Style, StyledText, revision};
 pub(super) fn render(report: &PreviewReport) -> StyledText {
     let mut writer = TextWriter::default();
     let heading = report
-        .build_failure_heading()
+        .special_heading()
         .unwrap_or_else(|| report.summary().headline());
     writer.sentence(&format!("{heading}; {}", describe_controllers(report)));
     write_details(&mut writer, report);

@@ -1,0 +1,30 @@
+//! Reduces the preview of a root to its difference in Git, for a run that did not read the cluster.
+
+use super::{Basis, ObjectAction, RootPreview};
+use crate::model::live::{ErrorReason, RequestError};
+
+/// Returns the result of every read in such a run.
+pub fn cluster_not_read() -> RequestError {
+    RequestError::new(ErrorReason::NotRequested, "the cluster was not read")
+}
+
+impl RootPreview {
+    /// Keeps the objects that Git changes, and marks their live effect as unknown.
+    ///
+    /// The other objects are dropped. They might have drifted, so they must not count as unchanged.
+    pub fn keep_git_changes(&mut self) {
+        self.is_git_only = true;
+        self.read_error = None;
+        // The difference in Git is the same for every controller.
+        self.findings
+            .retain(|finding| finding.id != "controller-unknown");
+        self.objects
+            .retain(|object| !object.intended_changes.is_empty());
+
+        for object in &mut self.objects {
+            object.action = ObjectAction::CannotTell;
+            object.basis = Basis::NoPrediction;
+            object.error = Some(cluster_not_read());
+        }
+    }
+}

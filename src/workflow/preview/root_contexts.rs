@@ -1,0 +1,101 @@
+//! Chooses the kubeconfig context in which each changed root (deployed folder) is previewed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::discovery::{IndexedTree, Root, Site};
+use crate::fleet::Fleet;
+use crate::git::Tree;
+use crate::model::path::RepoPath;
+use crate::preview::changed_roots::ChangedRoot;
+
+/// The source of a root's live objects.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum RootContext<'a> {
+    /// The current context of the kubeconfig.
+    Current,
+    Named(&'a str),
+    /// There are several sites, and nothing shows which one has the root.
+    Unknown,
+}
+
+/// Groups the roots by their context.
+///
+/// A root with a database cluster has the context of that cluster. Any other root has the context
+/// of the database clusters that Git deploys to the same site, or else the default context.
+///
+/// # Errors
+/// Fails if `base` cannot be read.
+pub(super) fn group_by_context<'a>(
+    base: &Tree<'_>,
+    fleet: &'a Fleet,
+    changed: Vec<ChangedRoot>,
+) -> anyhow::Result<BTreeMap<RootContext<'a>, Vec<ChangedRoot>>> {
+    let config = fleet.config();
+    let default = (config.context.as_deref()).map_or(RootContext::Current, RootContext::Named);
+
+    let mut contexts: BTreeMap<RepoPath, RootContext<'a>> = BTreeMap::new();
+    for id in fleet.clusters() {
+        let context = contexts.entry(id.root.clone()).or_insert(default);
+        if let Some(own) = config.own_context(id) {
+            *context = RootContext::Named(own);
+        }
+    }
+
+    let others: Vec<Root> = (changed.iter())
+        .filter(|change| !contexts.contains_key(&change.built.path))
+        .map(|change| change.root.clone())
+        .collect();
+    if !others.is_empty() {
+        let known: BTreeSet<RootContext<'a>> = contexts.values().copied().collect();
+        let fallback = match Vec::from_iter(known).as_slice() {
+            [_, _, ..] if default == RootContext::Current => RootContext::Unknown,
+            _ => default,
+        };
+        let inferred = infer_from_sites(base, &contexts, &others)?;
+        for root in others {
+            let context = inferred.get(&root.path).copied();
+            contexts.insert(root.path, context.unwrap_or(fallback));
+        }
+    }
+
+    let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for change in changed {
+        let context = contexts[&change.built.path];
+        groups.entry(context).or_default().push(change);
+    }
+    Ok(groups)
+}
+
+/// Returns the context of each of `roots` whose sites all have the same one.
+fn infer_from_sites<'a>(
+    base: &Tree<'_>,
+    known: &BTreeMap<RepoPath, RootContext<'a>>,
+    roots: &[Root],
+) -> anyhow::Result<BTreeMap<RepoPath, RootContext<'a>>> {
+    let files = base.walk()?;
+    let inventory = IndexedTree::read(base, &files, &base.remote_addresses()?)?.inventory(roots)?;
+
+    let mut by_site: BTreeMap<&Site, RootContext<'a>> = BTreeMap::new();
+    for (path, &context) in known {
+        for installation in inventory.installations(path) {
+            let entry = by_site.entry(&installation.site).or_insert(context);
+            if *entry != context {
+                *entry = RootContext::Unknown;
+            }
+        }
+    }
+
+    let mut inferred = BTreeMap::new();
+    for root in roots {
+        let contexts: BTreeSet<Option<&RootContext<'a>>> = (inventory.installations(&root.path))
+            .iter()
+            .map(|installation| by_site.get(&installation.site))
+            .collect();
+        if let &[Some(&context)] = Vec::from_iter(contexts).as_slice()
+            && context != RootContext::Unknown
+        {
+            inferred.insert(root.path.clone(), context);
+        }
+    }
+    Ok(inferred)
+}
