@@ -10,6 +10,7 @@ mod build;
 mod diagnose;
 mod flag_rules;
 mod help;
+mod init;
 mod key;
 mod parse;
 mod preview;
@@ -39,6 +40,7 @@ pub use advance::AdvanceArgs;
 pub use backups::BackupsArgs;
 pub use build::{BuildArgs, BuilderArgs, LoadRestrictor};
 pub use diagnose::{AccessArgs, DiagnoseArgs, EvidenceArgs, SubjectArgs};
+pub use init::{InitArgs, RbacArgs, SetupArgs};
 pub use key::KeyArgs;
 pub use preview::{ChangeArgs, DryRunArg, LiveArgs, PreviewArgs, SecretsArg};
 pub use probe::ProbeArgs;
@@ -124,6 +126,10 @@ pub enum Color {
 pub enum CliCommand {
     /// Take the next safe step of every incident, and say what it waits for
     Advance(Box<AdvanceArgs>),
+    /// Draft leeward.yaml for a repository, and write its pipeline
+    Init(Box<InitArgs>),
+    /// Print the service accounts and roles that a pipeline needs
+    Rbac(Box<RbacArgs>),
     /// Show a recovery on a small GitOps repository in a temporary folder
     Demo(DemoArgs),
     /// Print a kustomization as `kustomize build` does
@@ -172,6 +178,8 @@ impl CliCommand {
     pub fn name(&self) -> &'static str {
         match self {
             Self::Advance(_) => "advance",
+            Self::Init(_) => "init",
+            Self::Rbac(_) => "rbac",
             Self::Demo(_) => "demo",
             Self::Build(_) => "build",
             Self::Diagnose(_) => "diagnose",
@@ -194,6 +202,8 @@ impl CliCommand {
     pub fn repo_and_base(&self) -> (&Path, Option<&str>) {
         let (repo, base) = match self {
             Self::Advance(args) => (&args.repo, &args.base),
+            Self::Init(args) => (&args.setup.repo, &args.setup.base),
+            Self::Rbac(args) => (&args.setup.repo, &args.setup.base),
             Self::Build(args) => (&args.repo, &args.base),
             Self::Diagnose(args) => (&args.probe.repo, &args.probe.base),
             Self::Plan(args) => (

@@ -14,6 +14,7 @@ pub mod builder;
 pub mod cli;
 pub mod commands;
 pub mod console;
+mod download;
 pub mod forge;
 pub mod git;
 mod http_client;
@@ -25,7 +26,7 @@ pub mod workflow;
 
 pub use leeward_core::{
     advance, backups, diagnose, discovery, failure, fleet, integrity, lifecycle, model, plan,
-    preview, publish, redact, render, report, suggestion, verify,
+    preview, publish, redact, render, report, setup, suggestion, verify,
 };
 /// The built-in implementation of kustomize.
 pub use leeward_kustomize as kustomize;

@@ -25,6 +25,10 @@ fn conflicts(command: &str) -> &'static [(&'static str, &'static str)] {
             ("live", "context"),
             ("live", "kubeconfig"),
             ("live", "dry_run"),
+            ("git_only", "live"),
+            ("git_only", "context"),
+            ("git_only", "kubeconfig"),
+            ("git_only", "dry_run"),
         ],
         "diagnose" => &[("ca_file", "no_verify_tls"), ("probe", "no_probe")],
         "verify" => &[("test_backup", "backup")],
@@ -55,6 +59,11 @@ struct FlagRequirement {
 }
 
 const REQUIREMENTS: &[FlagRequirement] = &[
+    FlagRequirement {
+        commands: &["init"],
+        flags: &["release_url"],
+        needs: &["ci"],
+    },
     FlagRequirement {
         commands: &["plan"],
         flags: &["controller_context"],

@@ -16,13 +16,35 @@ struct ShortHelp {
     examples: &'static [(&'static str, &'static str)],
 }
 
-const SHORT_HELP: [ShortHelp; 13] = [
+const SHORT_HELP: [ShortHelp; 15] = [
     ShortHelp {
         command: "advance",
         flags: &["dry_run", "wait", "context", "read_secrets"],
         examples: &[
             ("leeward advance", "safe to run every five minutes"),
             ("leeward advance --dry-run", "only say what it would do"),
+        ],
+    },
+    ShortHelp {
+        command: "init",
+        flags: &["ci", "release_url", "cronjob", "context"],
+        examples: &[
+            ("leeward init", "only leeward.yaml"),
+            ("leeward init --ci github", "with the whole pipeline"),
+        ],
+    },
+    ShortHelp {
+        command: "rbac",
+        flags: &["script", "context", "account"],
+        examples: &[
+            (
+                "leeward rbac --script | sh",
+                "set up every site, and the secrets of the pipeline",
+            ),
+            (
+                "leeward rbac --context prod-a",
+                "the manifests for one site",
+            ),
         ],
     },
     ShortHelp {

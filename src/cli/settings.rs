@@ -77,11 +77,14 @@ impl Cli {
 }
 
 impl CliCommand {
-    /// Returns whether `leeward.yaml` has a default for any flag of the command.
+    /// Returns whether `leeward.yaml` has a default for any flag of the command. `init` and `rbac`
+    /// read the file themselves, because it may not be committed yet.
     pub fn uses_settings(&self) -> bool {
         !matches!(
             self,
             Self::Demo(_)
+                | Self::Init(_)
+                | Self::Rbac(_)
                 | Self::Build(_)
                 | Self::Schema { .. }
                 | Self::Completions { .. }

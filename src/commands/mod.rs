@@ -10,11 +10,13 @@ mod comment;
 mod complete;
 mod demo;
 mod diagnose;
+mod init;
 mod key;
 mod outputs;
 mod plan;
 mod preview;
 mod propose;
+mod rbac;
 mod recovery;
 mod reference;
 mod repair;
@@ -116,6 +118,7 @@ pub fn run(
         cli.command,
         CliCommand::Demo(_)
             | CliCommand::Build(_)
+            | CliCommand::Rbac(_)
             | CliCommand::Schema { .. }
             | CliCommand::Completions { .. }
             | CliCommand::Man
@@ -143,6 +146,8 @@ pub fn run(
     };
     match &cli.command {
         CliCommand::Advance(args) => advance::run(args, format, now, show_progress),
+        CliCommand::Init(args) => init::run(args, format),
+        CliCommand::Rbac(args) => rbac::run(args),
         CliCommand::Demo(args) => demo::run(args, now),
         CliCommand::Build(args) => build::run(args),
         CliCommand::Diagnose(args) => diagnose::run(args, format, now),

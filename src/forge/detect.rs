@@ -128,6 +128,11 @@ impl Project {
             .unwrap_or_default()
     }
 
+    /// Returns the URL for cloning the project over HTTP.
+    pub fn clone_url(&self) -> String {
+        format!("{}/{}.git", self.web_url, percent::encode_path(&self.path))
+    }
+
     /// Returns the URL of the page on which a user can open the pull request manually.
     pub fn compare_url(&self, base: &str, head: &str) -> String {
         let web = &self.web_url;

@@ -32,6 +32,16 @@ impl From<ForgeName> for ForgeKind {
     }
 }
 
+impl From<ForgeKind> for ForgeName {
+    fn from(kind: ForgeKind) -> Self {
+        match kind {
+            ForgeKind::GitHub => Self::GitHub,
+            ForgeKind::GitLab => Self::GitLab,
+            ForgeKind::Gitea => Self::Gitea,
+        }
+    }
+}
+
 pub(super) struct ForgeProfile {
     pub(super) name: &'static str,
     /// The hosts of the well-known public instances.
@@ -130,6 +140,20 @@ static GITEA: ForgeProfile = ForgeProfile {
 };
 
 impl ForgeKind {
+    /// Returns the value of `--forge`.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::GitHub => "github",
+            Self::GitLab => "gitlab",
+            Self::Gitea => "gitea",
+        }
+    }
+
+    /// Describes the permissions that a token needs.
+    pub fn token_permissions(self) -> &'static str {
+        self.profile().permissions
+    }
+
     /// Returns the value of `--forge` that selects this forge.
     pub fn flag_value(self) -> String {
         clap::ValueEnum::to_possible_value(&self)

@@ -36,6 +36,13 @@ impl Token {
     }
 }
 
+impl Project {
+    /// Returns a variable from which a run outside of a pipeline takes the token for this project.
+    pub fn token_variable(&self) -> &'static str {
+        token_variables(self, &ForgeEnvironment::default())[0]
+    }
+}
+
 impl fmt::Debug for Token {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Token({})", self.variable)

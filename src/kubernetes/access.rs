@@ -97,6 +97,25 @@ impl KubeOptions {
         Some(loaded.select_context(None).ok()?.name)
     }
 
+    /// Returns the contexts of the kubeconfig, the current one first. Contacts no server.
+    ///
+    /// # Errors
+    /// Fails if a kubeconfig cannot be read. Having none is no error.
+    pub fn context_names(&self) -> anyhow::Result<Vec<String>> {
+        let Ok(ConfigSource::Kubeconfig(paths)) = find_config_source(self) else {
+            return Ok(Vec::new());
+        };
+        let content = kubeconfig::read(&paths)?.content;
+
+        let mut names: Vec<String> = content
+            .contexts
+            .into_iter()
+            .map(|entry| entry.name)
+            .collect();
+        names.sort_by_key(|name| Some(name) != content.current_context.as_ref());
+        Ok(names)
+    }
+
     /// Returns whether a context or a kubeconfig is named explicitly.
     pub fn is_explicit(&self) -> bool {
         self.context.is_some() || self.kubeconfig.is_some()

@@ -27,6 +27,7 @@ pub mod recovery;
 pub(crate) mod reverted;
 pub(crate) mod roots;
 pub mod settings;
+pub(crate) mod setup;
 pub mod sites;
 pub(crate) mod status;
 pub(crate) mod verify;

@@ -23,6 +23,7 @@ mod preview;
 mod project;
 mod propose;
 mod released;
+mod setup;
 mod status;
 #[path = "../support/mod.rs"]
 mod support;

@@ -25,6 +25,7 @@ mod copy_two_sites;
 mod diagnose_cluster;
 mod direct;
 mod fidelity;
+mod generated_files;
 mod guards;
 mod harness;
 mod incident;
@@ -66,6 +67,9 @@ const FLUX: Requirement =
     Requirement::Programs(&["gitea", "source-controller", "kustomize-controller"]);
 const ARGO_CD: Requirement =
     Requirement::IsolatedPrograms(&["gitea", "argocd", "redis", "kustomize"]);
+const ACT: Requirement = Requirement::IsolatedPrograms(&["act"]);
+const LINTERS: Requirement =
+    Requirement::Programs(&["actionlint", "shellcheck", "check-jsonschema"]);
 const MINIO: Requirement = Requirement::Programs(&["minio", "mc"]);
 const VERSITYGW: Requirement = Requirement::Programs(&["versitygw", "mc"]);
 const SEAWEEDFS: Requirement = Requirement::Programs(&["weed", "mc"]);
@@ -247,6 +251,11 @@ const TESTS: &[RealTest] = &[
         advance::drives_an_outage_to_cleanup_with_argo_cd,
         [OPERATOR, ARGO_CD, MINIO, OPERATOR_FILES]
     ),
+    test!(
+        advance::pipeline::the_generated_workflow_and_cronjob_recover_from_an_outage,
+        [OPERATOR, FLUX, MINIO, OPERATOR_FILES, ACT]
+    ),
+    test!(generated_files::pass_their_linters, [LINTERS]),
     test!(
         argocd_recovery::completes_a_failover_with_argo_cd,
         [OPERATOR, ARGO_CD, MINIO]

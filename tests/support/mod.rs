@@ -22,6 +22,7 @@ pub(crate) mod object_store;
 pub(crate) mod programs;
 pub(crate) mod random;
 pub(crate) mod refusal;
+pub(crate) mod release;
 pub(crate) mod repo;
 pub(crate) mod s3;
 pub(crate) mod s3_client_output;

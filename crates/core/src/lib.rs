@@ -17,6 +17,7 @@
 //! - [`model`] has the shared types.
 //! - [`backups`] predicts how long each Backup is retained.
 //! - [`integrity`] decides whether a backup can be restored, and up to which time.
+//! - [`setup`] prepares a repository: contexts, rights and the release that a pipeline installs.
 //! - [`publish`] generates the commands that store a new S3 key in a Secret.
 //! - [`failure`] has the errors that the user can fix, and [`suggestion`] the hints for them.
 //! - [`report`] formats the results, and [`redact`] removes secrets from them.
@@ -49,6 +50,7 @@ pub mod publish;
 pub mod redact;
 pub mod render;
 pub mod report;
+pub mod setup;
 pub mod suggestion;
 pub mod verify;
 

@@ -3,7 +3,7 @@
 //! A site is a kubeconfig context: the one in `--context`, or else those in `leeward.yaml`. Sites
 //! are independent, so one that cannot be read does not stop the others.
 
-mod parallel;
+pub(crate) mod parallel;
 mod site;
 
 use std::collections::BTreeMap;

@@ -7,7 +7,7 @@ use std::thread;
 const MAX_THREADS: usize = 16;
 
 /// Returns the results in the order of `items`.
-pub(super) fn map<T: Sync, R: Send>(items: &[T], task: impl Fn(&T) -> R + Sync) -> Vec<R> {
+pub(crate) fn map<T: Sync, R: Send>(items: &[T], task: impl Fn(&T) -> R + Sync) -> Vec<R> {
     let next_index = AtomicUsize::new(0);
     let work = || {
         let mut results = Vec::new();

@@ -155,7 +155,7 @@ pub(crate) fn work_tree_config_with_target(
 
 /// Returns the name and path of the work tree's `leeward.yaml`. The path is relative if it is in
 /// the current directory.
-fn find_work_tree_config(repository: &Repository) -> Option<(&'static str, PathBuf)> {
+pub(crate) fn find_work_tree_config(repository: &Repository) -> Option<(&'static str, PathBuf)> {
     let work_tree = repository.work_tree()?;
     let name = config::CONFIG_FILE_NAMES
         .into_iter()

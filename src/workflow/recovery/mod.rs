@@ -74,6 +74,7 @@ pub use base::fleet::load_fleet;
 pub use base::incidents::is_overlay_folder;
 pub use base::misplaced_overlay::describe_misplaced;
 pub use base::root::read_clusters;
+pub(crate) use config::find_work_tree_config;
 pub use config::{
     ConfigFile, config_or_warning, config_text, read_committed_config, uncommitted_config,
 };

@@ -11,6 +11,7 @@ use crate::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
 use crate::model::cluster::ClusterId;
 use crate::model::config::Config;
 use crate::model::observed::ClusterState;
+pub(crate) use observe::cluster_request;
 pub use observe::{Observation, Observations, Unobserved, observe};
 
 /// Returns the access to a cluster's API server: its own context in `leeward.yaml`, else the one
@@ -73,7 +74,7 @@ pub fn check_identity(
 /// Reads a cluster object. Returns `None` if it is absent or unreadable, which the caller's own
 /// reads then report.
 pub fn find_live(client: &KubeClient, namespace: &str, name: &str) -> Option<ClusterState> {
-    let wanted = observe::cluster_request(namespace, name);
+    let wanted = cluster_request(namespace, name);
     let (_, reading) = client.read(&[wanted]).pop_first()?;
     reading.found().map(ClusterState::from_value)
 }

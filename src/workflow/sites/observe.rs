@@ -133,7 +133,7 @@ pub fn observe(
     Ok(observations)
 }
 
-pub(super) fn cluster_request(namespace: &str, name: &str) -> ReadRequest {
+pub(crate) fn cluster_request(namespace: &str, name: &str) -> ReadRequest {
     ReadRequest {
         id: ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, namespace, name),
         detail: ReadDetail::Whole,

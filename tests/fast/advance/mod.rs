@@ -5,6 +5,7 @@ mod failback;
 mod generated;
 mod incident;
 mod input;
+mod pipelines;
 mod rescue;
 mod site;
 mod test_backups;

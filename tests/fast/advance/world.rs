@@ -91,9 +91,14 @@ impl World {
     }
 
     pub(super) fn without_backups(edit: impl FnOnce(&TestRepo)) -> Self {
+        Self::on_forge(ForgeKind::Gitea, edit)
+    }
+
+    /// Starts a world without backups on a forge of this kind.
+    pub(super) fn on_forge(kind: ForgeKind, edit: impl FnOnce(&TestRepo)) -> Self {
         let (old, new) = (Storage::start(), Storage::start());
         let mut repo = TestRepo::empty();
-        for (path, text) in files(&format!("forge: gitea\n{CONTEXTS}")) {
+        for (path, text) in files(&format!("forge: {}\n{CONTEXTS}", kind.name())) {
             let text = (text.replace("'http://127.0.0.1:1'", &format!("'{}'", old.url())))
                 .replace("'http://127.0.0.1:2'", &format!("'{}'", new.url()));
             repo.write(&path, &text);
@@ -107,7 +112,7 @@ impl World {
         std::fs::write(&kubeconfig, merge_kubeconfigs(texts)).unwrap();
         repo.set_env("KUBECONFIG", kubeconfig.to_str().unwrap());
 
-        let hosted = HostedRepo::with_local(ForgeKind::Gitea, repo);
+        let hosted = HostedRepo::with_local(kind, repo);
         let world = Self {
             person: hosted.origin.clone_to("person", &[]),
             hosted,

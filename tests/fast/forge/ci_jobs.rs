@@ -1,4 +1,4 @@
-//! Runs the GitLab jobs from `docs/pipelines.md` and the scripts of the GitHub Actions against a
+//! Runs the GitLab job from `docs/pipelines.md` and the scripts of the GitHub Actions against a
 //! fake forge.
 //!
 //! A forge is GitHub, GitLab or Gitea. `CANARY` is its token. Most jobs run twice: the first run
@@ -41,8 +41,10 @@ fn gitlab_shell(repo: &HostedRepo, program: &str) -> Command {
     let mut shell = runner_shell(repo, program);
     let host = format!("127.0.0.1:{}", repo.forge.server.port);
     shell
+        .env("GIT_CONFIG_GLOBAL", repo.local.temp_dir().join("gitconfig"))
         .env("CI_SERVER_PROTOCOL", "http")
         .env("CI_SERVER_FQDN", &host)
+        .env("CI_PROJECT_DIR", repo.local.path())
         .env("CI_PROJECT_PATH", "g/s/r");
     shell
         .env("CI_SERVER_URL", format!("http://{host}"))
@@ -121,35 +123,6 @@ fn the_gitlab_propose_job_passes_its_results_to_later_jobs() {
     repo.assert_no_file_contains_token();
 }
 
-#[test]
-fn the_gitlab_preview_job_maintains_one_comment() {
-    let repo = HostedRepo::new(ForgeKind::GitLab);
-    repo.propose(&[]).success();
-    let number = repo.forge.only_pull().number.to_string();
-    repo.local.git(&["switch", "-q", "--detach", BRANCH]);
-    for operation in ["created", "none"] {
-        let mut shell = gitlab_shell(&repo, "sh");
-        shell
-            .args(["-ec", &gitlab_job_script("preview")])
-            .env("CI_MERGE_REQUEST_IID", &number)
-            .env("LEEWARD_LIVE", LIVE_OBJECTS_FILE);
-        shell.env("CI_MERGE_REQUEST_PROJECT_PATH", "g/s/r");
-
-        let run = run_without_leak(shell.env("CI_MERGE_REQUEST_TARGET_BRANCH_NAME", "main"));
-
-        // The job succeeds even though the preview has differences.
-        assert_eq!(run.code, 0, "{}", run.stderr);
-        assert!(
-            run.stderr.contains(&format!(
-                "note: comments of pull request {number}: {operation}\n"
-            )),
-            "{run:?}"
-        );
-    }
-
-    assert_eq!(repo.forge.state().comments.len(), 1);
-}
-
 /// Runs the `propose` action. Returns the run and the content of its `GITHUB_OUTPUT` file.
 fn run_propose_action(
     repo: &HostedRepo,
@@ -172,7 +145,7 @@ fn run_propose_action(
 
     let run = run_without_leak(&mut action_command(
         "propose",
-        &[&common_inputs, inputs].concat(),
+        &[inputs, &common_inputs].concat(),
         bash,
     ));
     (run, std::fs::read_to_string(outputs).unwrap())
@@ -325,12 +298,30 @@ fn the_action_uses_a_configured_git_identity() {
 }
 
 #[test]
-fn the_documented_workflow_has_a_concurrency_group_for_each_storage() {
-    let workflow =
-        find_documented_yaml(|workflow| workflow["on"]["repository_dispatch"].is_object());
-    let group = workflow["concurrency"].as_str().unwrap();
-    assert!(
-        group.contains("${{ github.event.client_payload.storage }}"),
-        "{group}"
-    );
+fn an_empty_token_input_falls_back_to_the_token_of_the_job() {
+    let repo = HostedRepo::new(ForgeKind::GitHub);
+    let mut bash = runner_shell(&repo, "bash");
+    bash.env("GITHUB_TOKEN", CANARY);
+
+    let (run, _outputs) = run_propose_action(&repo, &[("token", "")], bash);
+
+    run.success();
+    assert_eq!(repo.forge.only_pull().head, BRANCH);
+}
+
+#[test]
+fn the_preview_action_needs_no_cluster_and_no_token_for_a_fork() {
+    let repo = HostedRepo::new(ForgeKind::GitHub);
+    repo.propose(&[]).success();
+    repo.local.git(&["switch", "-q", "--detach", BRANCH]);
+    let inputs = [("git-only", "true"), ("context", "prod-a"), ("token", "")];
+
+    let run = run_without_leak(&mut action_command(
+        "preview",
+        &inputs,
+        runner_shell(&repo, "bash"),
+    ));
+
+    assert!(run.success().stdout.contains("the cluster was not read"));
+    assert!(repo.forge.state().comments.is_empty());
 }

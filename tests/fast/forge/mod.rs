@@ -8,7 +8,7 @@ mod comments;
 mod description;
 mod errors;
 pub(crate) mod fake;
-mod fixture;
+pub(crate) mod fixture;
 mod follow_up;
 mod gitea;
 mod github;

@@ -195,30 +195,53 @@ fn render_example(example: &Example) -> BTreeMap<PathBuf, Vec<u8>> {
 #[test]
 fn the_examples_are_up_to_date() {
     for example in &EXAMPLES {
-        let folder = overlays().join(example.folder);
-        let rendered = render_example(example);
-        if env_var("LEEWARD_UPDATE").is_some() {
-            drop(std::fs::remove_dir_all(&folder));
-            for (path, bytes) in &rendered {
-                std::fs::create_dir_all(folder.join(path).parent().unwrap()).unwrap();
-                std::fs::write(folder.join(path), bytes).unwrap();
-            }
-        }
-
-        let as_text = |files: BTreeMap<PathBuf, Vec<u8>>| -> BTreeMap<PathBuf, String> {
-            files
-                .into_iter()
-                .map(|(path, bytes)| (path, String::from_utf8(bytes).unwrap()))
-                .collect()
-        };
-
-        assert_eq!(
-            as_text(files_below(&folder)),
-            as_text(rendered),
-            "{}",
-            example.folder
-        );
+        assert_folder_content(example.folder, render_example(example));
     }
+}
+
+#[test]
+fn the_cronjob_is_up_to_date() {
+    let repo = TestRepo::gitops();
+    repo.git(&[
+        "remote",
+        "add",
+        "origin",
+        "https://git.example/shop/gitops.git",
+    ]);
+    repo.git(&["update-ref", "refs/remotes/origin/main", "main"]);
+    let contexts = "{'clusters/prod-a/pxc:pxc-a/cluster1': {context: prod-a}}";
+    repo.append(
+        "leeward.yaml",
+        &format!("forge: gitea\nreadSecrets: true\nclusters: {contexts}\n"),
+    );
+
+    repo.leeward(&["init", "--cronjob", "leeward:0.1.0"])
+        .success();
+
+    assert_folder_content(
+        "cronjob",
+        files_below(&repo.path().join(".leeward/cronjob")),
+    );
+}
+
+/// Compares a folder of `overlays/` with `rendered`. With `LEEWARD_UPDATE`, writes the folder first.
+fn assert_folder_content(name: &str, rendered: BTreeMap<PathBuf, Vec<u8>>) {
+    let folder = overlays().join(name);
+    if env_var("LEEWARD_UPDATE").is_some() {
+        drop(std::fs::remove_dir_all(&folder));
+        for (path, bytes) in &rendered {
+            std::fs::create_dir_all(folder.join(path).parent().unwrap()).unwrap();
+            std::fs::write(folder.join(path), bytes).unwrap();
+        }
+    }
+
+    let as_text = |files: BTreeMap<PathBuf, Vec<u8>>| -> BTreeMap<PathBuf, String> {
+        files
+            .into_iter()
+            .map(|(path, bytes)| (path, String::from_utf8(bytes).unwrap()))
+            .collect()
+    };
+    assert_eq!(as_text(files_below(&folder)), as_text(rendered), "{name}");
 }
 
 fn build_with_leeward(example: &Example) -> String {

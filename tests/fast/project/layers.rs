@@ -16,14 +16,14 @@ fn may_import(importer: &str, imported: &str) -> bool {
     let allowed: &[&str] = match importer {
         "lib" | "main" | "commands" | "kustomize" => return true,
         "workflow" => return !["cli", "commands", "console"].contains(&imported),
-        "process" | "http_client" | "verbose" | "backups" | "integrity" => &[],
+        "process" | "http_client" | "verbose" | "setup" | "backups" | "integrity" => &[],
         "advance" => &["diagnose", "integrity", "verify"],
         "diagnose" => &["integrity"],
         "verify" => &["diagnose", "discovery", "integrity", "preview", "render"],
         "discovery" => &["kustomize"],
         "plan" => &["backups", "discovery", "integrity"],
         "preview" | "publish" => &["discovery"],
-        "render" => &["kustomize", "plan"],
+        "render" => &["kustomize", "plan", "setup"],
         "fleet" => &["discovery", "preview"],
         "report" => &[
             "advance",
@@ -34,10 +34,11 @@ fn may_import(importer: &str, imported: &str) -> bool {
             "plan",
             "preview",
             "publish",
+            "setup",
             "verify",
         ],
         "git" => &["kustomize", "process"],
-        "kubernetes" | "forge" | "s3" => &["http_client"],
+        "download" | "kubernetes" | "forge" | "s3" => &["http_client"],
         "builder" => &["discovery", "kustomize", "process"],
         "cli" => &[
             "builder",
@@ -45,6 +46,7 @@ fn may_import(importer: &str, imported: &str) -> bool {
             "kubernetes",
             "kustomize",
             "preview",
+            "setup",
             "workflow",
         ],
         "console" => &["cli", "report"],
@@ -96,7 +98,7 @@ fn modules_import_only_from_lower_layers() {
 #[test]
 fn commands_do_not_import_each_other() {
     assert_absent(
-        r"(commands|super)::(advance|backups|build|demo|diagnose|key|plan|preview|propose|status|verify|withdraw)\b",
+        r"(commands|super)::(advance|backups|build|demo|diagnose|init|key|plan|preview|propose|rbac|status|verify|withdraw)\b",
         |file| file.module == "commands",
     );
 }
@@ -120,10 +122,13 @@ fn the_library_crates_do_no_io() {
 #[test]
 fn only_adapters_use_network_libraries() {
     assert_absent(r"\bkube::", outside_of(&["kubernetes"]));
-    assert_absent("reqwest", outside_of(&["forge", "http_client", "s3"]));
+    assert_absent(
+        "reqwest",
+        outside_of(&["download", "forge", "http_client", "s3"]),
+    );
     assert_absent(
         "tokio|async |block_on",
-        outside_of(&["forge", "kubernetes", "s3"]),
+        outside_of(&["download", "forge", "kubernetes", "s3"]),
     );
 }
 

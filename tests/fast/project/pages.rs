@@ -12,9 +12,11 @@ use leeward::model::config::Config;
 use crate::support::repo::env_var;
 
 /// The commands whose help has a snapshot. The empty one is `leeward` itself.
-const COMMANDS: [&[&str]; 13] = [
+const COMMANDS: [&[&str]; 15] = [
     &[],
     &["advance"],
+    &["init"],
+    &["rbac"],
     &["build"],
     &["diagnose"],
     &["plan"],

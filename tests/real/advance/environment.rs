@@ -23,10 +23,11 @@ use crate::verify_failures::recovery::GitOpsController;
 const SECRET: &str = "minio-keys";
 
 pub(super) struct TwoSiteEnv<'a> {
-    testbed: &'a Testbed,
+    pub(super) testbed: &'a Testbed,
     controller: GitOpsController,
-    repository: GiteaRepo<'a>,
+    pub(super) repository: GiteaRepo<'a>,
     first_commit: String,
+    /// The administrator's access to both sites.
     kubeconfig: PathBuf,
     clone_count: Cell<usize>,
     pub(super) storage_a: S3Server,
@@ -144,6 +145,50 @@ impl<'a> TwoSiteEnv<'a> {
         self.run_pods();
     }
 
+    /// Applies the roles of `leeward rbac`, and writes a kubeconfig with the tokens of its account.
+    pub(super) fn grant_rights(&self) {
+        let text = std::fs::read_to_string(&self.kubeconfig).unwrap();
+        let mut kubeconfig: Value = serde_json::from_str(&text).unwrap();
+        for (index, site) in SITES.iter().enumerate() {
+            let token = self.run_script(&format!(
+                "leeward rbac --account advance --context {site} |
+                     kubectl --context {site} apply --server-side --force-conflicts -f - >/dev/null &&
+                 kubectl --context {site} create token leeward-advance --namespace leeward"
+            ));
+            kubeconfig["users"][index]["user"] = json!({"token": token.trim()});
+        }
+        std::fs::write(self.account_kubeconfig(), kubeconfig.to_string()).unwrap();
+    }
+
+    fn account_kubeconfig(&self) -> PathBuf {
+        self.kubeconfig.with_file_name("account-kubeconfig")
+    }
+
+    /// Runs a shell script as the administrator in the work tree, and returns its stdout.
+    pub(super) fn run_script(&self, script: &str) -> String {
+        let token = self.testbed.gitea().token();
+        run_checked(
+            (self.command("sh").args(["-c", script]))
+                .current_dir(self.repository.folder())
+                .env("PATH", Self::search_path())
+                .envs([("GITEA_TOKEN", token), ("LEEWARD_TOKEN", token)]),
+        )
+    }
+
+    /// Returns a `PATH` with leeward and kubectl.
+    pub(super) fn search_path() -> String {
+        let programs = [
+            PathBuf::from(env!("CARGO_BIN_EXE_leeward")),
+            program::path("kubectl").unwrap(),
+        ];
+        let folders = programs.map(|path| path.parent().unwrap().display().to_string());
+        format!("{}:{}", folders.join(":"), search_path())
+    }
+
+    pub(super) fn read_file(&self, path: &str) -> String {
+        std::fs::read_to_string(self.repository.folder().join(path)).unwrap()
+    }
+
     /// Runs `leeward advance` in a fresh clone, and returns its report.
     pub(super) fn advance(&self) -> Value {
         let number = self.clone_count.replace(self.clone_count.get() + 1);
@@ -162,12 +207,14 @@ impl<'a> TwoSiteEnv<'a> {
         }
         let output = (leeward.arg("advance").current_dir(clone))
             .env("GITEA_TOKEN", self.testbed.gitea().token())
+            .env("KUBECONFIG", self.account_kubeconfig())
             .env("LEEWARD_FORMAT", "json")
             .output()
             .unwrap();
 
         let text = String::from_utf8_lossy(&output.stdout);
         assert!(output.stderr.is_empty(), "{output:?}");
+        assert!(!text.contains("forbidden"), "{text}");
         for secret in [ROOT_SECRET, self.testbed.gitea().token()] {
             assert!(!text.contains(secret), "{text}");
         }
@@ -190,16 +237,13 @@ impl<'a> TwoSiteEnv<'a> {
     }
 
     pub(super) fn run_printed_deletions(&self, clusters: &[Value]) {
-        let kubectl = program::path("kubectl").unwrap();
-        let path = format!("{}:{}", kubectl.parent().unwrap().display(), search_path());
-
         for hint in clusters
             .iter()
             .flat_map(|cluster| cluster["hints"].as_array().unwrap())
         {
             let line = hint.as_str().unwrap();
             assert!(line.starts_with("kubectl delete "), "{line}");
-            run_checked(self.command("sh").args(["-c", line]).env("PATH", &path));
+            self.run_script(line);
         }
     }
 

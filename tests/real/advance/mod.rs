@@ -1,12 +1,15 @@
 //! Takes two sites from a dead storage to cleanup, with nothing but `leeward advance`, merges on the
-//! forge, and the deletions that it prints. Each run has a fresh clone.
+//! forge, and the deletions that it prints. Each run has a fresh clone, and only the rights that
+//! `leeward rbac` grants.
 //!
 //! Gitea, both MinIO servers, both API servers and their Flux or Argo CD are real. Site `eu` has the
 //! real operator with simulated pods. Only one operator can run on a machine, so the test writes the
 //! status of the cluster and the Backups on site `us`, whose cluster has the same namespace and name
 //! but no point-in-time recovery.
 
+mod cronjob;
 mod environment;
+pub(crate) mod pipeline;
 mod sites;
 
 use serde_json::Value;
@@ -28,6 +31,7 @@ pub(crate) fn drives_an_outage_to_cleanup_with_argo_cd(testbed: &Testbed) {
 }
 
 fn drive(mut env: TwoSiteEnv<'_>) {
+    env.grant_rights();
     env.run_schedules("before");
     let objects_before = env.storage_a.objects(sites::BUCKET, "").unwrap();
     assert_eq!(env.advance()["state"], "idle");

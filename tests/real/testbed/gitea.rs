@@ -320,7 +320,7 @@ impl GiteaRepo<'_> {
     }
 }
 
-/// Returns an `app.ini` that enables only the API and Git over HTTP, on loopback.
+/// Returns an `app.ini` that enables only the API, Actions and Git over HTTP, on loopback.
 fn render_config(folder: &str, assets: &str, user: &str, port: u16) -> String {
     format!(
         "RUN_MODE = prod\nRUN_USER = {user}\nWORK_PATH = {folder}\nI_AM_BEING_UNSAFE_RUNNING_AS_ROOT = true\n\
@@ -330,7 +330,7 @@ fn render_config(folder: &str, assets: &str, user: &str, port: u16) -> String {
          [database]\nDB_TYPE = sqlite3\nPATH = {folder}/gitea.db\n\
          [repository]\nROOT = {folder}/repositories\nDEFAULT_BRANCH = main\n\
          [security]\nINSTALL_LOCK = true\n\
-         [oauth2]\nENABLED = false\n[service]\nDISABLE_REGISTRATION = true\n[actions]\nENABLED = false\n\
+         [oauth2]\nENABLED = false\n[service]\nDISABLE_REGISTRATION = true\n\
          [indexer]\nISSUE_INDEXER_TYPE = db\n[cron.update_checker]\nENABLED = false\n\
          [git]\nHOME_PATH = {folder}/home\n[log]\nLEVEL = warn\nMODE = console\n"
     )

@@ -17,6 +17,7 @@ pub(crate) mod process;
 pub(crate) mod program;
 pub(crate) mod pxc_cluster;
 pub(crate) mod pxc_objects;
+pub(crate) mod runner;
 pub(crate) mod s3_server;
 pub(crate) mod s3_software;
 pub(crate) mod sandbox;

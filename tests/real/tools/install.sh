@@ -36,6 +36,7 @@ case $name in
     age-keygen) package=age=1.3.1 ;;
     weed) package=seaweedfs=4.18 ;;
     shellcheck) package=shellcheck=0.11.0 ;;
+    act) package=act=0.2.87 ;;
     actionlint) package=actionlint=1.7.12 ;;
     check-jsonschema) package=check-jsonschema=0.35.0 ;;
     mysqld) package=mysql-server=8.0.33 ;;
@@ -45,7 +46,7 @@ esac
 
 case $name in
     # These have no pinned build.
-    aws | shellcheck | actionlint | check-jsonschema | weed | mysqld | mysql) ;;
+    aws | shellcheck | act | actionlint | check-jsonschema | weed | mysqld | mysql) ;;
     *) [ "${LEEWARD_TESTBED_PINNED-}" != 1 ] || package='' ;;
 esac
 

@@ -64,10 +64,11 @@ pub(crate) fn parse_leeward_args(line: &str) -> Result<Vec<String>, String> {
     }
 
     // In this script, `leeward` is a function that prints each argument followed by a NUL.
+    // If that is piped into `sh`, it passes through.
     let stubs = OTHER_PROGRAMS
         .map(|name| format!("{name}() {{ :; }}; "))
         .concat();
-    let script = format!("leeward() {{ printf '%s\\0' \"$@\"; }}; {stubs}{line}");
+    let script = format!("leeward() {{ printf '%s\\0' \"$@\"; }}; {stubs}sh() {{ cat; }}; {line}");
     let output = Command::new("/bin/sh")
         .args(["-c", &script])
         .stdin(Stdio::null())

@@ -27,7 +27,7 @@ use crate::support::json::merge_json;
 use crate::support::repo::{LEEWARD, Run};
 
 /// Flags that make leeward contact a cluster, a storage, a forge or a remote.
-const NETWORK_FLAGS: [&str; 13] = [
+const NETWORK_FLAGS: [&str; 14] = [
     "--context",
     "--kubeconfig",
     "--push",
@@ -40,6 +40,7 @@ const NETWORK_FLAGS: [&str; 13] = [
     "--fetch",
     "--dry-run",
     "--read-secrets",
+    "--release-url",
     "--url",
 ];
 

@@ -175,6 +175,12 @@ impl Config {
         self.context.is_some() || self.has_own_contexts()
     }
 
+    /// Returns whether the file defines any target.
+    pub fn has_targets(&self) -> bool {
+        let has_own = |entry: &ClusterEntry| !entry.targets.is_empty();
+        !self.targets.is_empty() || self.clusters.values().any(has_own)
+    }
+
     /// Returns whether any cluster has a context of its own.
     pub fn has_own_contexts(&self) -> bool {
         self.clusters.values().any(|entry| entry.context.is_some())

@@ -17,41 +17,33 @@ use serde::Serialize;
 
 use crate::suggestion::quoted;
 
+/// Pairs each file name with the content of that file in `templates/`.
+macro_rules! embed {
+    ($($name:literal,)+) => {
+        &[$(($name, include_str!(concat!("../../templates/", $name)))),+]
+    };
+}
+
 /// Every template by name; a test compares this table with the folder.
-const TEMPLATES: [(&str, &str); 9] = [
-    (
-        "backup-patch.yaml.j2",
-        include_str!("../../templates/backup-patch.yaml.j2"),
-    ),
-    ("copy.sh.j2", include_str!("../../templates/copy.sh.j2")),
-    (
-        "created-kustomization.yaml.j2",
-        include_str!("../../templates/created-kustomization.yaml.j2"),
-    ),
-    (
-        "incident.yaml.j2",
-        include_str!("../../templates/incident.yaml.j2"),
-    ),
-    (
-        "overlay-kustomization.yaml.j2",
-        include_str!("../../templates/overlay-kustomization.yaml.j2"),
-    ),
-    (
-        "restore-binlogs.yaml.j2",
-        include_str!("../../templates/restore-binlogs.yaml.j2"),
-    ),
-    (
-        "restore-copy.yaml.j2",
-        include_str!("../../templates/restore-copy.yaml.j2"),
-    ),
-    (
-        "restore-gap.yaml.j2",
-        include_str!("../../templates/restore-gap.yaml.j2"),
-    ),
-    (
-        "restore.yaml.j2",
-        include_str!("../../templates/restore.yaml.j2"),
-    ),
+const TEMPLATES: &[(&str, &str)] = embed![
+    "backup-patch.yaml.j2",
+    "config.yaml.j2",
+    "copy.sh.j2",
+    "created-kustomization.yaml.j2",
+    "cronjob-base.yaml.j2",
+    "cronjob-site.yaml.j2",
+    "cronjob.yaml.j2",
+    "gitlab-include.yaml.j2",
+    "gitlab-jobs.yaml.j2",
+    "incident.yaml.j2",
+    "overlay-kustomization.yaml.j2",
+    "rbac.sh.j2",
+    "rbac.yaml.j2",
+    "restore-binlogs.yaml.j2",
+    "restore-copy.yaml.j2",
+    "restore-gap.yaml.j2",
+    "restore.yaml.j2",
+    "workflow.yaml.j2",
 ];
 
 /// The templates, parsed once.
@@ -79,7 +71,7 @@ static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(|| {
         AutoEscape::Custom(_) => Ok(output.write_str(&quoted(&value.to_string()))?),
         _ => escape_formatter(output, state, value),
     });
-    for (name, source) in TEMPLATES {
+    for &(name, source) in TEMPLATES {
         environment
             .add_template(name, source)
             .expect("the templates are constant");
@@ -157,7 +149,8 @@ mod tests {
             .map(|entry| entry.unwrap().file_name().into_string().unwrap())
             .collect();
         files.sort();
-        assert_eq!(files, TEMPLATES.map(|(name, _)| name));
+        let embedded: Vec<&str> = TEMPLATES.iter().map(|(name, _)| *name).collect();
+        assert_eq!(files, embedded);
     }
 
     #[test]

@@ -12,6 +12,7 @@ mod comment;
 mod diagnosis;
 mod escape;
 mod finding;
+mod init;
 mod json;
 mod key;
 mod markdown;
@@ -44,6 +45,7 @@ pub use diagnosis::{
 };
 pub use escape::escaped;
 pub use finding::FindingReport;
+pub use init::{FileOutcome, InitFile, InitReport, Requirement, RequirementKind, SetupStep};
 pub use json::failure_json;
 pub use key::{KeyCall, KeyFolder, KeyOperation, KeyReport};
 pub use overview::{Overview, OverviewError, render_overview};

@@ -85,6 +85,15 @@ impl TextWriter {
         }
     }
 
+    /// Writes an item of a numbered list.
+    pub(super) fn numbered_item(&mut self, number: usize, text: &str) {
+        let mut prefix = format!("  {number}. ");
+        for line in wrapped(text, WIDTH - prefix.len()) {
+            self.line(&format!("{prefix}{line}"));
+            prefix = " ".repeat(prefix.len());
+        }
+    }
+
     /// Writes each text as a wrapped row.
     pub(super) fn rows(
         &mut self,

@@ -14,10 +14,12 @@ pub enum Subcommand {
     Build,
     Demo,
     Diagnose,
+    Init,
     Key,
     Plan,
     Preview,
     Propose,
+    Rbac,
     Schema,
     Status,
     Verify,
@@ -25,16 +27,18 @@ pub enum Subcommand {
 }
 
 impl Subcommand {
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 15] = [
         Self::Advance,
         Self::Backups,
         Self::Build,
         Self::Demo,
         Self::Diagnose,
+        Self::Init,
         Self::Key,
         Self::Plan,
         Self::Preview,
         Self::Propose,
+        Self::Rbac,
         Self::Schema,
         Self::Status,
         Self::Verify,
@@ -48,10 +52,12 @@ impl Subcommand {
             Self::Build => "build",
             Self::Demo => "demo",
             Self::Diagnose => "diagnose",
+            Self::Init => "init",
             Self::Key => "key",
             Self::Plan => "plan",
             Self::Preview => "preview",
             Self::Propose => "propose",
+            Self::Rbac => "rbac",
             Self::Schema => "schema",
             Self::Status => "status",
             Self::Verify => "verify",
@@ -189,13 +195,24 @@ impl SuggestedCommand {
 
     /// Returns whether the command cannot work without the user's repository.
     pub(super) fn requires_repository(&self) -> bool {
-        use Subcommand::{Advance, Key, Plan, Preview, Propose, Status, Verify, Withdraw};
+        use Subcommand::{
+            Advance, Init, Key, Plan, Preview, Propose, Rbac, Status, Verify, Withdraw,
+        };
 
         matches!(
             self.program,
             Program::Git { .. }
                 | Program::Leeward(
-                    Advance | Key | Plan | Preview | Propose | Status | Verify | Withdraw
+                    Advance
+                        | Init
+                        | Key
+                        | Plan
+                        | Preview
+                        | Propose
+                        | Rbac
+                        | Status
+                        | Verify
+                        | Withdraw
                 )
         )
     }

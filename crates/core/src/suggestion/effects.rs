@@ -33,7 +33,7 @@ use Writes::{Cluster, Files, PullRequest, Remote, Repository, Storage};
 fn unconditional_writes(subcommand: Subcommand) -> &'static [Writes] {
     match subcommand {
         Subcommand::Advance => &[Repository, Remote, PullRequest, Cluster, Storage],
-        Subcommand::Demo => &[Files],
+        Subcommand::Demo | Subcommand::Init => &[Files],
         Subcommand::Key => &[Files, Storage],
         Subcommand::Propose => &[Repository],
         Subcommand::Withdraw => &[Repository, Remote, PullRequest],
@@ -43,6 +43,7 @@ fn unconditional_writes(subcommand: Subcommand) -> &'static [Writes] {
         | Subcommand::Diagnose
         | Subcommand::Plan
         | Subcommand::Preview
+        | Subcommand::Rbac
         | Subcommand::Status
         | Subcommand::Verify => &[],
     }
@@ -90,7 +91,9 @@ pub fn writing_flags(subcommand: Subcommand) -> &'static [(&'static str, &'stati
         | Subcommand::Build
         | Subcommand::Demo
         | Subcommand::Schema
+        | Subcommand::Init
         | Subcommand::Key
+        | Subcommand::Rbac
         | Subcommand::Status
         | Subcommand::Withdraw => &[],
     }

@@ -1,0 +1,172 @@
+//! Renders the files of `leeward init`: the draft of `leeward.yaml`, a pipeline and a `CronJob`.
+
+use std::collections::BTreeSet;
+
+use serde_json::json;
+
+use super::template::render;
+use crate::model::config::{CONFIG_FILE_NAMES, ForgeName};
+use crate::setup::{
+    Account, CiSystem, ContextChoice, ContextSource, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE,
+    PinnedArchive,
+};
+
+const CRONJOB_FOLDER: &str = ".leeward/cronjob";
+
+/// A file to create in the work tree.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NewFile {
+    /// Relative to the top of the repository.
+    pub path: String,
+    pub content: Vec<u8>,
+}
+
+/// The content of a pipeline.
+pub struct Pipeline<'a> {
+    pub system: CiSystem,
+    /// The file for the jobs.
+    pub path: &'a str,
+    /// The branch that is deployed.
+    pub branch: &'a str,
+    pub archive: &'a PinnedArchive,
+    /// The accounts whose commands get a job.
+    pub jobs: &'a [Account],
+    pub gitlab_stage: &'a str,
+}
+
+/// The content of a `CronJob` that runs `advance` on each site.
+pub struct CronJob<'a> {
+    pub image: &'a str,
+    pub forge: ForgeName,
+    /// The variable from which leeward reads the forge's token.
+    pub token_variable: &'a str,
+    pub repository_url: &'a str,
+    pub branch: &'a str,
+    /// The context of each site, with its RBAC manifests.
+    pub sites: &'a [(&'a str, String)],
+}
+
+/// Renders the draft of `leeward.yaml`, whose target is commented out.
+pub fn render_config(
+    forge: Option<ForgeName>,
+    reads_outside_files: bool,
+    choices: &[ContextChoice],
+) -> anyhow::Result<NewFile> {
+    let clusters = choices.iter().map(|choice| {
+        let is_guess = choice.source == ContextSource::Name;
+        json!({"id": choice.cluster, "context": choice.context, "is_guess": is_guess})
+    });
+    let values = json!({
+        "forge": forge,
+        "reads_outside_files": reads_outside_files,
+        "clusters": Vec::from_iter(clusters),
+    });
+    new_file(CONFIG_FILE_NAMES[0], "config.yaml.j2", &values)
+}
+
+/// Renders the file with the jobs and, for GitLab, an entry file that includes it.
+pub fn render_pipeline(pipeline: &Pipeline<'_>) -> anyhow::Result<Vec<NewFile>> {
+    let is_github = pipeline.system == CiSystem::GitHub;
+    let values = json!({
+        "is_github": is_github,
+        "token_variable": if is_github { "GITHUB_TOKEN" } else { "GITEA_TOKEN" },
+        "branch": pipeline.branch,
+        "archive": pipeline.archive,
+        "jobs": pipeline.jobs,
+        "runs_advance": pipeline.jobs.contains(&Account::Advance),
+        "stage": pipeline.gitlab_stage,
+    });
+
+    Ok(match pipeline.system {
+        CiSystem::GitHub | CiSystem::Gitea => {
+            vec![new_file(pipeline.path, "workflow.yaml.j2", &values)?]
+        }
+        CiSystem::GitLab => {
+            let include = json!({"path": GITLAB_JOBS_FILE});
+            vec![
+                new_file(pipeline.path, "gitlab-jobs.yaml.j2", &values)?,
+                new_file(GITLAB_ENTRY_FILE, "gitlab-include.yaml.j2", &include)?,
+            ]
+        }
+    })
+}
+
+/// Renders a Kustomize base with the `CronJob`, and an overlay for each site. Also returns the
+/// folders of the overlays, in the order of the sites.
+pub fn render_cronjob(cronjob: &CronJob<'_>) -> anyhow::Result<(Vec<NewFile>, Vec<String>)> {
+    let values = json!({
+        "image": cronjob.image,
+        "forge": cronjob.forge,
+        "token_variable": cronjob.token_variable,
+        "repository_url": cronjob.repository_url,
+        "branch": cronjob.branch,
+    });
+    let base = |file: &str| format!("{CRONJOB_FOLDER}/base/{file}");
+    let mut files = vec![
+        new_file(&base("kustomization.yaml"), "cronjob-base.yaml.j2", &values)?,
+        new_file(&base("cronjob.yaml"), "cronjob.yaml.j2", &values)?,
+    ];
+
+    let mut used_names = BTreeSet::from(["base".to_owned()]);
+    let mut folders = Vec::new();
+    for (context, rbac) in cronjob.sites {
+        let folder = format!("{CRONJOB_FOLDER}/{}", folder_name(context, &mut used_names));
+        // Kubernetes expands `$(NAME)` in the value of a variable, and turns `$$` into `$`.
+        let values = json!({"context": context.replace('$', "$$")});
+        let path = format!("{folder}/kustomization.yaml");
+
+        files.push(new_file(&path, "cronjob-site.yaml.j2", &values)?);
+        files.push(NewFile {
+            path: format!("{folder}/rbac.yaml"),
+            content: rbac.clone().into_bytes(),
+        });
+        folders.push(folder);
+    }
+
+    Ok((files, folders))
+}
+
+/// Returns an unused folder name for a context, which can be any text, such as an ARN.
+fn folder_name(context: &str, used_names: &mut BTreeSet<String>) -> String {
+    const MAX_CHARS: usize = 100;
+    let words: Vec<&str> = (context.split(|c: char| !c.is_ascii_alphanumeric()))
+        .filter(|word| !word.is_empty())
+        .collect();
+    let mut stem = words.join("-").to_ascii_lowercase();
+    stem.truncate(MAX_CHARS);
+    if stem.is_empty() {
+        stem.push_str("site");
+    }
+
+    let mut name = stem.clone();
+    let mut number = 1;
+    while !used_names.insert(name.clone()) {
+        number += 1;
+        name = format!("{stem}-{number}");
+    }
+    name
+}
+
+fn new_file(path: &str, template: &str, values: &serde_json::Value) -> anyhow::Result<NewFile> {
+    Ok(NewFile {
+        path: path.to_owned(),
+        content: render(template, values)?,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_context_gets_a_folder_of_its_own() {
+        let mut used = BTreeSet::from(["base".to_owned()]);
+        let names = ["arn:aws:eks/Prod", "arn-aws-eks-prod", "base", "../.."]
+            .map(|context| folder_name(context, &mut used));
+
+        assert_eq!(
+            names,
+            ["arn-aws-eks-prod", "arn-aws-eks-prod-2", "base-2", "site"]
+        );
+    }
+}

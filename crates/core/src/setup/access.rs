@@ -1,0 +1,160 @@
+//! The rights that the service accounts of a pipeline or a `CronJob` need in one repository.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+
+use crate::model::cluster::Cluster;
+use crate::model::config::Config;
+use crate::model::name::parse_object_name;
+use crate::model::object::{ObjectId, PXC_GROUP};
+
+/// The API groups that a preview reads even if Git has no object of them. The live objects can name
+/// a controller that is defined elsewhere.
+const REQUIRED_GROUPS: [&str; 4] = [
+    PXC_GROUP,
+    "argoproj.io",
+    "kustomize.toolkit.fluxcd.io",
+    "source.toolkit.fluxcd.io",
+];
+
+/// The kinds of the core group that Git can deploy, with their resources. A wildcard would include
+/// Secrets, and subresources such as `pods/exec`.
+const CORE_RESOURCES: [(&str, &str); 12] = [
+    ("ConfigMap", "configmaps"),
+    ("Endpoints", "endpoints"),
+    ("LimitRange", "limitranges"),
+    ("Namespace", "namespaces"),
+    ("PersistentVolume", "persistentvolumes"),
+    ("PersistentVolumeClaim", "persistentvolumeclaims"),
+    ("Pod", "pods"),
+    ("PodTemplate", "podtemplates"),
+    ("ReplicationController", "replicationcontrollers"),
+    ("ResourceQuota", "resourcequotas"),
+    ("Service", "services"),
+    ("ServiceAccount", "serviceaccounts"),
+];
+
+/// A service account, named after the command that uses it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Account {
+    /// Reads the objects that Git deploys, except Secrets
+    Preview,
+    /// Reads the clusters and their backups, and creates test backups
+    Advance,
+}
+
+impl_as_str!(Account: Preview "preview", Advance "advance");
+
+impl Account {
+    pub const ALL: [Self; 2] = [Self::Preview, Self::Advance];
+
+    pub fn describe_rights(self) -> &'static str {
+        match self {
+            Self::Preview => "reads the kinds of objects that Git deploys, except Secrets",
+            Self::Advance => {
+                "reads the clusters, their backup pods and the Secrets of their storages, and creates test backups"
+            }
+        }
+    }
+
+    /// Returns the name of the CI secret that holds the account's kubeconfig.
+    pub fn secret_name(self) -> &'static str {
+        match self {
+            Self::Preview => "LEEWARD_PREVIEW_KUBECONFIG",
+            Self::Advance => "LEEWARD_ADVANCE_KUBECONFIG",
+        }
+    }
+}
+
+/// The kinds of objects that a preview has to read, as RBAC names them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct DeployedKinds {
+    /// The API groups other than the core group.
+    groups: BTreeSet<String>,
+    core_resources: BTreeSet<&'static str>,
+}
+
+impl Default for DeployedKinds {
+    fn default() -> Self {
+        Self {
+            groups: REQUIRED_GROUPS.map(str::to_owned).into(),
+            // This tells a missing namespace from a missing object.
+            core_resources: ["namespaces"].into(),
+        }
+    }
+}
+
+impl DeployedKinds {
+    /// Adds the kind of an object. An invalid group is skipped, because `*` would match Secrets.
+    pub fn add(&mut self, id: &ObjectId) {
+        if id.group.is_empty() {
+            let known = CORE_RESOURCES.iter().find(|(kind, _)| *kind == id.kind);
+            self.core_resources
+                .extend(known.map(|(_, resource)| resource));
+        } else if parse_object_name("API group", &id.group).is_ok() {
+            self.groups.insert(id.group.clone());
+        }
+    }
+}
+
+/// A namespace with database clusters, and the Secrets that `advance` reads there.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct NamespaceAccess {
+    pub name: String,
+    pub secrets: BTreeSet<String>,
+}
+
+/// Returns the namespaces of `clusters`, sorted by name. A cluster without a namespace is skipped.
+pub fn namespace_access(clusters: &[&Cluster], config: &Config) -> Vec<NamespaceAccess> {
+    let mut by_namespace: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
+    for cluster in clusters {
+        let Some(namespace) = &cluster.id.namespace else {
+            continue;
+        };
+        let secrets = by_namespace.entry(namespace).or_default();
+        if config.read_secrets {
+            secrets.extend(secret_names(cluster, config).map(str::to_owned));
+        }
+    }
+
+    (by_namespace.into_iter())
+        .map(|(name, secrets)| NamespaceAccess {
+            name: name.to_owned(),
+            secrets,
+        })
+        .collect()
+}
+
+/// Returns the Secrets with the keys and CA certificates of a cluster's storages and targets.
+fn secret_names<'a>(cluster: &'a Cluster, config: &'a Config) -> impl Iterator<Item = &'a str> {
+    let s3_storages = (cluster.backup.storages.values()).filter(|storage| storage.kind() == "s3");
+    let of_storages = s3_storages.flat_map(|storage| {
+        let ca = storage.value["s3"]["caBundle"]["name"].as_str();
+        [storage.credentials_secret(), ca]
+    });
+
+    let own_targets = (config.cluster(&cluster.id).into_iter()).flat_map(|entry| &entry.targets);
+    let of_targets = own_targets.chain(&config.targets).flat_map(|(_, target)| {
+        let ca = target.ca.as_ref().map(|ca| ca.secret.as_str());
+        [target.credentials_secret.as_deref(), ca]
+    });
+
+    (of_storages.chain(of_targets).flatten()).filter(|name| !name.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_object_grants_access_to_secrets() {
+        let mut kinds = DeployedKinds::default();
+        for (group, kind) in [("", "Secret"), ("*", "Secret"), ("", "*")] {
+            kinds.add(&ObjectId::namespaced(group, "v1", kind, "shop", "keys"));
+        }
+
+        assert_eq!(kinds, DeployedKinds::default());
+    }
+}

@@ -1,0 +1,14 @@
+//! Decides how a repository is set up for leeward: the context of each cluster, the rights of the
+//! service accounts, and the release that a pipeline installs.
+
+mod access;
+mod contexts;
+mod pipeline;
+mod release;
+
+pub use access::{Account, DeployedKinds, NamespaceAccess, namespace_access};
+pub use contexts::{ContextChoice, ContextSource, Sighting, choose_contexts};
+pub use pipeline::{
+    CiSystem, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, gitlab_stage, parse_branch, parse_image,
+};
+pub use release::{PinnedArchive, ReleaseUrl};

@@ -1,0 +1,106 @@
+//! Finds the archive that a pipeline installs, and its checksum, in a release of leeward.
+
+use serde::Serialize;
+
+use crate::failure::{Failure, external, usage};
+use crate::suggestion::{Hint, placeholder};
+
+/// The platform of the runners that the generated pipelines select.
+const TARGET: &str = "x86_64-unknown-linux-gnu";
+const MAX_URL_BYTES: usize = 2048;
+
+/// The URL of the folder that holds the files of one release.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReleaseUrl(String);
+
+/// An archive with its SHA-256 checksum. Both are empty if the release is unknown.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct PinnedArchive {
+    pub url: String,
+    pub sha256: String,
+}
+
+impl ReleaseUrl {
+    /// Accepts an HTTP or HTTPS URL that can be committed and that no CI system expands.
+    pub fn parse(text: &str) -> Result<Self, Failure> {
+        let rest = (text.strip_prefix("https://")).or_else(|| text.strip_prefix("http://"));
+        let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-._~:/%+[]".contains(c);
+        let problem = match rest.map(|rest| rest.trim_end_matches('/')) {
+            None | Some("") => "does not start with `https://HOST`",
+            Some(_) if text.len() > MAX_URL_BYTES => "has more than 2048 characters",
+            Some(rest) if !rest.chars().all(is_allowed) => {
+                "has a user, a query or a special character"
+            }
+            Some(_) => return Ok(Self(text.trim_end_matches('/').to_owned())),
+        };
+
+        // The URL is not quoted, because it may contain a password.
+        Err(usage(format!("the release URL {problem}")).hint(Self::hint()))
+    }
+
+    /// Suggests naming another release.
+    pub fn hint() -> Hint {
+        Hint::flag("--release-url", placeholder("URL"))
+    }
+
+    pub fn checksums_url(&self) -> String {
+        format!("{}/SHA256SUMS", self.0)
+    }
+
+    /// Finds the archive of `version` in `checksums`, the output of `sha256sum`.
+    pub fn pin(&self, version: &str, checksums: &str) -> Result<PinnedArchive, Failure> {
+        let name = format!("leeward-{version}-{TARGET}.tar.gz");
+        let is_digest =
+            |text: &str| text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+
+        let digest = checksums.lines().find_map(|line| {
+            let (digest, file) = line.split_once(' ')?;
+            // `*` marks binary mode.
+            let file = file.trim().trim_start_matches('*').trim_start_matches("./");
+            (file == name && is_digest(digest)).then_some(digest)
+        });
+        let digest = digest.ok_or_else(|| {
+            let url = self.checksums_url();
+            external(format!("`{url}` has no checksum for `{name}`")).hint(Self::hint())
+        })?;
+
+        Ok(PinnedArchive {
+            url: format!("{}/{name}", self.0),
+            sha256: digest.to_ascii_lowercase(),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn refuses_a_url_that_is_unsafe_to_commit() {
+        for text in [
+            "example.test/v1",
+            "https://",
+            "https://bot:hunter22@example.test/v1",
+            "https://example.test/v1?token=hunter22",
+            "https://example.test/${{ secrets.X }}",
+        ] {
+            let failure = ReleaseUrl::parse(text).unwrap_err();
+            assert!(!failure.message.contains("hunter22"), "{failure}");
+        }
+    }
+
+    #[test]
+    fn pins_only_the_archive_of_its_version_and_platform() {
+        let release = ReleaseUrl::parse("https://example.test/v1/").unwrap();
+        let line = |digit: &str, name: &str| format!("{} *{name}.tar.gz\r\n", digit.repeat(64));
+        let checksums = line("1", "leeward-1.0.0-aarch64-unknown-linux-gnu")
+            + &line("A", "leeward-1.0.0-x86_64-unknown-linux-gnu");
+
+        let expected = PinnedArchive {
+            url: "https://example.test/v1/leeward-1.0.0-x86_64-unknown-linux-gnu.tar.gz".into(),
+            sha256: "a".repeat(64),
+        };
+        assert_eq!(release.pin("1.0.0", &checksums).unwrap(), expected);
+        assert!(release.pin("1.0.1", &checksums).is_err());
+    }
+}

@@ -1,0 +1,107 @@
+# The output of `leeward rbac --account advance --context prod-a`.
+# Print it again after you add a namespace, a Secret of a storage, or a new kind of object to the repository.
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: leeward
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: leeward-advance
+  namespace: leeward
+---
+# Shows whether Flux or Argo CD has applied a merge.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: leeward-advance-controllers
+rules:
+  - apiGroups: [kustomize.toolkit.fluxcd.io]
+    resources: [kustomizations]
+    verbs: [get]
+  - apiGroups: [source.toolkit.fluxcd.io]
+    resources: [gitrepositories]
+    verbs: [get]
+  - apiGroups: [argoproj.io]
+    resources: [applications, appprojects]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [argocd-cm]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: leeward-advance-controllers
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: leeward-advance-controllers}
+subjects:
+  - {kind: ServiceAccount, name: leeward-advance, namespace: leeward}
+---
+# Applies only in the namespaces of the RoleBindings below.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: leeward-advance
+rules:
+  - apiGroups: [pxc.percona.com]
+    resources: [perconaxtradbclusters]
+    verbs: [get]
+  # The only writes: a test backup, and an annotation on it.
+  - apiGroups: [pxc.percona.com]
+    resources: [perconaxtradbclusterbackups]
+    verbs: [get, list, create, patch]
+  - apiGroups: [pxc.percona.com]
+    resources: [perconaxtradbclusterrestores]
+    verbs: [list]
+  # The binlog collector.
+  - apiGroups: [apps]
+    resources: [deployments]
+    verbs: [get]
+  # These show why a backup fails or waits.
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [get, list]
+  - apiGroups: [""]
+    resources: [pods, events, persistentvolumeclaims]
+    verbs: [list]
+  - apiGroups: [""]
+    resources: [pods/log]
+    verbs: [get]
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: leeward-advance
+  namespace: "pxc-a"
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: leeward-advance}
+subjects:
+  - {kind: ServiceAccount, name: leeward-advance, namespace: leeward}
+---
+# For `readSecrets`: the keys and CA certificates of the storages and targets.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: leeward-advance-secrets
+  namespace: "pxc-a"
+rules:
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames:
+      - "archive-credentials"
+      - "minio-a-credentials"
+      - "minio-b-credentials"
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: leeward-advance-secrets
+  namespace: "pxc-a"
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: leeward-advance-secrets}
+subjects:
+  - {kind: ServiceAccount, name: leeward-advance, namespace: leeward}

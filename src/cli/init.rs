@@ -1,0 +1,94 @@
+//! The flags of `leeward init` and `leeward rbac`, which set up a repository.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use clap::builder::BoolishValueParser;
+
+use super::build::BuilderArgs;
+use crate::forge;
+use crate::setup::{Account, CiSystem};
+
+/// Arguments of `init`.
+#[derive(Debug, Clone, Args)]
+pub struct InitArgs {
+    /// Also write a pipeline that previews pull requests and runs `advance`
+    #[arg(long, env = "LEEWARD_CI", value_name = "SYSTEM")]
+    pub ci: Option<CiSystem>,
+
+    /// Folder with the archives and the SHA256SUMS of this version, for --ci [default: where this
+    /// build was published]
+    #[arg(long, env = "LEEWARD_RELEASE_URL", value_name = "URL")]
+    pub release_url: Option<String>,
+
+    /// Run `advance` inside each site instead, as a Kubernetes job with this image
+    #[arg(long, env = "LEEWARD_CRONJOB", value_name = "IMAGE")]
+    pub cronjob: Option<String>,
+
+    /// Look for the clusters in this kubeconfig context, repeatable [default: all contexts]
+    #[arg(long, env = "LEEWARD_CONTEXT", value_name = "NAME")]
+    #[arg(value_delimiter = ',', help_heading = "Cluster")]
+    pub context: Vec<String>,
+
+    /// Kubeconfig file [default: `KUBECONFIG`, else ~/.kube/config]
+    #[arg(long, env = "LEEWARD_KUBECONFIG", value_name = "FILE")]
+    #[arg(help_heading = "Cluster")]
+    pub kubeconfig: Option<PathBuf>,
+
+    /// Contact no API server, and match contexts with folders by their names
+    #[arg(long, env = "LEEWARD_OFFLINE", value_parser = BoolishValueParser::new())]
+    #[arg(help_heading = "Cluster")]
+    pub offline: bool,
+
+    #[command(flatten)]
+    pub setup: SetupArgs,
+}
+
+/// Arguments of `rbac`.
+#[derive(Debug, Clone, Args)]
+pub struct RbacArgs {
+    /// Print a script that applies the roles on every site, and stores their kubeconfigs as secrets
+    /// of the pipeline
+    #[arg(long, env = "LEEWARD_SCRIPT", value_parser = BoolishValueParser::new())]
+    pub script: bool,
+
+    /// The site, by its context in leeward.yaml [default: the only one; with --script, all]
+    #[arg(long, env = "LEEWARD_CONTEXT", value_name = "NAME")]
+    pub context: Option<String>,
+
+    /// Only this service account [default: both]
+    #[arg(long, env = "LEEWARD_ACCOUNT")]
+    pub account: Option<Account>,
+
+    #[command(flatten)]
+    pub setup: SetupArgs,
+}
+
+/// Selects the repository to set up.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Repository")]
+pub struct SetupArgs {
+    /// The GitOps repository, or a folder in it
+    #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
+    pub repo: PathBuf,
+
+    /// Branch that is deployed [default: the default branch]
+    #[arg(long, env = "LEEWARD_BASE", value_name = "BRANCH")]
+    pub base: Option<String>,
+
+    /// Type of the forge [default: `forge` of leeward.yaml, else detected]
+    #[arg(long, env = "LEEWARD_FORGE")]
+    pub forge: Option<forge::ForgeKind>,
+
+    #[command(flatten)]
+    pub builder: BuilderArgs,
+}
+
+impl SetupArgs {
+    pub fn to_repository_options(&self) -> crate::workflow::RepositoryOptions {
+        crate::workflow::RepositoryOptions {
+            path: self.repo.clone(),
+            base: self.base.clone(),
+        }
+    }
+}

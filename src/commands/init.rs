@@ -1,0 +1,42 @@
+//! `leeward init`: drafts `leeward.yaml`, and writes a pipeline or a `CronJob`.
+
+use std::time::Duration;
+
+use super::CommandOutput;
+use crate::cli::{Format, InitArgs};
+use crate::kubernetes::KubeOptions;
+use crate::setup::{ReleaseUrl, parse_image};
+use crate::workflow::setup::ContextSearch;
+use crate::workflow::setup::init::{self, InitRequest};
+
+/// The folder to which the release workflow uploads this build.
+const PUBLISHED_AT: Option<&str> = option_env!("LEEWARD_RELEASE_URL");
+
+pub(super) fn run(args: &InitArgs, format: Format) -> anyhow::Result<CommandOutput> {
+    let report = init::run(&to_request(args)?)?;
+    Ok(CommandOutput::from_report(&report, format))
+}
+
+fn to_request(args: &InitArgs) -> anyhow::Result<InitRequest> {
+    let build = args.setup.builder.to_options();
+    let release = (args.release_url.as_deref().or(PUBLISHED_AT)).filter(|url| !url.is_empty());
+    // A kubeconfig often has contexts for clusters that are gone or behind a VPN.
+    let access = KubeOptions {
+        request_timeout: Duration::from_secs(5).min(build.timeout),
+        ..KubeOptions::new(None, args.kubeconfig.as_ref(), build.timeout)
+    };
+
+    Ok(InitRequest {
+        repository: args.setup.to_repository_options(),
+        build,
+        search: ContextSearch {
+            access,
+            contexts: args.context.clone(),
+            is_offline: args.offline,
+        },
+        forge: args.setup.forge,
+        ci: args.ci,
+        release: release.map(ReleaseUrl::parse).transpose()?,
+        cronjob_image: args.cronjob.as_deref().map(parse_image).transpose()?,
+    })
+}

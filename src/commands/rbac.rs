@@ -1,0 +1,22 @@
+//! `leeward rbac`: prints the service accounts and roles for a pipeline or a `CronJob`.
+
+use super::CommandOutput;
+use crate::cli::RbacArgs;
+use crate::setup::Account;
+use crate::workflow::setup::rbac::{self, RbacRequest};
+
+pub(super) fn run(args: &RbacArgs) -> anyhow::Result<CommandOutput> {
+    let output = rbac::run(&RbacRequest {
+        repository: args.setup.to_repository_options(),
+        build: args.setup.builder.to_options(),
+        accounts: (args.account).map_or(Account::ALL.to_vec(), |account| vec![account]),
+        context: args.context.clone(),
+        is_script: args.script,
+        forge: args.setup.forge,
+    })?;
+
+    Ok(CommandOutput {
+        notes: output.notes,
+        ..CommandOutput::success(output.text)
+    })
+}

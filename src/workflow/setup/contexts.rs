@@ -1,0 +1,148 @@
+//! Looks for the clusters of a repository in the contexts of a kubeconfig.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::repository::SetupRepository;
+use crate::failure::{Failure, refused};
+use crate::fleet::Fleet;
+use crate::kubernetes::{KubeClient, KubeOptions};
+use crate::model::cluster::ClusterId;
+use crate::model::finding::Finding;
+use crate::model::live::ReadResult;
+use crate::model::observed::ClusterState;
+use crate::setup::{ContextChoice, Sighting, choose_contexts};
+use crate::suggestion::{Hint, placeholder};
+use crate::workflow::all_clusters::parallel;
+use crate::workflow::errors::to_external_failure;
+use crate::workflow::sites::{check_identity, cluster_request};
+
+/// The most contexts that are read without being named. Each may start a credential plugin.
+const MAX_UNNAMED_CONTEXTS: usize = 32;
+
+/// Selects the contexts in which to look.
+#[derive(Debug, Clone)]
+pub(crate) struct ContextSearch {
+    pub(crate) access: KubeOptions,
+    /// If empty, all contexts of the kubeconfig are read.
+    pub(crate) contexts: Vec<String>,
+    /// Whether to contact no API server, and compare only names.
+    pub(crate) is_offline: bool,
+}
+
+/// What one context shows of the clusters.
+#[derive(Default)]
+struct ContextReading<'a> {
+    sightings: Vec<(&'a ClusterId, Sighting)>,
+    /// The reason why some clusters were not read.
+    error: Option<String>,
+}
+
+/// Returns a context for each cluster, and a note for each context that could not be read.
+pub(super) fn find_contexts(
+    repository: &SetupRepository,
+    search: &ContextSearch,
+) -> anyhow::Result<(Vec<ContextChoice>, Vec<Finding>)> {
+    let fleet = &repository.fleet;
+    let contexts = select_contexts(search)?;
+    let readings = parallel::map(&contexts, |context| {
+        if search.is_offline {
+            return ContextReading::unread(fleet, None);
+        }
+        let access = KubeOptions {
+            context: Some(context.clone()),
+            ..search.access.clone()
+        };
+        match KubeClient::connect(&access) {
+            Ok(client) => ContextReading::read(fleet, &client),
+            Err(error) => ContextReading::unread(fleet, Some(to_external_failure(&error).message)),
+        }
+    });
+
+    let mut sightings: BTreeMap<&ClusterId, Vec<(&str, Sighting)>> =
+        fleet.clusters().map(|id| (id, Vec::new())).collect();
+    let mut findings = Vec::new();
+    for (context, reading) in contexts.iter().zip(readings) {
+        for (id, sighting) in reading.sightings {
+            sightings.entry(id).or_default().push((context, sighting));
+        }
+        findings.extend(reading.error.map(|error| {
+            let message = format!("context `{context}` was not read: {error}");
+            Finding::warn("context-unread", message)
+        }));
+    }
+
+    Ok((choose_contexts(&sightings), findings))
+}
+
+fn select_contexts(search: &ContextSearch) -> anyhow::Result<Vec<String>> {
+    let all = search.access.context_names()?;
+    if search.contexts.is_empty() {
+        if all.len() > MAX_UNNAMED_CONTEXTS && !search.is_offline {
+            let count = all.len();
+            let message = format!(
+                "the kubeconfig has {count} contexts, and at most {MAX_UNNAMED_CONTEXTS} are read without being named"
+            );
+            let hint = Hint::flag("--context", placeholder("NAME,NAME"));
+            return Err(refused(message).hint(hint).into());
+        }
+        return Ok(all);
+    }
+
+    // Offline, the contexts may be those of another machine.
+    let is_missing = |name: &&String| !search.is_offline && !all.contains(name);
+    if let Some(missing) = search.contexts.iter().find(is_missing) {
+        return Err(missing_context_error(missing, &all).into());
+    }
+    let mut seen = BTreeSet::new();
+    let unique = search.contexts.iter().filter(|name| seen.insert(*name));
+    Ok(unique.cloned().collect())
+}
+
+fn missing_context_error(name: &str, known: &[String]) -> Failure {
+    let closest = crate::model::name::closest_name(name, known.iter().map(String::as_str));
+    let hint = closest.map_or_else(
+        || Hint::switch("--offline"),
+        |closest| Hint::flag("--context", closest),
+    );
+    refused(format!("the kubeconfig has no context `{name}`")).hint(hint)
+}
+
+impl<'a> ContextReading<'a> {
+    fn unread(fleet: &'a Fleet, error: Option<String>) -> Self {
+        let sightings = fleet.clusters().map(|id| (id, Sighting::Possible));
+        Self {
+            sightings: sightings.collect(),
+            error,
+        }
+    }
+
+    fn read(fleet: &'a Fleet, client: &KubeClient) -> Self {
+        let request = |id: &ClusterId| Some(cluster_request(id.namespace.as_deref()?, &id.name));
+        let requests: BTreeMap<_, _> = (fleet.clusters().filter_map(request))
+            .map(|request| (request.id.clone(), request))
+            .collect();
+        let results = client.read(&Vec::from_iter(requests.into_values()));
+
+        let mut reading = Self::default();
+        for id in fleet.clusters() {
+            let sighting = match request(id).map(|request| &results[&request.id]) {
+                Some(ReadResult::Absent(_)) => continue,
+                Some(ReadResult::Found(object)) => {
+                    let live = ClusterState::from_value(object);
+                    match check_identity(fleet, id, client, &live) {
+                        Ok(()) => Sighting::Confirmed { uid: live.meta.uid },
+                        Err(mismatch) if mismatch.is_certain() => continue,
+                        Err(_) => Sighting::Possible,
+                    }
+                }
+                Some(ReadResult::Unread(error)) => {
+                    reading.error.get_or_insert_with(|| error.message.clone());
+                    Sighting::Possible
+                }
+                None => Sighting::Possible,
+            };
+            reading.sightings.push((id, sighting));
+        }
+        reading
+    }
+}

@@ -1,0 +1,239 @@
+//! Drafts `leeward.yaml`, and writes a pipeline or a `CronJob` if asked.
+//!
+//! Every file is rendered before the first one is written, so an error changes nothing.
+
+use std::path::Path;
+
+use anyhow::Context as _;
+
+use super::contexts::{ContextSearch, find_contexts};
+use super::rbac::group_by_site;
+use super::repository::SetupRepository;
+use super::steps::{CronJobSite, SetupState, WrittenPipeline};
+use super::work_tree::create_files;
+use crate::download;
+use crate::failure::refused;
+use crate::fleet::context_hint;
+use crate::forge::ForgeKind;
+use crate::model::config::{Config, ForgeName};
+use crate::model::finding::Finding;
+use crate::model::yaml;
+use crate::render::rbac::{SiteRoles, render_manifests};
+use crate::render::setup::{
+    CronJob, NewFile, Pipeline, render_config, render_cronjob, render_pipeline,
+};
+use crate::report::{FileOutcome, FindingReport, InitFile, InitReport};
+use crate::setup::{
+    Account, CiSystem, ContextChoice, ContextSource, DeployedKinds, GITLAB_ENTRY_FILE,
+    GITLAB_JOBS_FILE, PinnedArchive, ReleaseUrl, gitlab_stage, namespace_access, parse_branch,
+};
+use crate::suggestion::{Hint, placeholder};
+use crate::workflow::recovery::find_work_tree_config;
+use crate::workflow::{BuildOptions, RepositoryOptions, files};
+
+#[derive(Debug, Clone)]
+pub(crate) struct InitRequest {
+    pub(crate) repository: RepositoryOptions,
+    pub(crate) build: BuildOptions,
+    pub(crate) search: ContextSearch,
+    pub(crate) forge: Option<ForgeKind>,
+    pub(crate) ci: Option<CiSystem>,
+    /// The release that the pipeline installs. Without one, the user has to fill it in.
+    pub(crate) release: Option<ReleaseUrl>,
+    /// The image of the `CronJob`, if one is wanted.
+    pub(crate) cronjob_image: Option<String>,
+}
+
+/// Collects the files to write.
+struct Initializer<'a> {
+    request: &'a InitRequest,
+    repository: &'a SetupRepository,
+    top: &'a Path,
+    forge: Option<ForgeKind>,
+    files: Vec<NewFile>,
+    findings: Vec<Finding>,
+}
+
+pub(crate) fn run(request: &InitRequest) -> anyhow::Result<InitReport> {
+    let repository = SetupRepository::read(&request.repository, request.build)?;
+    let top = repository.git.work_tree().ok_or_else(|| {
+        refused("the repository has no work tree").hint(Hint::flag("--repo", placeholder("DIR")))
+    })?;
+
+    let requested_forge = (request.forge).or(request.ci.map(|ci| ci.forge().into()));
+    let detected_forge = || Some(repository.project(None).ok()?.kind);
+    let mut initializer = Initializer {
+        request,
+        repository: &repository,
+        top,
+        forge: requested_forge.or_else(detected_forge),
+        files: Vec::new(),
+        findings: repository.findings.clone(),
+    };
+    initializer.findings.extend(repository.top_folder_warning());
+
+    let pipeline = (request.ci.map(|ci| initializer.add_pipeline(ci))).transpose()?;
+    let (config, clusters) = initializer.add_config()?;
+    let cronjob_sites = match &request.cronjob_image {
+        Some(image) => initializer.add_cronjob(image, &config)?,
+        None => Vec::new(),
+    };
+
+    let mut files = create_files(top, &initializer.files)?;
+    let kept_config =
+        find_work_tree_config(&repository.git).filter(|_| repository.config.is_some());
+    files.extend(kept_config.map(|(name, _)| InitFile {
+        path: name.to_owned(),
+        outcome: FileOutcome::Kept,
+    }));
+    files.sort_by(|left, right| left.path.cmp(&right.path));
+
+    let state = SetupState {
+        repository: &request.repository,
+        is_at_top: request.repository.path.canonicalize().ok() == top.canonicalize().ok(),
+        forge: initializer.forge,
+        config: &config,
+        clusters: &clusters,
+        files: &files,
+        pipeline,
+        cronjob_sites,
+    };
+    Ok(InitReport {
+        forge: initializer.forge.map(ForgeName::from),
+        findings: (initializer.findings.iter().map(FindingReport::new)).collect(),
+        requirements: state.requirements(),
+        steps: state.steps(),
+        clusters,
+        files,
+    })
+}
+
+impl Initializer<'_> {
+    /// Drafts `leeward.yaml` unless there is one. Returns the settings and the contexts that apply.
+    fn add_config(&mut self) -> anyhow::Result<(Config, Vec<ContextChoice>)> {
+        let repository = self.repository;
+        if let Some(config) = &repository.config {
+            let choices = repository.fleet.clusters().map(|id| {
+                let context = config.context(id);
+                ContextChoice {
+                    cluster: id.to_string(),
+                    context: context.map(str::to_owned),
+                    source: context.map_or(ContextSource::Unknown, |_| ContextSource::Configured),
+                }
+            });
+            return Ok((config.clone(), choices.collect()));
+        }
+
+        let (choices, unread) = find_contexts(repository, &self.request.search)?;
+        // A context that was not read matters only if a cluster may be there.
+        if (choices.iter()).any(|choice| choice.source != ContextSource::Live) {
+            self.findings.extend(unread);
+        }
+
+        let forge = self.forge.map(ForgeName::from);
+        let draft = render_config(forge, repository.reads_outside_files, &choices)?;
+        let config = Config::parse(str::from_utf8(&draft.content)?)
+            .context("failed to draft leeward.yaml")?;
+        self.files.push(draft);
+        Ok((config, choices))
+    }
+
+    fn add_pipeline(&mut self, system: CiSystem) -> anyhow::Result<WrittenPipeline> {
+        let path = system.jobs_file(|folder| self.top.join(folder).is_dir());
+        let branch = self.branch()?;
+        let exists = self.top.join(&path).exists();
+        let archive = match &self.request.release {
+            Some(release) if !exists => self.pin(release)?,
+            _ => PinnedArchive::default(),
+        };
+
+        let jobs = match self.request.cronjob_image {
+            Some(_) => vec![Account::Preview],
+            None => Account::ALL.to_vec(),
+        };
+        let gitlab_entry = self.read_gitlab_entry(system)?;
+        self.files.extend(render_pipeline(&Pipeline {
+            system,
+            path: &path,
+            branch: &branch,
+            archive: &archive,
+            jobs: &jobs,
+            gitlab_stage: &gitlab_stage(gitlab_entry.as_deref().unwrap_or_default()),
+        })?);
+
+        Ok(WrittenPipeline {
+            system,
+            jobs,
+            lacks_release: !exists && self.request.release.is_none(),
+            lacks_include: gitlab_entry.is_some_and(|text| !text.contains(GITLAB_JOBS_FILE)),
+            path,
+            branch,
+        })
+    }
+
+    fn pin(&self, release: &ReleaseUrl) -> anyhow::Result<PinnedArchive> {
+        let url = release.checksums_url();
+        let checksums = download::fetch_text(&url, self.request.build.timeout)
+            .map_err(|failure| failure.hint(ReleaseUrl::hint()))
+            .with_context(|| format!("failed to download `{url}`"))?;
+        Ok(release.pin(env!("CARGO_PKG_VERSION"), &checksums)?)
+    }
+
+    fn read_gitlab_entry(&self, system: CiSystem) -> anyhow::Result<Option<String>> {
+        let path = self.top.join(GITLAB_ENTRY_FILE);
+        if system != CiSystem::GitLab || !path.exists() {
+            return Ok(None);
+        }
+
+        let text = files::read_text(&path, yaml::MAX_CONFIG_BYTES as u64, "correct the file")
+            .with_context(|| format!("failed to read `{GITLAB_ENTRY_FILE}`"))?;
+        Ok(Some(text))
+    }
+
+    fn add_cronjob(&mut self, image: &str, config: &Config) -> anyhow::Result<Vec<CronJobSite>> {
+        let repository = self.repository;
+        let project = repository.project(self.forge)?;
+
+        let mut sites = Vec::new();
+        for (context, clusters) in group_by_site(&repository.clusters, config, None) {
+            let Some(name) = context else { continue };
+            let roles = SiteRoles {
+                context,
+                accounts: &[Account::Advance],
+                deployed: &DeployedKinds::default(),
+                namespaces: &namespace_access(&clusters, config),
+            };
+            sites.push((name, render_manifests(&roles)?));
+        }
+        if sites.is_empty() {
+            let message = "a CronJob needs the context of its site, and no cluster has one";
+            let hint = match repository.config {
+                Some(_) => context_hint(&repository.clusters[0].id),
+                None => "run this without `--cronjob` first, and fill in leeward.yaml".to_owned(),
+            };
+            return Err(refused(message).hint(hint).into());
+        }
+
+        let (files, folders) = render_cronjob(&CronJob {
+            image,
+            forge: project.kind.into(),
+            token_variable: project.token_variable(),
+            repository_url: &project.clone_url(),
+            branch: &self.branch()?,
+            sites: &sites,
+        })?;
+        self.files.extend(files);
+
+        let to_site = |((context, _), folder): (&(&str, String), String)| CronJobSite {
+            context: (*context).to_owned(),
+            folder,
+        };
+        Ok(sites.iter().zip(folders).map(to_site).collect())
+    }
+
+    /// Returns the name of the branch that is deployed.
+    fn branch(&self) -> anyhow::Result<String> {
+        let base = self.repository.git.base_branch(&self.repository.base)?;
+        Ok(parse_branch(base.branch.as_deref())?)
+    }
+}

@@ -1,0 +1,11 @@
+//! Sets up a repository for leeward: [`init`] writes the files, and [`rbac`] prints the rights that
+//! they need.
+
+mod contexts;
+pub(crate) mod init;
+pub(crate) mod rbac;
+mod repository;
+mod steps;
+mod work_tree;
+
+pub(crate) use contexts::ContextSearch;

@@ -1,0 +1,235 @@
+//! Lists what the files of `leeward init` need, and the steps that are left to the user.
+
+use std::collections::BTreeSet;
+
+use crate::forge::ForgeKind;
+use crate::model::config::Config;
+use crate::report::{FileOutcome, InitFile, Requirement, RequirementKind, SetupStep};
+use crate::setup::{
+    Account, CiSystem, ContextChoice, ContextSource, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE,
+};
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::RepositoryOptions;
+
+pub(super) struct WrittenPipeline {
+    pub(super) system: CiSystem,
+    pub(super) path: String,
+    pub(super) branch: String,
+    pub(super) jobs: Vec<Account>,
+    /// Whether the archive and its checksum are left empty.
+    pub(super) lacks_release: bool,
+    /// Whether the repository has a GitLab pipeline that does not include leeward's jobs.
+    pub(super) lacks_include: bool,
+}
+
+pub(super) struct CronJobSite {
+    pub(super) context: String,
+    /// The folder of its overlay.
+    pub(super) folder: String,
+}
+
+/// The repository after the files were written.
+pub(super) struct SetupState<'a> {
+    pub(super) repository: &'a RepositoryOptions,
+    /// Whether the user has named the top of the work tree, and not a folder in it.
+    pub(super) is_at_top: bool,
+    pub(super) forge: Option<ForgeKind>,
+    pub(super) config: &'a Config,
+    pub(super) clusters: &'a [ContextChoice],
+    pub(super) files: &'a [InitFile],
+    pub(super) pipeline: Option<WrittenPipeline>,
+    pub(super) cronjob_sites: Vec<CronJobSite>,
+}
+
+impl SetupState<'_> {
+    pub(super) fn requirements(&self) -> Vec<Requirement> {
+        let secret = |name: &str, description: String| Requirement {
+            kind: RequirementKind::Secret,
+            name: name.to_owned(),
+            description,
+        };
+        let permissions = self.forge.map(ForgeKind::token_permissions);
+        let token = format!("a token of the forge ({})", permissions.unwrap_or_default());
+
+        let mut accounts = Vec::new();
+        let mut secrets = Vec::new();
+        if let Some(pipeline) = &self.pipeline {
+            for &account in &pipeline.jobs {
+                let description = format!("the kubeconfig of leeward-{}", account.as_str());
+                secrets.push(secret(account.secret_name(), description));
+                accounts.push(account);
+            }
+            if pipeline.system == CiSystem::GitLab {
+                secrets.push(secret("LEEWARD_TOKEN", token.clone()));
+            } else if pipeline.jobs.contains(&Account::Advance) {
+                let description = format!(
+                    "{token}. Without it, leeward's own pull requests start no other workflow"
+                );
+                secrets.push(secret("LEEWARD_TOKEN", description));
+            }
+        }
+        if !self.cronjob_sites.is_empty() {
+            let description = format!("on each site, with {token}");
+            secrets.push(secret("leeward/leeward-forge", description));
+            accounts.push(Account::Advance);
+        }
+
+        let accounts = accounts.into_iter().map(|account| Requirement {
+            kind: RequirementKind::ServiceAccount,
+            name: format!("leeward/leeward-{}", account.as_str()),
+            description: account.describe_rights().to_owned(),
+        });
+        accounts.chain(secrets).collect()
+    }
+
+    pub(super) fn steps(&self) -> Vec<SetupStep> {
+        let mut steps = Vec::from_iter(self.config_step());
+        if let Some(pipeline) = &self.pipeline {
+            steps.extend(self.pipeline_steps(pipeline));
+        }
+        steps.extend(self.commit_step());
+
+        match &self.pipeline {
+            Some(pipeline) => steps.extend(schedule_step(pipeline)),
+            None if self.cronjob_sites.is_empty() => steps.push(self.manual_run_step()),
+            None => {}
+        }
+        steps.extend(self.cronjob_step());
+        steps
+    }
+
+    fn config_step(&self) -> Option<SetupStep> {
+        let has_source = |source| self.clusters.iter().any(|choice| choice.source == source);
+        let edits = [
+            (!self.config.has_targets(), "fill in the target"),
+            (
+                has_source(ContextSource::Unknown),
+                "add the missing contexts",
+            ),
+            (
+                has_source(ContextSource::Name),
+                "check the guessed contexts",
+            ),
+            (self.forge.is_none(), "set `forge`"),
+        ];
+
+        let edits: Vec<&str> = (edits.into_iter())
+            .filter_map(|(is_needed, edit)| is_needed.then_some(edit))
+            .collect();
+        (!edits.is_empty()).then(|| step(format!("In leeward.yaml, {}.", edits.join(", ")), []))
+    }
+
+    fn pipeline_steps(&self, pipeline: &WrittenPipeline) -> Vec<SetupStep> {
+        let mut steps = Vec::new();
+        if pipeline.lacks_release {
+            let text = format!(
+                "In {}, set LEEWARD_ARCHIVE_URL and LEEWARD_ARCHIVE_SHA256 to a .tar.gz package that the runners can download. Or delete the file, and repeat this command with `--release-url`.",
+                pipeline.path
+            );
+            steps.push(step(text, []));
+        }
+        if pipeline.lacks_include {
+            let text =
+                format!("In {GITLAB_ENTRY_FILE}, add `- local: {GITLAB_JOBS_FILE}` to `include`.");
+            steps.push(step(text, []));
+        }
+
+        let login = match pipeline.system {
+            CiSystem::GitHub => "`gh` logged in as an administrator",
+            CiSystem::GitLab => "the token of a Maintainer in GITLAB_TOKEN",
+            CiSystem::Gitea => "the token of an owner in GITEA_TOKEN",
+        };
+        let only_account = (pipeline.jobs.len() == 1).then(|| pipeline.jobs[0].as_str());
+        let script = SuggestedCommand::leeward(Subcommand::Rbac)
+            .switch("--script")
+            .optional_flag("--account", only_account);
+        let run = SuggestedCommand::program("sh").piped_from(self.repository.apply_to(script));
+        let text = format!(
+            "Create the accounts and store the secrets. The script needs kubectl and {login}, and also stores LEEWARD_TOKEN if you export it. Without the pipe, it is only printed."
+        );
+        steps.push(step(text, [run.into()]));
+        steps
+    }
+
+    fn commit_step(&self) -> Option<SetupStep> {
+        let written = (self.files.iter()).filter(|file| file.outcome == FileOutcome::Written);
+        // The files of the CronJob are added as one folder.
+        let mut paths: BTreeSet<&str> = written
+            .map(|file| match file.path.split_once('/') {
+                Some((folder @ ".leeward", _)) => folder,
+                _ => &file.path,
+            })
+            .collect();
+        if paths.is_empty() {
+            return None;
+        }
+        if self.pipeline.as_ref().is_some_and(|ci| ci.lacks_include) {
+            paths.insert(GITLAB_ENTRY_FILE);
+        }
+
+        // For Git, `:/` stands for the top of the work tree.
+        let prefix = if self.is_at_top { "" } else { ":/" };
+        let add = (paths.into_iter()).fold(SuggestedCommand::git("add"), |add, path| {
+            add.operand(format!("{prefix}{path}"))
+        });
+        let text = match self.pipeline {
+            Some(_) => "Commit the files and open a pull request. It gets the first preview.",
+            None => "Commit the files and push them.",
+        };
+        Some(step(text, [self.repository.apply_to(add).into()]))
+    }
+
+    fn manual_run_step(&self) -> SetupStep {
+        let advance = SuggestedCommand::leeward(Subcommand::Advance).switch("--dry-run");
+        let init = (self.forge)
+            .map(|forge| SuggestedCommand::leeward(Subcommand::Init).flag("--ci", forge.name()));
+
+        let commands = [advance].into_iter().chain(init);
+        step(
+            "Try a run. With `--ci`, `init` adds a pipeline that runs it for you.",
+            commands.map(|command| self.repository.apply_to(command).into()),
+        )
+    }
+
+    fn cronjob_step(&self) -> Option<SetupStep> {
+        let commands = self.cronjob_sites.iter().flat_map(|site| {
+            let on_site = |command: SuggestedCommand| command.flag("--context", &site.context);
+            let apply = SuggestedCommand::kubectl("apply").flag("--kustomize", &site.folder);
+            let create = SuggestedCommand::kubectl("create")
+                .operand("secret")
+                .operand("generic")
+                .operand("leeward-forge")
+                .flag("--namespace", "leeward")
+                .flag("--from-file", placeholder("token=FILE"));
+            [apply, create].map(|command| on_site(command).into())
+        });
+
+        let refresh = if self.config.has_targets() {
+            ""
+        } else {
+            " The roles do not cover the target's Secret yet: first run the command at the top of each rbac.yaml, and save its output there."
+        };
+        let text = format!(
+            "Deploy the CronJob on each site, through your controller or from the top of the repository.{refresh}"
+        );
+        (!self.cronjob_sites.is_empty()).then(|| step(text, commands))
+    }
+}
+
+/// GitLab keeps schedules in the project's settings, and not in the pipeline.
+fn schedule_step(pipeline: &WrittenPipeline) -> Option<SetupStep> {
+    let is_needed =
+        pipeline.system == CiSystem::GitLab && pipeline.jobs.contains(&Account::Advance);
+    let text = format!(
+        "Under Build > Pipeline schedules, add `*/5 * * * *` for the branch {}.",
+        pipeline.branch
+    );
+    is_needed.then(|| step(text, []))
+}
+
+fn step(description: impl Into<String>, commands: impl IntoIterator<Item = Hint>) -> SetupStep {
+    SetupStep {
+        description: description.into(),
+        commands: commands.into_iter().collect(),
+    }
+}

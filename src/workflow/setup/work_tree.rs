@@ -1,0 +1,70 @@
+//! Creates new files in the work tree. Nothing that exists is changed.
+
+use std::fs::{self, OpenOptions};
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+
+use crate::failure::{external, refused};
+use crate::render::setup::NewFile;
+use crate::report::{FileOutcome, InitFile};
+
+/// Creates those of `files` that do not exist below `top`. After an error, none of them is left.
+pub(super) fn create_files(top: &Path, files: &[NewFile]) -> anyhow::Result<Vec<InitFile>> {
+    let mut created = Vec::new();
+    let results = files.iter().map(|file| {
+        let outcome = create_file(top, file, &mut created)
+            .with_context(|| format!("failed to write `{}`", file.path))?;
+        Ok(InitFile {
+            path: file.path.clone(),
+            outcome,
+        })
+    });
+
+    let outcomes: anyhow::Result<Vec<InitFile>> = results.collect();
+    if outcomes.is_err() {
+        for path in created.iter().rev() {
+            // The first error is the one to report.
+            drop(fs::remove_file(path).or_else(|_| fs::remove_dir(path)));
+        }
+    }
+    outcomes
+}
+
+/// Appends each file and folder that it creates to `created`.
+fn create_file(
+    top: &Path,
+    file: &NewFile,
+    created: &mut Vec<PathBuf>,
+) -> anyhow::Result<FileOutcome> {
+    let io_failure = |error: std::io::Error| external(error.to_string());
+
+    for (end, _) in file.path.match_indices('/') {
+        let name = &file.path[..end];
+        let folder = top.join(name);
+        match fs::symlink_metadata(&folder) {
+            Ok(metadata) if metadata.is_dir() => {}
+            // A link could lead out of the repository.
+            Ok(_) => {
+                let failure = refused(format!("`{name}` is a link or a file"));
+                return Err(failure.hint("replace it with a folder").into());
+            }
+            Err(_) => {
+                fs::create_dir(&folder).map_err(io_failure)?;
+                created.push(folder);
+            }
+        }
+    }
+
+    let path = top.join(&file.path);
+    match OpenOptions::new().write(true).create_new(true).open(&path) {
+        Ok(mut handle) => {
+            created.push(path);
+            handle.write_all(&file.content).map_err(io_failure)?;
+            Ok(FileOutcome::Written)
+        }
+        Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => Ok(FileOutcome::Kept),
+        Err(error) => Err(io_failure(error).into()),
+    }
+}

@@ -1,0 +1,182 @@
+//! Sets up two sites with `leeward init` and `leeward rbac`, and lets the generated workflow take an
+//! outage to point-in-time recovery on the second storage. The generated `CronJob` then proposes the
+//! failback.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::environment::TwoSiteEnv;
+use super::{MAX_ROUNDS, cronjob};
+use crate::support::release::ReleaseServer;
+use crate::testbed::Testbed;
+use crate::testbed::gitea::FileTree;
+use crate::testbed::runner::{ActionsRunner, FinishedJob};
+use crate::testbed::wait::wait_until;
+use crate::verify_failures::recovery::GitOpsController;
+
+const WORKFLOW: &str = ".gitea/workflows/leeward.yml";
+
+struct Pipeline<'a> {
+    env: TwoSiteEnv<'a>,
+    runner: ActionsRunner<'a>,
+}
+
+pub(crate) fn the_generated_workflow_and_cronjob_recover_from_an_outage(testbed: &Testbed) {
+    let storages = ["pipeline-a", "pipeline-b"];
+    let env = TwoSiteEnv::start(testbed, GitOpsController::Flux, storages);
+    let runner = ActionsRunner::register(testbed, &env.repository);
+    let mut pipeline = Pipeline { env, runner };
+    let release = ReleaseServer::start();
+    pipeline.env.run_schedules("before");
+
+    pipeline.set_up(&release);
+    pipeline.preview_a_fork();
+
+    pipeline.env.storage_a.stop();
+    (pipeline.env.eu).fail_backup("during", &pipeline.env.storage_a);
+    pipeline.resume_point_in_time_recovery();
+
+    pipeline.env.storage_a.restart().unwrap();
+    cronjob::propose_failback(&pipeline.env);
+}
+
+impl Pipeline<'_> {
+    /// Follows the steps that `init` prints, up to the first comment and the merge.
+    fn set_up(&self, release: &ReleaseServer) {
+        let env = &self.env;
+        let repository = &env.repository;
+        let config = env.read_file("leeward.yaml");
+
+        // The draft finds the same contexts. The committed file then takes its place, as it has a target.
+        env.run_script("git switch -q -c draft && git rm -q leeward.yaml");
+        repository.git(&["commit", "-qm", "No settings"]).unwrap();
+        env.run_script("leeward init --base draft");
+        let draft: Value = serde_yaml::from_str(&env.read_file("leeward.yaml")).unwrap();
+        let config: Value = serde_json::from_str(&config).unwrap();
+        assert_eq!(draft["clusters"], config["clusters"]);
+        assert!(!env.read_file("leeward.yaml").contains("chosen by its name"));
+        env.run_script("rm leeward.yaml && git switch -q -c setup main");
+
+        env.run_script(&format!(
+            "leeward init --ci gitea --release-url {}",
+            release.url()
+        ));
+        env.run_script("leeward rbac --script | sh");
+        repository.push(&FileTree::new(), "Add leeward").unwrap();
+        let number = self.open_pull("setup");
+        self.wait_for_job("preview", "pull_request");
+        assert_eq!(self.comments(number).len(), 1);
+
+        env.merge_and_apply(number);
+        let job = self.wait_for_job("advance", "push");
+        assert!(job.log.contains("Nothing to do"), "{job:?}");
+    }
+
+    fn preview_a_fork(&self) {
+        let env = &self.env;
+        let gitea = env.testbed.gitea();
+        let organization = json!({"username": "forks"});
+        gitea.api("POST", "/orgs", Some(&organization)).unwrap();
+        let fork = self.api("POST", "forks", Some(&json!({"organization": "forks"})));
+
+        let remote = env
+            .repository
+            .git(&["remote", "get-url", "origin"])
+            .unwrap();
+        let fork_remote = remote.replace("/bot/", "/forks/");
+        assert_eq!(fork["fork"], true);
+        env.run_script("git fetch -q && git switch -q -c larger origin/main");
+        env.run_script("sed -i 's/timeBetweenUploads: 60/timeBetweenUploads: 90/' eu/cluster.yaml");
+        env.repository
+            .git(&["commit", "-qam", "Upload less often"])
+            .unwrap();
+        env.repository
+            .git(&["push", "-q", &fork_remote, "larger"])
+            .unwrap();
+
+        let number = self.open_pull("forks:larger");
+        let job = self.wait_for_job("preview", "pull_request");
+        for expected in ["the cluster was not read", "timeBetweenUploads: 60 → 90"] {
+            assert!(job.log.contains(expected), "{job:?}");
+        }
+        self.api(
+            "PATCH",
+            &format!("pulls/{number}"),
+            Some(&json!({"state": "closed"})),
+        );
+    }
+
+    fn resume_point_in_time_recovery(&self) {
+        let mut merged_stages = Vec::new();
+        for round in 0.. {
+            // This is the request that an alert sends.
+            let path = "actions/workflows/leeward.yml/dispatches";
+            self.api("POST", path, Some(&json!({"ref": "main"})));
+            let job = self.wait_for_job("advance", "workflow_dispatch");
+            assert!(round < MAX_ROUNDS, "{job:?}");
+
+            let open = self.api("GET", "pulls?state=open", None);
+            let Some(number) = open[0]["number"].as_u64() else {
+                if merged_stages.len() == 2 {
+                    break;
+                }
+                self.env.run_pods();
+                continue;
+            };
+
+            let comments = wait_until(Duration::from_mins(1), || {
+                let jobs = self.run_jobs();
+                let comments = self.comments(number);
+                (!comments.is_empty())
+                    .then_some(comments)
+                    .ok_or(format!("{jobs:?}"))
+            });
+            let comment = &comments.unwrap()[0];
+            assert!(comment.contains("Merging changes"), "{comment}");
+            merged_stages.push(self.env.merge_and_apply(number));
+        }
+
+        assert_eq!(merged_stages, ["protect", "resume"]);
+        let cluster = self.env.eu.pxc.wait_until_reconciled();
+        let pitr = &cluster["spec"]["backup"]["pitr"];
+        assert!(
+            pitr["enabled"] == true && pitr["storageName"] == "minio-b-binlogs",
+            "{pitr}"
+        );
+    }
+
+    fn run_jobs(&self) -> Vec<FinishedJob> {
+        self.runner.run_waiting_jobs(&self.env.read_file(WORKFLOW))
+    }
+
+    /// Gitea creates the jobs of an event in the background.
+    fn wait_for_job(&self, name: &str, event: &str) -> FinishedJob {
+        let is_wanted = |job: &FinishedJob| job.name == name && job.event == event;
+        let find = || self.run_jobs().into_iter().find(is_wanted);
+        wait_until(Duration::from_mins(2), || {
+            find().ok_or(format!("no {name} on {event}"))
+        })
+        .unwrap()
+    }
+
+    fn open_pull(&self, head: &str) -> u64 {
+        let body = json!({"title": head, "head": head, "base": "main"});
+        self.api("POST", "pulls", Some(&body))["number"]
+            .as_u64()
+            .unwrap()
+    }
+
+    fn comments(&self, number: u64) -> Vec<String> {
+        let comments = self.api("GET", &format!("issues/{number}/comments"), None);
+        let bodies = comments.as_array().unwrap().iter();
+        bodies
+            .map(|comment| comment["body"].as_str().unwrap().to_owned())
+            .collect()
+    }
+
+    fn api(&self, method: &str, path: &str, body: Option<&Value>) -> Value {
+        let path = format!("{}/{path}", self.env.repository.api_path());
+        self.env.testbed.gitea().api(method, &path, body).unwrap()
+    }
+}

@@ -1,0 +1,32 @@
+//! Checks the files of `leeward init` and the script of `leeward rbac` with the usual linters.
+
+use crate::support::repo::{Run, TestRepo};
+use crate::support::two_sites::{CONTEXTS, files};
+use crate::testbed::{Testbed, program};
+
+pub(crate) fn pass_their_linters(_testbed: &Testbed) {
+    let [actionlint, shellcheck, check_schema] = ["actionlint", "shellcheck", "check-jsonschema"]
+        .map(|name| program::path(name).unwrap().display().to_string());
+    let workflows = format!("{actionlint} -shellcheck {shellcheck} .git?*/workflows/leeward.yml");
+    let gitlab_jobs =
+        format!("{check_schema} --builtin-schema gitlab-ci .gitlab-ci.yml .gitlab/leeward.yml");
+
+    for (forge, lint) in [
+        ("github", &workflows),
+        ("gitea", &workflows),
+        ("gitlab", &gitlab_jobs),
+    ] {
+        for flags in ["", "--cronjob leeward:1"] {
+            let repo = TestRepo::with_files(files(CONTEXTS));
+            repo.git(&["remote", "add", "origin", "https://forge.example/o/r.git"]);
+            repo.git(&["update-ref", "refs/remotes/origin/main", "main"]);
+
+            let script = format!(
+                "set -e; leeward init --ci {forge} {flags}; {lint}
+                 leeward rbac --script --forge {forge} >rbac.sh; {shellcheck} rbac.sh"
+            );
+            let output = repo.shell_command(&script).output().unwrap();
+            Run::from_output(output).success();
+        }
+    }
+}
