@@ -10,7 +10,6 @@
 mod build_script;
 mod examples;
 mod findings;
-mod image;
 mod layers;
 mod pages;
 mod readme;

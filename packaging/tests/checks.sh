@@ -1,0 +1,115 @@
+#!/usr/bin/env bash
+# Checks of an installed leeward. The tests source this file, which also creates their folder `$work`.
+
+# shellcheck source=packaging/common.sh
+source "$(dirname "${BASH_SOURCE[0]}")/../common.sh"
+
+create_work_folder
+chmod 755 "$work"
+mkdir -m 1777 "$work/home"
+
+# usage: check_contains DESCRIPTION TEXT EXPECTED
+check_contains() {
+    [[ $2 = *"$3"* ]] || fail "$1: expected '$3' in:"$'\n'"$2"
+    echo "ok: $1"
+}
+
+# Runs a command outside the checkout, with an empty environment, and not as root.
+#
+# PATH has only leeward's folder, `$bin`, and links to a few system programs. It therefore has no Rust toolchain.
+as_user() {
+    local program change_user=(env)
+    if [ ! -d "$work/system" ]; then
+        mkdir -m 755 "$work/system"
+        for program in bash expr fish git sh zsh; do
+            if command -v "$program" >/dev/null; then
+                ln -s "$(command -v "$program")" "$work/system"
+            fi
+        done
+    fi
+    if [ "$(id -u)" = 0 ]; then
+        change_user=(setpriv --reuid=65534 --regid=65534 --clear-groups)
+    fi
+
+    (cd "$work/home" && "${change_user[@]}" env -i HOME="$work/home" TMPDIR="$work/home" PATH="${bin:?}:$work/system" "$@")
+}
+
+# The demo commits, merges and prints the state of the incident. Its last stage is `resume`.
+check_demo_output() {
+    check_contains 'the demo reaches its last stage' "$1" 'git merge --ff-only leeward/minio-a-'
+    check_contains 'the demo ends with an open incident' "$1" 'minio-b  resume'
+}
+
+check_demo() {
+    local output
+    output=$(as_user leeward --version)
+    check_contains 'the version is that of Cargo.toml' "$output" "leeward $(crate_version)"$'\n'
+
+    output=$(as_user leeward demo) || fail "the demo failed: $output"
+    check_demo_output "$output"
+}
+
+# Prints the oldest glibc that the documentation promises.
+documented_glibc() {
+    grep -m 1 -oE 'glibc [0-9]+\.[0-9]+ or newer' "$checkout/docs/install.md" | cut -d ' ' -f 2 ||
+        fail "docs/install.md does not say 'glibc VERSION or newer'"
+}
+
+check_glibc() {
+    local documented needed
+    documented=$(documented_glibc)
+    needed=$(objdump --private-headers "$bin/leeward" | grep -o 'GLIBC_.*' | cut -d _ -f 2- | sort --version-sort | tail -n 1)
+
+    # A requirement without a number, such as GLIBC_ABI_DT_RELR, sorts last and fails too.
+    printf '%s\n' "$needed" "$documented" | sort --version-sort --check=quiet ||
+        fail "the program needs glibc $needed, but docs/install.md promises $documented"
+    echo "ok: the program needs glibc $needed"
+}
+
+# Checks that leeward(1), and each page that it refers to, renders without a warning.
+#
+# usage: check_man_pages FOLDER SUFFIX
+check_man_pages() {
+    local index page text man=(man)
+    if is_linux; then
+        man=(env LC_ALL=C.UTF-8 MANWIDTH=120 man --warnings)
+    fi
+
+    index=$("${man[@]}" "$1/leeward$2" | col -b)
+    check_contains 'leeward(1) lists the commands' "$index" 'leeward-advance(1)'
+
+    for page in leeward $(grep -oE 'leeward-[a-z-]+\(1\)' <<<"$index" | cut -d '(' -f 1); do
+        text=$("${man[@]}" "$1/$page$2" 2>"$work/warnings" | col -b) || fail "$page(1) does not render: $(<"$work/warnings")"
+        [ ! -s "$work/warnings" ] || fail "$page(1) has warnings: $(<"$work/warnings")"
+        [[ $text = *"$page - "*SYNOPSIS* ]] || fail "$page(1) lacks its name or its synopsis: $text"
+    done
+    echo 'ok: each command has a man page'
+}
+
+# Checks that each shell loads its script and completes `leeward adv`.
+#
+# usage: check_completions BASH_SCRIPT FISH_SCRIPT ZSH_FOLDER
+# shellcheck disable=SC2016 # The shell under test expands the variables.
+check_completions() {
+    local output
+    output=$(as_user bash -c '
+        source "$1"
+        registration=$(complete -p leeward)
+        function=${registration#*-F }
+        COMP_WORDS=(leeward adv) COMP_CWORD=1 COMP_TYPE=9
+        "${function%% *}" leeward adv
+        echo "${COMPREPLY[@]}"' bash "$1")
+    check_contains 'bash completes a command' "$output" advance
+
+    output=$(as_user fish --no-config -c 'source $argv[1]; complete --do-complete "leeward adv"' "$2" 2>&1)
+    check_contains 'fish completes a command' "$output" advance
+
+    # `_describe` works only in the line editor, so a replacement prints the candidates.
+    output=$(as_user zsh -f -c '
+        fpath=($1 $fpath)
+        autoload -U compinit && compinit -u -D
+        _describe() { print -l ${(P)3} }
+        words=(leeward adv) CURRENT=2
+        $_comps[leeward]' zsh "$3")
+    check_contains 'zsh completes a command on the first try' "$output" advance
+}
