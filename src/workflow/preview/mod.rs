@@ -116,17 +116,14 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
         },
     );
 
-    let previews = match reader_thread {
-        Some(thread) => {
-            let reader = thread
-                .join()
-                .unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
-            previewer.preview_one_site(reader, changed)?
-        }
-        None => {
-            let groups = root_contexts::group_by_context(&base_tree, &fleet, changed)?;
-            previewer.preview_configured_sites(&request.live, groups)?
-        }
+    let previews = if let Some(thread) = reader_thread {
+        let reader = thread
+            .join()
+            .unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
+        previewer.preview_one_site(reader, changed)?
+    } else {
+        let groups = root_contexts::group_by_context(&base_tree, &fleet, changed)?;
+        previewer.preview_configured_sites(&request.live, groups)?
     };
 
     let failure = previews.failure.or(build_failure);

@@ -121,7 +121,7 @@ impl<'a> ContextReading<'a> {
         let requests: BTreeMap<_, _> = (fleet.clusters().filter_map(request))
             .map(|request| (request.id.clone(), request))
             .collect();
-        let results = client.read(&Vec::from_iter(requests.into_values()));
+        let results = client.read(&requests.into_values().collect::<Vec<_>>());
 
         let mut reading = Self::default();
         for id in fleet.clusters() {

@@ -121,7 +121,7 @@ impl Pipeline {
             .into_iter()
             .flat_map(|script| script.as_array().unwrap())
             .map(|line| line.as_str().unwrap());
-        run_without_leak(shell.arg(Vec::from_iter(lines).join("\n")))
+        run_without_leak(shell.arg(lines.collect::<Vec<_>>().join("\n")))
     }
 
     fn run_on_github(&self, job: Job, home: &std::path::Path, shell: impl Fn() -> Command) -> Run {

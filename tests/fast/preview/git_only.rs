@@ -82,6 +82,7 @@ fn change_another_root(repo: &TestRepo, web_file: &str) {
 fn a_root_without_a_cluster_is_read_on_its_own_site() {
     let stored = StoredSites::start();
     change_another_root(&stored.sites.repo, "flux/us.yaml");
+    stored.site("us").api.put(flux_kustomization("web", "web"));
 
     let run = stored.leeward(&["preview", "--head", "change"]);
 

@@ -8,6 +8,7 @@
 use crate::support::exit_code::REFUSED;
 use crate::support::gitops::{FAILOVER, failover_with};
 use crate::support::repo::{Run, TestRepo};
+use crate::support::two_sites::{NO_CONTEXTS, TwoSites};
 
 /// The branch that [`FAILOVER`] creates.
 const BRANCH: &str = "leeward/minio-a-1122/protect";
@@ -447,4 +448,16 @@ fn signs_according_to_the_git_config_unless_a_flag_overrides_it() {
     repo.git(&["config", "commit.gpgsign", "false"]);
     assert!(!signs_with("unset", &[]));
     assert!(signs_with("always", &["--sign"]));
+}
+
+#[test]
+fn another_reason_for_a_merged_stage_proposes_nothing() {
+    let sites = TwoSites::new(NO_CONTEXTS);
+    sites.run_and_merge("leeward propose --all --storage old --reason first");
+    let references = sites.repo.git(&["show-ref"]);
+
+    let again = ["propose", "--all", "--storage", "old", "--reason", "second"];
+    sites.repo.leeward(&again).success();
+
+    assert_eq!(sites.repo.git(&["show-ref"]), references);
 }

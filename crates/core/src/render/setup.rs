@@ -59,7 +59,7 @@ pub fn render_config(
     let values = json!({
         "forge": forge,
         "reads_outside_files": reads_outside_files,
-        "clusters": Vec::from_iter(clusters),
+        "clusters": clusters.collect::<Vec<_>>(),
     });
     new_file(CONFIG_FILE_NAMES[0], "config.yaml.j2", &values)
 }

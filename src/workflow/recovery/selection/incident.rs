@@ -143,7 +143,8 @@ pub(crate) fn resolve_incident(
         Some(incident) => incident.opened_at.clone(),
         None => now.strftime("%Y-%m-%dT%H:%M:%SZ").to_string(),
     };
-    let cause = resolve_cause(state.request, continued);
+    let is_merged = is_stage_merged(state, &id, selected);
+    let cause = resolve_cause(state.request, continued, is_merged);
     let clock = diagnosis.map(SavedDiagnosis::clock).unwrap_or_default();
 
     Ok(ResolvedIncident {
@@ -194,9 +195,22 @@ pub(crate) fn no_merged_incident_error() -> Failure {
         .hint(SuggestedCommand::leeward(Subcommand::Status))
 }
 
+/// Returns whether the base already has the requested stage of an incident for all selected clusters.
+fn is_stage_merged(state: &BaseState, id: &IncidentId, selected: &[SelectedCluster]) -> bool {
+    let stage = state.request.incident.stage;
+    selected.iter().all(|cluster| {
+        (state.incidents_of(&cluster.id).into_iter())
+            .any(|merged| merged.incident.id == id.as_str() && merged.incident.stage == stage)
+    })
+}
+
 /// Returns the cause from the request's diagnosis and reason, or else the one that the continued
 /// incident recorded.
-fn resolve_cause(request: &RecoveryRequest, continued: Option<&Incident>) -> IncidentCause {
+fn resolve_cause(
+    request: &RecoveryRequest,
+    continued: Option<&Incident>,
+    is_stage_merged: bool,
+) -> IncidentCause {
     let recorded = continued
         .map(|incident| incident.cause.clone())
         .unwrap_or_default();
@@ -208,7 +222,9 @@ fn resolve_cause(request: &RecoveryRequest, continued: Option<&Incident>) -> Inc
     // Another diagnosis of the same cause quotes a newer line, which is no reason for a commit.
     let is_same_cause =
         (request.diagnosis.as_ref()).is_some_and(|diagnosis| diagnosis.cause() == recorded.name);
-    let has_new_reason = given.is_some() || (diagnosed.is_some() && !is_same_cause);
+    // An alert that fires again after the merge must not open a pull request for its text alone.
+    let has_new_reason =
+        (given.is_some() && !is_stage_merged) || (diagnosed.is_some() && !is_same_cause);
     let reasons: Vec<String> = given
         .into_iter()
         .chain(diagnosed)
