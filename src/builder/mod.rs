@@ -226,6 +226,29 @@ impl Builder {
         built.with_context(|| format!("failed to build `{root}`"))
     }
 
+    /// Returns whether a kustomization uses a feature that no available builder supports. A failed
+    /// build then does not show that the controller would fail too.
+    pub fn lacks_feature(
+        &self,
+        files: &dyn Files,
+        root: &RepoPath,
+        restrictor: Restrictor,
+    ) -> bool {
+        let task = BuildTask {
+            files,
+            root,
+            restrictor,
+            is_local: self.local_folder.is_some(),
+            extent: Extent::Whole,
+        };
+        let Ok(Err(error @ BuildError::Unsupported { .. })) = self.build_builtin(&task) else {
+            return false;
+        };
+
+        let needs_network = builtin::is_chart(&error) || error.remote_base().is_some();
+        needs_network || self.choice == BuilderChoice::Builtin || self.program().is_none()
+    }
+
     /// Implements `--builder auto`.
     fn build_with_fallback(&self, task: &BuildTask) -> anyhow::Result<BuildOutput> {
         match self.build_builtin(task)? {

@@ -13,10 +13,11 @@ use super::live_reader::Prefetch;
 use super::revision_roots::RevisionRoots;
 use super::revisions::Revisions;
 use crate::builder::Builder;
-use crate::discovery::{Root, config_allows_outside_files};
+use crate::discovery::Root;
 use crate::failure::{Failure, FailureKind, hint_of, kind_of};
-use crate::git::{Base, Repository};
+use crate::git::{Base, Repository, Tree};
 use crate::kustomize::restrict::Restrictor;
+use crate::model::config::LoadRestrictor;
 use crate::model::finding::Finding;
 use crate::model::live::LiveData;
 use crate::model::object::PXC_GROUP;
@@ -26,7 +27,8 @@ use crate::preview::changed_roots::{
 };
 use crate::preview::{self, RootChange};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
-use crate::workflow::errors::error_messages;
+use crate::workflow::errors::{error_messages, to_failure};
+use crate::workflow::recovery::{config_or_warning, read_committed_config};
 
 /// The roots that change, before they are built.
 pub(super) struct DiscoveredChanges<'a> {
@@ -55,9 +57,8 @@ impl<'a> DiscoveredChanges<'a> {
         revisions: &'a Revisions,
         restrictor: Option<Restrictor>,
     ) -> anyhow::Result<Self> {
-        // `loadRestrictor` describes the controller, so a change that adds it also holds for the base.
         let head_tree = repository.tree(&revisions.head.commit)?;
-        let configured = config_allows_outside_files(&head_tree)?.then_some(Restrictor::None);
+        let (configured, config_warning) = read_head_config(repository, revisions, &head_tree)?;
         let restrictor = restrictor.or(configured);
 
         let (base, head) = run_in_parallel(
@@ -73,7 +74,7 @@ impl<'a> DiscoveredChanges<'a> {
         let changed_files =
             repository.changed_paths(&revisions.base.commit, &revisions.head.commit)?;
         let (changed_files, path_warning) = parse_paths(&changed_files);
-        let mut findings: Vec<Finding> = path_warning.into_iter().collect();
+        let mut findings: Vec<Finding> = config_warning.into_iter().chain(path_warning).collect();
 
         let mut changed_roots = Vec::new();
         let mut all_inputs = BTreeSet::new();
@@ -202,7 +203,10 @@ impl<'a> DiscoveredChanges<'a> {
                 }
                 (_, Err(error)) => {
                     // An external failure, such as a timeout, says nothing about the files.
-                    let is_broken = kind_of(&error) != FailureKind::External;
+                    let tree = repository.tree(&revisions.head.commit)?;
+                    let is_unsupported = (head.roots.get(path))
+                        .is_some_and(|root| builder.lacks_feature(&tree, path, root.restrictor));
+                    let is_broken = kind_of(&error) != FailureKind::External && !is_unsupported;
                     changes.broken_root_count += usize::from(is_broken);
                     changes.add_build_error(path, &error);
                 }
@@ -242,6 +246,31 @@ impl BuiltChanges {
             hint,
         });
     }
+}
+
+/// Returns the load restrictor that `leeward.yaml` sets for both revisions, and a warning if the file
+/// is invalid after the change.
+///
+/// The setting describes the controller, so it also holds for the base of the change that adds it.
+/// An invalid file keeps the base's setting, so that working roots are not blamed for it.
+fn read_head_config(
+    repository: &Repository,
+    revisions: &Revisions,
+    head: &Tree<'_>,
+) -> anyhow::Result<(Option<Restrictor>, Option<Finding>)> {
+    let (config, warning) = match read_committed_config(head) {
+        Ok(config) => (config.unwrap_or_default(), None),
+        Err(error) => {
+            let Failure { message, hint, .. } = to_failure(&error);
+            let message = format!("leeward would stop working after the merge: {message}");
+            let base = repository.tree(&revisions.base.commit)?;
+            let warning = Finding::warn("config-invalid", message).optional_hint(hint);
+            (config_or_warning(&base).0, Some(warning))
+        }
+    };
+
+    let allows_outside_files = config.load_restrictor == Some(LoadRestrictor::None);
+    Ok((allows_outside_files.then_some(Restrictor::None), warning))
 }
 
 /// Runs `background` on a new thread with its own handle to the repository, and `foreground` on

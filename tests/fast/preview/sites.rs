@@ -52,3 +52,17 @@ fn the_heading_says_that_the_change_does_not_build() {
         "{repair:?}"
     );
 }
+
+#[test]
+fn a_feature_that_only_leeward_lacks_is_not_called_a_broken_build() {
+    let stored = StoredSites::start();
+    let repo = &stored.sites.repo;
+    repo.git(&["switch", "-q", "--detach"]);
+    repo.append("us/kustomization.yaml", "helmCharts: [{name: web}]\n");
+    repo.commit("Add a chart");
+
+    let run = stored.leeward(&["preview", "--controller", "flux"]);
+
+    assert!(run.stdout.contains("root-unbuilt"), "{run:?}");
+    assert!(!run.stdout.contains("Does not build"), "{run:?}");
+}

@@ -62,7 +62,7 @@ pub use secret::{
     Sealing, SealingController, SecretForm, SecretLookup, SecretSource, SecretSources, SecretTree,
 };
 pub use site::Site;
-pub use tree::{IndexedTree, config_allows_outside_files};
+pub use tree::IndexedTree;
 pub use unmanaged::{ClusterOrigin, UnmanagedCluster};
 
 /// The roots and incidents found in a tree.

@@ -272,10 +272,7 @@ impl<'a> IndexedTree<'a> {
 
 /// Returns whether `leeward.yaml` sets `loadRestrictor: none`. An invalid file sets nothing, and the
 /// workflows report it.
-///
-/// # Errors
-/// Fails when the file cannot be read.
-pub fn config_allows_outside_files(files: &dyn Files) -> anyhow::Result<bool> {
+fn config_allows_outside_files(files: &dyn Files) -> anyhow::Result<bool> {
     for name in CONFIG_FILE_NAMES {
         if let Some(Entry::File { .. }) = files.entry(name)? {
             let bytes = files.read(name)?;

@@ -37,7 +37,7 @@ pub fn remove_roots_of_other_clusters(
                 if change.was_deployed && is_applied_to_other_cluster(&change, owner, live) =>
             {
                 let message = format!(
-                    "`{}` is not previewed: `{}` applies it to another cluster",
+                    "`{}` is not previewed: `{}` does not apply it to this cluster",
                     change.built.path, owner.display_name
                 );
                 findings.push(Finding::warn("root-elsewhere", message).hint(&hint));
@@ -204,7 +204,7 @@ mod tests {
             });
             changed_root(Controller::ArgoCd, manifest)
         };
-        let removed = Err("nothing that changes is applied to context a: `clusters/b` is not previewed: `Owner ns/b` applies it to another cluster".to_owned());
+        let removed = Err("nothing that changes is applied to context a: `clusters/b` is not previewed: `Owner ns/b` does not apply it to this cluster".to_owned());
 
         // Flux: an absent Kustomization decides, unless it targets a remote cluster.
         assert_eq!(finding_ids(flux(json!({})), absent(), absent()), removed);
