@@ -5,11 +5,15 @@
 
 use crate::builder::{BuildOutput, Builder, Extent};
 use crate::discovery::Root;
+use crate::failure::Failure;
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::cluster::Cluster;
+use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
-use crate::workflow::errors::with_hint;
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use crate::workflow::RepositoryOptions;
+use crate::workflow::errors::{to_failure, with_hint};
 use crate::workflow::recovery::{build_manifests, read_clusters};
 
 /// Returns the database clusters that a root deploys.
@@ -29,6 +33,20 @@ pub(crate) fn load_root_clusters(
     // Flux sets `targetNamespace` and substitutes variables after kustomize has run.
     let deployed = built.with_flux_changes(root);
     read_clusters(root, &deployed)
+}
+
+/// Reports that the clusters of a root could not be read. Unless the error has its own fix, the hint
+/// shows the build.
+pub(crate) fn unbuildable_root_warning(
+    root: &RepoPath,
+    error: &anyhow::Error,
+    repository: &RepositoryOptions,
+) -> Finding {
+    let Failure { message, hint, .. } = to_failure(error);
+    let build = SuggestedCommand::leeward(Subcommand::Build).operand(root);
+    let hint = (hint.filter(|hint| !matches!(hint, Hint::Flags(_))))
+        .unwrap_or_else(|| repository.apply_to(build).into());
+    Finding::warn("root-unbuildable", message).hint(hint)
 }
 
 /// Returns whether a kustomization that has failed to build with `restrictor` builds without one.

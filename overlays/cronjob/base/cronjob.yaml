@@ -3,7 +3,7 @@ apiVersion: batch/v1
 kind: CronJob
 metadata:
   name: leeward-advance
-  namespace: leeward
+  namespace: leeward-shop-gitops
 spec:
   schedule: "*/5 * * * *"
   concurrencyPolicy: Forbid

@@ -9,7 +9,7 @@ patches:
       kind: CronJob
       metadata:
         name: leeward-advance
-        namespace: leeward
+        namespace: leeward-shop-gitops
       spec:
         jobTemplate:
           spec:

@@ -1,21 +1,21 @@
 # The output of `leeward rbac --account advance --context prod-a`.
-# Print it again after you add a namespace, a Secret of a storage, or a new kind of object to the repository.
+# Print it again after you add a namespace, a Secret of a storage, or a new API group to the repository.
 apiVersion: v1
 kind: Namespace
 metadata:
-  name: leeward
+  name: leeward-shop-gitops
 ---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: leeward-advance
-  namespace: leeward
+  namespace: leeward-shop-gitops
 ---
 # Shows whether Flux or Argo CD has applied a merge.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: leeward-advance-controllers
+  name: leeward-shop-gitops-advance-controllers
 rules:
   - apiGroups: [kustomize.toolkit.fluxcd.io]
     resources: [kustomizations]
@@ -34,16 +34,16 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
-  name: leeward-advance-controllers
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: leeward-advance-controllers}
+  name: leeward-shop-gitops-advance-controllers
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: leeward-shop-gitops-advance-controllers}
 subjects:
-  - {kind: ServiceAccount, name: leeward-advance, namespace: leeward}
+  - {kind: ServiceAccount, name: leeward-advance, namespace: leeward-shop-gitops}
 ---
 # Applies only in the namespaces of the RoleBindings below.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: leeward-advance
+  name: leeward-shop-gitops-advance
 rules:
   - apiGroups: [pxc.percona.com]
     resources: [perconaxtradbclusters]
@@ -76,17 +76,17 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: leeward-advance
+  name: leeward-shop-gitops-advance
   namespace: "pxc-a"
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: leeward-advance}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: leeward-shop-gitops-advance}
 subjects:
-  - {kind: ServiceAccount, name: leeward-advance, namespace: leeward}
+  - {kind: ServiceAccount, name: leeward-advance, namespace: leeward-shop-gitops}
 ---
 # For `readSecrets`: the keys and CA certificates of the storages and targets.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
-  name: leeward-advance-secrets
+  name: leeward-shop-gitops-advance-secrets
   namespace: "pxc-a"
 rules:
   - apiGroups: [""]
@@ -100,8 +100,8 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: leeward-advance-secrets
+  name: leeward-shop-gitops-advance-secrets
   namespace: "pxc-a"
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: leeward-advance-secrets}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: leeward-shop-gitops-advance-secrets}
 subjects:
-  - {kind: ServiceAccount, name: leeward-advance, namespace: leeward}
+  - {kind: ServiceAccount, name: leeward-advance, namespace: leeward-shop-gitops}

@@ -19,11 +19,11 @@ use crate::model::config::Config;
 use crate::model::finding::Finding;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::FindingReport;
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::declared_clusters::DeclaredClusters;
-use crate::workflow::errors::to_failure;
 use crate::workflow::recovery::load_fleet;
+use crate::workflow::roots::unbuildable_root_warning;
 use crate::workflow::settings::Settings;
 use crate::workflow::sites::{Observation, Unobserved, access_for, observe};
 use crate::workflow::status::{
@@ -90,11 +90,7 @@ impl<'a> Snapshot<'a> {
 
         let declared = DeclaredClusters::read(&request.repository.path, Some(&base_name))?;
         for root in &declared.unreadable_roots {
-            let Failure { message, hint, .. } = to_failure(&root.error);
-            let build = SuggestedCommand::leeward(Subcommand::Build).operand(&root.path);
-            let hint = (hint.filter(|hint| !matches!(hint, Hint::Flags(_))))
-                .unwrap_or_else(|| request.repository.apply_to(build).into());
-            let finding = Finding::warn("root-unbuildable", message).hint(hint);
+            let finding = unbuildable_root_warning(&root.path, &root.error, &request.repository);
             log.findings.push(FindingReport::new(&finding));
         }
         if declared.clusters.is_empty() && declared.unreadable_roots.is_empty() {

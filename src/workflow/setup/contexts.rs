@@ -9,7 +9,9 @@ use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
 use crate::model::live::ReadResult;
+use crate::model::name::closest_name;
 use crate::model::observed::ClusterState;
+use crate::report::abbreviate_list;
 use crate::setup::{ContextChoice, Sighting, choose_contexts};
 use crate::suggestion::{Hint, placeholder};
 use crate::workflow::all_clusters::parallel;
@@ -99,12 +101,14 @@ fn select_contexts(search: &ContextSearch) -> anyhow::Result<Vec<String>> {
 }
 
 fn missing_context_error(name: &str, known: &[String]) -> Failure {
-    let closest = crate::model::name::closest_name(name, known.iter().map(String::as_str));
-    let hint = closest.map_or_else(
-        || Hint::switch("--offline"),
-        |closest| Hint::flag("--context", closest),
-    );
-    refused(format!("the kubeconfig has no context `{name}`")).hint(hint)
+    let message = format!("the kubeconfig has no context `{name}`");
+    let Some(first) = known.first() else {
+        return refused(message).hint(Hint::switch("--offline"));
+    };
+
+    let closest = closest_name(name, known.iter().map(String::as_str)).unwrap_or(first);
+    refused(format!("{message}; it has {}", abbreviate_list(known)))
+        .hint(Hint::flag("--context", closest))
 }
 
 impl<'a> ContextReading<'a> {

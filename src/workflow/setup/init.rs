@@ -9,7 +9,7 @@ use anyhow::Context as _;
 use super::contexts::{ContextSearch, find_contexts};
 use super::rbac::group_by_site;
 use super::repository::SetupRepository;
-use super::steps::{CronJobSite, SetupState, WrittenPipeline};
+use super::steps::{CronJobSite, PinState, SetupState, WrittenPipeline};
 use super::work_tree::create_files;
 use crate::download;
 use crate::failure::refused;
@@ -50,6 +50,7 @@ struct Initializer<'a> {
     repository: &'a SetupRepository,
     top: &'a Path,
     forge: Option<ForgeKind>,
+    account_namespace: String,
     files: Vec<NewFile>,
     findings: Vec<Finding>,
 }
@@ -67,6 +68,7 @@ pub(crate) fn run(request: &InitRequest) -> anyhow::Result<InitReport> {
         repository: &repository,
         top,
         forge: requested_forge.or_else(detected_forge),
+        account_namespace: repository.account_namespace()?,
         files: Vec::new(),
         findings: repository.findings.clone(),
     };
@@ -92,6 +94,7 @@ pub(crate) fn run(request: &InitRequest) -> anyhow::Result<InitReport> {
         repository: &request.repository,
         is_at_top: request.repository.path.canonicalize().ok() == top.canonicalize().ok(),
         forge: initializer.forge,
+        account_namespace: &initializer.account_namespace,
         config: &config,
         clusters: &clusters,
         files: &files,
@@ -141,17 +144,27 @@ impl Initializer<'_> {
     fn add_pipeline(&mut self, system: CiSystem) -> anyhow::Result<WrittenPipeline> {
         let path = system.jobs_file(|folder| self.top.join(folder).is_dir());
         let branch = self.branch()?;
-        let exists = self.top.join(&path).exists();
         let archive = match &self.request.release {
-            Some(release) if !exists => self.pin(release)?,
-            _ => PinnedArchive::default(),
+            Some(release) => self.pin(release)?,
+            None => PinnedArchive::default(),
+        };
+        let pin = match (self.read_existing(&path)?, &self.request.release) {
+            (None, None) => PinState::Empty,
+            (Some(text), None) if text.contains("LEEWARD_ARCHIVE_URL: \"\"") => PinState::Empty,
+            (Some(text), Some(_)) if !text.contains(&archive.sha256) => {
+                PinState::Differs(archive.clone())
+            }
+            _ => PinState::Set,
         };
 
         let jobs = match self.request.cronjob_image {
             Some(_) => vec![Account::Preview],
             None => Account::ALL.to_vec(),
         };
-        let gitlab_entry = self.read_gitlab_entry(system)?;
+        let gitlab_entry = match system {
+            CiSystem::GitLab => self.read_existing(GITLAB_ENTRY_FILE)?,
+            CiSystem::GitHub | CiSystem::Gitea => None,
+        };
         self.files.extend(render_pipeline(&Pipeline {
             system,
             path: &path,
@@ -164,7 +177,7 @@ impl Initializer<'_> {
         Ok(WrittenPipeline {
             system,
             jobs,
-            lacks_release: !exists && self.request.release.is_none(),
+            pin,
             lacks_include: gitlab_entry.is_some_and(|text| !text.contains(GITLAB_JOBS_FILE)),
             path,
             branch,
@@ -179,14 +192,15 @@ impl Initializer<'_> {
         Ok(release.pin(env!("CARGO_PKG_VERSION"), &checksums)?)
     }
 
-    fn read_gitlab_entry(&self, system: CiSystem) -> anyhow::Result<Option<String>> {
-        let path = self.top.join(GITLAB_ENTRY_FILE);
-        if system != CiSystem::GitLab || !path.exists() {
+    /// Returns the text of a pipeline file, if the work tree has it.
+    fn read_existing(&self, name: &str) -> anyhow::Result<Option<String>> {
+        let path = self.top.join(name);
+        if !path.exists() {
             return Ok(None);
         }
 
         let text = files::read_text(&path, yaml::MAX_CONFIG_BYTES as u64, "correct the file")
-            .with_context(|| format!("failed to read `{GITLAB_ENTRY_FILE}`"))?;
+            .with_context(|| format!("failed to read `{name}`"))?;
         Ok(Some(text))
     }
 
@@ -200,6 +214,7 @@ impl Initializer<'_> {
             let roles = SiteRoles {
                 context,
                 accounts: &[Account::Advance],
+                account_namespace: &self.account_namespace,
                 deployed: &DeployedKinds::default(),
                 namespaces: &namespace_access(&clusters, config),
             };
@@ -216,6 +231,7 @@ impl Initializer<'_> {
 
         let (files, folders) = render_cronjob(&CronJob {
             image,
+            namespace: &self.account_namespace,
             forge: project.kind.into(),
             token_variable: project.token_variable(),
             repository_url: &project.clone_url(),

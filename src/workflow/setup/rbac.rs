@@ -11,7 +11,7 @@ use crate::model::config::Config;
 use crate::model::percent;
 use crate::render::rbac::{SecretStore, SiteRoles, render_manifests, render_script};
 use crate::report::abbreviate_list;
-use crate::setup::{Account, DeployedKinds, namespace_access};
+use crate::setup::{Account, CiSystem, DeployedKinds, namespace_access};
 use crate::suggestion::Hint;
 use crate::workflow::{BuildOptions, RepositoryOptions};
 
@@ -50,6 +50,7 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
 
     let mut sites = group_by_site(&repository.clusters, &config, request.context.as_deref());
     select_sites(&mut sites, request)?;
+    let account_namespace = repository.account_namespace()?;
     let mut manifests = Vec::new();
     for (&context, clusters) in &sites {
         if request.is_script && context.is_none() {
@@ -62,6 +63,7 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
         let roles = SiteRoles {
             context,
             accounts: &request.accounts,
+            account_namespace: &account_namespace,
             deployed: &deployed,
             namespaces: &namespace_access(clusters, &config),
         };
@@ -70,7 +72,7 @@ pub(crate) fn run(request: &RbacRequest) -> anyhow::Result<RbacOutput> {
 
     let text = if request.is_script {
         let store = secret_store(&repository.project(request.forge)?);
-        render_script(&store, &request.accounts, &manifests)?
+        render_script(&store, &request.accounts, &account_namespace, &manifests)?
     } else {
         manifests.into_iter().map(|(_, text)| text).collect()
     };
@@ -149,19 +151,27 @@ fn coverage_notes(
 
 fn secret_store(project: &Project) -> SecretStore {
     let api = &project.api_url;
-    match project.kind {
-        ForgeKind::GitHub => SecretStore::GitHub {
-            repository: format!("{}/{}", project.web_host(), project.path),
-        },
+    let (system, location) = match project.kind {
+        ForgeKind::GitHub => (
+            CiSystem::GitHub,
+            format!("{}/{}", project.web_host(), project.path),
+        ),
         ForgeKind::GitLab => {
             let id = percent::encode_segment(&project.path);
-            let url = format!("{api}/projects/{id}/variables");
-            SecretStore::GitLab { url }
+            (CiSystem::GitLab, format!("{api}/projects/{id}/variables"))
         }
         ForgeKind::Gitea => {
             let path = percent::encode_path(&project.path);
-            let url = format!("{api}/repos/{path}/actions/secrets");
-            SecretStore::Gitea { url }
+            (
+                CiSystem::Gitea,
+                format!("{api}/repos/{path}/actions/secrets"),
+            )
         }
+    };
+
+    SecretStore {
+        system,
+        location,
+        token_permissions: project.kind.token_permissions(),
     }
 }

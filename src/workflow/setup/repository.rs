@@ -11,13 +11,15 @@ use crate::kustomize::restrict::Restrictor;
 use crate::model::cluster::Cluster;
 use crate::model::config::Config;
 use crate::model::finding::Finding;
+use crate::model::git_address::GitAddress;
 use crate::model::path::RepoPath;
 use crate::report::abbreviate_list;
-use crate::setup::DeployedKinds;
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::errors::to_failure;
+use crate::setup::{DeployedKinds, account_namespace};
+use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 use crate::workflow::recovery::{ConfigFile, find_work_tree_config, read_committed_config};
-use crate::workflow::roots::{build_deployed_root, load_root_clusters, needs_outside_files};
+use crate::workflow::roots::{
+    build_deployed_root, load_root_clusters, needs_outside_files, unbuildable_root_warning,
+};
 use crate::workflow::{BuildOptions, RepositoryOptions};
 
 /// A repository that is being set up.
@@ -74,7 +76,7 @@ impl SetupRepository {
                 }
                 Err(error) => {
                     fleet.mark_incomplete();
-                    findings.push(unbuildable_root_warning(&root, &error, options));
+                    findings.push(unbuildable_root_warning(&root.path, &error, options));
                 }
             }
         }
@@ -121,6 +123,17 @@ impl SetupRepository {
         Ok(Project::detect(&url, kind, &ForgeEnvironment::read())?)
     }
 
+    /// Returns the namespace of this repository's service accounts.
+    pub(super) fn account_namespace(&self) -> anyhow::Result<String> {
+        let address = self
+            .git
+            .remote_url()?
+            .and_then(|url| GitAddress::parse(&url));
+        Ok(account_namespace(
+            address.as_ref().map(|address| address.path.as_str()),
+        ))
+    }
+
     /// Builds every deployed root. Returns the kinds of their objects, and a note if one fails.
     pub(super) fn deployed_kinds(&self) -> anyhow::Result<(DeployedKinds, Option<String>)> {
         let tree: Tree<'_> = self.git.tree(&self.base.commit)?;
@@ -158,15 +171,6 @@ impl SetupRepository {
         let hint = "before you commit them, exclude them: in `.sourceignore` for Flux, or with `directory.exclude` for Argo CD";
         Some(Finding::warn("files-deployed", message).hint(hint))
     }
-}
-
-fn unbuildable_root_warning(
-    root: &Root,
-    error: &anyhow::Error,
-    options: &RepositoryOptions,
-) -> Finding {
-    let build = SuggestedCommand::leeward(Subcommand::Build).operand(&root.path);
-    Finding::warn("root-unbuildable", to_failure(error).message).hint(options.apply_to(build))
 }
 
 fn no_cluster_error(base: &Base, findings: &[Finding]) -> Failure {

@@ -7,6 +7,7 @@ use crate::model::config::Config;
 use crate::report::{FileOutcome, InitFile, Requirement, RequirementKind, SetupStep};
 use crate::setup::{
     Account, CiSystem, ContextChoice, ContextSource, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE,
+    PinnedArchive,
 };
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::RepositoryOptions;
@@ -16,10 +17,17 @@ pub(super) struct WrittenPipeline {
     pub(super) path: String,
     pub(super) branch: String,
     pub(super) jobs: Vec<Account>,
-    /// Whether the archive and its checksum are left empty.
-    pub(super) lacks_release: bool,
+    pub(super) pin: PinState,
     /// Whether the repository has a GitLab pipeline that does not include leeward's jobs.
     pub(super) lacks_include: bool,
+}
+
+/// The archive that the pipeline's file installs.
+pub(super) enum PinState {
+    Set,
+    Empty,
+    /// The file existed, and does not have this archive of the requested release.
+    Differs(PinnedArchive),
 }
 
 pub(super) struct CronJobSite {
@@ -34,6 +42,7 @@ pub(super) struct SetupState<'a> {
     /// Whether the user has named the top of the work tree, and not a folder in it.
     pub(super) is_at_top: bool,
     pub(super) forge: Option<ForgeKind>,
+    pub(super) account_namespace: &'a str,
     pub(super) config: &'a Config,
     pub(super) clusters: &'a [ContextChoice],
     pub(super) files: &'a [InitFile],
@@ -51,6 +60,7 @@ impl SetupState<'_> {
         let permissions = self.forge.map(ForgeKind::token_permissions);
         let token = format!("a token of the forge ({})", permissions.unwrap_or_default());
 
+        let namespace = self.account_namespace;
         let mut accounts = Vec::new();
         let mut secrets = Vec::new();
         if let Some(pipeline) = &self.pipeline {
@@ -59,24 +69,24 @@ impl SetupState<'_> {
                 secrets.push(secret(account.secret_name(), description));
                 accounts.push(account);
             }
-            if pipeline.system == CiSystem::GitLab {
+            if pipeline.system.requires_token(&pipeline.jobs) {
                 secrets.push(secret("LEEWARD_TOKEN", token.clone()));
             } else if pipeline.jobs.contains(&Account::Advance) {
                 let description = format!(
-                    "{token}. Without it, leeward's own pull requests start no other workflow"
+                    "{token}. Without it, allow Actions to create pull requests; those then start no checks"
                 );
                 secrets.push(secret("LEEWARD_TOKEN", description));
             }
         }
         if !self.cronjob_sites.is_empty() {
             let description = format!("on each site, with {token}");
-            secrets.push(secret("leeward/leeward-forge", description));
+            secrets.push(secret(&format!("{namespace}/leeward-forge"), description));
             accounts.push(Account::Advance);
         }
 
         let accounts = accounts.into_iter().map(|account| Requirement {
             kind: RequirementKind::ServiceAccount,
-            name: format!("leeward/leeward-{}", account.as_str()),
+            name: format!("{namespace}/leeward-{}", account.as_str()),
             description: account.describe_rights().to_owned(),
         });
         accounts.chain(secrets).collect()
@@ -87,6 +97,7 @@ impl SetupState<'_> {
         if let Some(pipeline) = &self.pipeline {
             steps.extend(self.pipeline_steps(pipeline));
         }
+        steps.extend(self.refresh_roles_step());
         steps.extend(self.commit_step());
 
         match &self.pipeline {
@@ -116,17 +127,28 @@ impl SetupState<'_> {
         let edits: Vec<&str> = (edits.into_iter())
             .filter_map(|(is_needed, edit)| is_needed.then_some(edit))
             .collect();
-        (!edits.is_empty()).then(|| step(format!("In leeward.yaml, {}.", edits.join(", ")), []))
+        (!edits.is_empty()).then(|| step(format!("In leeward.yaml, {}.", edits.join(" and ")), []))
     }
 
     fn pipeline_steps(&self, pipeline: &WrittenPipeline) -> Vec<SetupStep> {
         let mut steps = Vec::new();
-        if pipeline.lacks_release {
-            let text = format!(
-                "In {}, set LEEWARD_ARCHIVE_URL and LEEWARD_ARCHIVE_SHA256 to a .tar.gz package that the runners can download. Or delete the file, and repeat this command with `--release-url`.",
-                pipeline.path
-            );
-            steps.push(step(text, []));
+        let path = &pipeline.path;
+        match &pipeline.pin {
+            PinState::Set => {}
+            PinState::Empty => {
+                let text = format!(
+                    "In {path}, set LEEWARD_ARCHIVE_URL and LEEWARD_ARCHIVE_SHA256 to a .tar.gz package that the runners can download. With `--release-url`, this command prints both."
+                );
+                steps.push(step(text, []));
+            }
+            PinState::Differs(PinnedArchive { url, sha256 }) => {
+                let lines = [
+                    format!("LEEWARD_ARCHIVE_URL: \"{url}\""),
+                    format!("LEEWARD_ARCHIVE_SHA256: \"{sha256}\""),
+                ];
+                let text = format!("{path} does not install this release. To change that, set:");
+                steps.push(step(text, lines.map(Hint::Advice)));
+            }
         }
         if pipeline.lacks_include {
             let text =
@@ -145,7 +167,7 @@ impl SetupState<'_> {
             .optional_flag("--account", only_account);
         let run = SuggestedCommand::program("sh").piped_from(self.repository.apply_to(script));
         let text = format!(
-            "Create the accounts and store the secrets. The script needs kubectl and {login}, and also stores LEEWARD_TOKEN if you export it. Without the pipe, it is only printed."
+            "Create the accounts and store the secrets. Export LEEWARD_TOKEN first. The script needs kubectl and {login}. Without the pipe, it is only printed."
         );
         steps.push(step(text, [run.into()]));
         steps
@@ -172,11 +194,36 @@ impl SetupState<'_> {
         let add = (paths.into_iter()).fold(SuggestedCommand::git("add"), |add, path| {
             add.operand(format!("{prefix}{path}"))
         });
-        let text = match self.pipeline {
-            Some(_) => "Commit the files and open a pull request. It gets the first preview.",
-            None => "Commit the files and push them.",
-        };
-        Some(step(text, [self.repository.apply_to(add).into()]))
+        if self.pipeline.is_none() {
+            let add = self.repository.apply_to(add);
+            return Some(step("Commit the files and push them.", [add.into()]));
+        }
+
+        let script = format!(
+            "git switch -c set-up-leeward && {add} && git commit -m 'Set up leeward' && git push -u origin HEAD"
+        );
+        Some(step(
+            "Open a pull request, which gets the first preview. It changes nothing deployed, so only a later job shows whether the runners reach every site.",
+            [self
+                .repository
+                .apply_to_hint(Hint::RepositoryScript(script))],
+        ))
+    }
+
+    /// The roles of a `CronJob` name the Secret of the target, which a draft does not have yet.
+    fn refresh_roles_step(&self) -> Option<SetupStep> {
+        let commands = self.cronjob_sites.iter().map(|site| {
+            let rbac = SuggestedCommand::leeward(Subcommand::Rbac)
+                .flag("--account", Account::Advance.as_str())
+                .flag("--context", &site.context);
+            let script = format!("{rbac} > {}/rbac.yaml", site.folder);
+            self.repository
+                .apply_to_hint(Hint::RepositoryScript(script))
+        });
+
+        let is_needed = !self.cronjob_sites.is_empty() && !self.config.has_targets();
+        let text = "At the top of the repository, add the target's Secret to the roles.";
+        is_needed.then(|| step(text, commands))
     }
 
     fn manual_run_step(&self) -> SetupStep {
@@ -199,19 +246,12 @@ impl SetupState<'_> {
                 .operand("secret")
                 .operand("generic")
                 .operand("leeward-forge")
-                .flag("--namespace", "leeward")
+                .flag("--namespace", self.account_namespace)
                 .flag("--from-file", placeholder("token=FILE"));
             [apply, create].map(|command| on_site(command).into())
         });
 
-        let refresh = if self.config.has_targets() {
-            ""
-        } else {
-            " The roles do not cover the target's Secret yet: first run the command at the top of each rbac.yaml, and save its output there."
-        };
-        let text = format!(
-            "Deploy the CronJob on each site, through your controller or from the top of the repository.{refresh}"
-        );
+        let text = "Deploy the CronJob on each site, through your controller or from the top of the repository.";
         (!self.cronjob_sites.is_empty()).then(|| step(text, commands))
     }
 }

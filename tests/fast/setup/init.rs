@@ -63,7 +63,7 @@ fn identical_clusters_get_a_marked_guess_and_an_unreachable_site_is_named() {
     for expected in [
         "  eu:shop/db  eu       guessed from the folder's name\n",
         "context-unread: context `us` was not read",
-        "fill in the target, check the guessed contexts",
+        "fill in the target and check the guessed contexts",
     ] {
         assert!(run.stdout.contains(expected), "{expected}\n{}", run.stdout);
     }
@@ -146,6 +146,12 @@ fn without_a_release_the_archive_is_left_to_fill_in() {
     let workflow = read_yaml(&repo, ".gitea/workflows/leeward.yml");
     assert_eq!(workflow["env"]["LEEWARD_ARCHIVE_URL"], "");
     assert!(run.stdout.contains("set LEEWARD_ARCHIVE_URL"), "{run:?}");
+
+    let release = ReleaseServer::start();
+    let again = repo.leeward(&["init", "--ci", "gitea", "--release-url", &release.url()]);
+    let line = format!("LEEWARD_ARCHIVE_URL: \"{}/leeward-", release.url());
+    assert!(again.stdout.contains(&line), "{again:?}");
+    assert_eq!(read_yaml(&repo, ".gitea/workflows/leeward.yml"), workflow);
 }
 
 #[test]
@@ -210,6 +216,16 @@ fn the_draft_allows_outside_files_and_does_not_break_its_own_preview() {
     assert_eq!(read_yaml(&repo, "leeward.yaml")["loadRestrictor"], "none");
     repo.leeward(&["preview", "--base", "main", "--git-only"])
         .success();
+
+    // A mistake in the file is reported as such, and not as roots that do not build.
+    repo.git(&["switch", "-q", "-c", "typo"]);
+    repo.replace("leeward.yaml", "readSecrets", "readSecret");
+    repo.commit("Edit the settings");
+    let run = repo.leeward(&["preview", "--base", "setup", "--git-only"]);
+    assert!(
+        run.stdout.contains("config-invalid") && !run.stdout.contains("root-unbuilt"),
+        "{run:?}"
+    );
 }
 
 #[test]

@@ -98,6 +98,25 @@ fn a_preview_may_read_what_git_deploys_except_secrets() {
 }
 
 #[test]
+fn two_repositories_on_one_site_share_no_object() {
+    let [first, second] = ["shop/gitops", "blog/gitops"].map(|project| {
+        let repo = repo_with_config("readSecrets: true\n");
+        add_origin(&repo, &format!("git@github.com:{project}.git"));
+        let run = repo.leeward(&["rbac", "--context", "eu"]).success();
+        let objects = leeward::model::yaml::parse_documents(&run.stdout).unwrap();
+        let ids = objects
+            .iter()
+            .map(|object| json!([object["kind"], object["metadata"]]));
+        ids.collect::<Vec<Value>>()
+    });
+
+    assert!(
+        first.len() > 5 && first.iter().all(|id| !second.contains(id)),
+        "{first:?}"
+    );
+}
+
+#[test]
 fn the_site_has_to_be_clear() {
     let repo = repo_with_config("");
     for (flags, code) in [(&[][..], USAGE), (&["--context", "asia"], REFUSED)] {
@@ -137,7 +156,8 @@ fn the_github_script_passes_tokens_only_through_pipes() {
 #[test]
 fn the_gitlab_script_protects_the_kubeconfig_that_can_write() {
     let server = Server::start(|request| {
-        let is_new = request.method == "GET" && request.path.ends_with("ADVANCE_KUBECONFIG");
+        let is_new = request.method == "GET"
+            && (request.path.ends_with("ADVANCE_KUBECONFIG") || request.path.ends_with("TOKEN"));
         match request.header("authorization") {
             Some("Bearer c4nary") => Response::json(if is_new { 404 } else { 200 }, "{}"),
             _ => Response::json(403, "{}"),
@@ -148,9 +168,18 @@ fn the_gitlab_script_protects_the_kubeconfig_that_can_write() {
 
     let refused = run_script(&repo, &[("GITLAB_TOKEN", "wrong")]);
     assert!(refused.stderr.contains("cannot manage"), "{refused:?}");
+    let without_token = run_script(&repo, &[("GITLAB_TOKEN", "c4nary")]);
+    assert!(
+        without_token.stderr.contains("export LEEWARD_TOKEN"),
+        "{without_token:?}"
+    );
     assert!(!repo.temp_dir().join("applied").exists());
 
-    run_script(&repo, &[("GITLAB_TOKEN", "c4nary")]).success();
+    run_script(
+        &repo,
+        &[("GITLAB_TOKEN", "c4nary"), ("LEEWARD_TOKEN", "c4nary")],
+    )
+    .success();
     let mut requests = server.requests();
     requests.retain(|request| request.method != "GET");
     let stored = requests.iter().map(|request| {
@@ -165,6 +194,7 @@ fn the_gitlab_script_protects_the_kubeconfig_that_can_write() {
     let expected = json!([
         ["PUT", "LEEWARD_PREVIEW_KUBECONFIG", false, true],
         ["POST", "LEEWARD_ADVANCE_KUBECONFIG", true, true],
+        ["POST", "LEEWARD_TOKEN", false, true],
     ]);
     assert_eq!(stored.collect::<Value>(), expected);
 }

@@ -17,12 +17,12 @@ const ACCOUNT_FOLDER: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 pub(super) fn propose_failback(env: &TwoSiteEnv<'_>) {
     let kubernetes = &env.eu.pxc.operator.kubernetes;
     env.run_script("leeward init --cronjob leeward:test");
-    env.run_script(
-        "set -e; alias kubectl='kubectl --context eu'
-         kubectl label --overwrite namespace leeward pod-security.kubernetes.io/warn=restricted
-         kubectl apply --kustomize .leeward/cronjob/eu --warnings-as-errors",
-    );
-    let name = ["cronjob", "leeward-advance", "--namespace", "leeward"];
+    let home = env.account_namespace();
+    env.run_script(&format!(
+        "kubectl --context eu label namespace {home} pod-security.kubernetes.io/warn=restricted &&
+         kubectl --context eu apply --kustomize .leeward/cronjob/eu --warnings-as-errors"
+    ));
+    let name = ["cronjob", "leeward-advance", "--namespace", &home];
     let cronjob = kubernetes.get(&name).unwrap();
     kubernetes
         .kubectl(&[&["delete"], &name[..]].concat())
@@ -49,8 +49,8 @@ pub(super) fn propose_failback(env: &TwoSiteEnv<'_>) {
         "delete pxc-backup",
         "patch pxc",
     ] {
-        let user = "--as=system:serviceaccount:leeward:leeward-advance";
-        let mut args = vec!["auth", "can-i", "--quiet", user, "--namespace", namespace];
+        let user = format!("--as=system:serviceaccount:{home}:leeward-advance");
+        let mut args = vec!["auth", "can-i", "--quiet", &user, "--namespace", namespace];
         args.extend(denied.split(' '));
         assert!(kubernetes.kubectl(&args).is_err(), "{denied}");
     }
@@ -59,7 +59,13 @@ pub(super) fn propose_failback(env: &TwoSiteEnv<'_>) {
 fn run_pod(env: &TwoSiteEnv<'_>, kubernetes: &ControlPlane, pod: &Value) -> Value {
     let folder = env.testbed.folder(&format!("pod-{}", unique_number()));
     let account = pod["serviceAccountName"].as_str().unwrap();
-    let token = kubernetes.kubectl(&["create", "token", account, "--namespace", "leeward"]);
+    let token = kubernetes.kubectl(&[
+        "create",
+        "token",
+        account,
+        "--namespace",
+        &env.account_namespace(),
+    ]);
     std::fs::write(folder.join("token"), token.unwrap()).unwrap();
     std::fs::copy(kubernetes.ca_file(), folder.join("ca.crt")).unwrap();
 

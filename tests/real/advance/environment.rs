@@ -149,15 +149,20 @@ impl<'a> TwoSiteEnv<'a> {
     pub(super) fn grant_rights(&self) {
         let text = std::fs::read_to_string(&self.kubeconfig).unwrap();
         let mut kubeconfig: Value = serde_json::from_str(&text).unwrap();
+        let namespace = self.account_namespace();
         for (index, site) in SITES.iter().enumerate() {
             let token = self.run_script(&format!(
                 "leeward rbac --account advance --context {site} |
                      kubectl --context {site} apply --server-side --force-conflicts -f - >/dev/null &&
-                 kubectl --context {site} create token leeward-advance --namespace leeward"
+                 kubectl --context {site} create token leeward-advance --namespace {namespace}"
             ));
             kubeconfig["users"][index]["user"] = json!({"token": token.trim()});
         }
         std::fs::write(self.account_kubeconfig(), kubeconfig.to_string()).unwrap();
+    }
+
+    pub(super) fn account_namespace(&self) -> String {
+        format!("leeward-bot-{}", self.repository.name)
     }
 
     fn account_kubeconfig(&self) -> PathBuf {

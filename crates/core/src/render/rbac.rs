@@ -4,8 +4,7 @@
 use serde_json::json;
 
 use super::template::render;
-use crate::model::config::ForgeName;
-use crate::setup::{Account, DeployedKinds, NamespaceAccess};
+use crate::setup::{Account, CiSystem, DeployedKinds, NamespaceAccess};
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
 /// The rights to grant on one site.
@@ -13,18 +12,18 @@ pub struct SiteRoles<'a> {
     /// `None` if the repository has one site and does not name it.
     pub context: Option<&'a str>,
     pub accounts: &'a [Account],
+    pub account_namespace: &'a str,
     pub deployed: &'a DeployedKinds,
     pub namespaces: &'a [NamespaceAccess],
 }
 
 /// The place where a repository keeps its CI secrets.
-pub enum SecretStore {
-    /// `repository` is `HOST/OWNER/NAME`, as `gh` takes it.
-    GitHub { repository: String },
-    /// `url` is the collection of the project's variables in the API.
-    GitLab { url: String },
-    /// `url` is the collection of the repository's secrets in the API.
-    Gitea { url: String },
+pub struct SecretStore {
+    pub system: CiSystem,
+    /// On GitHub, `HOST/OWNER/NAME` as `gh` takes it. Elsewhere, the URL of the secrets in the API.
+    pub location: String,
+    /// Describes the permissions of the secret `LEEWARD_TOKEN`.
+    pub token_permissions: &'static str,
 }
 
 pub fn render_manifests(roles: &SiteRoles<'_>) -> anyhow::Result<String> {
@@ -39,6 +38,7 @@ pub fn render_manifests(roles: &SiteRoles<'_>) -> anyhow::Result<String> {
     let values = json!({
         "command": command.to_string(),
         "accounts": roles.accounts,
+        "home": roles.account_namespace,
         "deployed": roles.deployed,
         "namespaces": roles.namespaces,
     });
@@ -49,8 +49,10 @@ pub fn render_manifests(roles: &SiteRoles<'_>) -> anyhow::Result<String> {
 pub fn render_script(
     store: &SecretStore,
     accounts: &[Account],
+    account_namespace: &str,
     sites: &[(&str, String)],
 ) -> anyhow::Result<String> {
+    let requires_token = store.system.requires_token(accounts);
     let accounts =
         (accounts.iter()).map(|account| json!({"name": account, "secret": account.secret_name()}));
     let sites = sites.iter().map(|(context, manifests)| {
@@ -58,18 +60,19 @@ pub fn render_script(
         json!({"context": context, "context_as_json": context_as_json, "manifests": manifests})
     });
 
-    let mut values = match store {
-        SecretStore::GitHub { repository } => {
-            json!({"forge": ForgeName::GitHub, "repository": repository})
-        }
-        SecretStore::GitLab { url } => {
-            json!({"forge": ForgeName::GitLab, "secrets_url": url, "token_variable": "GITLAB_TOKEN"})
-        }
-        SecretStore::Gitea { url } => {
-            json!({"forge": ForgeName::Gitea, "secrets_url": url, "token_variable": "GITEA_TOKEN"})
-        }
-    };
-    values["accounts"] = accounts.collect();
-    values["sites"] = sites.collect();
+    let is_gitlab = store.system == CiSystem::GitLab;
+    let permissions = store.token_permissions;
+    let values = json!({
+        "forge": store.system,
+        "location": store.location,
+        "token_variable": if is_gitlab { "GITLAB_TOKEN" } else { "GITEA_TOKEN" },
+        "requires_token": requires_token,
+        "missing_token_message": format!(
+            "the pipeline needs a token to open pull requests: export LEEWARD_TOKEN with one that has {permissions}"
+        ),
+        "home": account_namespace,
+        "accounts": accounts.collect::<Vec<_>>(),
+        "sites": sites.collect::<Vec<_>>(),
+    });
     Ok(String::from_utf8(render("rbac.sh.j2", &values)?)?)
 }

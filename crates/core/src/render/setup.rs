@@ -8,7 +8,7 @@ use super::template::render;
 use crate::model::config::{CONFIG_FILE_NAMES, ForgeName};
 use crate::setup::{
     Account, CiSystem, ContextChoice, ContextSource, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE,
-    PinnedArchive,
+    PinnedArchive, to_label,
 };
 
 const CRONJOB_FOLDER: &str = ".leeward/cronjob";
@@ -37,6 +37,8 @@ pub struct Pipeline<'a> {
 /// The content of a `CronJob` that runs `advance` on each site.
 pub struct CronJob<'a> {
     pub image: &'a str,
+    /// The namespace of the service account.
+    pub namespace: &'a str,
     pub forge: ForgeName,
     /// The variable from which leeward reads the forge's token.
     pub token_variable: &'a str,
@@ -96,6 +98,7 @@ pub fn render_pipeline(pipeline: &Pipeline<'_>) -> anyhow::Result<Vec<NewFile>> 
 pub fn render_cronjob(cronjob: &CronJob<'_>) -> anyhow::Result<(Vec<NewFile>, Vec<String>)> {
     let values = json!({
         "image": cronjob.image,
+        "home": cronjob.namespace,
         "forge": cronjob.forge,
         "token_variable": cronjob.token_variable,
         "repository_url": cronjob.repository_url,
@@ -112,7 +115,7 @@ pub fn render_cronjob(cronjob: &CronJob<'_>) -> anyhow::Result<(Vec<NewFile>, Ve
     for (context, rbac) in cronjob.sites {
         let folder = format!("{CRONJOB_FOLDER}/{}", folder_name(context, &mut used_names));
         // Kubernetes expands `$(NAME)` in the value of a variable, and turns `$$` into `$`.
-        let values = json!({"context": context.replace('$', "$$")});
+        let values = json!({"home": cronjob.namespace, "context": context.replace('$', "$$")});
         let path = format!("{folder}/kustomization.yaml");
 
         files.push(new_file(&path, "cronjob-site.yaml.j2", &values)?);
@@ -129,11 +132,7 @@ pub fn render_cronjob(cronjob: &CronJob<'_>) -> anyhow::Result<(Vec<NewFile>, Ve
 /// Returns an unused folder name for a context, which can be any text, such as an ARN.
 fn folder_name(context: &str, used_names: &mut BTreeSet<String>) -> String {
     const MAX_CHARS: usize = 100;
-    let words: Vec<&str> = (context.split(|c: char| !c.is_ascii_alphanumeric()))
-        .filter(|word| !word.is_empty())
-        .collect();
-    let mut stem = words.join("-").to_ascii_lowercase();
-    stem.truncate(MAX_CHARS);
+    let mut stem = to_label(context, MAX_CHARS);
     if stem.is_empty() {
         stem.push_str("site");
     }

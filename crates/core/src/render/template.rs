@@ -56,6 +56,7 @@ static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(|| {
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
     environment.set_syntax(syntax);
     environment.add_filter("comment", comment_filter);
+    environment.add_filter("word", word_filter);
     environment.set_auto_escape_callback(|name| {
         let is_script = name.ends_with(".sh.j2");
         if is_script {
@@ -124,6 +125,18 @@ fn comment_filter(text: &str) -> Result<Value, Error> {
         return Err(Error::new(
             ErrorKind::InvalidOperation,
             "a text for a comment has a line break or control character",
+        ));
+    }
+    Ok(Value::from_safe_string(text.to_owned()))
+}
+
+/// The `word` filter. Writes a name unquoted, and rejects one that would need quotes.
+fn word_filter(text: &str) -> Result<Value, Error> {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_".contains(c);
+    if text.is_empty() || !text.chars().all(is_plain) {
+        return Err(Error::new(
+            ErrorKind::InvalidOperation,
+            "a name has a special character",
         ));
     }
     Ok(Value::from_safe_string(text.to_owned()))

@@ -39,7 +39,7 @@ const CORE_RESOURCES: [(&str, &str); 12] = [
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Account {
-    /// Reads the objects that Git deploys, except Secrets
+    /// Reads objects of the API groups that Git deploys, but no Secrets
     Preview,
     /// Reads the clusters and their backups, and creates test backups
     Advance,
@@ -52,7 +52,9 @@ impl Account {
 
     pub fn describe_rights(self) -> &'static str {
         match self {
-            Self::Preview => "reads the kinds of objects that Git deploys, except Secrets",
+            Self::Preview => {
+                "reads objects of the API groups that Git deploys, in all namespaces, but no Secrets"
+            }
             Self::Advance => {
                 "reads the clusters, their backup pods and the Secrets of their storages, and creates test backups"
             }
@@ -66,6 +68,33 @@ impl Account {
             Self::Advance => "LEEWARD_ADVANCE_KUBECONFIG",
         }
     }
+}
+
+/// Returns the namespace of the service accounts for the project `OWNER/NAME`. It also starts the
+/// names of their roles, so that repositories which share a site do not share or replace rights.
+pub fn account_namespace(project: Option<&str>) -> String {
+    const MAX_CHARS: usize = 40;
+    let Some(project) = project else {
+        return "leeward".to_owned();
+    };
+
+    let project = project.to_lowercase();
+    let mut name = to_label(&project, MAX_CHARS);
+    // Without the checksum, `a-b/c` and `a/b-c` would get the same name.
+    if name.replacen('-', "/", 1) != project {
+        name = format!("{name}-{:08x}", crc32fast::hash(project.as_bytes()));
+    }
+    format!("leeward-{name}")
+}
+
+/// Returns the letters and digits of `text` in lower case, with a dash between its words.
+pub fn to_label(text: &str, max_chars: usize) -> String {
+    let words: Vec<&str> = (text.split(|c: char| !c.is_ascii_alphanumeric()))
+        .filter(|word| !word.is_empty())
+        .collect();
+    let mut label = words.join("-").to_ascii_lowercase();
+    label.truncate(max_chars);
+    label.trim_end_matches('-').to_owned()
 }
 
 /// The kinds of objects that a preview has to read, as RBAC names them.
@@ -147,6 +176,22 @@ fn secret_names<'a>(cluster: &'a Cluster, config: &'a Config) -> impl Iterator<I
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_project_gets_a_valid_namespace_of_its_own() {
+        let long = "group/".repeat(20);
+        let projects = ["a/b-c", "a-b/c", "a/b.c", "a/b/c", "ü/ö", &long];
+        let names = projects.map(|project| account_namespace(Some(project)));
+
+        assert_eq!(names[0], "leeward-a-b-c");
+        assert_eq!(BTreeSet::from(names.clone()).len(), names.len());
+        assert!(
+            names
+                .iter()
+                .all(|name| crate::model::name::is_dns_label(name)),
+            "{names:?}"
+        );
+    }
 
     #[test]
     fn no_object_grants_access_to_secrets() {

@@ -6,7 +6,9 @@ mod contexts;
 mod pipeline;
 mod release;
 
-pub use access::{Account, DeployedKinds, NamespaceAccess, namespace_access};
+pub use access::{
+    Account, DeployedKinds, NamespaceAccess, account_namespace, namespace_access, to_label,
+};
 pub use contexts::{ContextChoice, ContextSource, Sighting, choose_contexts};
 pub use pipeline::{
     CiSystem, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, gitlab_stage, parse_branch, parse_image,

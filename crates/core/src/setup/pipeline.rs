@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 
+use super::Account;
 use crate::failure::{Failure, refused, usage};
 use crate::model::config::ForgeName;
 use crate::model::yaml;
@@ -41,6 +42,17 @@ impl CiSystem {
             Self::GitHub => ForgeName::GitHub,
             Self::GitLab => ForgeName::GitLab,
             Self::Gitea => ForgeName::Gitea,
+        }
+    }
+
+    /// Returns whether the jobs of `accounts` fail without the secret `LEEWARD_TOKEN`.
+    pub fn requires_token(self, accounts: &[Account]) -> bool {
+        match self {
+            Self::GitHub => false,
+            // A job's own token can neither comment nor open a merge request.
+            Self::GitLab => true,
+            // A job's own token can comment, but cannot open a pull request.
+            Self::Gitea => accounts.contains(&Account::Advance),
         }
     }
 
