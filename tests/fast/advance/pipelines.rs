@@ -223,16 +223,19 @@ fn resumes_point_in_time_recovery(kind: ForgeKind) {
     }
 }
 
+#[test_with::executable(curl)]
 #[test]
 fn the_github_workflow_resumes_point_in_time_recovery() {
     resumes_point_in_time_recovery(ForgeKind::GitHub);
 }
 
+#[test_with::executable(curl)]
 #[test]
 fn the_gitlab_jobs_resume_point_in_time_recovery() {
     resumes_point_in_time_recovery(ForgeKind::GitLab);
 }
 
+#[test_with::executable(curl)]
 #[test]
 fn a_job_stops_without_its_kubeconfig_or_with_another_archive() {
     for (kind, variables) in [

@@ -153,6 +153,7 @@ fn the_github_script_passes_tokens_only_through_pipes() {
     assert!(!repo.path().join("burnt").exists());
 }
 
+#[test_with::executable(curl)]
 #[test]
 fn the_gitlab_script_protects_the_kubeconfig_that_can_write() {
     let server = Server::start(|request| {
