@@ -174,20 +174,18 @@ impl SetupState<'_> {
     }
 
     fn commit_step(&self) -> Option<SetupStep> {
-        let written = (self.files.iter()).filter(|file| file.outcome == FileOutcome::Written);
-        // The files of the CronJob are added as one folder.
-        let mut paths: BTreeSet<&str> = written
+        if (self.files.iter()).all(|file| file.outcome == FileOutcome::Kept) {
+            return None;
+        }
+
+        // A file that was kept may come from an earlier run, or be edited in an earlier step. The
+        // files of the CronJob are added as one folder.
+        let paths: BTreeSet<&str> = (self.files.iter())
             .map(|file| match file.path.split_once('/') {
                 Some((folder @ ".leeward", _)) => folder,
                 _ => &file.path,
             })
             .collect();
-        if paths.is_empty() {
-            return None;
-        }
-        if self.pipeline.as_ref().is_some_and(|ci| ci.lacks_include) {
-            paths.insert(GITLAB_ENTRY_FILE);
-        }
 
         // For Git, `:/` stands for the top of the work tree.
         let prefix = if self.is_at_top { "" } else { ":/" };

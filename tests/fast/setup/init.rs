@@ -124,6 +124,7 @@ fn existing_files_are_kept() {
 #[test]
 fn gitlab_jobs_join_an_existing_pipeline() {
     let repo = unconfigured_repo();
+    init(&repo, &[]);
     let existing = "stages: [lint, deploy]\n.job:\n  script: !reference [.setup, script]\n";
     repo.write(".gitlab-ci.yml", existing);
 
@@ -132,7 +133,11 @@ fn gitlab_jobs_join_an_existing_pipeline() {
     assert_eq!(repo.read(".gitlab-ci.yml"), existing);
     let jobs = read_yaml(&repo, ".gitlab/leeward.yml");
     assert_eq!(jobs[".leeward"]["stage"], "deploy");
-    for expected in ["add `- local: .gitlab/leeward.yml`", "Pipeline schedules"] {
+    for expected in [
+        "add `- local: .gitlab/leeward.yml`",
+        "Pipeline schedules",
+        "git add .gitlab-ci.yml .gitlab/leeward.yml leeward.yaml",
+    ] {
         assert!(run.stdout.contains(expected), "{run:?}");
     }
 }
