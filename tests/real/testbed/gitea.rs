@@ -320,7 +320,8 @@ impl GiteaRepo<'_> {
     }
 }
 
-/// Returns an `app.ini` that enables only the API, Actions and Git over HTTP, on loopback.
+/// Returns an `app.ini` that enables only the API and Git over HTTP, on loopback. Actions are off in
+/// a new repository, because they add work to every push.
 fn render_config(folder: &str, assets: &str, user: &str, port: u16) -> String {
     format!(
         "RUN_MODE = prod\nRUN_USER = {user}\nWORK_PATH = {folder}\nI_AM_BEING_UNSAFE_RUNNING_AS_ROOT = true\n\
@@ -329,6 +330,7 @@ fn render_config(folder: &str, assets: &str, user: &str, port: u16) -> String {
          LFS_START_SERVER = false\n\
          [database]\nDB_TYPE = sqlite3\nPATH = {folder}/gitea.db\n\
          [repository]\nROOT = {folder}/repositories\nDEFAULT_BRANCH = main\n\
+         DEFAULT_REPO_UNITS = repo.code,repo.issues,repo.pulls\n\
          [security]\nINSTALL_LOCK = true\n\
          [oauth2]\nENABLED = false\n[service]\nDISABLE_REGISTRATION = true\n\
          [indexer]\nISSUE_INDEXER_TYPE = db\n[cron.update_checker]\nENABLED = false\n\

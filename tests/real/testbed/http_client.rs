@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-const READ_TIMEOUT: Duration = Duration::from_secs(30);
+/// On a busy machine, Gitea can take more than half a minute to merge.
+const READ_TIMEOUT: Duration = Duration::from_mins(2);
 
 #[derive(Debug)]
 pub(crate) struct ClientResponse {

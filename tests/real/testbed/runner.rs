@@ -29,7 +29,14 @@ pub(crate) struct FinishedJob {
 }
 
 impl<'a> ActionsRunner<'a> {
+    /// Turns on Actions in the repository, and registers a runner for it.
     pub(crate) fn register(testbed: &'a Testbed, repository: &GiteaRepo<'_>) -> Self {
+        let settings = json!({"has_actions": true});
+        (testbed
+            .gitea()
+            .api("PATCH", &repository.api_path(), Some(&settings)))
+        .unwrap();
+
         let path = format!(
             "{}/actions/runners/registration-token",
             repository.api_path()
