@@ -73,7 +73,13 @@ pub(crate) fn times_diagnose_against_the_runbook(testbed: &Testbed) {
 
     let healthy_storage = find_command(&commands, HEALTHY_STORAGE);
     let (fastest, _) = healthy_storage.min_and_median();
-    assert!(fastest < HEALTHY_LIMIT, "{:?}", healthy_storage.durations);
+    // A normal test run shares the machine with other tests, so its durations mean nothing.
+    let is_benchmark = runs == BENCHMARK_RUNS;
+    assert!(
+        !is_benchmark || fastest < HEALTHY_LIMIT,
+        "{:?}",
+        healthy_storage.durations
+    );
 }
 
 /// Simulates a backup that fails because of a wrong secret key, and returns the name of its last

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
@@ -18,6 +18,7 @@ use crate::testbed::sandbox::unique_number;
 use crate::testbed::wait::wait_until;
 
 const SETTLE_TIMEOUT: Duration = Duration::from_mins(4);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(30);
 /// The API path of the `Applications`.
 const APPLICATIONS: &str = "argoproj.io/v1alpha1/namespaces/argocd/applications";
 /// The label with the name of the repository that an `Application` deploys.
@@ -105,8 +106,17 @@ impl ArgoCd {
             self.kubernetes.kubectl(&args)?;
         }
 
+        let mut refreshed_at = Instant::now();
         wait_until(SETTLE_TIMEOUT, || {
             let list = self.list(repository)?;
+            // If a busy API server times out, Argo CD does not compare again by itself.
+            let is_stuck =
+                |item: &Value| is_automated(item) && item["status"]["sync"]["status"] == "Unknown";
+            if list.iter().any(is_stuck) && refreshed_at.elapsed() > REFRESH_INTERVAL {
+                self.refresh(repository)?;
+                refreshed_at = Instant::now();
+            }
+
             list.iter()
                 .map(|item| sync_result(item, &repository.name, revision, &request_id))
                 .collect()
