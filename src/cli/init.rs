@@ -52,7 +52,7 @@ pub struct RbacArgs {
     #[arg(long, env = "LEEWARD_SCRIPT", value_parser = BoolishValueParser::new())]
     pub script: bool,
 
-    /// The site, by its context in leeward.yaml [default: the only one; with --script, all]
+    /// The site, by its context in leeward.yaml [default: the only one]. --script covers all sites
     #[arg(long, env = "LEEWARD_CONTEXT", value_name = "NAME")]
     pub context: Option<String>,
 

@@ -101,6 +101,13 @@ fn select_sites(sites: &mut Sites<'_>, request: &RbacRequest) -> Result<(), Fail
     };
 
     match request.context.as_deref() {
+        // The script replaces each stored kubeconfig, so the pipeline would lose the other sites.
+        Some(_) if request.is_script && sites.len() > 1 => {
+            let failure = usage(
+                "the script stores one kubeconfig for all sites, so it cannot cover only one",
+            );
+            return Err(failure.hint("leave out --context"));
+        }
         Some(selected) => {
             sites.retain(|context, _| *context == Some(selected));
             if sites.is_empty() {

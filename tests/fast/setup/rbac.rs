@@ -16,6 +16,7 @@ const TOKEN: &str = "c4nary-of-the-site";
 const FAKE_PROGRAM: &str = r#"#!/bin/sh
 echo "$*" >>"$HOME/arguments"
 case "$*" in
+    "--context ${UNREACHABLE-} "*) exit 1 ;;
     *'get secret'*) printf c4nary-of-the-site ;;
     *'config view'*) printf '{"server": "https://site.example"}' ;;
     'secret set'*) cat >"$HOME/$3" ;;
@@ -198,4 +199,20 @@ fn the_gitlab_script_protects_the_kubeconfig_that_can_write() {
         ["POST", "LEEWARD_TOKEN", false, true],
     ]);
     assert_eq!(stored.collect::<Value>(), expected);
+}
+
+#[test]
+fn the_script_never_stores_a_kubeconfig_that_lacks_a_site() {
+    let repo = repo_with_config("");
+    add_origin(&repo, "git@github.com:shop/gitops.git");
+
+    let one_site = repo.leeward(&["rbac", "--script", "--context", "eu"]);
+    assert_eq!((one_site.code, one_site.stdout.as_str()), (USAGE, ""));
+
+    let run = run_script(&repo, &[("UNREACHABLE", "us")]);
+    assert!(
+        run.code != 0 && run.stdout.contains("context eu"),
+        "{run:?}"
+    );
+    assert!(!repo.read("../arguments").contains("secret set"));
 }
