@@ -189,19 +189,24 @@ impl SetupState<'_> {
 
         // For Git, `:/` stands for the top of the work tree.
         let prefix = if self.is_at_top { "" } else { ":/" };
-        let add = (paths.into_iter()).fold(SuggestedCommand::git("add"), |add, path| {
-            add.operand(format!("{prefix}{path}"))
-        });
+        let with_paths = |command: SuggestedCommand| {
+            (paths.iter()).fold(command, |command, path| {
+                command.operand(format!("{prefix}{path}"))
+            })
+        };
+        let add = with_paths(SuggestedCommand::git("add"));
         if self.pipeline.is_none() {
             let add = self.repository.apply_to(add);
             return Some(step("Commit the files and push them.", [add.into()]));
         }
 
-        let script = format!(
-            "git switch -c set-up-leeward && {add} && git commit -m 'Set up leeward' && git push -u origin HEAD"
-        );
+        // With paths, the commit leaves out other changes that the user has staged.
+        let commit =
+            with_paths(SuggestedCommand::git("commit").flag("--message", "Set up leeward"));
+        let script =
+            format!("git switch -c set-up-leeward && {add} && {commit} && git push -u origin HEAD");
         Some(step(
-            "Open a pull request, which gets the first preview. It changes nothing deployed, so only a later job shows whether the runners reach every site.",
+            "Open a pull request, which gets the first preview. After the merge, check that the first job reaches every site.",
             [self
                 .repository
                 .apply_to_hint(Hint::RepositoryScript(script))],

@@ -272,3 +272,20 @@ fn a_context_name_stays_text_in_the_cronjob() {
     assert_eq!(workflow["on"], json!({"pull_request": null}));
     assert!(workflow["jobs"]["advance"].is_null());
 }
+
+#[test]
+fn the_printed_git_commands_push_only_the_new_files() {
+    let repo = unconfigured_repo();
+    let remote = repo.add_remote("origin");
+    repo.write("private.txt", "not ready\n");
+    repo.git(&["add", "private.txt"]);
+
+    let report = init(&repo, &["--ci", "github"]);
+    let last_step = report["steps"].as_array().unwrap().last().unwrap();
+    let line = last_step["commands"][0].as_str().unwrap();
+    let output = repo.shell_command(line).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+
+    let pushed = remote.git(&["diff", "--name-only", "main", "set-up-leeward"]);
+    assert_eq!(pushed, ".github/workflows/leeward.yml\nleeward.yaml");
+}
