@@ -28,7 +28,7 @@ use crate::preview::changed_roots::{
 use crate::preview::{self, RootChange};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 use crate::workflow::errors::{error_messages, to_failure};
-use crate::workflow::recovery::{config_or_warning, read_committed_config};
+use crate::workflow::recovery::read_committed_config;
 
 /// The roots that change, before they are built.
 pub(super) struct DiscoveredChanges<'a> {
@@ -248,8 +248,8 @@ impl BuiltChanges {
     }
 }
 
-/// Returns the load restrictor that `leeward.yaml` sets for both revisions, and a warning if the file
-/// is invalid after the change.
+/// Returns the load restrictor that `leeward.yaml` sets for both revisions, and a warning if the change
+/// makes the file invalid.
 ///
 /// The setting describes the controller, so it also holds for the base of the change that adds it.
 /// An invalid file keeps the base's setting, so that working roots are not blamed for it.
@@ -261,11 +261,16 @@ fn read_head_config(
     let (config, warning) = match read_committed_config(head) {
         Ok(config) => (config.unwrap_or_default(), None),
         Err(error) => {
+            let base = repository.tree(&revisions.base.commit)?;
+            // If the file is already invalid in the base, this change is not the cause.
+            let Ok(config) = read_committed_config(&base) else {
+                return Ok((None, None));
+            };
+
             let Failure { message, hint, .. } = to_failure(&error);
             let message = format!("leeward would stop working after the merge: {message}");
-            let base = repository.tree(&revisions.base.commit)?;
             let warning = Finding::warn("config-invalid", message).optional_hint(hint);
-            (config_or_warning(&base).0, Some(warning))
+            (config.unwrap_or_default(), Some(warning))
         }
     };
 
