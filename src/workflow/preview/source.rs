@@ -10,7 +10,6 @@ use crate::kubernetes::{DryRunRequest, KubeClient, ReadDetail, ReadRequest};
 use crate::kustomize::Gvk;
 use crate::model::live::{ErrorReason, ReadResult, RequestError, ResourceScope};
 use crate::model::object::ObjectId;
-use crate::preview::cluster_not_read;
 
 /// The OpenAPI document of each API version, or the error from reading it.
 pub(super) type SchemaDocuments = BTreeMap<String, Result<Value, RequestError>>;
@@ -99,7 +98,9 @@ impl LiveSource {
                 BTreeMap::new(),
             ),
             Self::Nothing => {
-                let unread = |id: &ObjectId| (id.clone(), ReadResult::Unread(cluster_not_read()));
+                let error =
+                    RequestError::new(ErrorReason::NotRequested, "the cluster was not read");
+                let unread = |id: &ObjectId| (id.clone(), ReadResult::Unread(error.clone()));
                 (ids.iter().map(unread).collect(), BTreeMap::new())
             }
             Self::Cluster(client) => {

@@ -31,7 +31,12 @@ fn the_flag_replaces_the_kubeconfig_and_the_output_says_so() {
             format,
         ]);
         assert_eq!(run.code, FOUND, "{run:?}");
-        assert!(run.stdout.contains("the cluster was not read"), "{run:?}");
+        let marker = if format == "json" {
+            "\"git_only\": true"
+        } else {
+            "the cluster was not read"
+        };
+        assert!(run.stdout.contains(marker), "{run:?}");
         assert!(!run.stdout.contains("sesame"), "{run:?}");
     }
     insta::assert_snapshot!(

@@ -1,12 +1,6 @@
 //! Reduces the preview of a root to its difference in Git, for a run that did not read the cluster.
 
 use super::{Basis, ObjectAction, RootPreview};
-use crate::model::live::{ErrorReason, RequestError};
-
-/// Returns the result of every read in such a run.
-pub fn cluster_not_read() -> RequestError {
-    RequestError::new(ErrorReason::NotRequested, "the cluster was not read")
-}
 
 impl RootPreview {
     /// Keeps the objects that Git changes, and marks their live effect as unknown.
@@ -24,7 +18,7 @@ impl RootPreview {
         for object in &mut self.objects {
             object.action = ObjectAction::CannotTell;
             object.basis = Basis::NoPrediction;
-            object.error = Some(cluster_not_read());
+            object.error = None;
         }
     }
 }

@@ -42,7 +42,6 @@ pub use controller::namespaces::resolve_namespaces;
 pub use controller::related::related_object_to_read;
 pub use controller::target::is_different_owner;
 pub use controller::{RootController, controller_objects_to_read, find_controller};
-pub use git_only::cluster_not_read;
 pub use input::{ApplyMethod, MergeTarget, PreviewOptions, RootChange, SecretReading};
 pub use outcome::{Basis, FieldChange, ObjectAction, ObjectPreview, RootPreview, UnsureField};
 pub(crate) use root::preview_each_object;

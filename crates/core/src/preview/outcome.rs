@@ -18,7 +18,7 @@ pub enum ObjectAction {
     Change,
     Delete,
     Unchanged,
-    /// The effect is unknown. The object's error has the reason.
+    /// The effect is unknown. The object's error has the reason, unless its root is Git-only.
     CannotTell,
 }
 

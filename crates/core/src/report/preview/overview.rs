@@ -10,7 +10,7 @@ use super::summary::is_untouched_secret;
 use super::{PreviewReport, notable_objects, text};
 use crate::model::finding::Finding;
 use crate::model::live::RequestError;
-use crate::preview::{ObjectAction, ObjectPreview, RootPreview, cluster_not_read};
+use crate::preview::{ObjectAction, ObjectPreview, RootPreview};
 use crate::redact;
 use crate::report::finding::{FindingReport, WHOLE_RUN};
 use crate::report::phrases::pluralize;
@@ -90,10 +90,8 @@ fn write_problems(
             problems.push((subject.to_owned(), line));
         }
     };
-    // Each section of such an object says that it shows only the difference in Git.
-    let not_read = cluster_not_read();
     for (name, object) in objects {
-        let error = object.error.as_ref().filter(|error| **error != not_read);
+        let error = object.error.as_ref();
         add_problems(
             &format!("{} {name}", object.id.kind),
             &object.findings,
