@@ -43,16 +43,20 @@ pub(super) fn propose_failback(env: &TwoSiteEnv<'_>) {
     }
 
     let namespace = env.eu.pxc.namespace.as_str();
-    for denied in [
+    let user = format!("--as=system:serviceaccount:{home}:leeward-advance");
+    let is_allowed = |request: &str| {
+        let mut args = vec!["auth", "can-i", "--quiet", &user, "--namespace", namespace];
+        args.extend(request.split(' '));
+        kubernetes.kubectl(&args).is_ok()
+    };
+    assert!(is_allowed("get secret/minio-keys") && is_allowed("create pxc-backup"));
+    for request in [
         "list secrets",
         "get secret/other",
         "delete pxc-backup",
         "patch pxc",
     ] {
-        let user = format!("--as=system:serviceaccount:{home}:leeward-advance");
-        let mut args = vec!["auth", "can-i", "--quiet", &user, "--namespace", namespace];
-        args.extend(denied.split(' '));
-        assert!(kubernetes.kubectl(&args).is_err(), "{denied}");
+        assert!(!is_allowed(request), "{request}");
     }
 }
 

@@ -219,7 +219,6 @@ impl<'a> TwoSiteEnv<'a> {
 
         let text = String::from_utf8_lossy(&output.stdout);
         assert!(output.stderr.is_empty(), "{output:?}");
-        assert!(!text.contains("forbidden"), "{text}");
         for secret in [ROOT_SECRET, self.testbed.gitea().token()] {
             assert!(!text.contains(secret), "{text}");
         }
