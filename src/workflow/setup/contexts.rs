@@ -31,7 +31,7 @@ pub(crate) struct ContextSearch {
     pub(crate) is_offline: bool,
 }
 
-/// What one context shows of the clusters.
+/// The results of looking for all clusters in one context.
 #[derive(Default)]
 struct ContextReading<'a> {
     sightings: Vec<(&'a ClusterId, Sighting)>,

@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use crate::model::cluster::ClusterId;
 
-/// What one context shows of a cluster. A context that certainly lacks it has no sighting.
+/// The result of looking for a cluster in one context. There is none if the cluster is not there.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Sighting {
     /// The context has this cluster. Contexts for one API server show the same `uid`.
