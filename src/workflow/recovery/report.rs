@@ -182,7 +182,9 @@ fn build_cluster_report(
     let outcome = ClusterOutcome {
         context: context.map(str::to_owned),
         last_backup_at: recovery.last_backups.get(&plan.cluster.id).copied(),
-        manifests: yaml.and_then(|(before, after)| parse(&before).zip(parse(&after))),
+        // The redacted text is not valid YAML, because `***` reads as an alias.
+        manifests: rebuilt
+            .and_then(|rebuilt| parse(&rebuilt.yaml_before).zip(parse(&rebuilt.yaml_after))),
         ..ClusterOutcome::from_plan(plan, &redactor)
     };
 
