@@ -2,5 +2,6 @@
 
 mod from_files;
 mod git_only;
+mod helm_secrets;
 mod sites;
 mod variables;

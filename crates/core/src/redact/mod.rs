@@ -7,6 +7,7 @@
 
 mod encoding;
 mod find;
+mod helm_values;
 pub mod line;
 #[cfg(test)]
 mod properties;
@@ -60,7 +61,9 @@ impl Redactor {
 
     /// Creates a redactor for all possible secrets in these Kubernetes objects.
     pub fn from_objects<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Self {
-        Self::new(objects.into_iter().flat_map(secret_values))
+        let objects: Vec<&Value> = objects.into_iter().collect();
+        let assigned = helm_values::find_assigned_secrets(&objects);
+        Self::new(objects.into_iter().flat_map(secret_values).chain(assigned))
     }
 
     /// Creates a redactor for the response to a request that sent `object`.
@@ -123,6 +126,9 @@ impl Redactor {
     /// Redacts the strings, numbers and keys of a JSON value.
     pub fn redact_json(&self, value: &Value) -> Value {
         match value {
+            Value::String(text) if helm_values::has_chart_secret_field(text) => {
+                Value::String(self.redact_values_text(text))
+            }
             Value::String(text) => Value::String(self.redact(text)),
             Value::Number(number) if self.replace_known(&number.to_string(), &[]) == REDACTED => {
                 REDACTED.into()
@@ -136,6 +142,18 @@ impl Redactor {
             ),
             _ => value.clone(),
         }
+    }
+
+    /// Redacts Helm values that are written as YAML text. Unlike [`Self::redact`], this also finds
+    /// short secrets, and those that YAML escapes or wraps.
+    fn redact_values_text(&self, text: &str) -> String {
+        let by_scalar = self.redact_yaml(text);
+        let text = if by_scalar.is_empty() {
+            text
+        } else {
+            &by_scalar
+        };
+        self.redact(&helm_values::redact_commented_settings(text))
     }
 
     /// Redacts the scalars of a YAML text, however they are quoted or wrapped, and keeps the rest

@@ -8,7 +8,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use super::MIN_SECRET_LENGTH;
+use super::{MIN_SECRET_LENGTH, helm_values};
 
 /// Environment variables that hold a forge token. Among child processes only git needs them, for
 /// credential helpers.
@@ -56,9 +56,13 @@ pub fn is_sensitive_key(key: &str) -> bool {
 
 /// Returns the possible secrets in an object: the data of Secrets and Secret templates, HTTP
 /// headers, credentials in endpoint URLs, and the values of variables, options and fields with a
-/// sensitive name.
+/// sensitive name. Helm values are also searched if they are YAML text, in a field or as `value`
+/// itself.
 pub fn secret_values(value: &Value) -> Vec<String> {
     let mut secrets = Vec::new();
+    if let Value::String(text) = value {
+        helm_values::collect_from_values_text(text, &mut secrets);
+    }
     collect_from_value(value, &mut secrets);
     secrets
 }
@@ -106,7 +110,7 @@ pub(super) fn collect_all_words(value: &Value, secrets: &mut Vec<String>) {
     }
 }
 
-fn collect_from_value(value: &Value, secrets: &mut Vec<String>) {
+pub(super) fn collect_from_value(value: &Value, secrets: &mut Vec<String>) {
     match value {
         Value::Object(fields) => {
             secrets.extend(secret_data(value));
@@ -117,6 +121,15 @@ fn collect_from_value(value: &Value, secrets: &mut Vec<String>) {
             secrets.extend(text("endpointUrl").into_iter().flat_map(url_secrets));
             for (key, value) in fields {
                 secrets.extend(field_secret(key, value));
+                match value {
+                    Value::Object(_) if helm_values::is_password_map(key) => {
+                        helm_values::collect_passwords(value, secrets);
+                    }
+                    Value::String(text) if helm_values::is_values_text(key, text) => {
+                        helm_values::collect_from_values_text(text, secrets);
+                    }
+                    _ => {}
+                }
                 collect_from_value(value, secrets);
             }
         }
@@ -253,7 +266,7 @@ fn collect_from_text(text: &str, secrets: &mut Vec<String>) {
 }
 
 /// Returns the value of a field whose name marks it as a secret, rather than as a reference to one.
-fn field_secret(key: &str, value: &Value) -> Option<String> {
+pub(super) fn field_secret(key: &str, value: &Value) -> Option<String> {
     let unprefixed = key.rsplit('/').next().unwrap_or(key);
     let normalized = normalize_key(unprefixed);
     // A key such as `example.com/secret` holds a secret, whereas a plain `secret` names one.
@@ -289,7 +302,7 @@ fn has_field_keyword(normalized_key: &str) -> bool {
 }
 
 /// Rules out empty values, booleans and variable references such as `$(NAME)`.
-fn may_be_secret(value: &str) -> bool {
+pub(super) fn may_be_secret(value: &str) -> bool {
     let is_variable = value.starts_with('$') && value.ends_with([')', '}']);
     !value.is_empty()
         && !is_variable
