@@ -28,6 +28,7 @@ esac
 case $name in
     kube-apiserver | kube-controller-manager | kube-scheduler) package=kubernetes-server=1.34.3 ;;
     kubectl) package=kubernetes-client=1.34.3 ;;
+    helm) package=kubernetes-helm=4.2.0 ;;
     gitea) package=gitea=1.25.5 ;;
     mc) package=minio-client=2025.08.13.08.35.41 ;;
     rclone) package=rclone=1.73.3 ;;
@@ -46,7 +47,7 @@ esac
 
 case $name in
     # These have no pinned build.
-    aws | shellcheck | act | actionlint | check-jsonschema | weed | mysqld | mysql) ;;
+    aws | shellcheck | act | actionlint | check-jsonschema | helm | weed | mysqld | mysql) ;;
     *) [ "${LEEWARD_TESTBED_PINNED-}" != 1 ] || package='' ;;
 esac
 
