@@ -8,6 +8,7 @@ use super::{argo, plain};
 use crate::failure::{Failure, refused};
 use crate::kustomize::is_remote;
 use crate::kustomize::restrict::Restrictor;
+use crate::model::helm::Release;
 use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
 use crate::suggestion::Hint;
@@ -101,6 +102,8 @@ pub struct Root {
     pub forced_plain_by: Option<String>,
     /// Why `manifests` may differ from the files that the controller applies.
     pub manifests_ambiguity: Option<String>,
+    /// The Helm releases whose values the root has, before Flux substitutes variables.
+    pub releases: Vec<Release>,
 }
 
 impl Root {
@@ -123,6 +126,12 @@ impl Root {
         } else if !self.owners().any(|known| *known == owner) {
             self.other_owners.push(owner);
         }
+    }
+
+    /// Returns whether the root is a file of Helm values, which leeward edits in place. Its path is
+    /// that of the file without the extension.
+    pub fn is_values_file(&self) -> bool {
+        (self.releases.iter()).any(|release| release.location.file.is_some())
     }
 
     pub fn owners(&self) -> impl Iterator<Item = &Owner> {

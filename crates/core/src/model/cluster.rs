@@ -7,9 +7,11 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::backup::BackupSpec;
+use super::backup_source::{BACKUP_POINTER, BackupSource};
 use super::binlog::{BinlogExpiry, is_mysql_57_image};
+use super::helm::Release;
 use super::name::parse_object_name;
-use super::object::{Object, ObjectId};
+use super::object::Object;
 use super::path::RepoPath;
 use crate::failure::Failure;
 
@@ -67,16 +69,6 @@ impl fmt::Display for ClusterId {
     }
 }
 
-/// The object in Git that holds a cluster's backup settings. Callers must not assume that it is the
-/// cluster object.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct BackupSource {
-    pub object: ObjectId,
-    /// The JSON pointer to the backup settings in the object.
-    #[serde(rename = "block")]
-    pub json_pointer: String,
-}
-
 /// A cluster in the output of a build.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Cluster {
@@ -106,11 +98,29 @@ impl Cluster {
         if !object.is_cluster() {
             return Ok(None);
         }
-        parse_object_name("PerconaXtraDBCluster", &object.id.name)?;
-        if let Some(namespace) = &object.id.namespace {
-            parse_object_name("namespace", namespace)?;
-        }
+        validate_names(object)?;
         Self::from_partial_object(root, object, default_namespace).map(Some)
+    }
+
+    /// Predicts the cluster that a Helm release creates. `source` is the document at the release's
+    /// location. Fails if the chart would fail, or if the result is not a valid cluster.
+    pub fn from_release(
+        root: &RepoPath,
+        release: Release,
+        source: &Object,
+        default_namespace: Option<&str>,
+    ) -> Result<Self, Failure> {
+        let (backup_source, settings) =
+            BackupSource::from_release(release, source, default_namespace)?;
+
+        let predicted = backup_source.cluster_object(source)?;
+        validate_names(&predicted)?;
+
+        Ok(Self {
+            backup_source,
+            backup: BackupSpec::from_value(&settings)?,
+            ..Self::from_partial_object(root, &predicted, None)?
+        })
     }
 
     /// Parses a cluster without validating its name, which can be incomplete in a partial build or
@@ -120,7 +130,6 @@ impl Cluster {
         object: &Object,
         default_namespace: Option<&str>,
     ) -> Result<Self, Failure> {
-        let backup_pointer = "/spec/backup";
         let text = |pointer| {
             object
                 .string_at(pointer)
@@ -140,10 +149,7 @@ impl Cluster {
                 namespace,
                 name: object.id.name.clone(),
             },
-            backup_source: BackupSource {
-                object: object.id.clone(),
-                json_pointer: backup_pointer.to_owned(),
-            },
+            backup_source: BackupSource::from_manifest(object.id.clone()),
             cr_version: text("/spec/crVersion"),
             init_image: text("/spec/initContainer/image").or_else(|| text("/spec/initImage")),
             is_paused: object.value.pointer("/spec/pause") == Some(&Value::Bool(true)),
@@ -152,8 +158,16 @@ impl Cluster {
                 .string_at("/spec/pxc/image")
                 .is_some_and(is_mysql_57_image),
             backup: BackupSpec::from_value(
-                object.value.pointer(backup_pointer).unwrap_or(&Value::Null),
+                object.value.pointer(BACKUP_POINTER).unwrap_or(&Value::Null),
             )?,
         })
     }
+}
+
+fn validate_names(object: &Object) -> Result<(), Failure> {
+    parse_object_name("PerconaXtraDBCluster", &object.id.name)?;
+    if let Some(namespace) = &object.id.namespace {
+        parse_object_name("namespace", namespace)?;
+    }
+    Ok(())
 }

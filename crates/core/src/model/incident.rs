@@ -124,6 +124,9 @@ pub struct Incident {
     /// point-in-time recovery needs a full backup from after this stage.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_full_backup: bool,
+    /// A digest of the schedules that the overlay has copied from a lower layer of Helm values.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub inherited_schedules: Option<String>,
 }
 
 /// Why an incident was opened.

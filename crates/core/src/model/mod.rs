@@ -4,6 +4,7 @@
 //! Input is validated when it is parsed into these types, so later steps can rely on it.
 
 pub mod backup;
+pub mod backup_source;
 pub mod binlog;
 pub mod cluster;
 pub mod config;
@@ -11,7 +12,9 @@ pub mod cron;
 pub mod duration;
 pub mod finding;
 pub mod git_address;
+pub mod helm;
 pub mod incident;
+pub mod json_pointer;
 pub mod live;
 pub mod location;
 pub mod name;

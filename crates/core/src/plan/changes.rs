@@ -59,6 +59,10 @@ pub enum StorageRole {
 }
 
 impl BackupChange {
+    pub fn any_moves_schedule(changes: &[Self]) -> bool {
+        (changes.iter()).any(|change| matches!(change, Self::MoveSchedule { .. }))
+    }
+
     /// Returns a copy with `transform` applied to every string in its values, for redaction.
     #[must_use]
     pub fn map_strings(&self, transform: &dyn Fn(&str) -> String) -> Self {

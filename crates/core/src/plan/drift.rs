@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use super::hints::protect_command;
 use super::incident_id::next_id;
 use crate::model::backup::{BackupSpec, Schedule};
+use crate::model::backup_source::BackupSource;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::suggestion::{Subcommand, SuggestedCommand};
@@ -64,6 +65,22 @@ pub fn check_binlogs_away(incident: &Incident, backup: &BackupSpec) -> Option<Fi
     );
 
     (backup.active_pitr_storage() == Some(storage)).then(|| Finding::warn("binlogs-away", message))
+}
+
+/// Warns if the schedules that an incident has copied from a lower layer of Helm values were edited
+/// there since.
+pub fn check_inherited_schedules(incident: &Incident, source: &BackupSource) -> Option<Finding> {
+    let recorded = incident.inherited_schedules.as_ref()?;
+    if *recorded == source.inherited_schedules_digest()? {
+        return None;
+    }
+
+    let message = format!(
+        "the schedules of `{}` were edited after incident `{}` had copied them, so the cluster does not get the edit",
+        incident.cluster.to_selector(),
+        incident.id
+    );
+    Some(Finding::warn("schedules-overridden", message).hint(protect_command(incident)))
 }
 
 /// Returns whether an incident at stage `resume` has lost a change that only its first stage,

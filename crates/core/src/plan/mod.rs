@@ -38,7 +38,9 @@ pub use binlog_switch::{
     cache_key, find_next_binlog_storage,
 };
 pub use changes::{BackupChange, StorageRole};
-pub use drift::{check_added_schedules, check_binlogs_away, find_returned_schedule};
+pub use drift::{
+    check_added_schedules, check_binlogs_away, check_inherited_schedules, find_returned_schedule,
+};
 pub(crate) use failover::POD_FIELDS;
 pub use failover::target_from_patch;
 pub use guard::shared_root::{ClusterInstance, check_instances, describe_instances};
@@ -210,10 +212,17 @@ pub fn plan(request: &StageRequest, subjects: Vec<PlanSubject>, others: &[Cluste
 /// Plans one cluster. A refusal becomes a finding instead of an error, so that the other clusters
 /// are still reported.
 fn plan_cluster(request: &StageRequest, subject: PlanSubject) -> ClusterPlan {
-    let desired = match stage::desired_state(request, &subject) {
+    let mut desired = match stage::desired_state(request, &subject) {
         Ok(desired) => desired,
         Err(refusal) => return ClusterPlan::refused(subject, refusal),
     };
+
+    let source = &subject.without_overlay.backup_source;
+    let copies_schedules =
+        source.inherits_schedules() && BackupChange::any_moves_schedule(&desired.changes);
+    desired.incident.inherited_schedules =
+        (source.inherited_schedules_digest()).filter(|_| copies_schedules);
+
     let findings = check_cluster(request, &subject, &desired);
     let changes_on_merge = find_changes_on_merge(request.stage, &subject.current.backup, &desired);
 
@@ -261,6 +270,7 @@ fn check_cluster(
         Stage::Cleanup => stage::cleanup::check(request, subject, desired),
     });
 
+    findings.extend(guard::release::check(&context));
     findings.extend(guard::integrity::check(&context));
     if let Some(switch) = BinlogSwitch::find(request.stage, subject) {
         findings.extend(switch.check());

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::yaml_edit::{KeyRename, YamlFile, write_document};
 use crate::failure::{Failure, refused};
 use crate::model::backup::Schedule;
-use crate::model::cluster::BackupSource;
+use crate::model::backup_source::BackupSource;
 use crate::model::object::child_pointer;
 use crate::plan::BackupChange;
 

@@ -9,6 +9,7 @@ mod merged_incident;
 pub(super) mod missing_location;
 mod operator;
 mod pitr;
+pub(super) mod release;
 mod repair;
 mod repair_address;
 mod repair_backups;

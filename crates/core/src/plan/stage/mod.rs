@@ -6,7 +6,7 @@ mod protect;
 mod resume;
 
 use super::desired::DesiredState;
-use super::drift::needs_protect_again;
+use super::drift::{check_inherited_schedules, needs_protect_again};
 use super::repair::has_new_values;
 use super::request::{PlanSubject, StageRequest};
 use crate::model::finding::Finding;
@@ -37,6 +37,7 @@ fn refuse_passed_stage(request: &StageRequest, subject: &PlanSubject) -> Result<
     if request.stage.has_reached(merged.stage)
         || (merged.stage == Stage::Resume && has_new_values(subject))
         || needs_protect_again(merged, &subject.current.backup, &subject.other_incidents)
+        || check_inherited_schedules(merged, &subject.current.backup_source).is_some()
     {
         return Ok(());
     }

@@ -231,5 +231,6 @@ pub(super) fn new_incident(
         confirmed_backup: None,
         binlogs_remain_on: None,
         needs_full_backup: false,
+        inherited_schedules: None,
     }
 }

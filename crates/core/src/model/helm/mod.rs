@@ -1,0 +1,13 @@
+//! Clusters that Percona's Helm chart `pxc-db` creates.
+//!
+//! leeward does not run Helm. [`values`] merges the layers of values as Helm does, and [`chart`]
+//! predicts the cluster object from the result.
+
+pub mod chart;
+mod location;
+mod release;
+pub mod values;
+pub mod version;
+
+pub use location::{FileDocument, ValuesLocation};
+pub use release::{Installer, Release};

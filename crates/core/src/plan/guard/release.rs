@@ -1,0 +1,60 @@
+//! Guards for a cluster whose backup settings are Helm values.
+
+use super::GuardContext;
+use crate::model::finding::Finding;
+use crate::model::incident::{Action, Stage};
+use crate::plan::changes::BackupChange;
+use crate::plan::drift::check_inherited_schedules;
+use crate::suggestion::Hint;
+
+pub(in crate::plan) fn check(context: &GuardContext) -> Vec<Finding> {
+    let Some(release) = context.subject.without_overlay.backup_source.release() else {
+        return Vec::new();
+    };
+
+    let mut findings = release.findings.clone();
+    findings.extend(refuse_rotating_inline_keys(context));
+    findings.extend(check_copied_schedules(context));
+    findings
+}
+
+/// The chart deletes the Secret of a key that leaves the values, and old backups need that Secret.
+fn refuse_rotating_inline_keys(context: &GuardContext) -> Option<Finding> {
+    if context.request.action != Action::Rotate {
+        return None;
+    }
+
+    let source = &context.subject.without_overlay.backup_source;
+    let storage = (context.desired.affected.storages.iter())
+        .find(|storage| source.has_inline_keys(storage))?;
+    let message = format!(
+        "the key of storage `{storage}` is in the Helm values, and the chart owns its Secret: \
+         replace the key in the values, or fail over to a new storage"
+    );
+    Some(Finding::refuse("helm-inline-keys", message).hint(Hint::flag("--action", "failover")))
+}
+
+/// Reports that the change hides the schedules of a lower layer, and refuses to keep a copy of
+/// them that is out of date.
+fn check_copied_schedules(context: &GuardContext) -> Option<Finding> {
+    let source = &context.subject.without_overlay.backup_source;
+    let stage = context.request.stage;
+
+    if let Some(merged) = &context.subject.incident_in_base
+        && matches!(stage, Stage::Resume | Stage::Cleanup)
+        && let Some(outdated) = check_inherited_schedules(merged, source)
+    {
+        return Some(Finding::refuse(outdated.id, outdated.message).optional_hint(outdated.hint));
+    }
+
+    if !source.inherits_schedules() || !BackupChange::any_moves_schedule(&context.desired.changes) {
+        return None;
+    }
+    let lower_layer = (source.release()?.inherited_files.last())
+        .map_or_else(|| "the chart".to_owned(), |file| format!("`{file}`"));
+    let message = format!(
+        "Helm replaces a list as a whole, so the change copies all schedules from {lower_layer}: \
+         later edits of them there do not reach the cluster"
+    );
+    Some(Finding::warn("schedules-overridden", message))
+}
