@@ -13,6 +13,7 @@
 mod corpus;
 mod corpus_edit;
 mod fuzz;
+mod helm;
 mod mutation;
 mod properties;
 mod reference_build;

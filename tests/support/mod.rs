@@ -10,6 +10,7 @@ pub(crate) mod fields;
 pub(crate) mod git;
 pub(crate) mod git_http;
 pub(crate) mod gitops;
+pub(crate) mod helm_chart;
 pub(crate) mod http;
 pub(crate) mod json;
 pub(crate) mod kube_api;
