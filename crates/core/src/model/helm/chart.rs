@@ -159,7 +159,8 @@ impl Chart<'_> {
 
         Some(match self.version.minor {
             13 => (operator, format!("{app_version}-pxc8.0-backup-pxb8.0.32")),
-            14..=17 => (operator, format!("{app_version}-pxc8.0-backup-pxb8.0.35")),
+            15 => (operator, "1.15.0-pxc8.0-backup-pxb8.0.35".to_owned()),
+            14 | 16 | 17 => (operator, format!("{app_version}-pxc8.0-backup-pxb8.0.35")),
             18 => (xtrabackup, "8.0.35-33.1".to_owned()),
             19 | 20 => (xtrabackup, "8.4.0-5.1".to_owned()),
             _ => return None,
