@@ -29,6 +29,7 @@ mod extent;
 mod folder;
 mod output;
 mod program;
+mod root;
 mod sandbox;
 
 pub use crate::kustomize::Extent;

@@ -67,9 +67,9 @@ pub(crate) fn build_cluster_manifests(
     root: &Root,
     builder: &Builder,
 ) -> anyhow::Result<BuildOutput> {
-    if root.kustomization.is_some() {
+    if !root.is_plain() {
         // Any part of a kustomization can patch a cluster, so all of it has to be built.
-        return build_kustomization(files, root, builder);
+        return builder.build_root(files, root, Extent::Whole);
     }
 
     // Plain manifests cannot affect each other, so the files that contain a cluster are enough.
@@ -82,8 +82,8 @@ pub(crate) fn build_deployed_root(
     root: &Root,
     builder: &Builder,
 ) -> anyhow::Result<BuildOutput> {
-    if root.kustomization.is_some() {
-        return build_kustomization(files, root, builder);
+    if !root.is_plain() {
+        return builder.build_root(files, root, Extent::Whole);
     }
 
     // Besides files, `root.manifests` lists the subfolders that have a kustomization. Skip those,
@@ -97,13 +97,4 @@ pub(crate) fn build_deployed_root(
     }
 
     build_manifests(files, root, &manifest_files, builder)
-}
-
-/// Does the equivalent of `kustomize build` in the root's folder.
-fn build_kustomization(
-    files: &dyn Files,
-    root: &Root,
-    builder: &Builder,
-) -> anyhow::Result<BuildOutput> {
-    builder.build(files, &root.path, root.restrictor, Extent::Whole)
 }

@@ -10,6 +10,7 @@ use crate::git::Tree;
 use crate::kustomize::files::{Entry, Files as _};
 use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::path::RepoPath;
+use crate::render::values_edit::EDIT_FILE;
 use crate::suggestion::SuggestedCommand;
 use crate::workflow::recovery::is_overlay_folder;
 
@@ -78,6 +79,15 @@ pub(super) fn find_missing_include(
     overlay: &FoundIncident,
 ) -> anyhow::Result<Option<String>> {
     let root = RepoPath::parse(&overlay.incident.cluster.root)?;
+
+    // An edit of a file of Helm values needs no kustomization.
+    if tree
+        .entry(overlay.folder.join(EDIT_FILE)?.as_str())?
+        .is_some()
+    {
+        return Ok(None);
+    }
+
     let Some(path) = kustomization::find_in_folder(tree, &root)? else {
         return Ok(Some(root.to_string()));
     };

@@ -248,7 +248,7 @@ fn redact_finding(finding: &Finding, redactor: &Redactor) -> Finding {
 /// Names the edit that makes kustomize apply the change to a cluster.
 fn describe_activation(rebuilt: &RebuiltCluster) -> String {
     let description = match rebuilt.method {
-        None => "the cluster's own manifest",
+        None => "an edit of the file that has the backup settings",
         Some(ActivationMethod::Component) => "a line in the root's `components`",
         Some(ActivationMethod::Append) => "the patch at the end of the root's `patches`",
     };

@@ -158,7 +158,7 @@ pub(super) fn record_signature_requirement(owner: &mut Owner, project: &Object) 
 }
 
 /// Returns the setting that stops Argo CD from applying a merged change automatically, if any.
-fn suspension_reason(object: &Object, spec: &Value) -> Option<String> {
+pub(super) fn suspension_reason(object: &Object, spec: &Value) -> Option<String> {
     let skip_annotation = "argocd.argoproj.io/skip-reconcile";
     if object
         .value

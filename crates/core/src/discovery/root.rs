@@ -134,6 +134,11 @@ impl Root {
         (self.releases.iter()).any(|release| release.location.file.is_some())
     }
 
+    /// Returns whether the root is a folder of manifests without a kustomization.
+    pub fn is_plain(&self) -> bool {
+        self.kustomization.is_none() && !self.is_values_file()
+    }
+
     pub fn owners(&self) -> impl Iterator<Item = &Owner> {
         self.owner.iter().chain(&self.other_owners)
     }

@@ -192,6 +192,31 @@ impl<'a> RootSelection<'a> {
         Ok(())
     }
 
+    /// Adds the files of Helm values. One without a known release may be only an example, so it
+    /// counts only if there is no other cluster, or if it has an incident.
+    fn add_values_files(&mut self) {
+        let tree = self.tree;
+        let (assumed, named): (Vec<Root>, Vec<Root>) = (tree.releases.keys())
+            .filter_map(|path| tree.values_root(path))
+            .partition(|root| root.releases.iter().all(|release| release.is_name_assumed));
+
+        let is_manifest = |file: &ClusterFile| !tree.is_rendered_elsewhere(&file.path);
+        let has_other_clusters = !named.is_empty() || tree.scan.clusters.iter().any(is_manifest);
+        let has_incident = |root: &Root| {
+            let folder = format!("{}/recovery/", root.path);
+            let mut later_paths = tree.scan.entries.range::<&str, _>(folder.as_str()..);
+            later_paths
+                .next()
+                .is_some_and(|(path, _)| path.starts_with(&folder))
+        };
+
+        let assumed =
+            (assumed.into_iter()).filter(|root| !has_other_clusters || has_incident(root));
+        for root in named.into_iter().chain(assumed) {
+            self.roots.insert(root.path.clone(), root);
+        }
+    }
+
     /// Returns the root at `folder`, adding it if necessary. Returns `None` if it is skipped as
     /// unreadable.
     fn get_or_add_root(&mut self, folder: &RepoPath) -> Option<&mut Root> {
@@ -240,8 +265,9 @@ impl<'a> RootSelection<'a> {
         self.unreached_manifests
             .retain(|file| !self.unreadable_roots.contains_key(&file.parent()));
         self.add_unreached_folders()?;
+        self.add_values_files();
         for root in self.roots.values_mut() {
-            self.tree.apply_load_restrictor(root);
+            self.tree.complete_root(root);
         }
 
         let findings = self.findings();

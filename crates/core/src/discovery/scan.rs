@@ -96,6 +96,8 @@ pub(super) struct TreeScan<'a> {
     pub(super) config_candidates: Vec<RepoPath>,
     /// Files that may have a Helm release or backup values.
     pub(super) helm_candidates: Vec<RepoPath>,
+    /// Whether a file suggests that Helm creates a cluster.
+    pub(super) mentions_helm_cluster: bool,
     /// Whether the tree contains any symbolic link.
     has_links: bool,
 }
@@ -115,6 +117,7 @@ impl<'a> TreeScan<'a> {
             controller_candidates: Vec::new(),
             config_candidates: Vec::new(),
             helm_candidates: Vec::new(),
+            mentions_helm_cluster: false,
             has_links: paths
                 .iter()
                 .any(|(_, entry)| matches!(entry, Entry::Link { .. })),
@@ -154,6 +157,10 @@ impl<'a> TreeScan<'a> {
                 scan.config_candidates.push(path.clone());
             }
             if helm::is_candidate(&content) {
+                // A cluster manifest has backup settings too, but they are not Helm values.
+                let is_manifest = (scan.clusters.last()).is_some_and(|file| file.path == path)
+                    && !content.contains(helm::PXC_CHART);
+                scan.mentions_helm_cluster |= !is_manifest && helm::suggests_cluster(&content);
                 scan.helm_candidates.push(path.clone());
             }
 

@@ -5,22 +5,23 @@
 //! owner applying one folder of this tree. The controller either builds that folder's
 //! kustomization, or applies the manifests in it as they are, which makes it a *plain* folder.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::folder_sync::FolderSync;
 use super::graph::IncludeGraph;
+use super::helm::{self, ManagedRelease};
 use super::owners::Owners;
 use super::plain::FolderLister;
 use super::resolve::{PathKind, ResolvedPath, resolve};
 use super::root_selection::{RootSelection, UnreadableRoots};
-use super::scan::TreeScan;
+use super::scan::{ClusterFile, TreeScan};
 use super::source_ignore::SourceIgnore;
 use super::{Controller, RepoDiscovery, Root, find_incident_files, kustomization, plain};
 use crate::failure::refused;
 use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
-use crate::model::config::{CONFIG_FILE_NAMES, Config, LoadRestrictor};
+use crate::model::config::{CONFIG_FILE_NAMES, Config, HelmValuesEntry, LoadRestrictor};
 use crate::model::path::RepoPath;
 use crate::suggestion::{Hint, placeholder};
 
@@ -35,6 +36,10 @@ pub struct IndexedTree<'a> {
     cluster_files: BTreeSet<RepoPath>,
     /// Whether Argo CD's settings or `leeward.yaml` let every root read files outside its folder.
     allows_outside_files: bool,
+    /// `helmValues` of `leeward.yaml`.
+    pub(super) declared_releases: Vec<HelmValuesEntry>,
+    /// The Helm releases that leeward can change, by root.
+    pub(super) releases: BTreeMap<RepoPath, Vec<ManagedRelease>>,
 }
 
 impl<'a> IndexedTree<'a> {
@@ -52,16 +57,47 @@ impl<'a> IndexedTree<'a> {
         let owners = super::owners::find(&scan, remotes, &graph)?;
         let ignore = SourceIgnore::read(&scan)?;
         let cluster_files = scan.clusters.iter().map(|file| file.path.clone()).collect();
-        Ok(Self {
+        let config = read_config(files)?.unwrap_or_default();
+
+        let mut tree = Self {
             allows_outside_files: owners.allows_outside_files
-                || config_allows_outside_files(files)?,
+                || config.load_restrictor == Some(LoadRestrictor::None),
+            declared_releases: config.helm_values,
+            releases: BTreeMap::new(),
             paths,
             scan,
             graph,
             owners,
             ignore,
             cluster_files,
-        })
+        };
+        tree.add_releases()?;
+        Ok(tree)
+    }
+
+    /// Indexes the Helm releases. The file of a release that an overlay can patch then counts as
+    /// the manifest of a cluster.
+    fn add_releases(&mut self) -> anyhow::Result<()> {
+        for managed in helm::find_managed(self)? {
+            let file = &managed.key.file;
+            if managed.release.location.file.is_none() && self.cluster_files.insert(file.clone()) {
+                self.scan.clusters.push(ClusterFile {
+                    path: file.clone(),
+                    error: None,
+                });
+            }
+
+            let root = managed.cluster.root.clone();
+            self.releases.entry(root).or_default().push(managed);
+        }
+        Ok(())
+    }
+
+    /// Returns the root for the file of Helm values at `path`, which lacks the file's extension.
+    pub(super) fn values_root(&self, path: &RepoPath) -> Option<Root> {
+        let mut root = Root::new(path.clone(), None);
+        self.complete_root(&mut root);
+        root.is_values_file().then_some(root)
     }
 
     /// Returns the files of the tree.
@@ -94,7 +130,7 @@ impl<'a> IndexedTree<'a> {
             root.add_owner(sync.owner(self.scan.files)?);
         }
 
-        self.apply_load_restrictor(&mut root);
+        self.complete_root(&mut root);
         Ok(root)
     }
 
@@ -143,6 +179,10 @@ impl<'a> IndexedTree<'a> {
     /// Fails if `path` is not a folder, has two kustomization files, or has neither a kustomization
     /// nor a cluster.
     pub fn root_at(&self, path: &RepoPath) -> anyhow::Result<Root> {
+        if let Some(root) = self.values_root(path) {
+            return Ok(root);
+        }
+
         let files = self.scan.files;
         let Some(ResolvedPath {
             real,
@@ -193,15 +233,19 @@ impl<'a> IndexedTree<'a> {
             }
         }
 
-        self.apply_load_restrictor(&mut root);
+        self.complete_root(&mut root);
         Ok(root)
     }
 
-    /// Lets the root's build read files outside its folder if the repository allows that for all roots.
-    pub(super) fn apply_load_restrictor(&self, root: &mut Root) {
+    /// Adds the root's Helm releases, and lets its build read files outside its folder if the
+    /// repository allows that for all roots.
+    pub(super) fn complete_root(&self, root: &mut Root) {
         if self.allows_outside_files {
             root.restrictor = Restrictor::None;
         }
+
+        let releases = self.releases.get(&root.path).into_iter().flatten();
+        root.releases = releases.map(|managed| managed.release.clone()).collect();
     }
 
     fn builds_kustomization(&self, sync: &FolderSync, folder: &RepoPath) -> bool {
@@ -270,17 +314,13 @@ impl<'a> IndexedTree<'a> {
     }
 }
 
-/// Returns whether `leeward.yaml` sets `loadRestrictor: none`. An invalid file sets nothing, and the
-/// workflows report it.
-fn config_allows_outside_files(files: &dyn Files) -> anyhow::Result<bool> {
+/// Reads `leeward.yaml`. An invalid file counts as missing, and the workflows report it.
+fn read_config(files: &dyn Files) -> anyhow::Result<Option<Config>> {
     for name in CONFIG_FILE_NAMES {
         if let Some(Entry::File { .. }) = files.entry(name)? {
             let bytes = files.read(name)?;
-            let config = (encoding::text(&bytes).ok()).and_then(|text| Config::parse(&text).ok());
-            return Ok(
-                config.is_some_and(|config| config.load_restrictor == Some(LoadRestrictor::None))
-            );
+            return Ok((encoding::text(&bytes).ok()).and_then(|text| Config::parse(&text).ok()));
         }
     }
-    Ok(false)
+    Ok(None)
 }

@@ -176,15 +176,16 @@ impl IndexedTree<'_> {
             }));
         }
 
-        clusters.extend(self.template_clusters(possible_templates)?);
+        clusters.extend(self.template_clusters(possible_templates, roots)?);
         Ok(clusters)
     }
 
-    /// Returns the clusters that the templates among `possible_templates` define, and those of all
-    /// Helm releases.
+    /// Returns the clusters that the templates among `possible_templates` define, and those of the
+    /// Helm releases outside `roots`.
     fn template_clusters(
         &self,
         possible_templates: Vec<RepoPath>,
+        roots: &[&Root],
     ) -> anyhow::Result<Vec<UnmanagedCluster>> {
         let mut clusters = Vec::new();
         let mut chart_templates = Vec::new();
@@ -216,7 +217,16 @@ impl IndexedTree<'_> {
             }
         }
 
-        clusters.extend(helm::find_clusters(self, &chart_templates, &scripts)?);
+        let releases = roots
+            .iter()
+            .filter_map(|root| self.releases.get(&root.path));
+        let managed = releases.flatten().map(|release| &release.key).collect();
+        clusters.extend(helm::find_unmanaged(
+            self,
+            &chart_templates,
+            &scripts,
+            &managed,
+        )?);
         Ok(clusters)
     }
 

@@ -131,6 +131,12 @@ impl BackupSource {
         Ok(Object::new(manifest))
     }
 
+    /// Returns the cluster object that results from `source` as YAML, if Helm creates it.
+    pub fn predicted_yaml(&self, source: &Object) -> Option<String> {
+        self.release()?;
+        serde_yaml::to_string(&self.cluster_object(source).ok()?.value).ok()
+    }
+
     /// Returns the backup settings that result from `document`, a version of [`Self::object`].
     pub fn read_settings(&self, document: &Value) -> Result<Value, Failure> {
         match self.release() {

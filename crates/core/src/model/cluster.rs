@@ -110,11 +110,22 @@ impl Cluster {
         source: &Object,
         default_namespace: Option<&str>,
     ) -> Result<Self, Failure> {
+        let cluster = Self::from_partial_release(root, release, source, default_namespace)?;
+        validate_names(&cluster.backup_source.cluster_object(source)?)?;
+        Ok(cluster)
+    }
+
+    /// Like [`Self::from_release`], without validating the name.
+    pub fn from_partial_release(
+        root: &RepoPath,
+        release: Release,
+        source: &Object,
+        default_namespace: Option<&str>,
+    ) -> Result<Self, Failure> {
         let (backup_source, settings) =
             BackupSource::from_release(release, source, default_namespace)?;
 
         let predicted = backup_source.cluster_object(source)?;
-        validate_names(&predicted)?;
 
         Ok(Self {
             backup_source,

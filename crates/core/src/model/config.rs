@@ -9,7 +9,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::cluster::ClusterId;
-use super::name::closest_name;
+use super::helm::version::ChartVersion;
+use super::name::{closest_name, parse_object_name};
+use super::path::RepoPath;
 use super::selector_index::SelectorIndex;
 use super::target_entry::{TargetEntry, TargetSyntax, with_context};
 use super::version::Version;
@@ -51,6 +53,9 @@ pub struct Config {
     /// Settings for individual clusters, by `ROOT:NAMESPACE/NAME`.
     #[serde(default)]
     pub clusters: BTreeMap<String, ClusterEntry>,
+    /// Files of Helm values whose release the repository does not show.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub helm_values: Vec<HelmValuesEntry>,
     /// The keys of `clusters`, indexed by [`Self::parse`].
     #[serde(skip)]
     selectors: SelectorIndex,
@@ -74,6 +79,45 @@ pub enum LoadRestrictor {
     RootOnly,
     /// Files anywhere in the repository.
     None,
+}
+
+/// A file of values for the Helm chart `pxc-db`, and the one release that reads it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct HelmValuesEntry {
+    /// The path of the file that leeward edits, from the top of the repository.
+    pub file: String,
+    /// The name of the Helm release.
+    pub release: String,
+    /// The namespace of the Helm release.
+    pub namespace: String,
+    /// The key above `backup`, such as `pxc-db` in an umbrella chart. By default, leeward looks for it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// The version of `pxc-db`, or a range. The default is the newest one that leeward knows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub chart_version: Option<String>,
+    /// The values files that `file` overrides, lowest precedence first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub inherits: Vec<String>,
+}
+
+impl HelmValuesEntry {
+    fn validate(&self) -> Result<(), Failure> {
+        for path in self.inherits.iter().chain([&self.file]) {
+            RepoPath::parse(path)?;
+        }
+        parse_object_name("release", &self.release)?;
+        parse_object_name("namespace", &self.namespace)?;
+
+        if ChartVersion::resolve(self.chart_version.as_deref()).is_none() {
+            return Err(
+                refused("`chartVersion` is not a version of `pxc-db` from 1.9.0 on")
+                    .hint("chartVersion: 1.18.0"),
+            );
+        }
+        Ok(())
+    }
 }
 
 /// The settings for one cluster.
@@ -121,6 +165,11 @@ impl Config {
             entry
                 .validate()
                 .map_err(|failure| with_context(&format!("clusters.{cluster}"), failure))?;
+        }
+
+        for (index, entry) in config.helm_values.iter().enumerate() {
+            (entry.validate())
+                .map_err(|failure| with_context(&format!("helmValues[{index}]"), failure))?;
         }
 
         config.selectors = SelectorIndex::new(config.clusters.keys());

@@ -7,10 +7,12 @@
 
 use serde_json::{Value, json};
 
+use super::values_text;
 use super::yaml_edit::{KeyRename, YamlFile, write_document};
 use crate::failure::{Failure, refused};
 use crate::model::backup::Schedule;
 use crate::model::backup_source::BackupSource;
+use crate::model::json_pointer;
 use crate::model::object::child_pointer;
 use crate::plan::BackupChange;
 
@@ -89,6 +91,8 @@ impl MergePatch {
             "kind": object.kind,
             "metadata": {"name": object.name},
         });
+        // A strategic merge would replace the list that the pointer leads through, so the caller's
+        // proof rejects such a patch.
         let mut backup_spec = &mut document;
         for key in split_pointer(backup_source) {
             backup_spec = &mut backup_spec[key];
@@ -104,11 +108,31 @@ impl MergePatch {
         backup_source: &BackupSource,
         spec: &Value,
         cluster_name: &str,
-    ) -> Vec<u8> {
+    ) -> Result<Vec<u8>, Failure> {
         let mut operations = Vec::new();
-        collect_operations(&self.0, spec, &backup_source.json_pointer, &mut operations);
+        let Some((location, document)) = backup_source.location().zip(backup_source.document())
+        else {
+            collect_operations(&self.0, spec, &backup_source.json_pointer, &mut operations);
+            return Ok(self.render_file(&operations.into(), cluster_name));
+        };
 
-        self.render_file(&operations.into(), cluster_name)
+        // Helm values may lack the parents of the backup settings.
+        let mut patch = Value::Null;
+        let mut expanded = location.expand(document)?;
+        let (parent, rest) = split_at_existing(&expanded, &backup_source.json_pointer);
+        if let Some(settings) = json_pointer::get_or_create(&mut patch, rest) {
+            settings.clone_from(&self.0);
+        }
+        let target = expanded
+            .pointer_mut(parent)
+            .map(Value::take)
+            .unwrap_or_default();
+        collect_operations(&patch, &target, parent, &mut operations);
+
+        if location.is_text {
+            operations = values_text::replace_operations(location, document, &operations)?.into();
+        }
+        Ok(self.render_file(&operations.into(), cluster_name))
     }
 
     /// Adds the patch to a file that [`Self::render`] wrote earlier. Returns `None` if its lines
@@ -140,6 +164,22 @@ impl MergePatch {
             .concat()
             .into_bytes()
     }
+}
+
+/// Splits `pointer` after its longest prefix that leads to a mapping in `document`.
+fn split_at_existing<'a>(document: &Value, pointer: &'a str) -> (&'a str, &'a str) {
+    let ends = pointer.match_indices('/').map(|(index, _)| index);
+    let is_mapping = |end: &usize| {
+        document
+            .pointer(&pointer[..*end])
+            .is_some_and(Value::is_object)
+    };
+
+    pointer.split_at(
+        ends.chain([pointer.len()])
+            .rfind(is_mapping)
+            .unwrap_or_default(),
+    )
 }
 
 /// Returns the keys that lead to the backup spec: `/spec/backup` gives `spec` and `backup`.

@@ -5,6 +5,7 @@
 //! network, the clock or the terminal.
 
 pub mod copy;
+pub mod json_patch;
 pub mod merge_patch;
 pub mod overlay;
 pub mod patch;
@@ -14,5 +15,7 @@ pub mod rebase;
 pub mod restore;
 pub mod setup;
 mod template;
+pub mod values_edit;
+pub mod values_text;
 pub mod variables;
 pub mod yaml_edit;

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde_json::json;
 
+use super::values_edit::EDIT_FILE;
 use super::yaml_edit::{KustomizationItem, PatchTarget};
 use super::{patch, template};
 use crate::model::cluster::Cluster;
@@ -18,7 +19,12 @@ use crate::model::path::RepoPath;
 use crate::plan::BackupChange;
 
 /// The files that an overlay may have. Any other file in its folder belongs to the user.
-pub const OVERLAY_FILES: [&str; 3] = ["backup-patch.yaml", "incident.yaml", "kustomization.yaml"];
+pub const OVERLAY_FILES: [&str; 4] = [
+    "backup-patch.yaml",
+    "incident.yaml",
+    "kustomization.yaml",
+    EDIT_FILE,
+];
 
 /// How the overlay takes effect (docs/architecture.md "The overlay").
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -98,6 +104,31 @@ pub fn render_overlay(
     };
 
     Ok(Overlay { files, item })
+}
+
+/// The files of an overlay whose patch leeward applies to a file of Helm values itself.
+pub struct InPlaceOverlay {
+    pub patch: Vec<u8>,
+    pub incident: Vec<u8>,
+}
+
+/// Renders the overlay for a file of Helm values.
+///
+/// # Errors
+/// As [`render_overlay`].
+pub fn render_in_place_overlay(
+    incident: &Incident,
+    changes: &[BackupChange],
+    cluster: &Cluster,
+) -> anyhow::Result<InPlaceOverlay> {
+    let name = incident.cluster.id().namespaced_name();
+    let record = template::render("incident.yaml.j2", &json!({"i": incident}))?;
+
+    // No kustomization keeps Argo CD from applying the record with the files around it.
+    Ok(InPlaceOverlay {
+        patch: patch::render_backup_patch(incident, changes, cluster, &name)?,
+        incident: [b"# +argocd:skip-file-rendering\n", &record[..]].concat(),
+    })
 }
 
 /// Returns the target that selects `object`. kustomize reads the name and namespace as anchored

@@ -14,11 +14,12 @@ mod storage;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::template;
+use super::{json_patch, template, values_text};
 use crate::failure::refused;
 use crate::model::backup::Schedule;
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, EXPIRY_ANNOTATION, Incident, Stage};
+use crate::model::json_pointer;
 use crate::model::object::child_pointer;
 use crate::plan::{BackupChange, StorageRole};
 
@@ -41,7 +42,7 @@ struct PatchOperation {
     value: Value,
 }
 
-/// Selects the branch of `backup-patch.yaml.j2` that writes an operation. The last four are an
+/// Selects the branch of `backup-patch.yaml.j2` that writes an operation. The last five are an
 /// `add` or a `replace` whose value is written as a block, one field per line.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -54,6 +55,8 @@ enum OperationKind {
     AddVolume,
     AddRetention,
     ReplaceRetention,
+    /// An `add` of a list, with one item per line.
+    AddList,
 }
 
 /// Renders `backup-patch.yaml`. `cluster` is the cluster at the point of the build where the patch
@@ -68,9 +71,15 @@ pub fn render_backup_patch(
     cluster: &Cluster,
     cluster_name: &str,
 ) -> anyhow::Result<Vec<u8>> {
+    let source = &cluster.backup_source;
+    let written = match source.document() {
+        Some(document) => source.expand(document)?,
+        None => json!({"spec": {"backup": cluster.backup.value}}),
+    };
     let mut builder = PatchBuilder {
         cluster,
-        spec_pointer: &cluster.backup_source.json_pointer,
+        written,
+        spec_pointer: &source.json_pointer,
         created_parents: Vec::new(),
     };
     let steps: Vec<PatchStep> = changes
@@ -89,7 +98,42 @@ pub fn render_backup_patch(
         "steps": steps,
     });
 
+    let patch = template::render("backup-patch.yaml.j2", &context)?;
+
+    // kustomize cannot patch the inside of a string.
+    let text = (source.location().zip(source.document()))
+        .filter(|(location, _)| location.is_text && location.file.is_none() && !changes.is_empty());
+    let Some((location, document)) = text else {
+        return Ok(patch);
+    };
+
+    let operations = json_patch::parse(&patch).unwrap_or_default();
+    let operations = values_text::replace_operations(location, document, &operations)?;
+    let mut context = context;
+    context["steps"] = json!([{
+        "comment": "The values are one string, so the patch replaces all of it. Only `backup` differs.",
+        "ops": operations.map(|operation| text_operation(&operation)),
+    }]);
     template::render("backup-patch.yaml.j2", &context)
+}
+
+/// Returns the context for an operation on a string. It has `lines` if a block scalar can hold it.
+fn text_operation(operation: &Value) -> Value {
+    let text = operation["value"].as_str().unwrap_or_default();
+    let is_plain = |character: char| character == '\n' || (' '..='~').contains(&character);
+    let is_block = text.chars().all(is_plain)
+        && !text.starts_with([' ', '\n'])
+        && !text.ends_with("\n\n")
+        && !text.contains(" \n");
+
+    json!({
+        "kind": if is_block { json!("block") } else { operation["op"].clone() },
+        "op": operation["op"],
+        "path": operation["path"],
+        "value": text,
+        "lines": text.lines().collect::<Vec<_>>(),
+        "header": if text.ends_with('\n') { "|" } else { "|-" },
+    })
 }
 
 /// Returns one line that says what the file does.
@@ -155,7 +199,10 @@ fn no_op_step(cluster: &Cluster) -> PatchStep {
         ops: vec![PatchOperation {
             kind: OperationKind::Test,
             path: NO_OP_PATH.to_owned(),
-            value: json!(cluster.backup_source.object.kind),
+            value: match cluster.backup_source.document() {
+                Some(document) => document["kind"].clone(),
+                None => json!(cluster.backup_source.object.kind),
+            },
         }],
     }
 }
@@ -180,6 +227,8 @@ fn merge_steps(steps: Vec<PatchStep>) -> Vec<PatchStep> {
 struct PatchBuilder<'a> {
     /// The cluster as the patch will see it.
     cluster: &'a Cluster,
+    /// The document that the patch applies to. Helm values may lack settings that the cluster has.
+    written: Value,
     /// The JSON pointer of the backup spec.
     spec_pointer: &'a str,
     /// The mappings that earlier operations create.
@@ -272,6 +321,8 @@ impl PatchBuilder<'_> {
 
     /// Sets the name, the storage and the retention of a schedule.
     fn move_schedule(&mut self, old: &Schedule, new: &Schedule) -> anyhow::Result<PatchStep> {
+        let mut ops = self.copy_inherited_schedules();
+
         let position = |name: &str| {
             self.cluster
                 .backup
@@ -291,7 +342,6 @@ impl PatchBuilder<'_> {
             .ok_or_else(not_found)?;
         let already_has_new_name = self.cluster.backup.schedules[index].name == new.name;
         let index = index.to_string();
-        let mut ops = Vec::new();
 
         if already_has_new_name {
             // Setting the name below adds no operation, so test it here. The patch then fails if
@@ -326,6 +376,43 @@ impl PatchBuilder<'_> {
         };
 
         Ok(PatchStep { comment, ops })
+    }
+
+    /// Returns the operations that copy the schedules of a lower layer of Helm values, because Helm
+    /// replaces a list as a whole.
+    fn copy_inherited_schedules(&mut self) -> Vec<PatchOperation> {
+        if self
+            .current_value(&["schedule"])
+            .is_some_and(Value::is_array)
+        {
+            return Vec::new();
+        }
+
+        let path = format!("{}/schedule", self.spec_pointer);
+        let schedules = &self.cluster.backup.value["schedule"];
+        let mut ops = self.create_parents(&[]);
+        ops.extend(self.test_absent(&path));
+        if let Some(written) = json_pointer::get_or_create(&mut self.written, &path) {
+            written.clone_from(schedules);
+        }
+
+        ops.push(PatchOperation {
+            kind: OperationKind::AddList,
+            path,
+            value: schedules.clone(),
+        });
+        ops
+    }
+
+    /// Returns a test that Helm values lack a field. Without it, an `add` would silently replace
+    /// what the user writes there later.
+    fn test_absent(&self, path: &str) -> Option<PatchOperation> {
+        self.cluster.backup_source.location()?;
+        Some(PatchOperation {
+            kind: OperationKind::Test,
+            path: path.to_owned(),
+            value: Value::Null,
+        })
     }
 
     /// Sets `retention` and removes the deprecated `keep` where `retention` replaces it.
@@ -391,7 +478,7 @@ impl PatchBuilder<'_> {
     }
 
     fn current_value(&self, path: &[&str]) -> Option<&Value> {
-        self.cluster.backup.value.pointer(&pointer(path))
+        (self.written).pointer(&format!("{}{}", self.spec_pointer, pointer(path)))
     }
 
     /// Returns the operations that test the current value of a field and set it. Returns `None` if
@@ -442,20 +529,20 @@ impl PatchBuilder<'_> {
     /// Returns the operations that create the missing mappings along `path`, which `add` does not
     /// do by itself.
     fn create_parents(&mut self, path: &[&str]) -> Vec<PatchOperation> {
+        let path = format!("{}{}", self.spec_pointer, pointer(path));
+        let ends = path.match_indices('/').map(|(index, _)| index).skip(1);
+
         let mut ops = Vec::new();
-        for length in 0..=path.len() {
-            let parent = pointer(&path[..length]);
+        for parent in ends.chain([path.len()]).map(|end| path[..end].to_owned()) {
             let exists = self
-                .cluster
-                .backup
-                .value
+                .written
                 .pointer(&parent)
                 .is_some_and(|value| !value.is_null());
-
             if !exists && !self.created_parents.contains(&parent) {
+                ops.extend(self.test_absent(&parent));
                 ops.push(PatchOperation {
                     kind: OperationKind::Add,
-                    path: format!("{}{parent}", self.spec_pointer),
+                    path: parent.clone(),
                     value: json!({}),
                 });
                 self.created_parents.push(parent);

@@ -9,6 +9,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::model::backup::{BackupSpec, Storage};
+use crate::model::backup_source::BackupSource;
 use crate::model::object::{Object, ObjectId, child_pointer};
 use crate::plan::ClusterPlan;
 
@@ -80,11 +81,10 @@ pub fn prove(input: &ProofInput) -> Result<(), Box<ProofMismatch>> {
             })
         })?;
 
-        let found = object
-            .value
-            .pointer(&backup_source.json_pointer)
-            .unwrap_or(&Value::Null);
-        check_backup_spec(input, plan, found)?;
+        let found = backup_source
+            .read_settings(&object.value)
+            .unwrap_or_default();
+        check_backup_spec(input, plan, &found)?;
     }
 
     check_rest_unchanged(input, &after)
@@ -270,17 +270,10 @@ fn check_rest_unchanged(
     input: &ProofInput,
     after: &BTreeMap<&ObjectId, &Object>,
 ) -> Result<(), Box<ProofMismatch>> {
-    let spec_pointers: BTreeMap<&ObjectId, &str> = input
-        .plans
-        .iter()
-        .map(|plan| {
-            (
-                &plan.cluster.backup_source.object,
-                plan.cluster.backup_source.json_pointer.as_str(),
-            )
-        })
-        .collect();
-
+    let mut sources: BTreeMap<&ObjectId, Vec<&BackupSource>> = BTreeMap::new();
+    for source in input.plans.iter().map(|plan| &plan.cluster.backup_source) {
+        sources.entry(&source.object).or_default().push(source);
+    }
     let before: BTreeMap<&ObjectId, &Object> = input
         .before
         .iter()
@@ -289,8 +282,9 @@ fn check_rest_unchanged(
     let ids: BTreeSet<&ObjectId> = before.keys().chain(after.keys()).copied().collect();
 
     for id in ids.into_iter().filter(|id| before.get(id) != after.get(id)) {
-        let outside_backup_spec =
-            |object: &&Object| without_backup_spec(&object.value, spec_pointers.get(id).copied());
+        let outside_backup_spec = |object: &&Object| {
+            without_backup_spec(&object.value, sources.get(id).map_or(&[], Vec::as_slice))
+        };
         let old = before.get(id).map_or(Value::Null, outside_backup_spec);
         let new = after.get(id).map_or(Value::Null, outside_backup_spec);
         if let Some(difference) = first_difference(Some(&old), Some(&new), String::new()) {
@@ -307,10 +301,10 @@ fn check_rest_unchanged(
     Ok(())
 }
 
-fn without_backup_spec(object: &Value, spec_pointer: Option<&str>) -> Value {
+fn without_backup_spec(object: &Value, sources: &[&BackupSource]) -> Value {
     let mut value = object.clone();
-    if let Some(spec) = spec_pointer.and_then(|pointer| value.pointer_mut(pointer)) {
-        *spec = Value::Null;
+    for source in sources {
+        source.clear_settings(&mut value);
     }
     value
 }

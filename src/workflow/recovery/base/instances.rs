@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use super::BuiltRoot;
 use crate::builder::{BuildOutput, BuiltObject};
 use crate::discovery::{Installation, Root};
 use crate::model::backup::BackupSpec;
@@ -18,7 +19,7 @@ use crate::plan::ClusterInstance;
 /// Otherwise the list is empty.
 pub(crate) fn find_multiple_instances(
     cluster: &Cluster,
-    built: &BuildOutput,
+    BuiltRoot { root, built, .. }: &BuiltRoot,
     installations: &[Installation],
 ) -> Vec<ClusterInstance> {
     let has_template = installations
@@ -40,7 +41,8 @@ pub(crate) fn find_multiple_instances(
     let mut distinct = BTreeMap::new();
     for installation in installations {
         let Installation { site, owner, .. } = installation;
-        let object = apply_installation(manifest, installation);
+        let source = apply_installation(manifest, installation);
+        let object = predict_instance(cluster, root, &source, installation).unwrap_or(source);
         let backup = BackupSpec::from_value(&object.value["spec"]["backup"])
             .unwrap_or_else(|_| cluster.backup.clone());
         let argo_kustomize = &owner.manifest["spec"]["source"]["kustomize"];
@@ -71,6 +73,27 @@ pub(crate) fn find_multiple_instances(
     } else {
         instances
     }
+}
+
+/// Returns the cluster object that Helm creates from `source` with the variables of an installation.
+fn predict_instance(
+    cluster: &Cluster,
+    root: &Root,
+    source: &Object,
+    installation: &Installation,
+) -> Option<Object> {
+    let location = cluster.backup_source.location()?;
+    let release = root
+        .releases
+        .iter()
+        .find(|release| release.location == *location)?;
+    let release = match &installation.owner.substitution {
+        Some(substitution) => release.substituted(substitution),
+        None => release.clone(),
+    };
+
+    let instance = Cluster::from_partial_release(&root.path, release, source, None).ok()?;
+    instance.backup_source.predicted_object().cloned()
 }
 
 /// Returns an object with the namespace and variables of an installation.

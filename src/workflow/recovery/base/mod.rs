@@ -20,6 +20,7 @@ use std::ops::Range;
 use anyhow::Context as _;
 
 use super::changes::FileChanges;
+use super::overlay::removal::OverlayHost;
 use super::request::RecoveryRequest;
 use super::selection::buffer::RequestedIncident;
 use crate::builder::{BuildOutput, Builder};
@@ -155,6 +156,18 @@ impl BaseState<'_> {
             return root_as_in_git.missing_kustomization_error();
         }
         None
+    }
+
+    /// Returns the file in which the overlays of a root take effect.
+    pub(crate) fn overlay_host(&self, root: &RepoPath) -> anyhow::Result<OverlayHost> {
+        if self
+            .roots
+            .get(root)
+            .is_some_and(|built| built.root.is_values_file())
+        {
+            return Ok(OverlayHost::Values(self.clusters_of(root).to_vec()));
+        }
+        self.kustomization(root).map(OverlayHost::Kustomization)
     }
 
     /// Returns the kustomization file of a root.

@@ -8,6 +8,7 @@ use crate::failure::{Failure, hint_of, refused};
 use crate::kustomize::files::Files;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
+use crate::model::helm::Release;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::substitution::find_variable;
@@ -40,8 +41,8 @@ impl LoadedRoot {
         builder: &Builder,
         mut root: Root,
     ) -> anyhow::Result<Self> {
-        if root.kustomization.is_some() {
-            let built = builder.build(files, &root.path, root.restrictor, Extent::Whole);
+        if !root.is_plain() {
+            let built = builder.build_root(files, &root, Extent::Whole);
             let built = built.map_err(|error| explain_build_error(error, files, &root, builder))?;
             return Self::from_build(root, built);
         }
@@ -145,7 +146,46 @@ pub fn read_clusters(root: &Root, built: &BuildOutput) -> anyhow::Result<Vec<Clu
             .with_context(|| format!("failed to read the objects of `{}`", root.path))?;
         clusters.extend(cluster);
     }
+
+    for release in &root.releases {
+        let cluster = read_release(root, release, built, namespace)
+            .with_context(|| format!("failed to read the Helm values of `{}`", root.path))?;
+
+        // Several owners of the root can each contribute the same release.
+        let is_new = |new: &Cluster| clusters.iter().all(|known: &Cluster| known.id != new.id);
+        let cluster = cluster.filter(is_new);
+        clusters.extend(cluster);
+    }
     Ok(clusters)
+}
+
+/// Predicts the cluster of a Helm release. Returns `None` if the build lacks its values.
+fn read_release(
+    root: &Root,
+    release: &Release,
+    built: &BuildOutput,
+    default_namespace: Option<&str>,
+) -> Result<Option<Cluster>, Failure> {
+    let substitution = root.owners().find_map(|owner| owner.substitution.as_ref());
+    let substitute = |text: &String| {
+        substitution.map_or_else(|| text.clone(), |variables| variables.apply_to_str(text))
+    };
+
+    let id = &release.location.object;
+    let name = substitute(&id.name);
+    let namespace = id.namespace.as_ref().map(substitute);
+    let objects = built.objects.iter().map(|built| &built.object);
+    let source = objects
+        .filter(|object| object.id.kind == id.kind && object.id.name == name)
+        .max_by_key(|object| object.id.namespace == namespace);
+
+    let release = substitution.map_or_else(
+        || release.clone(),
+        |variables| release.substituted(variables),
+    );
+    source
+        .map(|source| Cluster::from_release(&root.path, release, source, default_namespace))
+        .transpose()
 }
 
 /// Returns a refusal if the cluster's name, namespace or backup spec uses a variable whose value is

@@ -12,7 +12,7 @@ use crate::model::finding::Finding;
 use crate::model::incident::Stage;
 use crate::render::rebase::rebase_patch;
 use crate::workflow::recovery::changes::{FileChanges, with_changes};
-use crate::workflow::recovery::overlay::removal::remove_overlay;
+use crate::workflow::recovery::overlay::removal::{OverlayHost, remove_overlay};
 
 impl BaseState<'_> {
     /// Loads the root with its overlays either removed or rebased. `removal` holds the file changes
@@ -117,10 +117,10 @@ impl BaseState<'_> {
             return None;
         }
 
-        let kustomization = self.kustomization(&root.path).ok()?;
+        let host = OverlayHost::Kustomization(self.kustomization(&root.path).ok()?);
         let mut removal = FileChanges::new();
         for overlay in overlays {
-            remove_overlay(overlay, &kustomization, self.files, &mut removal).ok()?;
+            remove_overlay(overlay, &host, self.files, &mut removal).ok()?;
         }
         let loaded = self.load_removed_or_rebased(root, &removal)?;
         let message = format!(

@@ -96,6 +96,11 @@ impl BaseState<'_> {
         // Start from the kustomizations that were generated for folders without one.
         let mut changes = self.created_kustomizations.clone();
 
+        // Edits of a file have to be undone from the newest to the oldest.
+        if stage == Stage::Failback {
+            self.remove_later_overlays(id, selected, &mut changes)?;
+        }
+
         for merged in self
             .incidents
             .iter()
@@ -115,19 +120,14 @@ impl BaseState<'_> {
             };
 
             if is_selected || (stage == Stage::Protect && is_inherited()) {
-                let kustomization =
-                    self.kustomization(&RepoPath::parse(&merged.incident.cluster.root)?)?;
-                remove_overlay(merged, &kustomization, self.files, &mut changes)?;
+                let host = self.overlay_host(&RepoPath::parse(&merged.incident.cluster.root)?)?;
+                remove_overlay(merged, &host, self.files, &mut changes)?;
             }
         }
 
         let mut prerequisites = Vec::new();
-        match stage {
-            Stage::Failback => self.remove_later_overlays(id, selected, &mut changes)?,
-            Stage::Cleanup => {
-                prerequisites = self.remove_prerequisite_overlays(id, selected, &mut changes)?;
-            }
-            Stage::Protect | Stage::Resume => {}
+        if stage == Stage::Cleanup {
+            prerequisites = self.remove_prerequisite_overlays(id, selected, &mut changes)?;
         }
 
         // Rebuild only the selected roots that read a file that the removals changed.
@@ -138,18 +138,21 @@ impl BaseState<'_> {
             .collect();
         let mut rebuilt = BTreeMap::new();
 
-        for path in self
-            .readers
-            .find_readers(changed_files)
+        let mut changed_roots = self.readers.find_readers(changed_files);
+        let values_files = self
+            .roots
+            .values()
+            .filter(|built| built.root.is_values_file());
+        changed_roots.extend(values_files.map(|built| built.root.path.clone()));
+
+        for path in changed_roots
             .into_iter()
             .filter(|path| roots.contains(path))
         {
             let Some(BuiltRoot { root, .. }) = self.roots.get(&path) else {
                 continue;
             };
-            let built = self
-                .builder
-                .build(&files, &path, root.restrictor, Extent::Whole);
+            let built = self.builder.build_root(&files, root, Extent::Whole);
             let built = built
                 .map_err(|error| self.explain_removal_error(id, root, error))?
                 .with_flux_changes(root);
@@ -185,32 +188,33 @@ impl BaseState<'_> {
             earlier.retain(|overlay| {
                 overlay.incident.id != current.id && overlay.incident.opened_at <= current.opened_at
             });
+            earlier.sort_by_key(|overlay| &overlay.incident.opened_at);
             if earlier.is_empty() || current.stage == Stage::Failback {
                 continue;
             }
 
             let root = &self.root(&cluster.root)?.root;
-            let kustomization = self.kustomization(&cluster.root)?;
+            let host = self.overlay_host(&cluster.root)?;
             let remove_earlier = |changes: &mut FileChanges| {
-                earlier.iter().try_for_each(|overlay| {
-                    remove_overlay(overlay, &kustomization, self.files, changes)
-                })
+                earlier
+                    .iter()
+                    .rev()
+                    .try_for_each(|overlay| remove_overlay(overlay, &host, self.files, changes))
             };
 
             // Try a build that keeps the overlay of `id` and lacks the earlier ones. Clusters with
             // the same incidents can differ in this, so each needs a build of its own.
             let mut trial = self.created_kustomizations.clone();
-            remove_earlier(&mut trial)?;
-            let files = with_changes(self.files, &trial);
-            let built = self
-                .builder
-                .build(&files, &root.path, root.restrictor, Extent::Whole);
+            let built = remove_earlier(&mut trial).and_then(|()| {
+                let files = with_changes(self.files, &trial);
+                self.builder.build_root(&files, root, Extent::Whole)
+            });
 
             let depends_on_earlier =
                 built.is_err_and(|error| kind_of(&error) == FailureKind::Refused);
             if depends_on_earlier {
                 remove_earlier(changes)?;
-                prerequisites.extend(earlier);
+                prerequisites.extend(earlier.into_iter().rev());
             }
         }
 
@@ -233,20 +237,21 @@ impl BaseState<'_> {
             let mut others = self.incidents_of(cluster);
             others.retain(|other| other.incident.opened_at > merged.incident.opened_at);
             others.sort_by_key(|other| &other.incident.opened_at);
-            let mut chain = vec![&merged.incident];
+            let mut chain = vec![merged];
             for later in others {
-                if chain
-                    .iter()
-                    .any(|earlier| later.incident.affects_target_of(earlier))
+                if (chain.iter()).any(|earlier| later.incident.affects_target_of(&earlier.incident))
                 {
-                    remove_overlay(
-                        later,
-                        &self.kustomization(&cluster.root)?,
-                        self.files,
-                        changes,
-                    )?;
-                    chain.push(&later.incident);
+                    chain.push(later);
                 }
+            }
+
+            for later in chain[1..].iter().rev() {
+                remove_overlay(
+                    later,
+                    &self.overlay_host(&cluster.root)?,
+                    self.files,
+                    changes,
+                )?;
             }
         }
 

@@ -17,6 +17,7 @@ use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 use crate::plan::Plan;
 use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::root::read_clusters;
 use crate::workflow::recovery::changes::FileChanges;
 use crate::workflow::recovery::request::RecoveryRequest;
 
@@ -189,6 +190,10 @@ impl Neighbour {
             // Git.
             let cluster = Cluster::from_partial_object(&self.root.path, object, namespace)?;
             specs.insert(cluster.id, cluster.backup);
+        }
+        if !self.root.releases.is_empty() {
+            let clusters = read_clusters(&self.root, built)?.into_iter();
+            specs.extend(clusters.map(|cluster| (cluster.id, cluster.backup)));
         }
 
         Ok(specs)

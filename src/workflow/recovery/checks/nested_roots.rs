@@ -23,11 +23,7 @@ pub(crate) fn refuse_roots_in_plain_folders(state: &BaseState, plan: &Plan) -> a
         .map(|plan| &plan.cluster.id.root)
         .collect();
 
-    for outer in state
-        .deployed_roots
-        .iter()
-        .filter(|root| root.kustomization.is_none())
-    {
+    for outer in state.deployed_roots.iter().filter(|root| root.is_plain()) {
         let nested: BTreeSet<RepoPath> = outer
             .manifests
             .iter()

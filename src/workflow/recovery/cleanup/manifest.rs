@@ -8,8 +8,7 @@ use serde_json::Value;
 use super::writer::{Edits, PermanentWriter, Strategy, changes_backup_spec};
 use crate::failure::refused;
 use crate::kustomize::{Cache, Options, build};
-use crate::model::cluster::ClusterId;
-use crate::model::object::PXC_KIND;
+use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 use crate::render::merge_patch::{MergePatch, SCHEDULE_RENAMES};
 use crate::render::variables::find_replaced;
@@ -28,6 +27,14 @@ impl PermanentWriter<'_> {
         all_edits: &mut [Edits],
     ) -> anyhow::Result<()> {
         let root = &self.editor.root.in_base.root;
+        if root.is_values_file() {
+            let path = self.editor.root.host.file()?;
+            for (overlay, edits) in self.editor.root.overlays.iter().zip(all_edits) {
+                self.edit_values(overlay.plan, path, strategy, changes, edits)?;
+            }
+            return Ok(());
+        }
+
         let options = Options {
             restrictor: root.restrictor,
             ..Options::default()
@@ -49,15 +56,22 @@ impl PermanentWriter<'_> {
             .map(crate::kustomize::Object::to_json)
             .collect();
 
+        let mut releases = Vec::new();
         // `None` marks a file that could not be parsed for editing.
         let mut manifests: BTreeMap<RepoPath, Option<YamlFile>> = BTreeMap::new();
         for (overlay, edits) in self.editor.root.overlays.iter().zip(all_edits) {
-            let id = &overlay.plan.cluster.id;
-            let Some(index) = find_cluster(&objects, id) else {
+            let source = &overlay.plan.cluster.backup_source;
+            let id = &source.object;
+            let Some(index) = find_object(&objects, id) else {
                 continue;
             };
             let path = RepoPath::parse(&built.objects[index].origin)?;
             if !changes_backup_spec(overlay.plan) || self.has_other_reader(&path) {
+                continue;
+            }
+
+            if source.location().is_some() {
+                releases.push((overlay.plan, path, edits));
                 continue;
             }
 
@@ -93,6 +107,9 @@ impl PermanentWriter<'_> {
                 .ok_or_else(|| refused(format!("failed to edit `{path}`")))?;
             changes.insert(path, Some(edited));
         }
+        for (plan, path, edits) in releases {
+            self.edit_values(plan, &path, strategy, changes, edits)?;
+        }
         Ok(())
     }
 }
@@ -101,11 +118,11 @@ impl PermanentWriter<'_> {
 /// build. Returns `None` if the manifest cannot be edited.
 fn edit_backup_spec(
     manifest: &mut YamlFile,
-    id: &ClusterId,
+    id: &ObjectId,
     before: &Value,
     after: &Value,
 ) -> Option<()> {
-    let index = find_cluster(manifest.documents(), id)?;
+    let index = find_object(manifest.documents(), id)?;
     // JSON is often generated, and the next run of its generator would undo an edit.
     if manifest.is_flow_document(index) {
         return None;
@@ -116,17 +133,17 @@ fn edit_backup_spec(
     manifest.set_document(index, document, SCHEDULE_RENAMES)
 }
 
-/// Returns the index of the object that becomes the cluster `id`, or `None` if there is no single
+/// Returns the index of the object that becomes `id`, or `None` if there is no single
 /// best match.
 ///
 /// A later step may add a prefix or suffix to the name and change the namespace. So the longest
 /// name that is part of the final name wins, and the namespace only breaks ties.
-fn find_cluster(objects: &[Value], id: &ClusterId) -> Option<usize> {
+pub(super) fn find_object(objects: &[Value], id: &ObjectId) -> Option<usize> {
     let mut ranked = Vec::new();
     for (index, object) in objects
         .iter()
         .enumerate()
-        .filter(|(_, object)| object["kind"] == PXC_KIND)
+        .filter(|(_, object)| object["kind"] == id.kind.as_str())
     {
         let metadata = &object["metadata"];
         if let Some(name) = metadata["name"]
@@ -150,6 +167,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::model::object::{PXC_GROUP, PXC_KIND};
 
     #[test]
     fn finds_a_cluster_by_longest_name_then_namespace_unless_ambiguous() {
@@ -163,15 +181,8 @@ mod tests {
             cluster("db10", "b"),
         ];
         let find = |name: &str, namespace: &str| {
-            let root = RepoPath::parse("prod").unwrap();
-            find_cluster(
-                &objects,
-                &ClusterId {
-                    root,
-                    name: name.to_owned(),
-                    namespace: Some(namespace.to_owned()),
-                },
-            )
+            let id = ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, namespace, name);
+            find_object(&objects, &id)
         };
 
         assert_eq!(find("prod-db1", "other"), Some(0));

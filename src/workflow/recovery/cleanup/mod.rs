@@ -8,6 +8,7 @@
 mod manifest;
 mod patch;
 mod storage_references;
+mod values;
 mod writer;
 
 use std::collections::BTreeMap;
@@ -40,7 +41,7 @@ pub(crate) fn prove_cleanup(
     // Iterate over a copy, because the loop writes each cluster's plan back to its position.
     let original = plan.clone();
     for (path, plans) in group_by_root(&original) {
-        let kustomization = state.kustomization(path)?;
+        let host = state.overlay_host(path)?;
         let (positions, mut plans): (Vec<usize>, Vec<ClusterPlan>) = plans
             .into_iter()
             .map(|(position, cluster)| (position, cluster.clone()))
@@ -52,7 +53,7 @@ pub(crate) fn prove_cleanup(
                 .into_iter()
                 .chain(without_incident.prerequisites(&cluster.id))
             {
-                remove_overlay(overlay, &kustomization, state.files, &mut changes)?;
+                remove_overlay(overlay, &host, state.files, &mut changes)?;
             }
         }
 
@@ -101,7 +102,7 @@ fn write_root(
 
     let root = PlannedRoot {
         in_base: state.root(path)?,
-        kustomization: state.kustomization(path)?,
+        host: state.overlay_host(path)?,
         reader_count: 1,
         overlays,
     };

@@ -57,7 +57,7 @@ impl PermanentWriter<'_> {
         for (pending, open_overlays) in pending.into_iter().zip(open_overlays) {
             let patch_input = self
                 .editor
-                .find_patch_input(&patch_inputs, &pending.plan.cluster.id, changes)?
+                .find_patch_input(&patch_inputs, &pending.plan.cluster, changes)?
                 .map_err(refused)?;
 
             self.write_patch(pending, &patch_input, strategy, changes)?;
@@ -90,9 +90,11 @@ impl PermanentWriter<'_> {
         } else {
             let file = self.choose_patch_file(&plan, changes)?;
             let text = match strategy {
-                Strategy::JsonPatch => {
-                    patch.render_operations(&patch_input.backup_source, spec, &id.namespaced_name())
-                }
+                Strategy::JsonPatch => patch.render_operations(
+                    &patch_input.backup_source,
+                    spec,
+                    &id.namespaced_name(),
+                )?,
                 _ => patch.render(&patch_input.backup_source, &id.namespaced_name()),
             };
             changes.insert(file.clone(), Some(text));
@@ -101,7 +103,7 @@ impl PermanentWriter<'_> {
         };
 
         edits.has_patch = true;
-        edits.schedule_file = moves_schedules(&plan).then_some(file);
+        edits.schedule_file = BackupChange::any_moves_schedule(&plan.changes).then_some(file);
         edits
             .replaced_variables
             .extend(find_replaced(spec, &patch.apply(spec)));
@@ -118,7 +120,7 @@ impl PermanentWriter<'_> {
         plan: &ClusterPlan,
         changes: &mut FileChanges,
     ) -> anyhow::Result<Vec<&FoundIncident>> {
-        if !moves_schedules(plan) {
+        if !BackupChange::any_moves_schedule(&plan.changes) {
             return Ok(Vec::new());
         }
 
@@ -131,7 +133,7 @@ impl PermanentWriter<'_> {
         {
             let was_active = deactivate_overlay(
                 overlay,
-                &self.editor.root.kustomization,
+                self.editor.root.host.kustomization()?,
                 self.state.files,
                 changes,
             )?;
@@ -171,7 +173,7 @@ impl PermanentWriter<'_> {
         patch_input: &Cluster,
         changes: &mut FileChanges,
     ) -> anyhow::Result<Option<RepoPath>> {
-        let kustomization_file = &self.editor.root.kustomization;
+        let kustomization_file = self.editor.root.host.kustomization()?;
         let kustomization = Kustomization::parse(
             kustomization_file,
             &read_with_changes(self.state.files, kustomization_file, changes)?,
@@ -259,7 +261,7 @@ impl PermanentWriter<'_> {
         patch_input: &Cluster,
         changes: &mut FileChanges,
     ) -> anyhow::Result<()> {
-        let kustomization = &self.editor.root.kustomization;
+        let kustomization = self.editor.root.host.kustomization()?;
         let item = KustomizationItem {
             path: path.to_owned(),
             target: Some(self.editor.choose_target(patch_input)),
@@ -273,10 +275,4 @@ impl PermanentWriter<'_> {
         changes.insert(kustomization.clone(), Some(edited));
         Ok(())
     }
-}
-
-fn moves_schedules(plan: &ClusterPlan) -> bool {
-    plan.changes
-        .iter()
-        .any(|change| matches!(change, BackupChange::MoveSchedule { .. }))
 }

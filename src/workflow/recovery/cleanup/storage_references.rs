@@ -30,7 +30,15 @@ pub(crate) fn explain_kept_storages(
     };
 
     let id = &plan.cluster.id;
-    let files = find_references(state, &id.root, &storages)?;
+    let source = &plan.cluster.backup_source;
+    let files = match source.release() {
+        Some(release) if storages.iter().any(|name| source.inherits_storage(name)) => release
+            .inherited_files
+            .iter()
+            .map(ToString::to_string)
+            .collect(),
+        _ => find_references(state, &id.root, &storages)?,
+    };
     let message = format!(
         "the build of `{}` depends on an old storage, so `{}` cannot be removed yet: first remove the reference from `{}`",
         id.root,
@@ -55,7 +63,7 @@ fn find_references(
     root: &RepoPath,
     storages: &[&str],
 ) -> anyhow::Result<Vec<String>> {
-    let path = state.kustomization(root)?;
+    let path = state.overlay_host(root)?.file()?.clone();
     let mut files = Vec::new();
 
     // A plain folder has no kustomization in the base.

@@ -13,6 +13,7 @@ use crate::kustomize::files::{Entry, Files as _};
 use crate::model::incident::{Action, Incident};
 use crate::model::path::RepoPath;
 use crate::model::yaml;
+use crate::render::json_patch::backup_operations;
 use crate::render::patch::NO_OP_PATH;
 
 /// The files that define the effect of an overlay.
@@ -124,6 +125,7 @@ fn destination_settings(bytes: &[u8], action: Action) -> Option<Value> {
 
     // `backup-patch.yaml` is a list of JSON patch operations.
     if let Some(operations) = value.as_array_mut() {
+        *operations = backup_operations(operations);
         let is_storage = |path: &Value| {
             path.as_str()
                 .is_some_and(|path| path.contains("/backup/storages/"))

@@ -9,8 +9,8 @@ use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::target::Target;
 use crate::model::target_entry::{TargetEntry, TargetSyntax, TargetType};
-use crate::model::yaml;
 use crate::plan::target_from_patch;
+use crate::render::json_patch;
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
@@ -157,9 +157,7 @@ fn read_target_from_overlay(
         .files
         .read(overlay.folder.join("backup-patch.yaml").ok()?.as_str())
         .ok()?;
-    let patch = yaml::parse_documents(std::str::from_utf8(&bytes).ok()?)
-        .ok()?
-        .pop()?;
+    let patch = json_patch::backup_operations(&json_patch::parse(&bytes)?).into();
 
     target_from_patch(&patch, &overlay.incident, &cluster.id, has_name_clash)
 }

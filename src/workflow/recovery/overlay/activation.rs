@@ -53,6 +53,10 @@ impl RootEditor<'_> {
     pub(crate) fn activate(&self) -> anyhow::Result<(Vec<RebuiltCluster>, FileChanges)> {
         let overlays = &self.root.overlays;
 
+        if self.root.in_base.root.is_values_file() {
+            return self.edit_in_place();
+        }
+
         // Try a shortcut with fewer builds first. If it fails, the loop below finds the overlay
         // that needs another method, or reports the error.
         if overlays.len() > 1
@@ -77,19 +81,14 @@ impl RootEditor<'_> {
 
         let mut without_overlays = FileChanges::new();
         for merged in overlays.iter().filter_map(|overlay| overlay.merged_overlay) {
-            remove_overlay(
-                merged,
-                &self.root.kustomization,
-                self.files,
-                &mut without_overlays,
-            )?;
+            remove_overlay(merged, &self.root.host, self.files, &mut without_overlays)?;
         }
         let inputs = self.build_patch_inputs(method, &without_overlays)?;
 
         let mut changes = FileChanges::new();
         for overlay in overlays {
             let Ok(input) =
-                self.find_patch_input(&inputs, &overlay.plan.cluster.id, &without_overlays)?
+                self.find_patch_input(&inputs, &overlay.plan.cluster, &without_overlays)?
             else {
                 return Ok(None);
             };
@@ -192,7 +191,7 @@ impl RootEditor<'_> {
         let without_overlay = self.vacate_folder(overlay, changes)?;
         let patch_input = match self.build_patch_input(
             candidate.method,
-            &overlay.plan.cluster.id,
+            &overlay.plan.cluster,
             &without_overlay,
         )? {
             Ok(cluster) => cluster,
@@ -270,7 +269,7 @@ impl RootEditor<'_> {
             )
         };
 
-        let kustomization = &self.root.kustomization;
+        let kustomization = self.root.host.kustomization()?;
         let prior_changes = if candidate.keeps_position {
             changes
         } else {
@@ -339,7 +338,7 @@ impl RootEditor<'_> {
     ) -> anyhow::Result<FileChanges> {
         let mut changes = changes.clone();
         if let Some(merged) = overlay.merged_overlay {
-            remove_overlay(merged, &self.root.kustomization, self.files, &mut changes)?;
+            remove_overlay(merged, &self.root.host, self.files, &mut changes)?;
         }
 
         self.refuse_occupied(&overlay.folder, &changes)?;
@@ -347,7 +346,7 @@ impl RootEditor<'_> {
     }
 
     /// Refuses to overwrite a file in the overlay's folder that leeward did not write.
-    fn refuse_occupied(
+    pub(super) fn refuse_occupied(
         &self,
         folder: &RepoPath,
         without_overlay: &FileChanges,

@@ -2,6 +2,7 @@
 //! cluster) and cleaning one up both use it to build and check their result.
 
 use super::proof::prove_plans;
+use super::removal::OverlayHost;
 use crate::builder::{BuildOutput, Builder, Extent};
 use crate::kustomize::files::Files;
 use crate::model::incident::FoundIncident;
@@ -27,7 +28,7 @@ pub(crate) struct RootEditor<'a> {
 pub(crate) struct PlannedRoot<'a> {
     /// The root in the base.
     pub in_base: &'a BuiltRoot,
-    pub kustomization: RepoPath,
+    pub host: OverlayHost,
     /// The number of kustomizations that read this one, including itself.
     pub reader_count: usize,
     pub overlays: Vec<PlannedOverlay<'a>>,
@@ -43,7 +44,7 @@ pub(crate) struct PlannedOverlay<'a> {
 
 /// A cluster whose change is in effect in a build that matches the plan.
 pub(crate) struct RebuiltCluster {
-    /// `None` if the change is in the cluster's own manifest.
+    /// `None` if the change is in the cluster's own manifest or Helm values.
     pub method: Option<ActivationMethod>,
     /// The reason why the preferred method was rejected.
     pub fallback_reason: Option<String>,
@@ -64,12 +65,19 @@ impl RootEditor<'_> {
         built: &BuildOutput,
     ) -> RebuiltCluster {
         let find_yaml_and_secrets = |output: &BuildOutput| {
-            let cluster_id = &plan.cluster.backup_source.object;
-            output
+            let source = &plan.cluster.backup_source;
+            let found = output
                 .objects
                 .iter()
-                .find(|item| item.object.id == *cluster_id)
-                .map(|cluster| (cluster.text.clone(), secret_values(&cluster.object.value)))
+                .find(|item| item.object.id == source.object);
+            found
+                .map(|item| {
+                    let yaml = source.predicted_yaml(&item.object);
+                    (
+                        yaml.unwrap_or_else(|| item.text.clone()),
+                        secret_values(&item.object.value),
+                    )
+                })
                 .unwrap_or_default()
         };
 
@@ -110,9 +118,7 @@ impl RootEditor<'_> {
     ) -> anyhow::Result<BuildOutput> {
         let files = with_changes(self.files, changes);
         let root = &self.root.in_base.root;
-        let built = self
-            .builder
-            .build(&files, &root.path, root.restrictor, extent)?;
+        let built = self.builder.build_root(&files, root, extent)?;
         Ok(if extent == Extent::Whole {
             built.with_flux_changes(root)
         } else {

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::editor::{PlannedRoot, RootEditor};
-use super::removal::deactivate_overlay;
+use super::removal::{OverlayHost, deactivate_overlay};
 use crate::builder::Extent;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::{Cluster, ClusterId};
@@ -113,8 +113,8 @@ pub(crate) fn find_proposed_repairs<'a>(
         };
         let changes_root = || {
             state
-                .kustomization(&incident.cluster.id().root)
-                .is_ok_and(|file| is_pending(file.as_str()))
+                .overlay_host(&incident.cluster.id().root)
+                .is_ok_and(|host| host.file().is_ok_and(|file| is_pending(file.as_str())))
         };
 
         let is_for_merged_stage = branch == branch_name(&incident.id, incident.stage);
@@ -232,7 +232,7 @@ fn build_with_overlay(
     // The editor is used only to build, so it needs no overlays and no activation methods.
     let root = PlannedRoot {
         in_base: built,
-        kustomization: kustomization.clone(),
+        host: OverlayHost::Kustomization(kustomization.clone()),
         reader_count: 1,
         overlays: Vec::new(),
     };
@@ -246,7 +246,8 @@ fn build_with_overlay(
 
     let mut changes = FileChanges::new();
     deactivate_overlay(overlay, &kustomization, state.files, &mut changes).ok()?;
-    let Ok(Ok(patch_input)) = editor.build_patch_input(ActivationMethod::Append, id, &changes)
+    let Ok(Ok(patch_input)) =
+        editor.build_patch_input(ActivationMethod::Append, state.cluster(id)?, &changes)
     else {
         return None;
     };

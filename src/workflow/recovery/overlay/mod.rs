@@ -5,6 +5,7 @@
 
 mod activation;
 pub(super) mod editor;
+mod in_place;
 pub(super) mod ineffective;
 mod overriding_field;
 mod patch_input;
@@ -57,11 +58,11 @@ pub(crate) fn prove_overlays(
             });
         }
 
-        let kustomization = state.kustomization(path)?;
-        let reader_count = state.readers.find_readers([&kustomization]).len();
+        let host = state.overlay_host(path)?;
+        let reader_count = state.readers.find_readers([host.file()?]).len();
         ordered.push(PlannedRoot {
             in_base: state.root(path)?,
-            kustomization,
+            host,
             reader_count,
             overlays,
         });
@@ -124,7 +125,7 @@ pub(crate) fn prove_overlays(
     })
 }
 
-/// Fails if a change is outside the overlay folders and the edited kustomizations. That would be a
+/// Fails if a change is outside the overlay folders and the files that activate them. That would be a
 /// bug in leeward.
 fn check_changed_paths(
     state: &BaseState,
@@ -134,7 +135,7 @@ fn check_changed_paths(
     let mut allowed: BTreeSet<RepoPath> = state.created_kustomizations.keys().cloned().collect();
     for cluster in &plan.clusters {
         let root = &cluster.cluster.id.root;
-        allowed.insert(state.kustomization(root)?);
+        allowed.insert(state.overlay_host(root)?.file()?.clone());
         allowed.insert(root.join("recovery")?.join(plan.incident.as_str())?);
 
         // A failback also removes the overlays of later incidents.

@@ -63,7 +63,7 @@ pub(crate) fn explain_mismatch(
         return Ok(refused(message).hint(build));
     };
 
-    let file = &editor.root.kustomization;
+    let file = editor.root.host.kustomization()?;
     let position = match find_line(&read_with_changes(editor.files, file, changes)?, &field) {
         Some(line) => format!("{file}:{line}"),
         None => file.to_string(),
@@ -82,7 +82,7 @@ fn find_overriding_field(
     changes: &FileChanges,
     mismatch: &ProofMismatch,
 ) -> anyhow::Result<Option<String>> {
-    let file = &editor.root.kustomization;
+    let file = editor.root.host.kustomization()?;
     let kustomization =
         Kustomization::parse(file, &read_with_changes(editor.files, file, changes)?)?;
 

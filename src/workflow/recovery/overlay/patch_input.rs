@@ -13,7 +13,7 @@ use crate::builder::Extent;
 use crate::discovery::Controller;
 use crate::discovery::kustomization::Kustomization;
 use crate::failure::Failure;
-use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::cluster::Cluster;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::plan::{BackupChange, ClusterPlan};
@@ -68,50 +68,50 @@ impl RootEditor<'_> {
 
     /// Builds the cluster as it is when `method` applies the patch. The inner error means that it
     /// cannot be identified.
-    pub(super) fn build_patch_input(
+    pub(crate) fn build_patch_input(
         &self,
         method: ActivationMethod,
-        id: &ClusterId,
+        cluster: &Cluster,
         changes: &FileChanges,
     ) -> anyhow::Result<Result<Cluster, String>> {
-        self.find_patch_input(&self.build_patch_inputs(method, changes)?, id, changes)
+        self.find_patch_input(&self.build_patch_inputs(method, changes)?, cluster, changes)
     }
 
-    /// Builds all clusters of the root as they are when `method` applies a patch.
+    /// Builds the objects of the root as they are when `method` applies a patch.
     pub(crate) fn build_patch_inputs(
         &self,
         method: ActivationMethod,
         changes: &FileChanges,
-    ) -> anyhow::Result<Vec<Cluster>> {
+    ) -> anyhow::Result<Vec<Object>> {
         let extent = match method {
             ActivationMethod::Component => Extent::Accumulated,
             ActivationMethod::Append => Extent::Patched,
         };
         let partial_build = self.build(changes, extent)?;
-        let objects = partial_build
-            .objects
-            .iter()
-            .filter(|built| built.object.is_cluster());
-        let objects =
-            objects.map(|built| read_unsubstituted(&self.root.in_base.root.path, &built.object));
-
-        Ok(objects.collect::<Result<_, _>>()?)
+        Ok((partial_build.objects.into_iter())
+            .map(|built| built.object)
+            .collect())
     }
 
-    /// Returns the candidate that becomes cluster `id`. The inner error means that it cannot be
+    /// Returns the candidate that becomes the backup source of `cluster`. The inner error means that it cannot be
     /// identified.
     pub(crate) fn find_patch_input(
         &self,
-        candidates: &[Cluster],
-        id: &ClusterId,
+        candidates: &[Object],
+        cluster: &Cluster,
         changes: &FileChanges,
     ) -> anyhow::Result<Result<Cluster, String>> {
-        if let [only] = candidates {
-            return Ok(Ok(only.clone()));
+        let id = &cluster.backup_source.object;
+        let candidates: Vec<&Object> = (candidates.iter())
+            .filter(|object| object.id.group == id.group && object.id.kind == id.kind)
+            .filter(|object| !self.root.in_base.root.is_values_file() || object.id == *id)
+            .collect();
+        if let [only] = candidates[..] {
+            return Ok(Ok(self.read_patch_input(cluster, only)?));
         }
 
         // Predict the final name and namespace of each candidate, and compare them with `id`.
-        let file = &self.root.kustomization;
+        let file = self.root.host.kustomization()?;
         let kustomization =
             Kustomization::parse(file, &read_with_changes(self.files, file, changes)?)?;
         let read_field = |field: &str| {
@@ -143,9 +143,9 @@ impl RootEditor<'_> {
         let has_target_namespace =
             owners.any(|owner| owner.controller == Controller::Flux && owner.namespace.is_some());
         let keeps_namespace = namespace.is_empty() && !has_target_namespace;
-        let becomes_cluster = |cluster: &&Cluster| {
-            let final_name = substitute(&format!("{prefix}{}{suffix}", cluster.id.name));
-            let has_namespace = match cluster.id.namespace.as_deref() {
+        let becomes_source = |object: &&Object| {
+            let final_name = substitute(&format!("{prefix}{}{suffix}", object.id.name));
+            let has_namespace = match object.id.namespace.as_deref() {
                 Some(declared) if keeps_namespace => Some(substitute(declared)) == id.namespace,
                 // The namespace is set later, so it cannot tell candidates apart.
                 _ => true,
@@ -153,14 +153,31 @@ impl RootEditor<'_> {
             final_name == id.name && has_namespace
         };
 
-        let matching: Vec<&Cluster> = candidates.iter().filter(becomes_cluster).collect();
-        Ok(match matching.as_slice() {
-            [only] => Ok((*only).clone()),
+        let matching: Vec<&Object> = candidates.into_iter().filter(becomes_source).collect();
+        Ok(match matching[..] {
+            [only] => Ok(self.read_patch_input(cluster, only)?),
             _ => Err(format!(
                 "cannot tell which cluster of `{}` becomes `{}` before its transformers run",
-                id.root, id.name
+                cluster.id.root, cluster.id.name
             )),
         })
+    }
+
+    /// Reads `cluster` from `source`, an earlier form of its backup source.
+    fn read_patch_input(&self, cluster: &Cluster, source: &Object) -> Result<Cluster, Failure> {
+        let root = &self.root.in_base.root;
+        let location = cluster.backup_source.location();
+
+        match root
+            .releases
+            .iter()
+            .find(|release| Some(&release.location) == location)
+        {
+            Some(release) => {
+                Cluster::from_partial_release(&root.path, release.clone(), source, None)
+            }
+            None => read_unsubstituted(&root.path, source),
+        }
     }
 }
 

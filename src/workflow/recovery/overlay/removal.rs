@@ -2,27 +2,106 @@
 
 use anyhow::Context as _;
 
+use crate::failure::refused;
 use crate::kustomize::files::{Entry, Files};
+use crate::model::cluster::Cluster;
 use crate::model::incident::FoundIncident;
 use crate::model::path::RepoPath;
 use crate::render::overlay::OVERLAY_FILES;
+use crate::render::values_edit::{EDIT_FILE, ValuesFile};
 use crate::render::yaml_edit;
-use crate::workflow::recovery::changes::{FileChanges, read_with_changes};
+use crate::suggestion::SuggestedCommand;
+use crate::workflow::recovery::changes::{FileChanges, read_with_changes, with_changes};
 
-/// Deletes the files of an overlay, and its entry in the kustomization of its root.
+/// The file in which the overlays of a root take effect.
+pub(crate) enum OverlayHost {
+    /// The root's kustomization has an entry for each overlay.
+    Kustomization(RepoPath),
+    /// leeward applies each patch to the file that has the Helm values of these clusters.
+    Values(Vec<Cluster>),
+}
+
+impl OverlayHost {
+    pub(crate) fn kustomization(&self) -> anyhow::Result<&RepoPath> {
+        match self {
+            Self::Kustomization(file) => Ok(file),
+            Self::Values(_) => Err(refused(
+                "the file of Helm values cannot be edited line by line",
+            )
+            .hint("write its backup settings without YAML anchors, aliases and merge keys")
+            .into()),
+        }
+    }
+
+    pub(crate) fn file(&self) -> anyhow::Result<&RepoPath> {
+        match self {
+            Self::Kustomization(file) => Ok(file),
+            Self::Values(clusters) => (clusters.iter())
+                .find_map(|cluster| cluster.backup_source.location()?.file.as_ref())
+                .map(|document| &document.path)
+                .context("the root has no file of Helm values"),
+        }
+    }
+}
+
+/// Deletes the files of an overlay, and its effect on `host`.
 pub(crate) fn remove_overlay(
     merged: &FoundIncident,
-    kustomization: &RepoPath,
+    host: &OverlayHost,
     files: &dyn Files,
     changes: &mut FileChanges,
 ) -> anyhow::Result<()> {
-    deactivate_overlay(merged, kustomization, files, changes)?;
+    match host {
+        OverlayHost::Kustomization(file) => {
+            deactivate_overlay(merged, file, files, changes)?;
+        }
+        OverlayHost::Values(clusters) => revert_edit(merged, clusters, files, changes)
+            .with_context(|| format!("failed to undo incident `{}`", merged.incident.id))?,
+    }
+
     for name in OVERLAY_FILES {
         let path = merged.folder.join(name)?;
         if let Some(Entry::File { .. }) = files.entry(path.as_str())? {
             changes.insert(path, None);
         }
     }
+    Ok(())
+}
+
+/// Takes the patch of an overlay out of the file of Helm values.
+fn revert_edit(
+    merged: &FoundIncident,
+    clusters: &[Cluster],
+    files: &dyn Files,
+    changes: &mut FileChanges,
+) -> anyhow::Result<()> {
+    let location = (clusters.iter())
+        .find(|cluster| merged.incident.cluster.matches_id(&cluster.id))
+        .and_then(|cluster| cluster.backup_source.location())
+        .context("its cluster is gone")?;
+    let document = location
+        .file
+        .as_ref()
+        .context("the values are not in a file")?;
+
+    let read = |name: &str| {
+        let path = merged.folder.join(name)?;
+        if with_changes(files, changes).entry(path.as_str())?.is_none() {
+            let history = SuggestedCommand::git("log")
+                .switch("--")
+                .operand(path.as_str());
+            return Err(refused(format!("`{path}` is missing")).hint(history).into());
+        }
+        read_with_changes(files, &path, changes)
+    };
+    let file = ValuesFile {
+        bytes: &read_with_changes(files, &document.path, changes)?,
+        document,
+        location,
+    };
+    let reverted = file.revert(&read("backup-patch.yaml")?, &read(EDIT_FILE)?)?;
+
+    changes.insert(document.path.clone(), Some(reverted));
     Ok(())
 }
 

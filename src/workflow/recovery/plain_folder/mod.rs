@@ -51,7 +51,9 @@ pub(crate) fn build_branch_roots<'a>(
     remotes: &[String],
     builder: &Builder,
 ) -> anyhow::Result<Vec<BuildOutput>> {
-    let is_plain = |root: &Root| matches!(find_in_folder(files, &root.path), Ok(None));
+    let is_plain = |root: &Root| {
+        !root.is_values_file() && matches!(find_in_folder(files, &root.path), Ok(None))
+    };
     // Indexing the whole tree is needed only to list the manifests of plain roots.
     let paths;
     let index = if roots.clone().any(is_plain) {
@@ -69,7 +71,7 @@ pub(crate) fn build_branch_roots<'a>(
             };
             Ok(convert_root(files, &plain, builder)?.built)
         }
-        _ => builder.build(files, &root.path, root.restrictor, Extent::Whole),
+        _ => builder.build_root(files, root, Extent::Whole),
     };
 
     roots.map(build_root).collect()

@@ -4,13 +4,18 @@ use serde_json::Value;
 
 use super::PXC_CHART;
 use super::chart::has_file;
+use super::installation::{Installation, Slot, overriding_field};
 use super::release::{Release, ValuesLayer};
-use crate::discovery::argo::sources;
-use crate::discovery::documents::strings;
+use crate::discovery::argo::{sources, suspension_reason};
+use crate::discovery::documents::{items, strings, text_field};
 use crate::discovery::scan::TreeScan;
 use crate::discovery::unmanaged::qualified_name;
+use crate::model::finding::Finding;
+use crate::model::helm::Installer;
+use crate::model::helm::values::parameter_layer;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
+use crate::model::yaml;
 
 /// Returns one release for each source that is a chart.
 pub(super) fn read_releases(
@@ -20,7 +25,7 @@ pub(super) fn read_releases(
 ) -> anyhow::Result<Vec<Release>> {
     let spec = &application.value["spec"];
     let mut releases = Vec::new();
-    for (_, source) in sources(spec) {
+    for (field, source) in sources(spec) {
         let Some(chart) = find_chart(scan, source)? else {
             continue;
         };
@@ -44,8 +49,18 @@ pub(super) fn read_releases(
             release.layers.push(layer);
         }
 
-        release.add_inline(helm.get("valuesObject").unwrap_or(&helm["values"]));
-        release.add_unread_fields(helm, &["parameters", "fileParameters"]);
+        release.installation = Installation {
+            name: Some(name.to_owned()),
+            namespace: text_field(&spec["destination"], "namespace"),
+            version: text_field(source, "targetRevision")
+                .filter(|_| source["path"].is_null() || source["path"] == "."),
+            installer: Some(Installer::ArgoCd(application.id.clone())),
+            object: Some(application.clone()),
+            findings: Vec::from_iter(check_automated(application)),
+            ..Installation::default()
+        };
+        add_inline_values(&mut release, &field, helm);
+        add_parameters(&mut release, helm);
 
         // These files can override the Helm parameters. They are reported, but not evaluated.
         for name in [
@@ -63,6 +78,59 @@ pub(super) fn read_releases(
     }
 
     Ok(releases)
+}
+
+/// Adds `valuesObject` or `values`. Argo CD ignores `values` if both are set. `field` is the path of
+/// the source, such as `spec.sources[0]`.
+fn add_inline_values(release: &mut Release, field: &str, helm: &Value) {
+    let has_content = |text: &str| !yaml::parse_documents(text).is_ok_and(|found| found.is_empty());
+    let is_text =
+        helm["valuesObject"].is_null() && helm["values"].as_str().is_some_and(has_content);
+
+    let key = if is_text { "values" } else { "valuesObject" };
+    let source = field.replace(['.', '['], "/").replace(']', "");
+    let slot = Slot::Object {
+        pointer: format!("/{source}/helm/{key}"),
+        is_text,
+    };
+    release.add_inline(&helm[key], Some(slot));
+}
+
+/// Adds the parameters, which take precedence over all values.
+fn add_parameters(release: &mut Release, helm: &Value) {
+    for field in ["parameters", "fileParameters"] {
+        for parameter in items(&helm[field]) {
+            let name = parameter["name"].as_str().unwrap_or_default();
+            let settings = ["backup.storages", "backup.schedule", "backup.pitr"];
+            if settings.iter().any(|setting| name.contains(setting)) {
+                let finding = overriding_field(&format!("`helm.{field}`"), &release.file);
+                if !release.installation.findings.contains(&finding) {
+                    release.installation.findings.push(finding);
+                    release
+                        .layers
+                        .push(ValuesLayer::unread(format!("`{field}`")));
+                }
+                continue;
+            }
+
+            let is_string = parameter["forceString"] == true;
+            let values = (parameter["value"].as_str())
+                .and_then(|text| parameter_layer(name, text, is_string));
+            release.layers.extend(values.map(|values| ValuesLayer {
+                values,
+                ..ValuesLayer::default()
+            }));
+        }
+    }
+}
+
+fn check_automated(application: &Object) -> Option<Finding> {
+    let reason = suspension_reason(application, &application.value["spec"])?;
+    let message = format!(
+        "Argo CD `{}` will not apply a merged change by itself: {reason}",
+        application.id
+    );
+    Some(Finding::warn("controller-suspended", message))
 }
 
 /// Returns the name, path or address of a source's chart, or `None` for other kinds of sources.

@@ -17,6 +17,8 @@ use crate::model::path::RepoPath;
 pub(super) struct LocalChart {
     /// Its `values.yaml`.
     pub(super) defaults: ValuesLayer,
+    /// `version` in its `Chart.yaml`, if it has a `template`.
+    pub(super) version: Option<String>,
     /// The template that defines a cluster.
     pub(super) template: Option<RepoPath>,
     /// Whether the template copies the storages and schedules of the `backup` value unchanged.
@@ -29,6 +31,8 @@ pub(super) struct PxcDependency {
     /// The key of its values: the alias, or else the chart's name.
     pub(super) key: String,
     pub(super) condition: Option<String>,
+    /// The version in the lock file, or else the declared version or range.
+    pub(super) version: Option<String>,
 }
 
 impl PxcDependency {
@@ -78,6 +82,7 @@ impl LocalCharts {
                 let dependency = PxcDependency {
                     key,
                     condition: text_field(entry, "condition"),
+                    version: read_locked_version(scan, file)?.or(text_field(entry, "version")),
                 };
                 charts
                     .entry(file.parent())
@@ -95,7 +100,9 @@ impl LocalCharts {
             // Percona's own chart passes the `backup` value through, as does a plain `toYaml`.
             let copies_backup_values =
                 folder.name() == PXC_CHART || text.contains("toYaml .Values.backup ");
+            let metadata = ValuesLayer::read(scan, &folder, "Chart.yaml")?.values;
             let chart = charts.entry(folder).or_default();
+            chart.version = text_field(&metadata, "version");
             chart.copies_backup_values = copies_backup_values;
             chart.template = Some(template.clone());
         }
@@ -110,7 +117,9 @@ impl LocalCharts {
 
     /// Returns the chart that a release installs by its path.
     pub(super) fn find(&self, release: &Release) -> Option<&LocalChart> {
-        self.0.get(&release.chart_folder()?)
+        self.0
+            .get(&release.chart_folder()?)
+            .filter(|_| !release.is_declared)
     }
 
     /// Returns releases for the charts that none of `known` installs: one with the defaults, and
@@ -148,6 +157,17 @@ impl LocalCharts {
 
         Ok(releases)
     }
+}
+
+/// Returns the version of Percona's chart in the lock file next to `file`, if there is only one.
+fn read_locked_version(scan: &TreeScan<'_>, file: &RepoPath) -> anyhow::Result<Option<String>> {
+    let name = file.name().replace(".yaml", ".lock");
+    let lock = ValuesLayer::read(scan, &file.parent(), &name)?.values;
+
+    let entries = (items(&lock["dependencies"]).iter()).filter(|entry| entry["name"] == PXC_CHART);
+    let mut versions: BTreeSet<String> =
+        (entries.filter_map(|entry| text_field(entry, "version"))).collect();
+    Ok(versions.pop_first().filter(|_| versions.is_empty()))
 }
 
 /// Returns the folder of the chart that has `file` among its templates.

@@ -6,18 +6,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::flux::{HelmReleaseReader, ReleaseBuild};
+use super::installation::{Slot, overriding_field, patches_backup};
 use super::release::{Release, ValuesLayer};
 use super::{CandidateFiles, argo};
 use crate::discovery::application_set::generate_applications;
-use crate::discovery::folder_sync::SyncSpec;
+use crate::discovery::documents::items;
+use crate::discovery::folder_sync::{FolderSync, SyncSpec};
 use crate::discovery::rendering::{
     BuildInput, ResourceIndex, SourceFiles, UNAPPLIED_PATCHES, parse_objects,
 };
+use crate::discovery::scan::TreeScan;
 use crate::discovery::{IndexedTree, kustomization, list_build_inputs};
 use crate::kustomize::Cache;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
-use crate::model::substitution::Substitution;
 
 /// Returns the releases of all builds. `candidates` are the files that may have a release or
 /// values.
@@ -35,7 +37,8 @@ pub(super) fn find_releases(
     let cache = Cache::default();
     let mut reader = HelmReleaseReader::new(scan, candidates);
     let mut releases = Vec::new();
-    for PlannedBuild { input, sync_spec } in find_builds(tree, &index) {
+    for PlannedBuild { input, sync } in find_builds(tree, &index) {
+        let sync_spec = sync.map(|sync| &sync.spec);
         let rendered = index.render(scan.files, &input, &cache)?;
         let sources = SourceFiles::new(&objects_by_file, &input);
         let mut build = describe_build(tree, candidates, &input, sync_spec);
@@ -65,11 +68,7 @@ pub(super) fn find_releases(
                 "HelmRelease" => releases.push(reader.read(object, file, &build)?),
                 "Application" => releases.extend(argo::read_releases(scan, object, file)?),
                 // `can_install_chart` leaves only `ApplicationSet`.
-                _ => {
-                    for application in generate_applications(object, scan)? {
-                        releases.extend(argo::read_releases(scan, &application, file)?);
-                    }
-                }
+                _ => releases.extend(read_generated_releases(scan, object, file)?),
             }
         }
 
@@ -77,15 +76,104 @@ pub(super) fn find_releases(
             if !rendered.is_exact {
                 release.layers.push(ValuesLayer::unread(UNAPPLIED_PATCHES));
             }
-            if let Some(substitution) =
-                sync_spec.and_then(|sync_spec| sync_spec.owner.substitution.as_ref())
-            {
-                substitute_variables(release, substitution);
+            release.installation.root = find_patchable_root(tree, &input, sync, &release.file);
+            if let Some(sync_spec) = sync_spec {
+                apply_owner(release, sync_spec, &input);
             }
         }
     }
 
     Ok(releases)
+}
+
+/// Reads the releases of an `ApplicationSet`. Its inline values can be changed only if it generates
+/// a single Application.
+fn read_generated_releases(
+    scan: &TreeScan<'_>,
+    set: &Object,
+    file: &RepoPath,
+) -> anyhow::Result<Vec<Release>> {
+    let applications = generate_applications(set, scan)?;
+    let generators = items(&set.value["spec"]["generators"]);
+    let is_single = applications.len() == 1
+        && generators
+            .iter()
+            .all(|generator| generator.get("list").is_some())
+        && set.value["spec"].get("templatePatch").is_none();
+
+    let mut releases = Vec::new();
+    for application in applications {
+        // An expression that is left stands for any number of Applications.
+        let is_template = application.value["spec"].to_string().contains("{{");
+
+        for mut release in argo::read_releases(scan, &application, file)? {
+            for layer in &mut release.layers {
+                if let Some(Slot::Object { pointer, .. }) = &mut layer.slot {
+                    let in_set = format!("/spec/template{pointer}");
+                    let is_literal =
+                        set.value.pointer(&in_set) == application.value.pointer(pointer);
+                    *pointer = in_set;
+                    if !is_single || !is_literal {
+                        layer.slot = None;
+                    }
+                }
+            }
+
+            release.installation.object = Some(set.clone());
+            release.installation.is_read_only = is_template;
+            releases.push(release);
+        }
+    }
+    Ok(releases)
+}
+
+/// Returns the root whose kustomization can patch the objects of `file`. Returns `None` if the
+/// controller ignores kustomizations, or adds the file itself.
+fn find_patchable_root(
+    tree: &IndexedTree<'_>,
+    input: &BuildInput,
+    sync: Option<&FolderSync>,
+    file: &RepoPath,
+) -> Option<RepoPath> {
+    if sync.is_some_and(|sync| sync.spec.forced_plain_by.is_some()) {
+        return None;
+    }
+
+    if input.resources.binary_search(file).is_ok() {
+        return Some(sync.map_or_else(|| file.parent(), |sync| sync.folder.clone()));
+    }
+    let includers = tree.graph.includers(file);
+    let mut folders = includers.into_iter();
+    folders.find(|folder| input.resources.binary_search(folder).is_ok())
+}
+
+/// Records what the controller that applies the release's object does to it after the build.
+fn apply_owner(release: &mut Release, sync_spec: &SyncSpec, input: &BuildInput) {
+    let owner = &sync_spec.owner;
+    let installation = &mut release.installation;
+    installation.substitution.clone_from(&owner.substitution);
+
+    if ["namePrefix", "nameSuffix"]
+        .iter()
+        .any(|field| input.settings.contains_key(*field))
+    {
+        installation.is_read_only = true;
+    }
+
+    let patches = input.settings.get("patches").map(items).unwrap_or_default();
+    let kind = (installation.object.as_ref()).map_or("", |object| object.id.kind.as_str());
+    let for_object = patches
+        .iter()
+        .filter(|entry| match entry["target"]["kind"].as_str() {
+            Some(target) => target.contains(kind),
+            None => entry["target"].is_object() || entry["patch"].to_string().contains(kind),
+        });
+    if patches_backup(&for_object.cloned().collect()) {
+        let field = format!("a patch of `{}`", owner.display_name);
+        installation
+            .findings
+            .push(overriding_field(&field, &owner.file));
+    }
 }
 
 fn can_install_chart(object: &Object) -> bool {
@@ -127,8 +215,8 @@ fn find_release_objects(
 /// A build that has yet to be rendered.
 struct PlannedBuild<'a> {
     input: BuildInput,
-    /// The settings of the Flux Kustomization or Argo CD Application that deploys it, if any.
-    sync_spec: Option<&'a SyncSpec>,
+    /// The Flux Kustomization or Argo CD Application that deploys it, if any.
+    sync: Option<&'a FolderSync>,
 }
 
 /// Returns the builds that contain indexed files, whether or not a controller deploys them.
@@ -141,7 +229,7 @@ fn find_builds<'a>(tree: &'a IndexedTree<'_>, index: &ResourceIndex<'_>) -> Vec<
             deployed.extend(input.resources.iter().chain(&input.components).cloned());
             builds.push(PlannedBuild {
                 input,
-                sync_spec: Some(&sync.spec),
+                sync: Some(sync),
             });
         }
     }
@@ -151,7 +239,7 @@ fn find_builds<'a>(tree: &'a IndexedTree<'_>, index: &ResourceIndex<'_>) -> Vec<
         .filter(|resource| !deployed.contains(*resource));
     builds.extend(undeployed.map(|resource| PlannedBuild {
         input: index.resource_input(resource),
-        sync_spec: None,
+        sync: None,
     }));
     builds
 }
@@ -194,15 +282,5 @@ fn describe_build<'a>(
         patches,
         entry_point,
         ..ReleaseBuild::default()
-    }
-}
-
-fn substitute_variables(release: &mut Release, substitution: &Substitution) {
-    release.name = release
-        .name
-        .as_deref()
-        .map(|name| substitution.apply_to_str(name));
-    for layer in &mut release.layers {
-        substitution.apply(&mut layer.values);
     }
 }

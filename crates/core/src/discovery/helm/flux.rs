@@ -5,12 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::CandidateFiles;
+use super::installation::{Installation, Slot, overriding_field, patches_backup};
 use super::release::{Release, ValuesLayer};
 use crate::discovery::config_objects::{ConfigObjects, ConfigReference};
-use crate::discovery::documents::{items, strings};
+use crate::discovery::documents::{items, strings, text_field};
 use crate::discovery::rendering::parse_objects;
 use crate::discovery::scan::TreeScan;
 use crate::discovery::unmanaged::qualified_name;
+use crate::model::finding::Finding;
+use crate::model::helm::Installer;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
@@ -30,8 +33,8 @@ pub(super) struct ReleaseBuild<'a> {
 pub(super) struct HelmReleaseReader<'a> {
     scan: &'a TreeScan<'a>,
     config: ConfigObjects<'a>,
-    /// The chart of each source that `chartRef` can name, by `KIND/NAME`.
-    chart_sources: BTreeMap<String, String>,
+    /// The sources that `chartRef` can name, by `KIND/NAME`.
+    chart_sources: BTreeMap<String, Object>,
     /// Maps the text of Helm values to the files that contain it, either as their whole content or
     /// in a `ConfigMap`.
     files_by_text: BTreeMap<String, Vec<&'a RepoPath>>,
@@ -57,14 +60,8 @@ impl<'a> HelmReleaseReader<'a> {
                         .push(file);
                 }
 
-                if let Some(chart) = object
-                    .string_at("/spec/chart")
-                    .or(object.string_at("/spec/url"))
-                {
-                    chart_sources.insert(
-                        format!("{}/{}", object.id.kind, object.id.name),
-                        chart.to_owned(),
-                    );
+                if object.id.group == "source.toolkit.fluxcd.io" {
+                    chart_sources.insert(format!("{}/{}", object.id.kind, object.id.name), object);
                 }
             }
         }
@@ -92,6 +89,8 @@ impl<'a> HelmReleaseReader<'a> {
             spec["targetNamespace"].as_str().or(namespace),
             &object.id.name,
         ));
+
+        release.installation = self.read_installation(object, file);
 
         for path in strings(&spec["chart"]["spec"]["valuesFiles"]) {
             release
@@ -136,6 +135,10 @@ impl<'a> HelmReleaseReader<'a> {
             files,
             values: spec["values"].clone(),
             unread_source: None,
+            slot: Some(Slot::Object {
+                pointer: "/spec/values".to_owned(),
+                is_text: false,
+            }),
         });
         release.add_unread_fields(spec, &["postRenderers"]);
 
@@ -145,15 +148,51 @@ impl<'a> HelmReleaseReader<'a> {
     /// Returns the chart of `spec.chart`, or else of the source that `spec.chartRef` names. If that
     /// source is not in the repository, its name stands in for the chart.
     fn find_chart<'s>(&'s self, object: &'s Object) -> &'s str {
-        let kind = object.string_at("/spec/chartRef/kind").unwrap_or_default();
-        let name = object.string_at("/spec/chartRef/name").unwrap_or_default();
-        let referenced = self
-            .chart_sources
-            .get(&format!("{kind}/{name}"))
-            .map_or(name, String::as_str);
-        object
-            .string_at("/spec/chart/spec/chart")
-            .unwrap_or(referenced)
+        let referenced = (self.find_chart_source(object)).and_then(|source| {
+            source
+                .string_at("/spec/chart")
+                .or(source.string_at("/spec/url"))
+        });
+
+        (object.string_at("/spec/chart/spec/chart"))
+            .or(referenced)
+            .or(object.string_at("/spec/chartRef/name"))
+            .unwrap_or_default()
+    }
+
+    fn find_chart_source(&self, object: &Object) -> Option<&Object> {
+        let kind = object.string_at("/spec/chartRef/kind")?;
+        let name = object.string_at("/spec/chartRef/name")?;
+        self.chart_sources.get(&format!("{kind}/{name}"))
+    }
+
+    fn read_installation(&self, object: &Object, file: &RepoPath) -> Installation {
+        let spec = &object.value["spec"];
+        let namespace = text_field(spec, "targetNamespace");
+        let default_name = match &namespace {
+            Some(namespace) => format!("{namespace}-{}", object.id.name),
+            None => object.id.name.clone(),
+        };
+
+        let referenced_version = self.find_chart_source(object).and_then(|source| {
+            let pointers = ["/spec/version", "/spec/ref/semver", "/spec/ref/tag"];
+            pointers
+                .iter()
+                .find_map(|pointer| source.string_at(pointer))
+        });
+        let version = object
+            .string_at("/spec/chart/spec/version")
+            .or(referenced_version);
+
+        Installation {
+            name: Some(text_field(spec, "releaseName").unwrap_or(default_name)),
+            namespace,
+            version: version.map(str::to_owned),
+            installer: Some(Installer::Flux(object.id.clone())),
+            object: Some(object.clone()),
+            findings: check_settings(object, file),
+            ..Installation::default()
+        }
     }
 
     /// Reads an entry of `valuesFrom`, preferably from the same build. The content of a Secret is
@@ -207,4 +246,44 @@ impl<'a> HelmReleaseReader<'a> {
             text,
         ))
     }
+}
+
+/// Reports the settings of a `HelmRelease` that make a change unsafe or ineffective.
+fn check_settings(object: &Object, file: &RepoPath) -> Vec<Finding> {
+    let spec = &object.value["spec"];
+    let id = &object.id;
+    let mut findings = Vec::new();
+
+    if spec["upgrade"]["remediation"]["strategy"] == "uninstall" {
+        let message = format!(
+            "if the upgrade fails, `{id}` uninstalls the release, which deletes the database cluster"
+        );
+        let hint = "set `spec.upgrade.remediation.strategy: rollback` first";
+        findings.push(Finding::refuse("helm-uninstall", message).hint(hint));
+    }
+    if spec["upgrade"]["preserveValues"] == true {
+        let message = format!(
+            "`{id}` keeps the values of earlier upgrades, so this change could not be undone"
+        );
+        let hint = format!("remove `spec.upgrade.preserveValues` from `{file}` first");
+        findings.push(Finding::refuse("helm-preserve-values", message).hint(hint));
+    }
+    if spec["suspend"] == true {
+        let message =
+            format!("`{id}` will not apply a merged change by itself: spec.suspend: true");
+        findings.push(Finding::warn("controller-suspended", message));
+    }
+
+    let sets_backup = |entry: &Value| {
+        let path = entry["targetPath"].as_str().unwrap_or_default();
+        path.split(['.', '[']).any(|key| key == "backup")
+    };
+    if items(&spec["valuesFrom"]).iter().any(sets_backup) {
+        findings.push(overriding_field("`targetPath` of `spec.valuesFrom`", file));
+    }
+    let mut renderers = items(&spec["postRenderers"]).iter();
+    if renderers.any(|renderer| patches_backup(&renderer["kustomize"]["patches"])) {
+        findings.push(overriding_field("`spec.postRenderers`", file));
+    }
+    findings
 }

@@ -4,7 +4,10 @@
 mod argo;
 mod chart;
 mod controllers;
+mod declared;
 mod flux;
+mod installation;
+mod managed;
 mod release;
 mod tools;
 
@@ -18,12 +21,11 @@ use super::rendering::{parse_objects, read_text};
 use super::unmanaged::{ClusterOrigin, UnmanagedCluster};
 use crate::model::path::RepoPath;
 
+pub(super) use crate::model::helm::chart::CHART_NAME as PXC_CHART;
 use chart::LocalCharts;
 pub(super) use chart::chart_of_template;
-use release::Release;
-
-/// Percona's chart for a cluster.
-pub(super) const PXC_CHART: &str = "pxc-db";
+pub(super) use managed::ManagedRelease;
+use release::{Release, ValuesLayer};
 
 /// Matches the chart outside comments, as in `chart = "pxc-db"` or
 /// `helm install db percona/pxc-db`.
@@ -51,92 +53,189 @@ pub(super) fn is_candidate(text: &str) -> bool {
     markers.iter().any(|marker| text.contains(marker))
 }
 
-/// Returns the clusters of all releases. `templates` are the chart templates that have a cluster,
-/// and `scripts` the files of other languages that may install a chart.
-pub(super) fn find_clusters(
+/// Identifies one cluster of one release.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct ReleaseKey {
+    /// The file that declares the release.
+    pub(super) file: RepoPath,
+    name: Option<String>,
+    values_files: Vec<RepoPath>,
+    root: Option<RepoPath>,
+    /// The JSON pointer to the backup settings in the values.
+    pointer: String,
+}
+
+/// The releases of a tree that may create a cluster.
+struct Releases {
+    releases: Vec<Release>,
+    charts: LocalCharts,
+    /// The files that install Percona's chart in a way that leeward cannot read.
+    installers: Vec<RepoPath>,
+}
+
+/// Returns the releases that leeward can change.
+pub(super) fn find_managed(tree: &IndexedTree<'_>) -> anyhow::Result<Vec<ManagedRelease>> {
+    let files = tree.scan.clusters.iter().map(|file| &file.path);
+    let templates: Vec<RepoPath> = files
+        .filter(|file| chart_of_template(&tree.scan, file).is_some())
+        .cloned()
+        .collect();
+
+    match read_releases(tree, &templates, &[])? {
+        Some(found) => managed::find_managed(tree, &found.releases, &found.charts),
+        None => Ok(Vec::new()),
+    }
+}
+
+/// Returns the clusters of all releases except the `managed` ones. `templates` are the chart
+/// templates that have a cluster, and `scripts` the files of other languages that may install a
+/// chart.
+pub(super) fn find_unmanaged(
     tree: &IndexedTree<'_>,
     templates: &[RepoPath],
     scripts: &[RepoPath],
+    managed: &BTreeSet<&ReleaseKey>,
 ) -> anyhow::Result<Vec<UnmanagedCluster>> {
+    let Some(found) = read_releases(tree, templates, scripts)? else {
+        return Ok(Vec::new());
+    };
+
+    let mut clusters = Vec::new();
+    for mut release in found.releases {
+        release.substitute_variables();
+        clusters.extend(release.clusters(found.charts.find(&release), managed));
+    }
+    for file in found.installers {
+        let origin = ClusterOrigin::Chart(PXC_CHART.to_owned());
+        clusters.push(UnmanagedCluster::new(origin, &file));
+    }
+    Ok(clusters)
+}
+
+/// Returns `None` if no file suggests that Helm creates a cluster.
+fn read_releases(
+    tree: &IndexedTree<'_>,
+    templates: &[RepoPath],
+    scripts: &[RepoPath],
+) -> anyhow::Result<Option<Releases>> {
     let scan = &tree.scan;
-    let cluster_manifests: BTreeSet<&RepoPath> =
-        scan.clusters.iter().map(|file| &file.path).collect();
+    let has_signs = scan.mentions_helm_cluster || !tree.declared_releases.is_empty();
+    if !has_signs && templates.is_empty() && scripts.is_empty() {
+        return Ok(None);
+    }
+
     let mut candidates = CandidateFiles::new();
     for file in scan.helm_candidates.iter().chain(scripts) {
         candidates.insert(file.clone(), read_text(scan.files, file)?);
-    }
-
-    let suggests_cluster = |(file, text): (&RepoPath, &String)| {
-        // A cluster manifest has backup settings too, but they are not Helm values.
-        text.contains(PXC_CHART)
-            || (mentions_backup_settings(text) && !cluster_manifests.contains(file))
-    };
-    if templates.is_empty() && !candidates.iter().any(suggests_cluster) {
-        return Ok(Vec::new());
     }
 
     let charts = LocalCharts::read(scan, templates, &candidates)?;
     let mut releases = controllers::find_releases(tree, &candidates)?;
     releases.extend(tools::find_releases(scan, &candidates)?);
     releases.extend(charts.implied_releases(scan, &releases)?);
-
-    let mut clusters = Vec::new();
-    let mut release_files: BTreeSet<RepoPath> = templates.iter().cloned().collect();
-    for mut release in releases {
-        let chart = charts.find(&release);
-        if let Some(chart) = chart {
+    for release in &mut releases {
+        if let Some(chart) = charts.find(release) {
             // The chart's own `values.yaml` has the lowest precedence.
             release.layers.insert(0, chart.defaults.clone());
         }
-        clusters.extend(release.clusters(chart));
-        release_files.extend(release.layers.into_iter().flat_map(|layer| layer.files));
-        release_files.insert(release.file);
+    }
+    add_declared_releases(tree, &mut releases)?;
+
+    let mut known_files: BTreeSet<RepoPath> = templates.iter().cloned().collect();
+    known_files.extend(scan.clusters.iter().map(|file| file.path.clone()));
+    for release in &releases {
+        known_files.extend(release.layers.iter().flat_map(|layer| layer.files.clone()));
+        known_files.insert(release.file.clone());
     }
 
+    let mut installers = Vec::new();
     for (file, text) in &candidates {
-        if !release_files.contains(file)
-            && !tree.graph.is_patch(file)
-            && !cluster_manifests.contains(file)
-        {
-            clusters.extend(clusters_without_release(file, text));
+        if known_files.contains(file) || tree.graph.is_patch(file) {
+            continue;
+        }
+
+        let values = read_values_without_release(file, text);
+        if values.is_empty() && installs_chart(text) {
+            installers.push(file.clone());
+        }
+        releases.extend(values);
+    }
+
+    Ok(Some(Releases {
+        releases,
+        charts,
+        installers,
+    }))
+}
+
+/// Adds the releases of `leeward.yaml`. Each replaces the releases without a name that discovery has
+/// assumed for its file, and inherits their lower layers and chart.
+fn add_declared_releases(
+    tree: &IndexedTree<'_>,
+    releases: &mut Vec<Release>,
+) -> anyhow::Result<()> {
+    for entry in &tree.declared_releases {
+        let declared = declared::read_release(&tree.scan, entry)?;
+        let is_assumed_for_file = |release: &&mut Release| {
+            release.installation.name.is_none()
+                && (release.layers.last())
+                    .is_some_and(|layer| layer.files == [declared.file.clone()])
+        };
+
+        match releases.iter_mut().find(is_assumed_for_file) {
+            Some(assumed)
+                if entry.inherits.is_empty()
+                    && entry.key.is_none()
+                    && entry.chart_version.is_none() =>
+            {
+                assumed.name = declared.name;
+                assumed.installation = declared.installation;
+            }
+            Some(assumed) => {
+                let mut declared = declared;
+                if entry.inherits.is_empty() {
+                    declared.layers = std::mem::take(&mut assumed.layers);
+                }
+                *assumed = declared;
+            }
+            None => releases.push(declared),
         }
     }
-    Ok(clusters)
+    Ok(())
+}
+
+/// Returns whether a YAML file, other than a cluster manifest, suggests that Helm creates a cluster.
+pub(super) fn suggests_cluster(text: &str) -> bool {
+    text.contains(PXC_CHART) || mentions_backup_settings(text)
 }
 
 fn mentions_backup_settings(text: &str) -> bool {
     text.contains("storageName") && text.contains("storages")
 }
 
-/// Returns the clusters of a file that belongs to no known release, such as Terraform code or its
-/// values.
-fn clusters_without_release(file: &RepoPath, text: &str) -> Vec<UnmanagedCluster> {
-    let mut clusters = Vec::new();
-    if mentions_backup_settings(text) {
-        // A document without a `kind` is taken for the values of an unknown chart.
-        for document in parse_objects(text)
-            .into_iter()
-            .filter(|document| document.id.kind.is_empty())
-        {
-            let mut release = Release::with_unknown_chart(file);
-            release.add_inline(&document.value);
-            clusters.extend(release.clusters(None));
-        }
+/// Takes each document with backup settings and no `kind` for the values of an unknown chart.
+fn read_values_without_release(file: &RepoPath, text: &str) -> Vec<Release> {
+    if !mentions_backup_settings(text) {
+        return Vec::new();
     }
 
+    let slot = ValuesLayer::parse_file(file, text).slot;
+    let documents = parse_objects(text).into_iter();
+    documents
+        .filter(|document| document.id.kind.is_empty())
+        .filter_map(|document| {
+            let mut release = Release::with_unknown_chart(file);
+            release.add_inline(&document.value, slot.clone());
+            (!release.clusters(None, &BTreeSet::new()).is_empty()).then_some(release)
+        })
+        .collect()
+}
+
+/// Returns whether a file such as a script or Terraform code installs Percona's chart.
+fn installs_chart(text: &str) -> bool {
     // A Flux source only makes the chart available. It installs nothing.
     let is_flux_source =
         text.contains("source.toolkit.fluxcd.io/") && !text.contains("HelmRelease");
-    if clusters.is_empty()
-        && !is_flux_source
-        && text.contains(PXC_CHART)
-        && CHART_REFERENCE.is_match(text)
-    {
-        clusters.push(UnmanagedCluster::new(
-            ClusterOrigin::Chart(PXC_CHART.to_owned()),
-            file,
-        ));
-    }
 
-    clusters
+    !is_flux_source && text.contains(PXC_CHART) && CHART_REFERENCE.is_match(text)
 }

@@ -3,18 +3,22 @@
 //! [`PXC_CHART`] is `pxc-db`, Percona's chart for a cluster. It reads the backup settings from its
 //! `backup` value. A chart that wraps it has them further down, such as at `/orders/backup`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::PXC_CHART;
+use super::ReleaseKey;
 use super::chart::{LocalChart, PxcDependency};
-use crate::discovery::documents::{items, merge_values};
+use super::installation::{Installation, Slot};
+use super::managed::ChartUse;
+use crate::discovery::documents::items;
 use crate::discovery::rendering::read_text;
-use crate::discovery::scan::TreeScan;
+use crate::discovery::scan::{TreeScan, has_yaml_or_json_name};
 use crate::discovery::unmanaged::{ClusterOrigin, UnmanagedCluster};
 use crate::kustomize::files::Entry;
 use crate::model::backup::BackupSpec;
+use crate::model::helm::values::merge_layers;
 use crate::model::object::child_pointer;
 use crate::model::path::RepoPath;
 use crate::model::yaml;
@@ -35,6 +39,8 @@ pub(super) struct ValuesLayer {
     pub(super) values: Value,
     /// A description of the source, if its values cannot be read.
     pub(super) unread_source: Option<String>,
+    /// Where the layer can be edited, if it can.
+    pub(super) slot: Option<Slot>,
 }
 
 impl ValuesLayer {
@@ -56,8 +62,8 @@ impl ValuesLayer {
             {
                 Self {
                     files,
-                    values: merge_all(&documents),
-                    unread_source: None,
+                    values: merge_layers(&documents),
+                    ..Self::default()
                 }
             }
             _ => Self {
@@ -67,12 +73,24 @@ impl ValuesLayer {
         }
     }
 
+    /// Like [`Self::parse`], if `text` is all of `file`, which can therefore be edited.
+    pub(super) fn parse_file(file: &RepoPath, text: &str) -> Self {
+        let mut layer = Self::parse(file, text);
+        if layer.unread_source.is_none() && has_yaml_or_json_name(file.as_str()) {
+            layer.slot = Some(Slot::File {
+                path: file.clone(),
+                pointer: String::new(),
+            });
+        }
+        layer
+    }
+
     /// Reads the values file at `path`, relative to `folder`.
     pub(super) fn read(scan: &TreeScan<'_>, folder: &RepoPath, path: &str) -> anyhow::Result<Self> {
         if let Ok(file) = folder.join(path) {
             let file = scan.resolve_links(file)?;
             if matches!(scan.entries.get(file.as_str()), Some(Entry::File { .. })) {
-                return Ok(Self::parse(&file, &read_text(scan.files, &file)?));
+                return Ok(Self::parse_file(&file, &read_text(scan.files, &file)?));
             }
         }
 
@@ -95,6 +113,9 @@ pub(super) struct Release {
     chart: Option<String>,
     /// The values, lowest precedence first.
     pub(super) layers: Vec<ValuesLayer>,
+    pub(super) installation: Installation,
+    /// Whether `leeward.yaml` declares the release.
+    pub(super) is_declared: bool,
 }
 
 impl Release {
@@ -111,6 +132,8 @@ impl Release {
             file: file.clone(),
             chart: None,
             layers: Vec::new(),
+            installation: Installation::default(),
+            is_declared: false,
         }
     }
 
@@ -132,15 +155,101 @@ impl Release {
     }
 
     /// Adds values from the release's own file: a mapping, or YAML in a string.
-    pub(super) fn add_inline(&mut self, values: &Value) {
-        self.layers.push(match values {
+    pub(super) fn add_inline(&mut self, values: &Value, slot: Option<Slot>) {
+        let layer = match values {
             Value::String(text) => ValuesLayer::parse(&self.file, text),
             _ => ValuesLayer {
                 files: vec![self.file.clone()],
                 values: values.clone(),
-                unread_source: None,
+                ..ValuesLayer::default()
             },
-        });
+        };
+
+        let slot = slot.filter(|_| layer.unread_source.is_none());
+        self.layers.push(ValuesLayer { slot, ..layer });
+    }
+
+    /// Fills in the variables that Flux substitutes after the build.
+    pub(super) fn substitute_variables(&mut self) {
+        let Some(substitution) = &self.installation.substitution else {
+            return;
+        };
+
+        self.name = (self.name.as_deref()).map(|name| substitution.apply_to_str(name));
+        for layer in &mut self.layers {
+            substitution.apply(&mut layer.values);
+        }
+    }
+
+    /// Identifies the cluster whose backup settings are at `pointer` in the values.
+    pub(super) fn key(&self, pointer: &str) -> ReleaseKey {
+        let layers = self.layers.iter().flat_map(|layer| layer.files.clone());
+        ReleaseKey {
+            file: self.file.clone(),
+            name: self.installation.name.clone(),
+            values_files: layers.collect(),
+            root: self.installation.root.clone(),
+            pointer: pointer.to_owned(),
+        }
+    }
+
+    /// Returns the uses of Percona's chart, but not those of a chart with its own template.
+    pub(super) fn chart_uses(&self, values: &Value, chart: Option<&LocalChart>) -> Vec<ChartUse> {
+        let installation = &self.installation;
+        let with_own_version = |key: &str| ChartUse {
+            key: key.to_owned(),
+            version: installation.version.clone(),
+        };
+
+        if let Some(key) = &installation.declared_key {
+            return vec![with_own_version(key)];
+        }
+        if let Some(chart) = chart {
+            return self.local_chart_uses(values, chart);
+        }
+        if self.chart_name() == Some(PXC_CHART) && !self.is_declared {
+            return vec![with_own_version(TOP_POINTER)];
+        }
+
+        let pointers = find_backup_values(values, TOP_POINTER);
+        let keys = (pointers.iter()).filter_map(|pointer| pointer.strip_suffix(BACKUP_POINTER));
+        keys.filter_map(|key| {
+            // In a chart that leeward cannot read, only this key shows a dependency. Values with
+            // `mysql` are those of Percona Server's chart.
+            let is_dependency = key.rsplit('/').next() == Some(PXC_CHART);
+            let is_values_file = self.chart.is_none()
+                && key.matches('/').count() <= 1
+                && values.pointer(key)?.get("mysql").is_none();
+
+            if self.is_declared {
+                Some(with_own_version(key))
+            } else {
+                (is_dependency || is_values_file).then(|| ChartUse {
+                    key: key.to_owned(),
+                    version: None,
+                })
+            }
+        })
+        .collect()
+    }
+
+    fn local_chart_uses(&self, values: &Value, chart: &LocalChart) -> Vec<ChartUse> {
+        // A copy of Percona's chart is installed only if a release names it.
+        if self.chart_name() == Some(PXC_CHART) && chart.template.is_some() {
+            let copy = self.installation.name.as_ref().map(|_| ChartUse {
+                key: TOP_POINTER.to_owned(),
+                version: chart.version.clone(),
+            });
+            return Vec::from_iter(copy);
+        }
+
+        (chart.pxc_dependencies.iter())
+            .filter(|dependency| dependency.is_enabled(values))
+            .map(|dependency| ChartUse {
+                key: child_pointer(TOP_POINTER, &dependency.key),
+                version: dependency.version.clone(),
+            })
+            .collect()
     }
 
     /// Adds an unread layer for each of `fields` whose text in `spec` mentions backups. These are
@@ -153,15 +262,23 @@ impl Release {
         }
     }
 
-    /// Returns the clusters that the release creates. `local_chart` is its chart, if that is in
+    /// Returns the clusters that the release creates, except the `managed` ones. `local_chart` is its chart, if that is in
     /// the repository.
-    pub(super) fn clusters(&self, local_chart: Option<&LocalChart>) -> Vec<UnmanagedCluster> {
-        let values = merge_all(self.layers.iter().map(|layer| &layer.values));
+    pub(super) fn clusters(
+        &self,
+        local_chart: Option<&LocalChart>,
+        managed: &BTreeSet<&ReleaseKey>,
+    ) -> Vec<UnmanagedCluster> {
+        let values = merge_layers(self.layers.iter().map(|layer| &layer.values));
         let origins = self.find_origins(&values, local_chart);
         let has_several_clusters = origins.len() > 1;
 
         let mut clusters = Vec::new();
         for (pointer, origin) in origins {
+            if managed.contains(&self.key(&pointer)) {
+                continue;
+            }
+
             // A template that does not copy the values may turn them into anything.
             let may_transform_values = matches!(origin, ClusterOrigin::Template(_))
                 && local_chart.is_some_and(|chart| !chart.copies_backup_values);
@@ -197,7 +314,11 @@ impl Release {
             None => ClusterOrigin::Values,
         };
 
-        if let Some(chart) = local_chart {
+        if self.is_declared {
+            let uses = self.chart_uses(values, None).into_iter();
+            let pointers = uses.map(|chart| chart.key + BACKUP_POINTER);
+            pointers.map(|pointer| (pointer, origin.clone())).collect()
+        } else if let Some(chart) = local_chart {
             find_origins_in_chart(chart, values)
         } else if self.chart_name() == Some(PXC_CHART) {
             // Percona's chart itself creates exactly one cluster.
@@ -237,7 +358,7 @@ impl Release {
         files
     }
 
-    fn unread_sources(&self) -> Vec<String> {
+    pub(super) fn unread_sources(&self) -> Vec<String> {
         self.layers
             .iter()
             .filter_map(|layer| layer.unread_source.clone())
@@ -293,14 +414,6 @@ fn read_backup_spec(values: &Value, pointer: &str) -> Option<BackupSpec> {
         return None;
     }
     BackupSpec::from_value(settings).ok()
-}
-
-fn merge_all<'a>(layers: impl IntoIterator<Item = &'a Value>) -> Value {
-    let mut merged = json!({});
-    for layer in layers.into_iter().filter(|layer| layer.is_object()) {
-        merge_values(&mut merged, layer);
-    }
-    merged
 }
 
 /// Returns pointers to the values that have the shape of `spec.backup`. This finds forks and

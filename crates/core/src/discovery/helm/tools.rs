@@ -4,11 +4,15 @@ use serde_json::Value;
 
 use super::CandidateFiles;
 use super::chart::has_file;
+use super::installation::{Installation, Slot, overriding_field};
 use super::release::{Release, ValuesLayer};
-use crate::discovery::documents::{self, items, strings};
+use crate::discovery::documents::{self, items, strings, text_field};
 use crate::discovery::scan::TreeScan;
 use crate::discovery::unmanaged::qualified_name;
 use crate::model::path::RepoPath;
+
+/// The fields of a helmfile release that take precedence over its values.
+const OVERRIDING_FIELDS: [&str; 4] = ["set", "setString", "jsonPatches", "strategicMergePatches"];
 
 pub(super) fn find_releases(
     scan: &TreeScan<'_>,
@@ -19,11 +23,10 @@ pub(super) fn find_releases(
         let may_have_releases =
             |part: &str| part.contains("releases:") || part.contains("helmCharts");
         for document in documents::parse_matching(text, may_have_releases).values {
-            for entry in items(&document["releases"])
-                .iter()
-                .filter(|entry| entry["chart"].is_string())
-            {
-                releases.push(read_helmfile_release(scan, file, entry)?);
+            for (index, entry) in items(&document["releases"]).iter().enumerate() {
+                if entry["chart"].is_string() {
+                    releases.push(read_helmfile_release(scan, file, entry, index)?);
+                }
             }
 
             let chart_home = document["helmGlobals"]["chartHome"]
@@ -42,18 +45,38 @@ fn read_helmfile_release(
     scan: &TreeScan<'_>,
     file: &RepoPath,
     entry: &Value,
+    index: usize,
 ) -> anyhow::Result<Release> {
     let mut release = new_release(scan, file, entry["chart"].as_str().unwrap_or_default());
     release.name = entry["name"]
         .as_str()
         .map(|name| qualified_name(entry["namespace"].as_str(), name));
 
-    for values in items(&entry["values"]) {
+    release.installation = Installation {
+        name: text_field(entry, "name"),
+        namespace: text_field(entry, "namespace"),
+        version: text_field(entry, "version"),
+        is_read_only: entry["installed"] == false,
+        ..Installation::default()
+    };
+    for field in OVERRIDING_FIELDS {
+        if entry[field].to_string().contains("backup") {
+            (release.installation.findings).push(overriding_field(&format!("`{field}`"), file));
+        }
+    }
+
+    for (position, values) in items(&entry["values"]).iter().enumerate() {
         match values.as_str() {
             Some(path) => release
                 .layers
                 .push(ValuesLayer::read(scan, &file.parent(), path)?),
-            None => release.add_inline(values),
+            None => {
+                let slot = Slot::File {
+                    path: file.clone(),
+                    pointer: format!("/releases/{index}/values/{position}"),
+                };
+                release.add_inline(values, Some(slot));
+            }
         }
     }
 
@@ -65,10 +88,7 @@ fn read_helmfile_release(
     release
         .layers
         .extend(indirect_fields.map(|field| ValuesLayer::unread(format!("`{field}`"))));
-    release.add_unread_fields(
-        entry,
-        &["set", "setString", "jsonPatches", "strategicMergePatches"],
-    );
+    release.add_unread_fields(entry, &OVERRIDING_FIELDS);
 
     Ok(release)
 }
@@ -102,7 +122,8 @@ fn read_kustomize_release(
             .push(ValuesLayer::read(scan, &file.parent(), path)?);
     }
 
-    release.add_inline(&entry["valuesInline"]);
+    release.add_inline(&entry["valuesInline"], None);
+    release.installation.is_read_only = true;
     if entry["valuesMerge"] == "merge" {
         release.layers.reverse();
     }

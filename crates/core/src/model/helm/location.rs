@@ -63,9 +63,8 @@ impl ValuesLocation {
     pub fn expand(&self, document: &Value) -> Result<Value, Failure> {
         let mut document = document.clone();
 
-        if let Some(values) = document.pointer_mut(&self.pointer)
-            && let Some(text) = values.as_str().filter(|_| self.is_text)
-        {
+        if let Some(values) = document.pointer_mut(&self.pointer).filter(|_| self.is_text) {
+            let text = (values.as_str()).ok_or_else(|| refused("`values` is not a string"))?;
             let mut documents = yaml::parse_documents(text)?;
             if documents.len() > 1 {
                 return Err(refused("the Helm values have several YAML documents"));

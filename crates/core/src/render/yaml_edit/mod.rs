@@ -33,7 +33,7 @@ fn parses_to(text: &str, expected: &Value) -> bool {
 }
 
 /// Encodes `text` with the encoding and the byte order mark of the file `original`.
-fn encode_preserving_bom(original: &[u8], text: &str) -> Vec<u8> {
+pub(super) fn encode_preserving_bom(original: &[u8], text: &str) -> Vec<u8> {
     // `encoded_like` writes the mark of UTF-16, but not that of UTF-8.
     let utf8_mark = "\u{feff}".as_bytes();
     let mark = if original.starts_with(utf8_mark) {

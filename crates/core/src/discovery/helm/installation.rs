@@ -1,0 +1,58 @@
+//! The facts about a release that leeward needs to change it, besides its values.
+
+use serde_json::Value;
+
+use crate::discovery::documents::items;
+use crate::model::finding::Finding;
+use crate::model::helm::Installer;
+use crate::model::object::Object;
+use crate::model::path::RepoPath;
+use crate::model::substitution::Substitution;
+
+/// How a release is installed.
+#[derive(Default)]
+pub(super) struct Installation {
+    /// The name of the release in Helm.
+    pub(super) name: Option<String>,
+    /// The namespace of the release, unless it is that of `object`.
+    pub(super) namespace: Option<String>,
+    /// The version of the chart, or a range.
+    pub(super) version: Option<String>,
+    /// For a release in `leeward.yaml`: the JSON pointer to the chart's part of the values.
+    pub(super) declared_key: Option<String>,
+    pub(super) installer: Option<Installer>,
+    /// The object that has the inline values, as its build renders it.
+    pub(super) object: Option<Object>,
+    /// The root in which a kustomization can patch `object`.
+    pub(super) root: Option<RepoPath>,
+    /// The variables that Flux fills in after the build.
+    pub(super) substitution: Option<Substitution>,
+    /// Whether no edit that leeward can make is known to reach only this release.
+    pub(super) is_read_only: bool,
+    pub(super) findings: Vec<Finding>,
+}
+
+/// Where a layer of values can be edited.
+#[derive(Clone)]
+pub(super) enum Slot {
+    /// In the object of the [`Installation`].
+    Object { pointer: String, is_text: bool },
+    /// In a file with one document.
+    File { path: RepoPath, pointer: String },
+}
+
+/// Returns the refusal for a field that takes precedence over the values that leeward writes.
+pub(super) fn overriding_field(field: &str, file: &RepoPath) -> Finding {
+    let message =
+        format!("{field} in `{file}` sets backup settings, and would override leeward's change");
+    Finding::refuse("helm-values-overridden", message)
+        .hint("move these settings into the values of the release")
+}
+
+/// Returns whether a list of kustomize patches may change backup settings of a chart or a cluster.
+pub(super) fn patches_backup(patches: &Value) -> bool {
+    items(patches).iter().any(|entry| {
+        let text = entry["patch"].as_str().unwrap_or_default();
+        text.contains("/backup") || text.contains("backup:") || text.contains("\"backup\"")
+    })
+}

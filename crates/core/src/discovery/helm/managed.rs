@@ -1,0 +1,432 @@
+//! Decides which releases leeward can change, and in which layer of their values.
+//!
+//! An object that a kustomization can patch gets an overlay. Otherwise, leeward edits in place the
+//! highest layer with backup settings, or the next one above it that no other release reads.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::chart::{LocalChart, LocalCharts};
+use super::installation::Slot;
+use super::release::{Release, ValuesLayer};
+use super::{PXC_CHART, ReleaseKey};
+use crate::discovery::rendering::read_text;
+use crate::discovery::{Controller, IndexedTree, plain};
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::finding::Finding;
+use crate::model::helm::values::merge_layers;
+use crate::model::helm::version::ChartVersion;
+use crate::model::helm::{self, FileDocument, Installer, ValuesLocation};
+use crate::model::object::Object;
+use crate::model::path::RepoPath;
+use crate::model::{json_pointer, yaml};
+
+/// A release that leeward can change.
+pub(in crate::discovery) struct ManagedRelease {
+    pub(in crate::discovery) release: helm::Release,
+    /// The id of its cluster, as far as discovery knows it.
+    pub(in crate::discovery) cluster: ClusterId,
+    pub(in crate::discovery) key: ReleaseKey,
+}
+
+/// One use of Percona's chart in a release.
+pub(super) struct ChartUse {
+    /// The JSON pointer to the chart's part of the values.
+    pub(super) key: String,
+    pub(super) version: Option<String>,
+}
+
+/// A use of the chart whose values leeward understands.
+struct Candidate<'a> {
+    release: &'a Release,
+    chart: ChartUse,
+    key: ReleaseKey,
+}
+
+/// The layer to write to.
+struct WritableLayer {
+    /// Its position among the layers of the release.
+    position: usize,
+    location: ValuesLocation,
+    root: RepoPath,
+    document: Object,
+}
+
+pub(super) fn find_managed(
+    tree: &IndexedTree<'_>,
+    releases: &[Release],
+    charts: &LocalCharts,
+) -> anyhow::Result<Vec<ManagedRelease>> {
+    let mut patchable: BTreeMap<ClusterId, Vec<(Candidate, ManagedRelease)>> = BTreeMap::new();
+    let mut unpatchable = Vec::new();
+    for release in releases {
+        for candidate in find_candidates(release, charts.find(release)) {
+            let layer = candidate.patchable_layer();
+            match layer.and_then(|layer| candidate.to_managed(layer)) {
+                Some(managed) => (patchable.entry(managed.cluster.clone()).or_default())
+                    .push((candidate, managed)),
+                None => unpatchable.push(candidate),
+            }
+        }
+    }
+
+    // Two objects in one root can send clusters with the same id to different sites. Only a root
+    // for each tells them apart.
+    let mut managed = Vec::new();
+    for group in patchable.into_values() {
+        let object = group[0].1.release.location.object.clone();
+        let is_one_object =
+            (group.iter()).all(|(_, other)| other.release.location.object == object);
+        if is_one_object {
+            managed.extend(group.into_iter().map(|(_, release)| release));
+        } else {
+            unpatchable.extend(group.into_iter().map(|(candidate, _)| candidate));
+        }
+    }
+
+    let readers = count_readers(releases);
+    let mut by_root: BTreeMap<RepoPath, Vec<ManagedRelease>> = BTreeMap::new();
+    for candidate in unpatchable {
+        let layer = candidate.editable_layer(tree, &readers)?;
+        if let Some(mut release) = layer.and_then(|layer| candidate.to_managed(layer))
+            && check_overlay_folder(tree, &mut release)
+        {
+            (by_root.entry(release.cluster.root.clone()).or_default()).push(release);
+        }
+    }
+    for mut group in by_root.into_values() {
+        group.sort_by(|left, right| left.cluster.cmp(&right.cluster));
+        if (group.windows(2)).all(|pair| pair[0].cluster != pair[1].cluster) {
+            managed.extend(group);
+        }
+    }
+
+    Ok(managed)
+}
+
+fn find_candidates<'a>(release: &'a Release, chart: Option<&LocalChart>) -> Vec<Candidate<'a>> {
+    if release.installation.is_read_only {
+        return Vec::new();
+    }
+
+    let values = merge_layers(release.layers.iter().map(|layer| &layer.values));
+    let uses = release.chart_uses(&values, chart);
+    let has_several_clusters = uses.len() > 1;
+
+    // Other charts have the same name but other values, and a template is not the final text.
+    let is_understood = |chart: &ChartUse| {
+        let backup = values.pointer(&format!("{}/backup", chart.key));
+        backup.is_some_and(|backup| {
+            let storages = backup["storages"].as_object();
+            storages.is_some_and(|storages| !storages.is_empty())
+                && !backup.to_string().contains("{{")
+        })
+    };
+    // The patch of a string replaces all of it, so two such patches would depend on each other.
+    let has_text = (release.layers.iter())
+        .any(|layer| matches!(layer.slot, Some(Slot::Object { is_text: true, .. })));
+
+    uses.into_iter()
+        .filter(|chart| is_understood(chart) && !(has_text && has_several_clusters))
+        .map(|chart| Candidate {
+            key: release.key(&format!("{}/backup", chart.key)),
+            release,
+            chart,
+        })
+        .collect()
+}
+
+/// Identifies a layer across releases: its file, and the object or field in that file.
+fn layer_id(release: &Release, slot: &Slot) -> (RepoPath, String) {
+    match (slot, &release.installation.object) {
+        (Slot::File { path, pointer }, _) => (path.clone(), pointer.clone()),
+        (Slot::Object { pointer, .. }, object) => {
+            let name = object.as_ref().map(|object| object.id.name.as_str());
+            (release.file.clone(), format!("{name:?}{pointer}"))
+        }
+    }
+}
+
+fn count_readers(releases: &[Release]) -> BTreeMap<(RepoPath, String), usize> {
+    let mut readers = BTreeMap::new();
+    for release in releases {
+        let slots = release
+            .layers
+            .iter()
+            .filter_map(|layer| layer.slot.as_ref());
+        let mut ids: Vec<_> = slots.map(|slot| layer_id(release, slot)).collect();
+        ids.sort();
+        ids.dedup();
+
+        for id in ids {
+            *readers.entry(id).or_default() += 1;
+        }
+    }
+    readers
+}
+
+/// Returns whether the overlay folder of an in-place edit is usable. A controller that applies every
+/// YAML file below a folder would also apply `incident.yaml`.
+fn check_overlay_folder(tree: &IndexedTree<'_>, managed: &mut ManagedRelease) -> bool {
+    let root = &managed.cluster.root;
+    let Ok(record) = root.join("recovery/incident/incident.yaml") else {
+        return false;
+    };
+    if tree.graph.kustomizations.contains_key(root) {
+        return false;
+    }
+
+    for sync in tree
+        .owners
+        .syncs_reaching(&record, &std::collections::BTreeSet::new())
+    {
+        if sync.folder == *root {
+            return false;
+        }
+        if !tree.is_plain(sync) || !plain::applies_file(sync, &record, &tree.graph) {
+            continue;
+        }
+        if sync.spec.owner.controller == Controller::Flux {
+            return false;
+        }
+
+        let message = format!(
+            "`{}` applies all YAML files below `{}`: Argo CD skips leeward's `incident.yaml` only if it knows \
+             the comment `+argocd:skip-file-rendering`",
+            sync.spec.owner.display_name, sync.folder
+        );
+        let hint = "with an older Argo CD, set `directory.exclude: '*/recovery/*'` there first";
+        (managed.release.findings).push(Finding::warn("helm-record-applied", message).hint(hint));
+    }
+    true
+}
+
+impl Candidate<'_> {
+    fn location(&self, object: &Object, pointer: &str, is_text: bool) -> ValuesLocation {
+        ValuesLocation {
+            object: object.id.clone(),
+            file: None,
+            pointer: pointer.to_owned(),
+            is_text,
+            key: self.chart.key.clone(),
+        }
+    }
+
+    fn patchable_layer(&self) -> Option<WritableLayer> {
+        let installation = &self.release.installation;
+        let object = installation.object.as_ref()?;
+
+        let mut layers = self.release.layers.iter().enumerate();
+        layers.find_map(|(position, layer)| match &layer.slot {
+            Some(Slot::Object { pointer, is_text }) => Some(WritableLayer {
+                position,
+                location: self.location(object, pointer, *is_text),
+                root: installation.root.clone()?,
+                document: object.clone(),
+            }),
+            _ => None,
+        })
+    }
+
+    fn sets_backup(&self, layer: &ValuesLayer) -> bool {
+        let backup = layer.values.pointer(&format!("{}/backup", self.chart.key));
+        backup.is_some_and(|backup| {
+            (["storages", "schedule", "pitr"].iter()).any(|field| backup.get(field).is_some())
+        })
+    }
+
+    fn editable_layer(
+        &self,
+        tree: &IndexedTree<'_>,
+        readers: &BTreeMap<(RepoPath, String), usize>,
+    ) -> anyhow::Result<Option<WritableLayer>> {
+        let layers = &self.release.layers;
+        let highest = layers.iter().rposition(|layer| self.sets_backup(layer));
+
+        for (position, layer) in layers.iter().enumerate().skip(highest.unwrap_or_default()) {
+            let Some(slot) = &layer.slot else { continue };
+            let id = layer_id(self.release, slot);
+            if readers[&id] > 1 {
+                continue;
+            }
+
+            let (path, _) = id;
+            let documents = yaml::parse_documents(&read_text(tree.scan.files, &path)?);
+            let documents = documents.unwrap_or_default();
+            if let Some(found) = self.locate_in_file(position, slot, path, documents) {
+                return Ok(Some(found));
+            }
+        }
+        Ok(None)
+    }
+
+    fn locate_in_file(
+        &self,
+        position: usize,
+        slot: &Slot,
+        path: RepoPath,
+        mut documents: Vec<Value>,
+    ) -> Option<WritableLayer> {
+        let (index, pointer, is_text) = match slot {
+            Slot::File { pointer, .. } => ((documents.len() == 1).then_some(0)?, pointer, false),
+            Slot::Object { pointer, is_text } => {
+                // A patch that changes the values would also override an edit of the file.
+                let object = self.release.installation.object.as_ref()?;
+                let index = documents.iter().position(|document| {
+                    document["kind"] == object.id.kind.as_str()
+                        && document["metadata"]["name"] == object.id.name.as_str()
+                        && document.pointer(pointer) == object.value.pointer(pointer)
+                })?;
+                (index, pointer, *is_text)
+            }
+        };
+
+        let (stem, _extension) = path.as_str().rsplit_once('.')?;
+        let root = RepoPath::parse(stem)
+            .ok()
+            .filter(|root| root.parent() == path.parent())?;
+        let file = FileDocument { path, index };
+        let document = Object {
+            id: file.object_id(),
+            value: documents.swap_remove(index),
+        };
+
+        Some(WritableLayer {
+            position,
+            location: ValuesLocation {
+                file: Some(file),
+                ..self.location(&document, pointer, is_text)
+            },
+            root,
+            document,
+        })
+    }
+
+    /// Returns `None` if the release would not give a valid cluster.
+    fn to_managed(&self, layer: WritableLayer) -> Option<ManagedRelease> {
+        let installation = &self.release.installation;
+        let substitution = installation.substitution.as_ref();
+        let substitute = |text: &str| {
+            substitution.map_or_else(|| text.to_owned(), |variables| variables.apply_to_str(text))
+        };
+
+        let (below, rest) = self.release.layers.split_at(layer.position);
+        let chart_values = |layers: &[ValuesLayer]| {
+            let parts = layers
+                .iter()
+                .filter_map(|layer| layer.values.pointer(&self.chart.key));
+            merge_layers(parts)
+        };
+        let inherited_files = below.iter().filter(|layer| self.sets_backup(layer));
+        let object_namespace = (installation.object.as_ref())
+            .filter(|_| layer.location.file.is_some())
+            .and_then(|object| object.id.namespace.clone());
+        let version = self.chart.version.as_deref().map(substitute);
+
+        let mut release = helm::Release {
+            name: (installation.name.clone()).unwrap_or_else(|| assume_name(&layer.root)),
+            is_name_assumed: installation.name.is_none(),
+            namespace: installation.namespace.clone().or(object_namespace),
+            installer: installation.installer.clone().unwrap_or(Installer::Other),
+            chart_version: ChartVersion::resolve(version.as_deref())?,
+            alias: json_pointer::keys(&self.chart.key).last(),
+            location: layer.location,
+            inherited: chart_values(below),
+            inherited_files: inherited_files
+                .flat_map(|layer| layer.files.clone())
+                .collect(),
+            overrides: chart_values(&rest[1..]),
+            unread: self.release.unread_sources(),
+            findings: installation.findings.clone(),
+        };
+        let values = release.merged_values(&layer.document.value).ok()?;
+        release.is_name_assumed &= !values["fullnameOverride"].is_string();
+        release.findings.extend(describe_assumptions(&release));
+
+        let mut document = layer.document;
+        let mut deployed = release.clone();
+        if let Some(substitution) = substitution {
+            substitution.apply(&mut document.value);
+            document = Object::new(document.value);
+            deployed = release.substituted(substitution);
+        }
+        // Flux's variables belong to the owner of a root, and a file has none.
+        if release.location.file.is_some() && substitution.is_some() {
+            return None;
+        }
+
+        let cluster = Cluster::from_release(&layer.root, deployed, &document, None).ok()?;
+        Some(ManagedRelease {
+            release,
+            cluster: cluster.id,
+            key: self.key.clone(),
+        })
+    }
+}
+
+/// Derives a release name from the root of a values file: `app/values-prod` gives `app-prod`.
+fn assume_name(root: &RepoPath) -> String {
+    let path = format!("{}-{}", root.parent().name(), root.name()).to_ascii_lowercase();
+    let words: Vec<&str> = path
+        .split(|character: char| !character.is_ascii_alphanumeric())
+        .filter(|word| !word.is_empty() && *word != "values")
+        .collect();
+
+    if words.is_empty() {
+        PXC_CHART.to_owned()
+    } else {
+        words.join("-")
+    }
+}
+
+/// Returns a finding for each fact about the release that Git does not show.
+fn describe_assumptions(release: &helm::Release) -> Vec<Finding> {
+    let mut findings = Vec::new();
+
+    if !release.unread.is_empty() {
+        let message = format!(
+            "not read: {}; the cluster's backup settings may differ from the plan",
+            release.unread.join(", ")
+        );
+        findings.push(Finding::warn("helm-values-unread", message));
+    }
+    if !release.chart_version.is_exact {
+        let message = format!(
+            "Git does not pin the version of the chart: assuming {}",
+            release.chart_version.version
+        );
+        findings.push(Finding::warn("helm-version-assumed", message));
+    }
+
+    match &release.location.file {
+        Some(FileDocument { path, .. }) => {
+            if release.installer == Installer::Other {
+                let message = format!(
+                    "`{path}` is edited in place: deploy it after the merge. Values that leeward cannot see, \
+                     such as `--set` or a later file, may override it"
+                );
+                findings.push(Finding::warn("helm-values-edited", message));
+            }
+            if release.is_name_assumed {
+                let message = format!(
+                    "Git does not show which release reads `{path}`: assuming a single one named `{}`. The name is \
+                     part of the new backup folders, and two releases must not share them",
+                    release.name
+                );
+                let hint = format!(
+                    "add to leeward.yaml: helmValues: [{{file: {}, release: NAME, namespace: NAMESPACE}}]",
+                    Value::from(path.as_str())
+                );
+                findings.push(Finding::warn("helm-release-assumed", message).hint(hint));
+            }
+        }
+        None if release.location.is_text => {
+            let message = "the patch tests the whole `values` string: after any edit of that string, \
+                           its folder does not build until you propose stage protect again";
+            findings.push(Finding::warn("helm-values-text", message));
+        }
+        None => {}
+    }
+    findings
+}

@@ -1,0 +1,75 @@
+//! Makes the changes of an overlay permanent in the Helm values that it has patched.
+
+use serde_json::{Value, json};
+
+use super::writer::{Edits, PermanentWriter, Strategy, changes_backup_spec};
+use crate::failure::refused;
+use crate::model::cluster::Cluster;
+use crate::model::json_pointer;
+use crate::model::path::RepoPath;
+use crate::plan::ClusterPlan;
+use crate::render::merge_patch::MergePatch;
+use crate::render::overlay::ActivationMethod;
+use crate::render::values_text;
+use crate::render::variables::find_replaced;
+use crate::render::yaml_edit::{YamlFile, apply_difference};
+use crate::workflow::recovery::changes::{FileChanges, read_with_changes};
+
+impl PermanentWriter<'_> {
+    /// Edits the values of a cluster in `path`, unless their lines cannot be edited.
+    pub(super) fn edit_values(
+        &self,
+        plan: &ClusterPlan,
+        path: &RepoPath,
+        strategy: Strategy,
+        changes: &mut FileChanges,
+        edits: &mut Edits,
+    ) -> anyhow::Result<()> {
+        if !changes_backup_spec(plan) {
+            return Ok(());
+        }
+
+        let mut plan = plan.clone();
+        plan.changes
+            .retain(|change| strategy.writes_to_manifest(change));
+        let built = (self.editor)
+            .build_patch_input(ActivationMethod::Append, &plan.cluster, changes)?
+            .map_err(refused)?;
+        let settings = &built.backup.value;
+        let patch = MergePatch::new(settings, &self.editor.restore_variables(&plan, settings)?)?;
+
+        let bytes = read_with_changes(self.state.files, path, changes)?;
+        if let Some(edited) = edit_document(&bytes, &built, &patch) {
+            changes.insert(path.clone(), Some(edited));
+            edits.has_edited_manifest = true;
+            edits.replaced_variables = find_replaced(settings, &patch.apply(settings));
+        }
+        Ok(())
+    }
+}
+
+/// Carries the effect that `patch` has on the values of the `built` cluster back to their file.
+fn edit_document(bytes: &[u8], built: &Cluster, patch: &MergePatch) -> Option<Vec<u8>> {
+    let source = &built.backup_source;
+    let location = source.location()?;
+    let file = YamlFile::parse(bytes)?;
+    let index = match &location.file {
+        Some(document) => document.index,
+        None => super::manifest::find_object(file.documents(), &source.object)?,
+    };
+
+    let settings = |document: &mut Value| {
+        let settings = json_pointer::get_or_create(document, &source.json_pointer)?;
+        if settings.is_null() {
+            *settings = json!({});
+        }
+        Some(settings.clone())
+    };
+    let before = settings(&mut location.expand(source.document()?).ok()?)?;
+    let mut document = location.expand(file.documents().get(index)?).ok()?;
+    settings(&mut document)?;
+
+    let target = document.pointer_mut(&source.json_pointer)?;
+    apply_difference(target, &before, &patch.apply(&before))?;
+    values_text::edit_file(bytes, index, location, document)
+}
