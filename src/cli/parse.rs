@@ -174,7 +174,8 @@ fn resolve_flags(command: &mut CliCommand, matches: &ArgMatches) -> Result<(), c
 fn resolve_plan(args: &mut PlanArgs, matches: &ArgMatches) {
     // `LEEWARD_CONTEXT` alone does not make `plan` contact an API server. Pipelines set it for
     // other commands, and rely on `plan` working offline.
-    let uses_api_server = args.direct || find_on_command_line(matches, SERVER_FLAGS).is_some();
+    let uses_api_server =
+        args.direct || args.manual || find_on_command_line(matches, SERVER_FLAGS).is_some();
     if uses_api_server && args.api_server.is_explicit() {
         args.recovery.incident.api_server = Some(args.api_server.clone());
     }

@@ -33,6 +33,10 @@ pub struct PlanArgs {
     #[arg(long, env = "LEEWARD_DIRECT", value_parser = BoolishValueParser::new())]
     pub direct: bool,
 
+    /// With --context: plan from the live cluster, and print the backup settings to paste
+    #[arg(long, env = "LEEWARD_MANUAL", value_parser = BoolishValueParser::new())]
+    pub manual: bool,
+
     /// With --direct: kubeconfig context of a Flux or Argo CD that deploys to another API server
     #[arg(long, env = "LEEWARD_CONTROLLER_CONTEXT", value_name = "NAME")]
     pub controller_context: Option<String>,

@@ -24,7 +24,11 @@ pub(super) fn run(
             .optional_flag("--controller-context", args.controller_context.as_ref());
     }
 
+    let plan_only = std::mem::take(&mut recovery.flags.plan_only);
+    recovery.flags.plan_only = plan_only.switch_if("--manual", args.manual);
+
     let request = PlanRequest {
+        is_manual: args.manual,
         recovery,
         output_folder: args.out.clone(),
         direct_script: args.direct,

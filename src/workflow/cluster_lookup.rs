@@ -1,14 +1,14 @@
 //! Finds and reads a `PerconaXtraDBCluster` on an API server. An ambiguous name is an error.
 
 use anyhow::Context as _;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::failure::{Failure, external, refused};
-use crate::kubernetes::{KubeClient, ListRequest, ReadDetail, ReadRequest};
+use crate::kubernetes::{KubeClient, KubeOptions, ListRequest, ReadDetail, ReadRequest};
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::{BackupObject, ClusterState};
-use crate::suggestion::{Hint, placeholder};
+use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 
 #[derive(Clone)]
 pub(crate) struct NamespacedName {
@@ -108,6 +108,27 @@ pub(crate) fn not_found_error(client: &KubeClient, namespace: &str, name: &str) 
         describe_clusters(&clusters)
     ))
     .hint(cluster_hint())
+}
+
+/// Returns the command that starts a full backup of a cluster.
+pub(crate) fn full_backup_command(
+    namespace: &str,
+    name: &str,
+    storage: Option<&String>,
+    access: &KubeOptions,
+) -> SuggestedCommand {
+    let backup = json!({
+        "apiVersion": format!("{PXC_GROUP}/v1"),
+        "kind": BACKUP_KIND,
+        "metadata": {"generateName": format!("{name}-full-")},
+        "spec": {"pxcCluster": name, "storageName": storage},
+    });
+
+    SuggestedCommand::kubectl("create")
+        .flag("--namespace", namespace)
+        .append(&access.to_flags())
+        .flag("-f", "-")
+        .piped_from(SuggestedCommand::program("echo").operand(backup.to_string()))
 }
 
 fn cluster_hint() -> Hint {

@@ -8,13 +8,15 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use jiff::Timestamp;
 
+use crate::failure::{FailureKind, kind_of};
 use crate::git::Repository;
 use crate::model::finding::Finding;
 use crate::suggestion::{Hint, placeholder};
 use crate::workflow::files::check_empty_folder;
 use crate::workflow::recovery::{
-    ConfigFile, DirectOptions, ProvenChanges, RecoveryOutcome, RecoveryRequest, build_report,
-    command_after_merge, failure_if_refused, recover, uncommitted_config,
+    ConfigFile, DirectOptions, ManualOptions, ProvenChanges, RecoveryOutcome, RecoveryRequest,
+    build_report, command_after_merge, failure_if_refused, plan_by_hand, recover,
+    uncommitted_config,
 };
 
 pub struct PlanRequest {
@@ -23,6 +25,8 @@ pub struct PlanRequest {
     pub output_folder: Option<PathBuf>,
     /// Whether to add a script that makes the change with `kubectl` instead of Git.
     pub direct_script: bool,
+    /// Whether to plan from the live clusters, for a change by hand.
+    pub is_manual: bool,
     /// For that script, the context of controllers that deploy to another API server.
     pub controller_context: Option<String>,
 }
@@ -36,13 +40,29 @@ pub fn run(
         recovery: mut request,
         output_folder,
         direct_script,
+        is_manual,
         controller_context,
     } = request;
     if request.repository.base.is_none() && request.config.is_none() {
         request.config = read_uncommitted_config(repository)?;
     }
 
-    let recovery = recover(repository, &request, now)?;
+    let manual = ManualOptions {
+        is_requested: is_manual,
+        direct_script,
+        has_output_folder: output_folder.is_some(),
+    };
+    if is_manual && let Some(outcome) = plan_by_hand(repository, &request, &manual, now)? {
+        return Ok(outcome);
+    }
+    let recovery = match recover(repository, &request, now) {
+        Ok(recovery) => recovery,
+        // The request may be about a cluster that leeward cannot change in Git.
+        Err(error) if request.access.is_some() && kind_of(&error) == FailureKind::Refused => {
+            return plan_by_hand(repository, &request, &manual, now)?.ok_or(error);
+        }
+        Err(error) => return Err(error),
+    };
     let mut report = build_report(&recovery, &request);
     if request.config.as_ref().is_some_and(|file| file.is_implicit) {
         let message = "this plan uses `leeward.yaml` of the work tree, which is not in the base";

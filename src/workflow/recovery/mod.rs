@@ -21,6 +21,7 @@ mod config;
 mod direct;
 mod evidence;
 mod inputs;
+mod manual;
 mod overlay;
 mod parallel;
 mod plain_folder;
@@ -81,6 +82,7 @@ pub use config::{
 pub use direct::DirectOptions;
 pub use evidence::bounds::{BackupBounds, find_backup_bounds};
 pub use inputs::resolve_operator_rules;
+pub use manual::{ManualOptions, plan_by_hand};
 pub use plain_folder::build_manifests;
 pub use report::{RecoveryOutcome, build_report, failure_if_refused};
 pub use request::{

@@ -111,6 +111,7 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
         proposal: None,
         next: None,
         direct_script: Vec::new(),
+        manual: Vec::new(),
         refusal: None,
     };
 

@@ -8,6 +8,7 @@ mod discovery;
 mod fleet;
 mod input_variants;
 mod layout;
+mod manual;
 mod output_folder;
 mod plain_folders;
 mod roots;

@@ -57,6 +57,8 @@ pub struct UnmanagedCluster {
     pub file: RepoPath,
     /// The files that have its backup settings, lowest precedence first.
     pub settings_files: Vec<RepoPath>,
+    /// The JSON pointer to the backup settings in the values, if a Helm release has them.
+    pub values_pointer: Option<String>,
     /// The backup settings, as far as they can be read.
     pub backup: Option<BackupSpec>,
     /// Descriptions of the inputs that were not evaluated and may change the settings.
@@ -71,6 +73,7 @@ impl UnmanagedCluster {
             origin,
             file: file.clone(),
             settings_files: Vec::new(),
+            values_pointer: None,
             backup: None,
             unread_inputs: Vec::new(),
         }

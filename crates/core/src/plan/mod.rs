@@ -18,6 +18,7 @@ mod failover;
 mod guard;
 mod hints;
 mod incident_id;
+mod live_records;
 mod repair;
 mod request;
 mod retention;
@@ -46,6 +47,7 @@ pub use failover::target_from_patch;
 pub use guard::shared_root::{ClusterInstance, check_instances, describe_instances};
 pub use hints::{new_incident_command, protect_command, repair_command, revoke_command};
 pub use incident_id::{find_open_incident, generate_incident_id};
+pub use live_records::LiveRecords;
 pub use repair::{
     AddressEvidence, ClusterReadiness, OtherServer, ReadinessSource, RepairFacts,
     depends_on_bucket, find_other_server, has_same_host, shares_setting, would_change,

@@ -10,7 +10,7 @@ use super::desired::DesiredState;
 use super::request::PlanSubject;
 use crate::model::backup::Schedule;
 use crate::model::finding::Finding;
-use crate::model::incident::{Action, Incident};
+use crate::model::incident::{Action, Incident, MovedSchedule};
 use crate::model::version::VersionRules;
 
 /// A buffer is a temporary target with one volume per backup, so it keeps few of them
@@ -33,6 +33,11 @@ pub(super) fn restore_after_buffer(
         return;
     };
 
+    restore_recorded(schedule, moved);
+}
+
+/// Gives a schedule the retention that an incident recorded for it.
+pub(super) fn restore_recorded(schedule: &mut Map<String, Value>, moved: &MovedSchedule) {
     schedule.retain(|field, _| field != "retention" && field != "keep");
     if !moved.original_retention.is_null() {
         // The record holds either the number from `keep` or the whole `retention` block.

@@ -6,6 +6,7 @@
 
 pub mod copy;
 pub mod json_patch;
+pub mod manual;
 pub mod merge_patch;
 pub mod overlay;
 pub mod patch;

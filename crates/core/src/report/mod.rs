@@ -52,7 +52,8 @@ pub use overview::{Overview, OverviewError, render_overview};
 pub use phrases::abbreviate_list;
 pub use plan::{
     BuildProof, ChangedFileReport, ClusterOutcome, ClusterReport, Destination, LiveWarning,
-    PlanReport, ProposalReport, PullRequestResult, RefusalReport, changed_lines, unified_diff,
+    ManualChange, ManualForm, ManualStep, PlanReport, ProposalReport, PullRequestResult,
+    RefusalReport, changed_lines, unified_diff,
 };
 pub use preview::{PreviewReport, PreviewSummary};
 pub use pull::{FollowUp, PullRequestBody, hold_comment};

@@ -1,9 +1,6 @@
 //! Verifies the Backups of live clusters.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
-
-use serde_json::json;
 
 use super::clusters::{self, SelectedCluster};
 use super::{LiveSource, VerificationOutcome, VerificationRequest};
@@ -19,6 +16,7 @@ use crate::report::{
 };
 use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 use crate::workflow::backups::check_storage_names;
+use crate::workflow::cluster_lookup::full_backup_command;
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::files;
 use crate::workflow::integrity::{BackupChecker, ClusterStorages, StorageKeys};
@@ -274,18 +272,5 @@ fn former_binlog_storages(spec: &BackupSpec) -> Vec<&str> {
 fn suggest_full_backup(cluster: &SelectedCluster) -> SuggestedCommand {
     let scheduled = (cluster.spec.schedules.first()).map(|schedule| &schedule.storage);
     let storage = scheduled.or(cluster.backups.last().map(|backup| &backup.storage));
-    let backup = json!({
-        "apiVersion": format!("{PXC_GROUP}/v1"),
-        "kind": BACKUP_KIND,
-        "metadata": {"generateName": format!("{}-full-", cluster.name)},
-        "spec": {"pxcCluster": cluster.name, "storageName": storage},
-    });
-
-    let kubeconfig = cluster.access.kubeconfig.as_deref().map(Path::display);
-    SuggestedCommand::kubectl("create")
-        .flag("--namespace", &cluster.namespace)
-        .optional_flag("--context", cluster.access.context.as_ref())
-        .optional_flag("--kubeconfig", kubeconfig)
-        .flag("-f", "-")
-        .piped_from(SuggestedCommand::program("echo").operand(backup.to_string()))
+    full_backup_command(&cluster.namespace, &cluster.name, storage, &cluster.access)
 }

@@ -10,6 +10,7 @@ use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 use crate::redact;
 use crate::workflow::recovery::selection::clusters::SelectedCluster;
+use crate::workflow::recovery::selection::unmanaged::live_plan_command;
 
 /// A root that cannot be read.
 pub(crate) struct BrokenRoot {
@@ -42,6 +43,29 @@ impl BaseState<'_> {
             .iter()
             .find(|broken| self.mentions(&broken.root, &[name]))
             .or_else(|| self.broken_roots.iter().find(has_unknown_files))
+    }
+
+    /// Returns whether a root fails to build and uses `helmCharts`, which leeward cannot render.
+    pub(crate) fn has_root_with_charts(&self) -> bool {
+        (self.broken_roots.iter()).any(|broken| self.uses_charts(broken))
+    }
+
+    /// Returns whether a root that the user could repair may have a cluster with this name.
+    pub(crate) fn may_be_in_broken_root(&self, name: &str) -> bool {
+        (self.find_broken_root(name)).is_some_and(|broken| !self.uses_charts(broken))
+    }
+
+    fn uses_charts(&self, broken: &BrokenRoot) -> bool {
+        self.mentions(&broken.root, &["helmCharts"])
+    }
+
+    /// Returns the error of a root. If it uses `helmCharts`, the hint plans from the live cluster.
+    pub(super) fn explain_broken_root(&self, broken: BrokenRoot) -> anyhow::Error {
+        if !self.uses_charts(&broken) {
+            return broken.error;
+        }
+        let command = live_plan_command(self).without(&["--cluster"]);
+        broken.failure().hint(command).into()
     }
 
     /// Returns a finding for each skipped root. It is a warning if the root's files mention the

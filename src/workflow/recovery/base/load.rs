@@ -29,18 +29,45 @@ impl<'a> BaseState<'a> {
         request: &'a RecoveryRequest,
         builder: &'a Builder,
     ) -> anyhow::Result<Self> {
+        let mut state = Self::read_roots(
+            repository,
+            base,
+            tree,
+            request,
+            builder,
+            named_roots(request).as_deref(),
+        )?;
+
+        // A broken root is skipped, unless the user named it or no other root has a cluster.
+        let can_skip_broken = state.has_all_roots && !state.clusters.is_empty();
+        if !state.broken_roots.is_empty() && !can_skip_broken {
+            let broken = state.broken_roots.swap_remove(0);
+            let error = state.explain_broken_root(broken);
+            return Err(error.context(format!("failed to read the clusters of {}", base.name)));
+        }
+        Ok(state)
+    }
+
+    /// Builds the `named` roots, or else all, and records those that cannot be read.
+    pub(crate) fn read_roots(
+        repository: &'a Repository,
+        base: &'a Base,
+        tree: &'a Tree<'_>,
+        request: &'a RecoveryRequest,
+        builder: &'a Builder,
+        named: Option<&[&str]>,
+    ) -> anyhow::Result<Self> {
         let paths = tree.walk()?;
         let remotes = tree.remote_addresses()?;
         let (config, config_warning) = load_config(repository, tree, request)?;
 
         let index = IndexedTree::read(tree, &paths, &remotes)?;
         let deployed_roots = index.deployed_roots()?;
-        let named = named_roots(request);
         let RepoDiscovery {
             roots,
             mut findings,
             incidents: incident_files,
-        } = match &named {
+        } = match named {
             Some(named) => discover_named_roots(&index, tree, &paths, &deployed_roots, named)?,
             None => index.discover()?,
         };
@@ -137,13 +164,6 @@ impl<'a> BaseState<'a> {
                 }
                 Err(error) => self.broken_roots.push(BrokenRoot { root, error }),
             }
-        }
-
-        // A broken root is skipped, unless the user named it or no other root has a cluster.
-        let can_skip_broken = self.has_all_roots && !self.clusters.is_empty();
-        if !self.broken_roots.is_empty() && !can_skip_broken {
-            let error = self.broken_roots.swap_remove(0).error;
-            return Err(error.context(format!("failed to read the clusters of {}", base.name)));
         }
 
         Ok(())

@@ -7,6 +7,7 @@ pub(super) mod broken_roots;
 pub(super) mod fleet;
 pub(super) mod incidents;
 pub(super) mod instances;
+mod live;
 mod load;
 pub(super) mod misplaced_overlay;
 mod readers;

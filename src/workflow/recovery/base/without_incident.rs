@@ -29,7 +29,19 @@ pub(crate) struct BaseWithoutIncident<'a> {
     prerequisites: Vec<&'a FoundIncident>,
 }
 
-impl BaseWithoutIncident<'_> {
+impl<'a> BaseWithoutIncident<'a> {
+    /// Takes the clusters without the incident from a source other than a build.
+    pub(crate) fn from_clusters(
+        state: &'a BaseState<'a>,
+        clusters: BTreeMap<RepoPath, Vec<Cluster>>,
+    ) -> Self {
+        Self {
+            state,
+            rebuilt: clusters,
+            prerequisites: Vec::new(),
+        }
+    }
+
     pub(crate) fn clusters_of(&self, root: &RepoPath) -> &[Cluster] {
         self.rebuilt
             .get(root)

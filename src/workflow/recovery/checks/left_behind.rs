@@ -125,12 +125,12 @@ pub(crate) fn find_left_behind(
         findings.push(Finding::warn(FINDING_ID, message));
     }
 
-    findings.extend(warn_about_unmanaged(state, &old, plan.action));
+    findings.extend(warn_about_unmanaged(state, &old));
     Ok(findings)
 }
 
 /// Returns the warnings about the unmanaged clusters that use, or may use, the old storage.
-fn warn_about_unmanaged(state: &BaseState, old: &OldStorage<'_>, action: Action) -> Vec<Finding> {
+fn warn_about_unmanaged(state: &BaseState, old: &OldStorage<'_>) -> Vec<Finding> {
     let mut unmanaged: BTreeMap<Usage, Vec<&UnmanagedCluster>> = BTreeMap::new();
     for cluster in &state.inventory.unmanaged {
         if let Some(usage) = old.usage_by_unmanaged(cluster) {
@@ -146,7 +146,7 @@ fn warn_about_unmanaged(state: &BaseState, old: &OldStorage<'_>, action: Action)
             list_clusters(&clusters)
         );
         findings
-            .push(Finding::warn(FINDING_ID, message).hint(manual_change_advice(&clusters, action)));
+            .push(Finding::warn(FINDING_ID, message).hint(manual_change_advice(state, &clusters)));
     }
 
     findings

@@ -9,7 +9,7 @@ use crate::suggestion::quoted;
 
 /// The flags that select an API server.
 #[derive(Clone, Copy)]
-pub(super) struct Kubectl<'a> {
+pub(in crate::workflow::recovery) struct Kubectl<'a> {
     /// `None` stands for the current context.
     pub context: Option<&'a str>,
     pub kubeconfig: Option<&'a Path>,
@@ -17,7 +17,7 @@ pub(super) struct Kubectl<'a> {
 
 impl Kubectl<'_> {
     /// Returns a command for one object, with all arguments quoted.
-    pub(super) fn command(
+    pub(in crate::workflow::recovery) fn command(
         self,
         verb: &str,
         id: &ObjectId,

@@ -5,10 +5,10 @@
 //! merge are comments.
 
 mod contexts;
-mod kubectl;
+pub(super) mod kubectl;
 mod parents;
 mod reconciler;
-mod script;
+pub(super) mod script;
 mod suspension;
 
 use std::collections::BTreeMap;

@@ -13,9 +13,12 @@ use std::collections::HashSet;
 use crate::model::shell::comment;
 use crate::suggestion::quoted;
 
+/// The last line of a script, which fails if a block has failed.
+pub(in crate::workflow::recovery) const EXIT_STATUS: &str = r#"test -z "$leeward_failed""#;
+
 /// The steps for one cluster.
 #[derive(Default)]
-pub(super) struct ScriptBlock {
+pub(in crate::workflow::recovery) struct ScriptBlock {
     /// The cluster with its root.
     pub cluster: String,
     /// Comments above the commands.
@@ -28,9 +31,9 @@ pub(super) struct ScriptBlock {
     pub resume: Vec<String>,
 }
 
-/// Returns the lines of the script. A failure ends the block of one cluster and sets the exit
+/// Returns the commands of all clusters. A failure ends the block of one cluster and sets the exit
 /// status.
-pub(super) fn render_script(blocks: &[ScriptBlock], propose: &str) -> Vec<String> {
+pub(in crate::workflow::recovery) fn render_blocks(blocks: &[ScriptBlock]) -> Vec<String> {
     let mut lines = vec!["leeward_failed=".to_owned()];
 
     for block in blocks {
@@ -47,6 +50,13 @@ pub(super) fn render_script(blocks: &[ScriptBlock], propose: &str) -> Vec<String
             lines.push(format!("{{ echo {message} >&2; leeward_failed=yes; }}"));
         }
     }
+
+    lines
+}
+
+/// Returns the lines of the script.
+pub(super) fn render_script(blocks: &[ScriptBlock], propose: &str) -> Vec<String> {
+    let mut lines = render_blocks(blocks);
 
     lines.push(String::new());
     lines.extend(later_step(
@@ -69,7 +79,7 @@ pub(super) fn render_script(blocks: &[ScriptBlock], propose: &str) -> Vec<String
     ));
 
     lines.push(String::new());
-    lines.push(r#"test -z "$leeward_failed""#.to_owned());
+    lines.push(EXIT_STATUS.to_owned());
     lines
 }
 

@@ -10,7 +10,7 @@ use anyhow::Context as _;
 
 use super::outage::{Outage, resolve_storage_name};
 use super::undecided::Question;
-use super::unmanaged::{mention_unmanaged, refuse_unmanaged};
+use super::unmanaged::{live_plan_command, mention_unmanaged, refuse_unmanaged};
 use crate::failure::{Failure, refused};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
@@ -46,8 +46,14 @@ pub(crate) fn select_clusters(state: &BaseState) -> anyhow::Result<ClusterSelect
             "no `PerconaXtraDBCluster` in any root of the base{}",
             unreadable_suffix(state)
         );
+        // An unreadable manifest is more likely to be the cluster than one outside Git.
+        let hint = if unreadable_suffix(state).is_empty() {
+            live_plan_command(state).into()
+        } else {
+            Hint::flag("--base", placeholder("REV"))
+        };
         return Err(refuse_unmanaged(state, |_| true)
-            .unwrap_or_else(|| refused(message).hint(Hint::flag("--base", placeholder("REV"))))
+            .unwrap_or_else(|| refused(message).hint(hint))
             .into());
     }
 

@@ -1,13 +1,12 @@
-//! Messages about "unmanaged" clusters, which leeward cannot change, such as those that a Helm
-//! chart renders. The advice describes the steps that leeward's own plan would take.
+//! Messages about "unmanaged" clusters, which leeward cannot change in Git, such as those that
+//! Terraform creates.
 
 use std::collections::BTreeSet;
 
 use crate::discovery::{ClusterOrigin, UnmanagedCluster};
 use crate::failure::{Failure, refused};
-use crate::model::incident::Action;
 use crate::redact;
-use crate::suggestion::quoted;
+use crate::suggestion::{ArgumentValue, Hint, SuggestedCommand, quoted};
 use crate::workflow::recovery::base::BaseState;
 
 /// Returns the refusal for clusters that leeward cannot change, or `None` if there are none.
@@ -25,13 +24,12 @@ pub(crate) fn refuse_unmanaged(
         return None;
     }
 
-    let action = state.request.incident.action.unwrap_or(Action::Failover);
     Some(
         refused(format!(
             "leeward cannot change {}",
             list_clusters(&clusters)
         ))
-        .hint(manual_change_advice(&clusters, action)),
+        .hint(manual_change_advice(state, &clusters)),
     )
 }
 
@@ -54,8 +52,8 @@ pub(crate) fn list_clusters(clusters: &[&UnmanagedCluster]) -> String {
     Vec::from_iter(descriptions).join("; ")
 }
 
-/// Says how to carry out an action for clusters that leeward cannot change.
-pub(crate) fn manual_change_advice(clusters: &[&UnmanagedCluster], action: Action) -> String {
+/// Says how to carry out the request for clusters that leeward cannot change.
+pub(crate) fn manual_change_advice(state: &BaseState, clusters: &[&UnmanagedCluster]) -> Hint {
     let mut advice = BTreeSet::new();
     for cluster in clusters {
         advice.insert(match &cluster.origin {
@@ -77,43 +75,37 @@ pub(crate) fn manual_change_advice(clusters: &[&UnmanagedCluster], action: Actio
                 )
             }
             ClusterOrigin::Chart(_) | ClusterOrigin::Values | ClusterOrigin::Template(_) => {
-                // Several clusters share one sentence, which therefore names no file.
-                let location = match cluster.settings_files.last() {
-                    Some(file) if clusters.len() == 1 => format!("`{file}`"),
-                    _ => "the backup settings".to_owned(),
-                };
-                format!("in {location}, {}", manual_steps(action))
+                return live_plan_command(state).into();
             }
         });
     }
 
-    Vec::from_iter(advice).join("; ")
+    Vec::from_iter(advice).join("; ").into()
 }
 
-fn manual_steps(action: Action) -> &'static str {
-    match action {
-        Action::Failover => {
-            "keep the old storages; add a storage with a prefix of its own for each cluster and schedule; point each \
-             schedule at it under a new name, or retention deletes the old backups; turn point-in-time recovery off \
-             (`backup.pitr.enabled: false`) until a full backup has succeeded there, then give it an empty folder"
-        }
-        Action::Buffer => {
-            "keep the old storages; add a `filesystem` storage; point each schedule at it under a new name, or \
-             retention deletes the old backups; turn point-in-time recovery off (`backup.pitr.enabled: false`) until \
-             a full backup has succeeded on S3 again"
-        }
-        Action::Move => {
-            "keep the old storages; add a storage with a prefix of its own for each cluster and schedule, and an empty \
-             one for binlogs; after a full backup has succeeded there, switch the schedules and point-in-time recovery \
-             in one commit; a schedule deletes its old backups one by one unless it gets a new name"
-        }
-        Action::Repair => {
-            "change the setting in every storage on that server; if the cluster is not ready, also turn point-in-time \
-             recovery off (`backup.pitr.enabled: false`) until a full backup has succeeded"
-        }
-        Action::Rotate => {
-            "keep the name of the Secret, which existing backups need; put the new key into that Secret and restart \
-             the binlog collector; revoke the old key only after a full backup has succeeded"
-        }
+/// Returns this request as a command that plans from the live clusters.
+pub(crate) fn live_plan_command(state: &BaseState) -> SuggestedCommand {
+    let request = state.request;
+    let mut command =
+        (request.plan_command(&request.repository)).without(&["--exclude", "--manual"]);
+
+    // If the request selects clusters in Git, `plan` would not turn to the live ones by itself.
+    let selectors = &request.selection.clusters;
+    let selects_declared = state.clusters.iter().any(|cluster| {
+        selectors.is_empty()
+            || selectors
+                .iter()
+                .any(|name| cluster.id.matches_selector(name))
+    });
+    if selects_declared {
+        command = command.without(&["--cluster"]).switch("--manual");
     }
+
+    if request.access.is_some() {
+        return command;
+    }
+    command.flag(
+        "--context",
+        ArgumentValue::known_or(state.config.context.as_ref(), "NAME"),
+    )
 }

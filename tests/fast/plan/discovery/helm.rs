@@ -1,5 +1,5 @@
 //! leeward cannot change clusters that come from Helm charts or templates. It reports them, names
-//! the file to edit, and explains how to edit it safely.
+//! the file to edit, and suggests the command that prints the change.
 //!
 //! `OLD` is the failed endpoint. The cluster `wiki` comes from a chart, and `orders` is a plain
 //! manifest. A test that calls `assert_names_values_file` is named after the way in which it
@@ -7,13 +7,6 @@
 
 use super::*;
 use crate::support::exit_code::REFUSED;
-
-/// The parts of the hint that explain how to edit the values safely.
-const ADVICE: [&str; 3] = [
-    "keep the old storages",
-    "under a new name",
-    "`backup.pitr.enabled: false`",
-];
 
 fn helm_release(mut spec: Value) -> Value {
     spec["chart"] = json!({"spec": {"chart": "pxc-db"}});
@@ -26,12 +19,12 @@ fn helm_release(mut spec: Value) -> Value {
 #[track_caller]
 fn assert_names_values_file(file: &str, install: impl Fn(&TestRepo, &Value)) {
     let repo = TestRepo::empty();
-    let hint = format!("hint: in `{file}`");
+    let hint = format!("`{file}`");
     // The chart is the only cluster, so there is nothing to plan.
     install(&repo, &json!({"backup": backup_settings(OLD, "wiki")}));
     let refusal = plan_failover(&repo);
     assert_output(&refusal, REFUSED, &[&hint]);
-    assert_output(&refusal, REFUSED, &ADVICE);
+    assert_output(&refusal, REFUSED, &["hint: leeward plan", "--context NAME"]);
 
     // Without arguments, leeward prints an overview of the repository.
     let overview = commit_and_run(&repo, "");

@@ -298,6 +298,7 @@ impl Release {
                 origin,
                 file: self.file.clone(),
                 settings_files: self.files_setting(&pointer),
+                values_pointer: Some(pointer),
                 backup,
                 unread_inputs: self.unread_sources(),
             });

@@ -7,6 +7,7 @@ mod change;
 mod checks;
 mod diff;
 mod live;
+mod manual;
 mod outcome;
 mod text;
 mod title;
@@ -14,6 +15,7 @@ mod title;
 pub(super) use checks::is_summarized;
 pub use diff::{changed_lines, unified_diff};
 pub use live::LiveWarning;
+pub use manual::{ManualChange, ManualForm, ManualStep};
 pub use outcome::{ClusterOutcome, Destination};
 pub(super) use title::Effect;
 
@@ -64,6 +66,9 @@ pub struct PlanReport {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[serde(rename = "direct")]
     pub direct_script: Vec<String>,
+    /// The blocks to paste, if the plan is for clusters that leeward cannot change in Git.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub manual: Vec<ManualChange>,
     /// Why leeward refused the plan, or why the push or the pull request failed.
     pub refusal: Option<RefusalReport>,
 }

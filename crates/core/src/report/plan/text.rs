@@ -72,7 +72,13 @@ pub(super) fn render(report: &PlanReport, with_details: bool) -> StyledText {
         writer.hint(2, refusal.hint.as_ref());
     }
 
-    writer.next_commands(&report.next);
+    for change in &report.manual {
+        change.write(&mut writer);
+    }
+    // The steps of a change by hand include the next command.
+    if report.manual.is_empty() {
+        writer.next_commands(&report.next);
+    }
     writer.finish()
 }
 
@@ -372,6 +378,7 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
 /// Describes the result of building the changed files and comparing the build with the plan.
 fn describe_proof(report: &PlanReport) -> &'static str {
     match report.proof {
+        BuildProof::NotTried if !report.manual.is_empty() => "Planned from the live cluster.",
         BuildProof::NotTried => "Nothing was built.",
         BuildProof::Holds { .. } if report.files.is_empty() => "Git has all of this already.",
         BuildProof::Holds { unbuilt: 0, .. } => {

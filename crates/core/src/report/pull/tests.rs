@@ -82,6 +82,7 @@ fn report(clusters: impl IntoIterator<Item = ClusterReport>, reason: &str) -> Pl
         proposal: None,
         next: None,
         direct_script: Vec::new(),
+        manual: Vec::new(),
         refusal: None,
     }
 }

@@ -1,0 +1,147 @@
+//! Renders backup settings for a change that the user makes: as a block to paste into a file, or as
+//! a JSON patch for the live cluster.
+
+use serde_json::{Map, Value, json};
+
+use super::yaml_edit::write_document;
+use crate::model::object::child_pointer;
+use crate::redact::Redactor;
+
+const BACKUP_POINTER: &str = "/spec/backup";
+
+/// The fields that have the same form in the chart's values as in `spec.backup`.
+const VALUES_FIELDS: [&str; 3] = ["storages", "schedule", "pitr"];
+
+/// The form in which a file has the backup settings.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum BlockForm {
+    /// `spec.backup` of the cluster object.
+    Spec,
+    /// Helm values. The JSON pointer leads to `backup` in them.
+    Values(String),
+}
+
+/// Backup settings to paste.
+#[derive(Debug, Clone, PartialEq)]
+pub struct PastedBlock {
+    /// The settings below their parent keys.
+    pub value: Value,
+    pub yaml: String,
+    /// The paths of the fields that are left out because they may hold a secret.
+    pub omitted: Vec<String>,
+}
+
+impl BlockForm {
+    /// Returns whether Percona's chart creates the Secret of a storage from a key in the values.
+    /// `settings` are those of the live cluster called `cluster`.
+    pub fn has_inline_keys(&self, settings: &Value, cluster: &str, storage: &str) -> bool {
+        let secret = &settings["storages"][storage]["s3"]["credentialsSecret"];
+        *self != Self::Spec && *secret == format!("{cluster}-s3-{storage}")
+    }
+
+    /// Renders the backup settings of the cluster called `cluster`.
+    ///
+    /// A field that may hold a secret is left out, since a placeholder could be pasted over it.
+    pub fn render(&self, settings: &Value, cluster: &str, redactor: &Redactor) -> PastedBlock {
+        let mut fields = settings.as_object().cloned().unwrap_or_default();
+        let mut omitted = Vec::new();
+
+        let pointer = match self {
+            Self::Spec => BACKUP_POINTER,
+            Self::Values(pointer) => {
+                fields.retain(|field, _| VALUES_FIELDS.contains(&field.as_str()));
+                pointer
+            }
+        };
+
+        // The chart does not render a storage that has both a key and the name of a Secret.
+        let storages = fields.get_mut("storages").and_then(Value::as_object_mut);
+        for (name, storage) in storages.into_iter().flatten() {
+            if self.has_inline_keys(settings, cluster, name)
+                && let Some(s3) = storage["s3"].as_object_mut()
+            {
+                s3.remove("credentialsSecret");
+                omitted.push(format!("storages.{name}.s3.credentials*"));
+            }
+        }
+        remove_secrets(&mut fields, "", redactor, &mut omitted);
+
+        let keys = pointer.rsplit('/').filter(|key| !key.is_empty());
+        let value = keys.fold(
+            Value::Object(fields),
+            |child, key| json!({key.replace("~1", "/").replace("~0", "~"): child}),
+        );
+        PastedBlock {
+            yaml: write_document(&value),
+            value,
+            omitted,
+        }
+    }
+}
+
+/// Removes each scalar or list in which `redactor` finds a secret. `parent` ends in a dot unless it
+/// is empty.
+fn remove_secrets(
+    fields: &mut Map<String, Value>,
+    parent: &str,
+    redactor: &Redactor,
+    omitted: &mut Vec<String>,
+) {
+    fields.retain(|key, value| {
+        let shown_key = redactor.redact(key);
+        let path = format!("{parent}{shown_key}");
+        let has_secret = match value {
+            _ if shown_key != *key => true,
+            Value::Object(children) => {
+                remove_secrets(children, &format!("{path}."), redactor, omitted);
+                false
+            }
+            _ => redactor.redact_json(value) != *value,
+        };
+
+        if has_secret {
+            omitted.push(path);
+        }
+        !has_secret
+    });
+}
+
+/// Returns the JSON patch that gives the `live` cluster these backup settings. It removes no field,
+/// and tests the object's UID and each value that it replaces. It is empty if nothing changes.
+pub fn render_live_patch(live: &Value, settings: &Value) -> Vec<Value> {
+    let mut operations = Vec::new();
+    push_operations(
+        live.pointer(BACKUP_POINTER),
+        settings,
+        BACKUP_POINTER,
+        &mut operations,
+    );
+
+    let uid = &live["metadata"]["uid"];
+    if !operations.is_empty() && uid.is_string() {
+        let test = json!({"op": "test", "path": "/metadata/uid", "value": uid});
+        operations.insert(0, test);
+    }
+    operations
+}
+
+fn push_operations(before: Option<&Value>, after: &Value, path: &str, operations: &mut Vec<Value>) {
+    match (before, after) {
+        (Some(before), _) if before == after => {}
+        (Some(Value::Object(before)), Value::Object(after)) => {
+            for (key, value) in after {
+                push_operations(
+                    before.get(key),
+                    value,
+                    &child_pointer(path, key),
+                    operations,
+                );
+            }
+        }
+        (Some(before), _) => operations.extend([
+            json!({"op": "test", "path": path, "value": before}),
+            json!({"op": "replace", "path": path, "value": after}),
+        ]),
+        (None, _) => operations.push(json!({"op": "add", "path": path, "value": after})),
+    }
+}

@@ -1,0 +1,76 @@
+//! The part of a plan that the user carries out: a block to paste, and the steps after that.
+
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::redact;
+use crate::report::writer::TextWriter;
+use crate::suggestion::Hint;
+
+/// The change of one cluster that leeward cannot make in Git.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct ManualChange {
+    pub cluster: String,
+    /// The files that may define the backup settings. Empty if the repository has none.
+    pub files: Vec<String>,
+    pub form: ManualForm,
+    /// The settings below their parent keys.
+    pub block: Value,
+    /// The same as YAML.
+    pub yaml: String,
+    /// The steps that follow once the change is applied.
+    pub steps: Vec<ManualStep>,
+}
+
+/// The kind of document that a block belongs in.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ManualForm {
+    Manifest,
+    HelmValues,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct ManualStep {
+    pub text: String,
+    pub command: Option<Hint>,
+}
+
+impl ManualChange {
+    /// Returns the sentence that says where the block belongs.
+    pub fn instruction(&self) -> String {
+        let document = match self.form {
+            ManualForm::Manifest => "the manifest",
+            ManualForm::HelmValues => "the Helm values",
+        };
+        let location = match self.files.as_slice() {
+            [] => ", wherever you define it".to_owned(),
+            files => format!(", in `{}`", files.join("` or `")),
+        };
+
+        format!(
+            "Merge this into {document} of {}{location}. Replace the list `schedule`, keep every \
+             field that is not shown, and change no other cluster:",
+            self.cluster
+        )
+    }
+
+    pub(super) fn write(&self, writer: &mut TextWriter) {
+        writer.line("");
+        writer.sentence(&self.instruction());
+        writer.line("");
+        for line in self.yaml.lines() {
+            writer.line(line);
+        }
+
+        writer.line("");
+        writer.line("Once the cluster has the change:");
+        for (index, step) in self.steps.iter().enumerate() {
+            writer.numbered_item(index + 1, &step.text);
+            if let Some(command) = &step.command {
+                let command = command.clone().redacted(redact::redact_url_credentials);
+                writer.line(&format!("     {command}"));
+            }
+        }
+    }
+}

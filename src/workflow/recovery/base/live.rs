@@ -1,0 +1,70 @@
+//! Replaces the clusters of the base with live ones, so that the usual selection and planner work
+//! for clusters that leeward cannot change in Git.
+
+use std::collections::BTreeMap;
+
+use super::{BaseState, BuiltRoot};
+use crate::builder::BuildOutput;
+use crate::discovery::Root;
+use crate::model::cluster::Cluster;
+use crate::model::incident::FoundIncident;
+use crate::model::path::RepoPath;
+use crate::plan::LiveRecords;
+use crate::workflow::incidents::IncidentBranches;
+
+impl BaseState<'_> {
+    /// Keeps only the configuration of the base. Returns the clusters that it had.
+    pub(crate) fn replace_with_live<'c>(
+        &mut self,
+        live: impl IntoIterator<Item = (&'c Cluster, &'c LiveRecords)>,
+    ) -> anyhow::Result<Vec<Cluster>> {
+        let declared = std::mem::take(&mut self.clusters);
+        self.roots.clear();
+        self.short_name_counts.clear();
+        self.incidents.clear();
+        self.findings.clear();
+        self.broken_roots.clear();
+        self.inventory.unmanaged.clear();
+        self.inventory.unowned_roots.clear();
+        self.has_all_roots = true;
+        self.branches = IncidentBranches {
+            used_ids: std::mem::take(&mut self.branches.used_ids),
+            ..IncidentBranches::default()
+        };
+
+        let mut by_root: BTreeMap<RepoPath, Vec<Cluster>> = BTreeMap::new();
+        for (cluster, records) in live {
+            let root = &cluster.id.root;
+            (by_root.entry(root.clone()).or_default()).push(cluster.clone());
+
+            (self.branches.used_ids).extend(records.used_ids.iter().cloned());
+            for incident in &records.open {
+                self.incidents.push(FoundIncident {
+                    folder: root.join("recovery")?.join(&incident.id)?,
+                    incident: incident.clone(),
+                });
+            }
+        }
+        (self.incidents).sort_by(|a, b| a.folder.as_str().cmp(b.folder.as_str()));
+
+        for (path, clusters) in by_root {
+            let first_index = self.clusters.len();
+            self.clusters.extend(clusters);
+
+            let root = BuiltRoot {
+                // A root without a kustomization would be refused as a folder of plain manifests.
+                root: Root {
+                    path: path.clone(),
+                    kustomization: Some(path.join("kustomization.yaml")?),
+                    ..Root::default()
+                },
+                built: BuildOutput::default(),
+                cluster_range: first_index..self.clusters.len(),
+                conversion_refusal: None,
+            };
+            self.roots.insert(path, root);
+        }
+
+        Ok(declared)
+    }
+}

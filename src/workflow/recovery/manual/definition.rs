@@ -1,0 +1,102 @@
+//! Finds the files that define a live cluster, and the form that its backup settings have there.
+
+use std::collections::BTreeSet;
+
+use crate::discovery::{ClusterOrigin, UnmanagedCluster};
+use crate::model::cluster::Cluster;
+use crate::model::object::Object;
+use crate::render::manual::BlockForm;
+use crate::workflow::recovery::base::BaseState;
+
+/// The pointer to the backup settings in the values of Percona's chart.
+const VALUES_POINTER: &str = "/backup";
+
+pub(super) struct Definition {
+    /// Several if Git does not show which one defines the cluster.
+    pub files: Vec<String>,
+    pub form: BlockForm,
+}
+
+impl Definition {
+    /// `in_git` is the cluster that a root builds for `live`, if there is one.
+    pub(super) fn find(state: &BaseState, live: &Object, in_git: Option<&Cluster>) -> Self {
+        if let Some(cluster) = in_git {
+            return Self::of_declared(state, cluster);
+        }
+
+        let candidates = find_candidates(&state.inventory.unmanaged, live);
+        let files: BTreeSet<String> = (candidates.iter())
+            .map(|cluster| (cluster.settings_files.last()).unwrap_or(&cluster.file))
+            .map(ToString::to_string)
+            .collect();
+
+        let mut forms: Vec<BlockForm> = candidates.into_iter().map(form_of).collect();
+        forms.dedup();
+        Self {
+            files: files.into_iter().collect(),
+            form: match forms.as_slice() {
+                [only] => only.clone(),
+                _ => form_from_labels(live),
+            },
+        }
+    }
+
+    fn of_declared(state: &BaseState, cluster: &Cluster) -> Self {
+        let root = state.roots.get(&cluster.id.root).map(|built| &built.root);
+        let manifests = root.into_iter().flat_map(|root| &root.cluster_manifests);
+        let mut files: Vec<String> = manifests.map(ToString::to_string).collect();
+        if files.is_empty() {
+            files.push(cluster.id.root.to_string());
+        }
+
+        Self {
+            files,
+            form: BlockForm::Spec,
+        }
+    }
+}
+
+/// Returns the definitions with the name of `live`, or else those without a name, or else all.
+fn find_candidates<'a>(
+    unmanaged: &'a [UnmanagedCluster],
+    live: &Object,
+) -> Vec<&'a UnmanagedCluster> {
+    let name = &live.id.name;
+    let qualified = format!("{}/{name}", live.id.namespace.as_deref().unwrap_or("-"));
+    let filters: [&dyn Fn(&UnmanagedCluster) -> bool; 4] = [
+        &|cluster| cluster.matches_selector(&qualified),
+        &|cluster| cluster.matches_selector(name),
+        &|cluster| cluster.name.is_none(),
+        // A chart may name the cluster in any way.
+        &|cluster| cluster.origin != ClusterOrigin::Manifest,
+    ];
+
+    let select = |filter: &dyn Fn(&UnmanagedCluster) -> bool| -> Vec<&'a UnmanagedCluster> {
+        unmanaged.iter().filter(|cluster| filter(cluster)).collect()
+    };
+    (filters.into_iter().map(select))
+        .find(|candidates| !candidates.is_empty())
+        .unwrap_or_default()
+}
+
+fn form_of(cluster: &UnmanagedCluster) -> BlockForm {
+    let pointer = cluster.values_pointer.as_deref().unwrap_or(VALUES_POINTER);
+    match cluster.origin {
+        ClusterOrigin::Chart(_) | ClusterOrigin::Values => BlockForm::Values(pointer.to_owned()),
+        // The settings are known only if the template copies them from the values.
+        ClusterOrigin::Template(_) if cluster.backup.is_some() => {
+            BlockForm::Values(pointer.to_owned())
+        }
+        _ => BlockForm::Spec,
+    }
+}
+
+/// Percona's chart labels the cluster with its own name and version.
+fn form_from_labels(live: &Object) -> BlockForm {
+    let chart = live.value["metadata"]["labels"]["helm.sh/chart"].as_str();
+    if chart.is_some_and(|chart| chart.starts_with("pxc-db-")) {
+        BlockForm::Values(VALUES_POINTER.to_owned())
+    } else {
+        BlockForm::Spec
+    }
+}

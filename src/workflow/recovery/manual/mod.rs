@@ -1,0 +1,289 @@
+//! Plans a change that the user makes by hand, for clusters that leeward cannot change in Git.
+//!
+//! The live cluster objects take the place of the clusters in the base. Selection, planner and
+//! guards are the usual ones. Instead of files, the result has a block to paste for each cluster.
+
+mod clusters;
+mod definition;
+mod script;
+mod steps;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::Timestamp;
+
+use super::base::BaseState;
+use super::base::without_incident::BaseWithoutIncident;
+use super::checks::neighbours::Neighbours;
+use super::evidence::live_backups::LiveBackups;
+use super::evidence::site::check_sites;
+use super::inputs::{collect_subjects, planner_request};
+use super::report::{RecoveryOutcome, build_report, failure_if_refused};
+use super::selection::buffer::{resolve_requested_incident, start_at_buffer};
+use super::selection::clusters::select_clusters;
+use super::selection::incident::{ResolvedIncident, resolve_incident};
+use super::selection::repair::narrow_to_repairable;
+use super::selection::target::choose_target;
+use super::{Recovery, RecoveryRequest};
+use crate::failure::{Failure, refused, usage};
+use crate::git::Repository;
+use crate::kubernetes::KubeOptions;
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::finding::Finding;
+use crate::model::incident::{Action, Stage};
+use crate::model::path::RepoPath;
+use crate::plan::{self, ClusterPlan};
+use crate::redact::{Redactor, secret_values};
+use crate::render::manual::{BlockForm, PastedBlock};
+use crate::report::{ManualChange, ManualForm};
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use clusters::{LiveCluster, find_live_clusters};
+use steps::StepWriter;
+
+type LiveClusters = BTreeMap<ClusterId, LiveCluster>;
+
+/// The options of `plan` that a change by hand depends on.
+pub struct ManualOptions {
+    /// Whether `--manual` is set, which also allows clusters that leeward could change in Git.
+    pub is_requested: bool,
+    pub direct_script: bool,
+    pub has_output_folder: bool,
+}
+
+/// Plans from the live clusters. Unless `--manual` is set, returns `None` if the request is not about
+/// a cluster that leeward cannot change in Git.
+///
+/// # Errors
+/// Fails if the API server cannot be read, and refuses the stages that need an overlay.
+pub fn plan_by_hand(
+    repository: &Repository,
+    request: &RecoveryRequest,
+    options: &ManualOptions,
+    now: Timestamp,
+) -> anyhow::Result<Option<RecoveryOutcome>> {
+    let Some(access) = &request.access else {
+        let hint = Hint::flag("--context", placeholder("NAME"));
+        let failure = usage("`--manual` plans from the live cluster").hint(hint);
+        return (!options.is_requested)
+            .then_some(None)
+            .ok_or(failure.into());
+    };
+
+    let base = repository.base(request.repository.base.as_deref())?;
+    let tree = repository.tree(&base.commit)?;
+    let builder = request.build.create_builder();
+    let mut state = BaseState::read_roots(repository, &base, &tree, request, &builder, None)?;
+    let Some((clusters, access)) = find_live_clusters(&state, access, options.is_requested)? else {
+        return Ok(None);
+    };
+    check_options(request, options)?;
+
+    let live = clusters.values().map(|live| (&live.cluster, &live.records));
+    let mut declared = state.replace_with_live(live)?;
+    declared.retain(|cluster| !clusters.contains_key(&cluster.id));
+
+    let mut recovery = plan_stage(&mut state, &clusters, declared, now)?;
+    let steps = StepWriter {
+        request,
+        access: &access,
+    };
+    let mut changes = Vec::new();
+    for plan in &mut recovery.plan.clusters {
+        let live = &clusters[&plan.cluster.id];
+        steps.replace_hints(plan, live);
+        changes.push(describe_change(plan, live, &steps));
+    }
+
+    if let Some(failure) = failure_if_refused(&recovery, request) {
+        let hint = steps.plan_accepted(&recovery.plan).map(Hint::from);
+        let failure = Failure {
+            hint: hint.or(failure.hint),
+            ..failure
+        };
+        let report = build_report(&recovery, request);
+        return Ok(Some(RecoveryOutcome::new(report, Some(failure))));
+    }
+
+    let mut report = build_report(&recovery, request);
+    if options.direct_script {
+        report.direct_script = script::render(&recovery.plan, &clusters, &changes, &access)?;
+        report.findings.push(Finding::warn(
+            "patch-undone",
+            "the tool that owns the cluster object undoes this patch the next time it runs: make \
+             the same change in its input first, or keep it from running",
+        ));
+    }
+    report.next = (recovery.plan.clusters.first())
+        .and_then(|plan| steps.next_stage(plan, &clusters[&plan.cluster.id]))
+        .map(Hint::from);
+    report.manual = changes;
+    Ok(Some(RecoveryOutcome::success(report)))
+}
+
+fn check_options(request: &RecoveryRequest, options: &ManualOptions) -> Result<(), Failure> {
+    if options.has_output_folder {
+        return Err(usage("a change by hand has no files to write").hint("leave out --out"));
+    }
+    if !request.verdicts.is_empty() {
+        let message = "a change by hand has no verdict: leeward reads the Backups from the cluster";
+        return Err(usage(message).hint("leave out --verdict"));
+    }
+    Ok(())
+}
+
+/// Refuses the stages that the record in a live cluster cannot support.
+fn check_stage(state: &BaseState, list_backups: &SuggestedCommand) -> Result<(), Failure> {
+    let requested = &state.request.incident;
+    let is_requested = |id: &String| requested.id.as_ref().is_none_or(|wanted| wanted == id);
+    let mut open = (state.incidents_in_base()).filter(|incident| is_requested(&incident.id));
+
+    match requested.stage {
+        Stage::Resume if open.next().is_none() => Err(refused(
+            "the live cluster has no open `leeward/incident-*` annotation, which the block of stage \
+             protect adds",
+        )
+        .hint(
+            "apply that block; without the annotation, set `pitr.enabled: true` yourself after a \
+             full backup has succeeded on the new storage",
+        )),
+        Stage::Failback if open.all(|incident| incident.action.is_in_place()) => Err(refused(
+            "the live cluster has no open `leeward/incident-*` annotation of a failover, a buffer \
+             or a move",
+        )
+        .hint("to undo a rotation or a repair, plan the same action with the old values")),
+        Stage::Cleanup => Err(refused(
+            "a change by hand has no overlay to clean up: remove a storage yourself once no Backup \
+             is on it",
+        )
+        .hint(list_backups.clone())),
+        Stage::Protect | Stage::Resume | Stage::Failback => Ok(()),
+    }
+}
+
+/// Selects among the live clusters in `state`, and plans the stage. `declared` are the other
+/// clusters in Git, for conflict checks.
+fn plan_stage(
+    state: &mut BaseState,
+    clusters: &LiveClusters,
+    declared: Vec<Cluster>,
+    now: Timestamp,
+) -> anyhow::Result<Recovery> {
+    let request = state.request;
+    let access_flags = request.access.as_ref().map(KubeOptions::to_flags);
+    let list_backups =
+        SuggestedCommand::leeward(Subcommand::Backups).append(&access_flags.unwrap_or_default());
+    check_stage(state, &request.repository.apply_to(list_backups))?;
+
+    state.requested = resolve_requested_incident(state)?;
+    let selection = narrow_to_repairable(state, select_clusters(state)?)?;
+    let selected = &start_at_buffer(state, &selection.selected);
+    state.target = choose_target(state, selected, selection.question)?;
+    let incident = resolve_incident(state, selected, &selection.selected, now)?;
+
+    let ids: BTreeSet<ClusterId> = selected.iter().map(|cluster| cluster.id.clone()).collect();
+    let before = BaseWithoutIncident::from_clusters(state, undo_incident(clusters, &incident)?);
+    let live = LiveBackups::new(state, &ids);
+    let subjects = collect_subjects(state, &live, &before, selected, &incident, now)?;
+
+    let mut others = state.clusters_except(&ids);
+    others.extend(declared);
+    let mut plan = plan::plan(&planner_request(request, &incident)?, subjects, &others);
+    let last_backups = check_sites(state, &live, &mut plan, now)?;
+
+    let mut incidents = (plan.clusters.iter()).filter_map(|cluster| cluster.incident.as_ref());
+    let target = (incidents.next()).map(|incident| incident.destination.target.clone());
+    Ok(Recovery {
+        base: state.base.clone(),
+        branch_heads: Vec::new(),
+        remote_urls: Vec::new(),
+        builder: state.builder.fork(),
+        config: state.config.clone(),
+        storage: selected[0].storage.clone(),
+        target: target.or(state.target.clone()).unwrap_or_default(),
+        clock: incident.clock,
+        last_backups,
+        is_on_forge: false,
+        cluster_names: (selected.iter())
+            .map(|cluster| cluster.id.namespaced_name())
+            .collect(),
+        findings: incident.findings,
+        roots: Vec::new(),
+        neighbours: Neighbours::default(),
+        proven: None,
+        plan,
+    })
+}
+
+/// Returns the clusters as they were before the incident, by root.
+fn undo_incident(
+    clusters: &LiveClusters,
+    incident: &ResolvedIncident,
+) -> Result<BTreeMap<RepoPath, Vec<Cluster>>, Failure> {
+    let mut by_root: BTreeMap<RepoPath, Vec<Cluster>> = BTreeMap::new();
+    for (id, live) in clusters {
+        let before =
+            (live.records).before_incident(&live.cluster, incident.id.as_str(), incident.stage)?;
+        by_root.entry(id.root.clone()).or_default().push(before);
+    }
+    Ok(by_root)
+}
+
+/// Returns a redactor for the secrets in a cluster's backup settings, before and after the change.
+fn create_redactor(plan: &ClusterPlan) -> Redactor {
+    let settings = [&plan.cluster.backup.value, &plan.desired_spec.value];
+    Redactor::new(settings.into_iter().flat_map(secret_values))
+}
+
+/// Renders the block of a cluster, and adds the findings about it to `plan`.
+fn describe_change(plan: &mut ClusterPlan, live: &LiveCluster, steps: &StepWriter) -> ManualChange {
+    let form = &live.definition.form;
+    let name = &live.cluster.id.name;
+    let PastedBlock {
+        value,
+        yaml,
+        omitted,
+    } = form.render(
+        &live.records.settings_after(plan),
+        name,
+        &create_redactor(plan),
+    );
+
+    let rotated = (plan.incident.iter())
+        .filter(|incident| incident.action == Action::Rotate && incident.stage == Stage::Protect)
+        .flat_map(|incident| &incident.affected.storages)
+        .find(|storage| form.has_inline_keys(&live.cluster.backup.value, name, storage));
+    if let Some(storage) = rotated {
+        let message = format!(
+            "the chart creates the Secret of `{storage}` from a key in the values, and deletes it if that key is removed: \
+             existing backups need it"
+        );
+        let hint = "replace the key in the values, or add a new storage";
+        (plan.findings).push(Finding::refuse("helm-inline-keys", message).hint(hint));
+    }
+
+    if !plan.is_refused() {
+        plan.findings.extend(warn_about_omitted(&omitted));
+    }
+    plan.findings.sort_by_key(|finding| finding.level);
+
+    ManualChange {
+        cluster: live.cluster.id.namespaced_name(),
+        files: live.definition.files.clone(),
+        form: match form {
+            BlockForm::Spec => ManualForm::Manifest,
+            BlockForm::Values(_) => ManualForm::HelmValues,
+        },
+        block: value,
+        yaml,
+        steps: steps.after_change(plan, live),
+    }
+}
+
+fn warn_about_omitted(paths: &[String]) -> Option<Finding> {
+    let message = format!(
+        "the block leaves out `{}`, which may hold secrets",
+        paths.join("`, `")
+    );
+    let hint = "keep these fields as they are; for a new storage, copy them from the old one";
+    (!paths.is_empty()).then(|| Finding::warn("block-incomplete", message).hint(hint))
+}

@@ -1,0 +1,79 @@
+//! The script of `plan --direct` for a change by hand. leeward does not know how to suspend the tool
+//! that owns such a cluster, so the script only patches it.
+
+use serde_json::Value;
+
+use super::{LiveClusters, create_redactor};
+use crate::failure::{Failure, refused};
+use crate::kubernetes::KubeOptions;
+use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
+use crate::plan::Plan;
+use crate::render::manual::render_live_patch;
+use crate::report::ManualChange;
+use crate::workflow::recovery::direct::kubectl::Kubectl;
+use crate::workflow::recovery::direct::script::{EXIT_STATUS, ScriptBlock, render_blocks};
+
+/// Ends the text that the script prints.
+const DELIMITER: &str = "LEEWARD_NEXT_STEPS";
+
+/// Returns the lines of the script. `changes` are in the order of `plan`.
+pub(super) fn render(
+    plan: &Plan,
+    clusters: &LiveClusters,
+    changes: &[ManualChange],
+    access: &KubeOptions,
+) -> Result<Vec<String>, Failure> {
+    let kubectl = Kubectl {
+        context: access.context.as_deref(),
+        kubeconfig: access.kubeconfig.as_deref(),
+    };
+
+    let mut blocks = Vec::new();
+    for plan in &plan.clusters {
+        let id = &plan.cluster.id;
+        let name = id.namespaced_name();
+        let live = &clusters[id];
+        let operations = render_live_patch(&live.object, &live.records.settings_after(plan));
+        if operations.is_empty() {
+            continue;
+        }
+
+        let patch = Value::from(operations);
+        if create_redactor(plan).redact_json(&patch) != patch {
+            let message = format!(
+                "a value of the change of `{name}` may be a secret, which leeward does not print"
+            );
+            return Err(refused(message).hint("leave out --direct"));
+        }
+
+        let namespace = id.namespace.as_deref().unwrap_or_default();
+        let object = ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, namespace, &id.name);
+        let arguments = ["--type", "json", "-p", &patch.to_string()];
+        blocks.push(ScriptBlock {
+            notes: vec![format!(
+                "{name}: patch the cluster if it has the old values."
+            )],
+            commands: vec![kubectl.command("patch", &object, &arguments)?],
+            cluster: name,
+            ..ScriptBlock::default()
+        });
+    }
+    if blocks.is_empty() {
+        return Err(refused("the live cluster already has this change").hint("leave out --direct"));
+    }
+
+    let mut lines = render_blocks(&blocks);
+    // An interactive zsh would run the text if it were in comments.
+    lines.extend([String::new(), format!("cat <<'{DELIMITER}'")]);
+    for change in changes {
+        let mut text = vec![change.instruction()];
+        text.extend(change.yaml.lines().map(str::to_owned));
+        for step in &change.steps {
+            text.push(step.text.clone());
+            text.extend(step.command.iter().map(|command| format!("  {command}")));
+        }
+        lines.extend(text.iter().map(|line| line.replace(char::is_control, " ")));
+    }
+    lines.extend([DELIMITER, "", EXIT_STATUS].map(str::to_owned));
+    Ok(lines)
+}
