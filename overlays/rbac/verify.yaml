@@ -43,6 +43,14 @@ rules:
   - apiGroups: ["coordination.k8s.io"]
     resources: ["leases"]
     verbs: ["get"]
+  # For a cluster that a HelmRelease installs. Bind the role in its namespace too.
+  - apiGroups: ["helm.toolkit.fluxcd.io"]
+    resources: ["helmreleases"]
+    verbs: ["get", "watch"]
+  # --reconcile
+  - apiGroups: ["helm.toolkit.fluxcd.io"]
+    resources: ["helmreleases"]
+    verbs: ["patch"]
   # --test-backup
   - apiGroups: ["pxc.percona.com"]
     resources: ["perconaxtradbclusterbackups"]

@@ -11,7 +11,7 @@ use crate::model::live::ResourceScope;
 use crate::model::object::ObjectId;
 
 /// Pairs of an API version and its kinds, separated by spaces.
-const NAMESPACED: [(&str, &str); 14] = [
+const NAMESPACED: [(&str, &str); 15] = [
     (
         "v1",
         "ConfigMap Event LimitRange PersistentVolumeClaim Pod ResourceQuota Secret Service ServiceAccount",
@@ -28,6 +28,7 @@ const NAMESPACED: [(&str, &str); 14] = [
     ),
     ("kustomize.toolkit.fluxcd.io/v1", "Kustomization"),
     ("source.toolkit.fluxcd.io/v1", "GitRepository"),
+    ("helm.toolkit.fluxcd.io/v2", "HelmRelease"),
     ("argoproj.io/v1alpha1", "Application"),
     ("external-secrets.io/v1", "ExternalSecret SecretStore"),
     ("external-secrets.io/v1beta1", "ExternalSecret SecretStore"),

@@ -202,7 +202,8 @@ fn diagnose_subject(
     report.next = next.map(Into::into);
     // The risk clock is the time left until backups or binlogs are lost. A run that saves a bundle
     // does not fall back to Git for it.
-    report.clock = live_risk_clock(&evidence, &diagnosis);
+    let declared = cluster.filter(|_| request.save_to.is_none() && !may_be_namesake);
+    report.clock = live_risk_clock(&evidence, &diagnosis, declared);
     if report.clock.is_empty() && request.save_to.is_none() {
         report.clock = declared_risk_clock(request, git, cluster, &subject, now);
     }
@@ -329,7 +330,11 @@ fn find_declared_cluster<'a>(
 }
 
 /// Computes the time until backups or binlogs are lost, from the live cluster.
-fn live_risk_clock(evidence: &Evidence, diagnosis: &Diagnosis) -> Vec<ClockReport> {
+fn live_risk_clock(
+    evidence: &Evidence,
+    diagnosis: &Diagnosis,
+    declared: Option<&Cluster>,
+) -> Vec<ClockReport> {
     let (Some(observed), Some(live)) = (&evidence.observed, &diagnosis.context) else {
         return Vec::new();
     };
@@ -340,8 +345,11 @@ fn live_risk_clock(evidence: &Evidence, diagnosis: &Diagnosis) -> Vec<ClockRepor
     } else {
         &[]
     };
-    observed
-        .risk_clock(failed_storages)
+    let spec = observed.backup_spec.clone().map(|spec| match declared {
+        Some(cluster) => spec.with_paused_binlog_storage(&cluster.backup),
+        None => spec,
+    });
+    spec.and_then(|spec| observed.risk_clock_for(&spec, failed_storages))
         .iter()
         .map(|clock| ClockReport::new(clock, &live.cluster))
         .collect()

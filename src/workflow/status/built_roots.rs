@@ -242,12 +242,11 @@ impl<'a> BaseRoots<'a> {
         builder: &Builder,
     ) -> anyhow::Result<Vec<Cluster>> {
         let path = RepoPath::parse(path)?;
-        if discovery::resolve(&self.tree, &path)?.is_none() {
-            return Ok(Vec::new());
-        }
 
         let mut root = match self.roots.binary_search_by(|root| root.path.cmp(&path)) {
             Ok(index) => self.roots[index].clone(),
+            // The root of a values file needs no folder, so this applies only to undiscovered roots.
+            Err(_) if discovery::resolve(&self.tree, &path)?.is_none() => return Ok(Vec::new()),
             Err(_) => discovery::find_root_at(&self.tree, &self.paths, &self.remote_urls, &path)?,
         };
         root.restrictor = restrictor.unwrap_or(root.restrictor);

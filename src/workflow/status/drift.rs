@@ -44,9 +44,25 @@ pub(super) fn check_additions(
         }
         findings.extend(check_binlogs_away(incident, &cluster.backup));
         findings.extend(check_shared_location(incident, cluster, &writers));
+        findings.extend(check_values_text(incident, cluster));
     }
 
     findings
+}
+
+/// Notes that the incident's patch tests the whole `helm.values` text of an Application.
+fn check_values_text(incident: &Incident, cluster: &Cluster) -> Option<Finding> {
+    let source = &cluster.backup_source;
+    let location = source.location()?;
+
+    (location.is_text && location.file.is_none()).then(|| {
+        let message = format!(
+            "until incident `{}` is cleaned up, any edit of `helm.values` in `{}` fails the build \
+             of `{}`",
+            incident.id, source.object, cluster.id.root
+        );
+        Finding::note("values-text-guarded", message)
+    })
 }
 
 /// Warns if another cluster writes to the same folder of a storage that the incident added.

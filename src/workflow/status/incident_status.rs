@@ -234,7 +234,10 @@ impl StatusSources<'_> {
 
         let spec = live_cluster
             .and_then(|live| live.backup().ok())
-            .unwrap_or_else(|| cluster.backup.clone());
+            .map_or_else(
+                || cluster.backup.clone(),
+                |live| live.with_paused_binlog_storage(&cluster.backup),
+            );
         let configured_expiry = live_cluster.map_or(cluster.binlog_expiry, |live| {
             BinlogExpiry::from_cluster(&live.value)
         });

@@ -28,9 +28,11 @@ pub(super) fn read_controller_and_cluster(
     }
     reader.load(flux_source_ids(&reader.cache), ReadDetail::Whole);
 
+    let installer = desired.installer_id();
+    reader.load(installer.clone(), ReadDetail::Whole);
     let cluster = reader.get(&desired.object_id());
 
-    // If Git declares no controller, the metadata of the live cluster may name one.
+    // If Git declares no controller, the metadata of the live cluster or its installer may name one.
     if desired.root.owner.is_none() {
         let ids = preview::controller_objects_to_read(&desired.empty_change, None, &reader.cache);
         reader.load(ids, ReadDetail::Whole);
@@ -41,7 +43,7 @@ pub(super) fn read_controller_and_cluster(
         .cache
         .objects
         .keys()
-        .filter(|id| is_controller_object(id))
+        .filter(|id| is_controller_object(id) || Some(*id) == installer.as_ref())
         .cloned()
         .collect();
     for id in &controllers {
@@ -55,24 +57,30 @@ pub(super) fn read_controller_and_cluster(
 
 /// Annotates the cached Flux and Argo CD objects so that they sync now. Returns a note for each of
 /// them.
-pub(super) fn request_sync(reader: &PollReader<'_>, now: Timestamp) -> Vec<String> {
+pub(super) fn request_sync(
+    reader: &PollReader<'_>,
+    desired: &DesiredCluster,
+    now: Timestamp,
+) -> Vec<String> {
     let existing = reader
         .cache
         .objects
         .iter()
         .filter(|(_, result)| result.found().is_some())
         .map(|(id, _)| id);
-    let (controllers, others): (Vec<&ObjectId>, Vec<&ObjectId>) =
-        existing.partition(|id| is_controller_object(id));
 
-    // `others` comes first, because it includes the Flux sources. They must fetch the commit before
-    // a Kustomization can apply it.
+    // A Flux source must fetch the commit before a Kustomization can apply it, and that must happen
+    // before a Helm release is upgraded.
+    let installer = desired.installer_id();
+    let mut ids: Vec<&ObjectId> = existing.collect();
+    ids.sort_by_key(|id| (Some(*id) == installer.as_ref(), is_controller_object(id)));
+
     let mut notes = Vec::new();
-    for id in others.into_iter().chain(controllers) {
+    for id in ids {
         let (annotation, value) = match id.group.as_str() {
-            "kustomize.toolkit.fluxcd.io" | "source.toolkit.fluxcd.io" => {
-                ("reconcile.fluxcd.io/requestedAt", now.to_string())
-            }
+            "kustomize.toolkit.fluxcd.io"
+            | "source.toolkit.fluxcd.io"
+            | "helm.toolkit.fluxcd.io" => ("reconcile.fluxcd.io/requestedAt", now.to_string()),
             "argoproj.io" if id.kind == "Application" => {
                 ("argocd.argoproj.io/refresh", "normal".to_owned())
             }

@@ -5,7 +5,7 @@ use anyhow::Context as _;
 use super::VerifyRequest;
 use crate::builder::Builder;
 use crate::discovery::{IndexedTree, Root};
-use crate::failure::refused;
+use crate::failure::{Failure, refused};
 use crate::git::Tree;
 use crate::model::cluster::Cluster;
 use crate::model::config::Config;
@@ -17,7 +17,7 @@ use crate::model::version::Version;
 use crate::preview::{self, RootChange};
 use crate::suggestion::{Hint, placeholder};
 use crate::verify::DesiredCluster;
-use crate::workflow::recovery::{self, read_committed_config};
+use crate::workflow::recovery::{self, read_clusters, read_committed_config};
 use crate::workflow::roots::build_cluster_manifests;
 
 /// Returns one result for each of `clusters`.
@@ -50,26 +50,21 @@ fn build_desired_cluster(
     request: &VerifyRequest,
     builder: &Builder,
 ) -> anyhow::Result<DesiredCluster> {
-    let objects = build_cluster_manifests(tree, &root, builder)?
-        .objects
-        .into_iter()
-        .map(|built| built.object);
-    let object = find_cluster_object(objects, &root, recorded).ok_or_else(|| {
-        refused(format!(
-            "`{}` no longer has `PerconaXtraDBCluster {}`",
-            root.path, recorded.name
-        ))
-        .hint(Hint::flag("--base", placeholder("REV")))
-    })?;
-
-    let default_namespace = root.owners().find_map(|owner| owner.namespace.as_deref());
-    // Read the settings with Flux's variables filled in, but keep the id that is already resolved.
-    let substituted = Object {
-        id: object.id.clone(),
-        ..substitute_variables(&object, &root)
+    let built = build_cluster_manifests(tree, &root, builder)?;
+    let objects = built.objects.iter().map(|built| built.object.clone());
+    let (cluster, applied) = if let Some(object) = find_cluster_object(objects, &root, recorded) {
+        (read_cluster(&object, &root)?, Some(object))
+    } else {
+        let clusters = read_clusters(&root, &built.with_flux_changes(&root))?;
+        let cluster = find_helm_cluster(clusters, &root, recorded)?;
+        let installer = cluster.backup_source.installer_manifest();
+        let installer = installer.map(|(id, manifest)| Object {
+            id,
+            value: manifest.clone(),
+        });
+        (cluster, installer)
     };
-    let cluster = Cluster::from_object(&root.path, &substituted, default_namespace)?
-        .context("it is not a cluster")?;
+
     let namespace = cluster.id.namespace.clone().ok_or_else(|| {
         refused(format!("the namespace of `{}` is not known", recorded.name))
             .hint("`metadata.namespace` in Git")
@@ -87,8 +82,8 @@ fn build_desired_cluster(
     // with the same object on both sides.
     let empty_change = RootChange {
         path: root.path.clone(),
-        before: vec![object.clone()],
-        after: vec![object],
+        before: Vec::from_iter(applied.clone()),
+        after: Vec::from_iter(applied),
         in_base: true,
         in_head: true,
     };
@@ -102,8 +97,39 @@ fn build_desired_cluster(
     })
 }
 
+fn read_cluster(object: &Object, root: &Root) -> anyhow::Result<Cluster> {
+    let default_namespace = root.owners().find_map(|owner| owner.namespace.as_deref());
+    // Read the settings with Flux's variables filled in, but keep the id that is already resolved.
+    let substituted = Object {
+        id: object.id.clone(),
+        ..substitute_variables(object, root)
+    };
+    Cluster::from_object(&root.path, &substituted, default_namespace)?
+        .context("it is not a cluster")
+}
+
+/// Finds a cluster that Helm installs. Prefers one in the namespace that the incident recorded.
+fn find_helm_cluster(
+    clusters: Vec<Cluster>,
+    root: &Root,
+    recorded: &IncidentCluster,
+) -> Result<Cluster, Failure> {
+    let candidates = clusters.into_iter().filter(|cluster| {
+        cluster.backup_source.release().is_some() && cluster.id.name == recorded.name
+    });
+
+    let best = candidates.min_by_key(|cluster| !recorded.matches_id(&cluster.id));
+    best.ok_or_else(|| {
+        refused(format!(
+            "`{}` no longer has `PerconaXtraDBCluster {}`",
+            root.path, recorded.name
+        ))
+        .hint(Hint::flag("--base", placeholder("REV")))
+    })
+}
+
 /// Finds a cluster by name among built objects. Prefers one in the namespace that the incident
-/// recorded.
+/// recorded. Returns `None` for a cluster that Helm installs.
 fn find_cluster_object(
     objects: impl Iterator<Item = Object>,
     root: &Root,
@@ -133,7 +159,10 @@ fn find_cluster_object(
                 .as_deref()
                 .is_none_or(|namespace| namespace == recorded.namespace)
     });
-    in_namespace.or(candidates.first()).cloned()
+
+    // A manifest in another namespace may only share its name with a cluster from Helm.
+    let moved = candidates.first().filter(|_| root.releases.is_empty());
+    in_namespace.or(moved).cloned()
 }
 
 /// Applies the `postBuild` variables of the root's Flux Kustomization.

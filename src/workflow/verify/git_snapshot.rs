@@ -64,7 +64,7 @@ impl GitSnapshot<'_> {
             return false;
         };
         self.build_at(&commit)
-            .is_ok_and(|other| other.empty_change.after == self.desired.empty_change.after)
+            .is_ok_and(|other| other.has_same_manifests(self.desired))
     }
 
     fn build_at(&self, commit: &Commit) -> anyhow::Result<DesiredCluster> {

@@ -24,7 +24,8 @@ use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::CheckedBackup;
 use crate::verify::{
     self, ApplyStatus, BackupCreation, BackupPods, Check, CollectorDeployment, CollectorPod,
-    ExpectedCollector, FollowedBackup, ObservedCheckInput, Outcome, SpecComparison, Verdict,
+    ExpectedCollector, FollowedBackup, ObservedCheckInput, Outcome, ReleaseRollout, SpecComparison,
+    Verdict,
 };
 use crate::workflow::integrity::BackupChecker;
 use crate::workflow::sites::check_identity;
@@ -105,7 +106,7 @@ impl Poll<'_> {
         let is_rolled_out = result.verdict.outcome() == Outcome::Passed;
         let has_requested_sync = !history.sync_notes.is_empty();
         if self.request.reconcile && !is_rolled_out && !has_requested_sync {
-            history.sync_notes = controller::request_sync(&reader, self.now);
+            history.sync_notes = controller::request_sync(&reader, desired, self.now);
         }
 
         if result.verdict.can_continue()
@@ -178,11 +179,18 @@ impl Poll<'_> {
             commits.insert(id, has_change);
         }
 
-        let applied = verify::check_applied(&controller, &commits);
+        let mut applied = verify::check_applied(&controller, &commits);
+        let mut applied_at = controller.applied_at();
+        let release = ReleaseRollout::new(&self.git.expected_change(), &reader.cache);
+        if let Some(release) = &release {
+            applied = release.check_applied(&controller, applied);
+            applied_at = applied_at.max(release.applied_at());
+        }
+
         let is_applied = applied.outcome == Outcome::Passed;
         verdict.add(applied);
         if !verdict.can_continue() {
-            return Ok(controller.applied_at());
+            return Ok(applied_at);
         }
 
         let schemas = history
@@ -203,7 +211,11 @@ impl Poll<'_> {
         } else {
             ApplyStatus::Unknown
         };
-        verdict.add(verify::check_intended(&comparison, apply_status));
+        let intended = verify::check_intended(&comparison, apply_status);
+        verdict.add(match &release {
+            Some(release) => release.adjust_intended(intended),
+            None => intended,
+        });
 
         // Fail if the live object is another cluster with the same name. While the rollout checks
         // fail or wait, a mere doubt is tolerated, because applying the change may resolve it.
@@ -217,7 +229,7 @@ impl Poll<'_> {
                 .into());
         }
 
-        Ok(controller.applied_at())
+        Ok(applied_at)
     }
 
     /// Checks the cluster's status, the Secrets, the backup lock and the binlog collector. Returns

@@ -155,11 +155,11 @@ fn the_rbac_manifest_matches_the_requests() {
     let used = used_permissions();
     let mut granted = granted_permissions();
 
-    // The scenario uses Flux, not Argo CD. A Backup is read by name only if two runs create it at
-    // the same time.
+    // The scenario uses neither Argo CD nor Helm. A Backup is read by name only if two runs create
+    // it at the same time.
     granted.retain(|(verb, resource)| {
         let is_race = verb == "get" && resource.starts_with("perconaxtradbclusterbackups");
-        !resource.ends_with(".argoproj.io") && !is_race
+        !resource.ends_with(".argoproj.io") && !resource.starts_with("helmreleases.") && !is_race
     });
 
     // The first watch event ends the wait, so the other watches may or may not have been requested.

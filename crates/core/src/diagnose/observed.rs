@@ -211,8 +211,16 @@ impl Observed {
     /// Computes the data at risk and the time left to act, given the names of the failed
     /// storages. Returns `None` if the cluster was unreadable.
     pub fn risk_clock(&self, failed_storages: &[String]) -> Option<RiskClock> {
+        self.risk_clock_for(self.backup_spec.as_ref()?, failed_storages)
+    }
+
+    /// Like [`Self::risk_clock`], but with other backup settings.
+    pub fn risk_clock_for(
+        &self,
+        backup_spec: &BackupSpec,
+        failed_storages: &[String],
+    ) -> Option<RiskClock> {
         let cluster = self.cluster.as_ref()?;
-        let backup_spec = self.backup_spec.as_ref()?;
         let backups_unreadable = self.failed_to_read(BACKUPS_LABEL);
         let live = LiveBackupState {
             cluster: &self.name,

@@ -61,7 +61,7 @@ pub use root::{Controller, Owner, Root, Transform, TransformEffect};
 pub use secret::{
     Sealing, SealingController, SecretForm, SecretLookup, SecretSource, SecretSources, SecretTree,
 };
-pub use site::Site;
+pub use site::{Site, deploys_remotely};
 pub use tree::IndexedTree;
 pub use unmanaged::{ClusterOrigin, UnmanagedCluster};
 

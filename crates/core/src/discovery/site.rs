@@ -35,19 +35,7 @@ impl Site {
     /// Returns the site that an owner on this site deploys to.
     #[must_use]
     pub fn destination_of(&self, owner: &Owner) -> Self {
-        let pointers = match owner.controller {
-            Controller::Flux => [
-                "/spec/kubeConfig/secretRef/name",
-                "/spec/kubeConfig/configMapRef/name",
-            ],
-            Controller::ArgoCd => ["/spec/destination/server", "/spec/destination/name"],
-        };
-        let name = pointers
-            .into_iter()
-            .filter_map(|pointer| owner.manifest.pointer(pointer)?.as_str())
-            .map(|name| name.trim_end_matches('/'))
-            .find(|name| !name.is_empty() && !LOCAL_DESTINATIONS.contains(name));
-        let Some(name) = name else {
+        let Some(name) = remote_destination(&owner.manifest) else {
             return self.clone();
         };
 
@@ -70,8 +58,29 @@ impl Owner {
     /// Returns whether the owner deploys to a Kubernetes cluster other than the one that its
     /// controller runs in.
     pub fn deploys_remotely(&self) -> bool {
-        Site::default().destination_of(self).destination != Destination::Local
+        deploys_remotely(&self.manifest)
     }
+}
+
+/// Returns whether a Kustomization, `HelmRelease` or Application deploys to a Kubernetes cluster
+/// other than the one that it is in.
+pub fn deploys_remotely(manifest: &serde_json::Value) -> bool {
+    remote_destination(manifest).is_some()
+}
+
+/// Returns the name of Flux's kubeconfig, or Argo CD's destination unless it is local.
+fn remote_destination(manifest: &serde_json::Value) -> Option<&str> {
+    let pointers = [
+        "/spec/kubeConfig/secretRef/name",
+        "/spec/kubeConfig/configMapRef/name",
+        "/spec/destination/server",
+        "/spec/destination/name",
+    ];
+    pointers
+        .into_iter()
+        .filter_map(|pointer| manifest.pointer(pointer)?.as_str())
+        .map(|name| name.trim_end_matches('/'))
+        .find(|name| !name.is_empty() && !LOCAL_DESTINATIONS.contains(name))
 }
 
 impl fmt::Display for Site {

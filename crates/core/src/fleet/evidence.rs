@@ -1,17 +1,20 @@
 //! Works out which of two clusters in Git a live object is, when both have its namespace and name.
 //!
 //! Backup locations decide first: a bucket that only one of them has identifies it. If they do not,
-//! the owner decides: the Flux Kustomization or Argo CD Application that applied the object.
+//! the owner decides: the Flux Kustomization or Argo CD Application that applied the object. For a
+//! cluster from a Helm chart, that is its `HelmRelease` or Application, and then the owner of that.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
+use serde_json::Value;
+
 use super::ServerFacts;
-use crate::discovery::{Controller, Owner, Root};
+use crate::discovery::{Controller, Owner, Root, deploys_remotely};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::live::ReadResult;
-use crate::model::object::Object;
+use crate::model::object::{Object, ObjectId};
 use crate::preview::is_different_owner;
 
 /// The properties in Git that can distinguish two clusters with the same name.
@@ -19,11 +22,18 @@ use crate::preview::is_different_owner;
 pub(super) struct ClusterFingerprint {
     pub(super) locations: BTreeSet<String>,
     pub(super) owners: Vec<Owner>,
+    /// The `HelmRelease` or Application that installs the cluster.
+    pub(super) installer: Option<Object>,
 }
 
 impl ClusterFingerprint {
     pub(super) fn new(root: &Root, cluster: &Cluster) -> Self {
+        let installer = cluster.backup_source.installer_manifest();
         Self {
+            installer: installer.map(|(id, manifest)| Object {
+                id,
+                value: manifest.clone(),
+            }),
             locations: locations(&cluster.backup),
             owners: root.owners().cloned().collect(),
         }
@@ -102,21 +112,46 @@ impl<'a> IdentityEvidence<'a> {
     }
 
     fn ownership(&self, cluster: &ClusterFingerprint) -> Ownership {
-        cluster
-            .owners
-            .iter()
-            .map(|owner| self.ownership_by(owner))
-            .max()
-            .unwrap_or(Ownership::Unknown)
+        let live_cluster = &self.facts.cluster.value;
+        let Some(installer) = &cluster.installer else {
+            return self.ownership_of(live_cluster, &cluster.owners);
+        };
+
+        if names_other_installer(live_cluster, &installer.id) {
+            return Ownership::Refuted;
+        }
+
+        // The owner of the root applies the installer, so only the installer has its labels.
+        match self.find_live(&installer.id) {
+            Some(live) if !is_different_owner(&installer.value, live) => {
+                match self.ownership_of(live, &cluster.owners) {
+                    // The installer may be here and create another cluster with this name.
+                    Ownership::Confirmed
+                        if tracked_installer(live_cluster, &installer.id).is_none() =>
+                    {
+                        Ownership::Unknown
+                    }
+                    ownership => ownership,
+                }
+            }
+            // An installer that deploys to this site from another one may have a namesake here.
+            Some(_) if !deploys_remotely(&installer.value) => Ownership::Refuted,
+            Some(_) | None => Ownership::Unknown,
+        }
     }
 
-    fn ownership_by(&self, owner: &Owner) -> Ownership {
+    /// Returns whether one of `owners` applies the live `object`.
+    fn ownership_of(&self, object: &Value, owners: &[Owner]) -> Ownership {
+        let by_owner = owners.iter().map(|owner| self.ownership_by(object, owner));
+        by_owner.max().unwrap_or(Ownership::Unknown)
+    }
+
+    fn ownership_by(&self, object: &Value, owner: &Owner) -> Ownership {
         let id = Object::new(owner.manifest.clone()).id;
-        let live_owner = self.facts.controllers.get(&id).and_then(ReadResult::found);
 
         // Different API servers often use one name for their owners. So a matching name only counts
         // if the live owner was found too, and deploys what Git says.
-        match (self.tracked_by(owner.controller), live_owner) {
+        match (tracked_by(object, owner.controller), self.find_live(&id)) {
             (_, Some(live)) if is_different_owner(&owner.manifest, live) => Ownership::Refuted,
             (Some(name), _) if name != id.name => Ownership::Refuted,
             (Some(_), Some(_)) => Ownership::Confirmed,
@@ -124,20 +159,39 @@ impl<'a> IdentityEvidence<'a> {
         }
     }
 
-    /// Returns the name of the Kustomization or Application that the controller recorded in the
-    /// live object.
-    fn tracked_by(&self, controller: Controller) -> Option<&str> {
-        let metadata = &self.facts.cluster.value["metadata"];
-        match controller {
-            Controller::Flux => metadata["labels"]["kustomize.toolkit.fluxcd.io/name"].as_str(),
-            Controller::ArgoCd => {
-                // The format is `[NAMESPACE_]APPLICATION:GROUP/KIND:NAMESPACE/NAME`.
-                let tracking_id =
-                    metadata["annotations"]["argocd.argoproj.io/tracking-id"].as_str()?;
-                tracking_id.split(':').next()?.rsplit('_').next()
-            }
+    fn find_live(&self, id: &ObjectId) -> Option<&Value> {
+        self.facts.controllers.get(id).and_then(ReadResult::found)
+    }
+}
+
+/// Returns the name of the Kustomization or Application that the controller recorded in a live
+/// object.
+fn tracked_by(object: &Value, controller: Controller) -> Option<&str> {
+    let metadata = &object["metadata"];
+    match controller {
+        Controller::Flux => metadata["labels"]["kustomize.toolkit.fluxcd.io/name"].as_str(),
+        Controller::ArgoCd => {
+            // The format is `[NAMESPACE_]APPLICATION:GROUP/KIND:NAMESPACE/NAME`.
+            let tracking_id = metadata["annotations"]["argocd.argoproj.io/tracking-id"].as_str()?;
+            tracking_id.split(':').next()?.rsplit('_').next()
         }
     }
+}
+
+/// Returns the name of the installer that a live cluster records, if it is of the kind of `id`.
+fn tracked_installer<'a>(cluster: &'a Value, id: &ObjectId) -> Option<&'a str> {
+    if id.kind == "Application" {
+        tracked_by(cluster, Controller::ArgoCd)
+    } else {
+        cluster["metadata"]["labels"]["helm.toolkit.fluxcd.io/name"].as_str()
+    }
+}
+
+fn names_other_installer(cluster: &Value, id: &ObjectId) -> bool {
+    let namespace = cluster["metadata"]["labels"]["helm.toolkit.fluxcd.io/namespace"].as_str();
+    let has_other_namespace = namespace.is_some() && namespace != id.namespace.as_deref();
+
+    has_other_namespace || tracked_installer(cluster, id).is_some_and(|name| name != id.name)
 }
 
 /// Returns `ENDPOINT/BUCKET/PREFIX` of each storage, except those with an unresolved Flux variable.

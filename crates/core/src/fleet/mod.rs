@@ -164,10 +164,11 @@ impl Fleet {
             return BTreeSet::new();
         }
 
-        fingerprint
-            .owners
-            .iter()
+        let owners = fingerprint.owners.iter();
+        let installer = fingerprint.installer.iter();
+        owners
             .map(|owner| Object::new(owner.manifest.clone()).id)
+            .chain(installer.map(|installer| installer.id.clone()))
             .collect()
     }
 

@@ -94,6 +94,17 @@ impl BackupSpec {
         }
     }
 
+    /// Returns these live settings with the binlog storage of `in_git` if they lack one. The Helm
+    /// chart omits it while PITR is off.
+    #[must_use]
+    pub fn with_paused_binlog_storage(mut self, in_git: &Self) -> Self {
+        if !self.pitr.enabled && self.pitr.storage.is_none() {
+            let storage = in_git.pitr.storage.clone();
+            self.pitr.storage = storage.filter(|name| self.storages.contains_key(name));
+        }
+        self
+    }
+
     /// Returns `allowParallel`, which defaults to true (docs/operator.md 1).
     pub fn allows_parallel(&self) -> bool {
         self.value

@@ -111,6 +111,22 @@ impl BackupSource {
         Some(&self.values()?.document)
     }
 
+    /// Returns the id and the manifest of the `HelmRelease` or Application that has the values.
+    pub fn installer_manifest(&self) -> Option<(ObjectId, &Value)> {
+        let values = self.values()?;
+        let id = match &values.release.installer {
+            Installer::Flux(id) => id.clone(),
+            Installer::ArgoCd(id) => ObjectId {
+                namespace: id.namespace.clone().or_else(|| Some("argocd".to_owned())),
+                ..id.clone()
+            },
+            Installer::Other => return None,
+        };
+
+        let is_document = values.document["kind"] == id.kind.as_str();
+        (is_document && id.namespace.is_some()).then_some((id, &values.document))
+    }
+
     /// Returns the cluster object that Helm will create. It has only the fields that leeward reads.
     pub fn predicted_object(&self) -> Option<&Object> {
         Some(&self.values()?.predicted)

@@ -8,6 +8,17 @@ impl SuggestedCommand {
         flux_resume(&["kustomization"], name, namespace)
     }
 
+    /// Returns `flux resume helmrelease`, or `None` if a name would be read as a flag.
+    pub fn flux_resume_helm_release(name: &str, namespace: &str) -> Option<Self> {
+        flux_resume(&["helmrelease"], name, namespace)
+    }
+
+    /// Returns the command that resets the failure count of a `HelmRelease` and upgrades it again,
+    /// or `None` if a name would be read as a flag.
+    pub fn flux_retry_helm_release(name: &str, namespace: &str) -> Option<Self> {
+        Some(flux_command("reconcile", &["helmrelease"], name, namespace)?.switch("--reset"))
+    }
+
     /// Returns `flux resume source`, or `None` for an unknown kind or a name that would be read as
     /// a flag.
     pub fn flux_resume_source(kind: &str, name: &str, namespace: &str) -> Option<Self> {
@@ -22,11 +33,20 @@ impl SuggestedCommand {
 }
 
 fn flux_resume(subcommands: &[&str], name: &str, namespace: &str) -> Option<SuggestedCommand> {
+    flux_command("resume", subcommands, name, namespace)
+}
+
+fn flux_command(
+    verb: &str,
+    subcommands: &[&str],
+    name: &str,
+    namespace: &str,
+) -> Option<SuggestedCommand> {
     if name.starts_with('-') || namespace.starts_with('-') {
         return None;
     }
 
-    let mut command = SuggestedCommand::program("flux").operand("resume");
+    let mut command = SuggestedCommand::program("flux").operand(verb);
     for subcommand in subcommands {
         command = command.operand(subcommand);
     }

@@ -15,14 +15,17 @@ use crate::suggestion::{Hint, SuggestedCommand};
 /// A JSON pointer to the annotation that makes Argo CD ignore an Application.
 const SKIP_RECONCILE: &str = "/metadata/annotations/argocd.argoproj.io~1skip-reconcile";
 
+/// The kinds that can have backup settings.
+const SETTINGS_KINDS: [&str; 3] = ["PerconaXtraDBCluster", "HelmRelease", "Application"];
+
 /// A live Argo CD Application.
 #[derive(Debug, Clone, Copy)]
 pub struct ArgoApplication<'a> {
     pub object: &'a Value,
     /// The folder of the Kustomize root. It selects the source of a multi-source Application.
     pub root: &'a str,
-    /// The name of the `PerconaXtraDBCluster`. A selective sync only counts if it includes this
-    /// object.
+    /// The name of the object that has the backup settings. A selective sync only counts if it
+    /// includes this object.
     pub cluster: &'a str,
 }
 
@@ -42,7 +45,7 @@ impl<'a> ArgoApplication<'a> {
             .collect()
     }
 
-    fn name(&self) -> String {
+    pub(super) fn name(&self) -> String {
         let name = format!(
             "{}/{}",
             text_at(self.object, "/metadata/namespace"),
@@ -97,13 +100,13 @@ impl<'a> ArgoApplication<'a> {
     }
 
     /// Returns the state of the running or most recent sync, or null if there was none.
-    fn last_operation(&self) -> &'a Value {
+    pub(super) fn last_operation(&self) -> &'a Value {
         self.object
             .pointer("/status/operationState")
             .unwrap_or(&Value::Null)
     }
 
-    fn latest_history_entry(&self) -> Option<&'a Value> {
+    pub(super) fn latest_history_entry(&self) -> Option<&'a Value> {
         let history = self
             .object
             .pointer("/status/history")
@@ -121,6 +124,30 @@ impl<'a> ArgoApplication<'a> {
         deployed_at.max(time_at(self.object, "/status/operationState/finishedAt"))
     }
 
+    pub(super) fn is_syncing(&self) -> bool {
+        // A top-level `operation` is a sync that has been requested and is not finished.
+        self.object.get("operation").is_some()
+            || matches!(
+                text_at(self.last_operation(), "/phase"),
+                "Running" | "Terminating"
+            )
+    }
+
+    pub(super) fn is_automated(&self) -> bool {
+        // An `automated` block turns automatic sync on, unless it has `enabled: false`.
+        let automated = &self.object["spec"]["syncPolicy"]["automated"];
+        automated.is_object() && automated["enabled"] != false
+    }
+
+    /// Fails if Argo CD ignores the Application. `progress` ends the message.
+    pub(super) fn check_skipped(&self, progress: &str) -> Option<Check> {
+        (text_at(self.object, SKIP_RECONCILE) == "true").then(|| {
+            let message = format!("{} is skipped (`skip-reconcile`) {progress}", self.name());
+            Check::failed(CheckName::Applied, message)
+                .hint("remove the annotation `skip-reconcile`")
+        })
+    }
+
     /// Passes if the last sync, the sync history or the last comparison shows the change.
     pub(super) fn check(&self, commit_has_change: &dyn Fn(&str) -> ContainsChange) -> Check {
         // `None` means that the revision is missing or not a Git commit.
@@ -129,9 +156,7 @@ impl<'a> ArgoApplication<'a> {
         let operation = self.last_operation();
         let phase = text_at(operation, "/phase");
         let has_sync_failed = matches!(phase, "Failed" | "Error");
-        // A top-level `operation` is a sync that has been requested and is not finished.
-        let is_syncing =
-            self.object.get("operation").is_some() || matches!(phase, "Running" | "Terminating");
+        let is_syncing = self.is_syncing();
         let sync_has_change =
             revision_has_change(self.last_sync_revision()) == Some(ContainsChange::Yes);
 
@@ -194,7 +219,7 @@ impl<'a> ArgoApplication<'a> {
 
     /// Returns whether the sync applied the cluster's object. A dry run or a selective sync may not
     /// have.
-    fn sync_includes_cluster(&self, operation: &Value) -> bool {
+    pub(super) fn sync_includes_cluster(&self, operation: &Value) -> bool {
         if is_dry_run(operation) {
             return false;
         }
@@ -210,7 +235,7 @@ impl<'a> ArgoApplication<'a> {
             .pointer("/syncResult/resources")
             .and_then(Value::as_array);
         let is_synced_cluster = |resource: &Value| {
-            resource["kind"] == "PerconaXtraDBCluster"
+            SETTINGS_KINDS.contains(&text_at(resource, "/kind"))
                 && resource["name"] == self.cluster
                 && resource["status"] == "Synced"
         };
@@ -237,7 +262,7 @@ impl<'a> ArgoApplication<'a> {
 
     /// Returns the sync error as the end of a message. An error about the cluster's object takes
     /// precedence.
-    fn describe_sync_failure(&self, operation: &Value) -> String {
+    pub(super) fn describe_sync_failure(&self, operation: &Value) -> String {
         let mut resources = operation
             .pointer("/syncResult/resources")
             .and_then(Value::as_array)
@@ -284,10 +309,8 @@ impl<'a> ArgoApplication<'a> {
             ));
         }
 
-        if text_at(self.object, SKIP_RECONCILE) == "true" {
-            let message = format!("{name} is skipped (`skip-reconcile`) at {compared}");
-            return Check::failed(CheckName::Applied, message)
-                .hint("remove the annotation `skip-reconcile`");
+        if let Some(check) = self.check_skipped(&format!("at {compared}")) {
+            return check;
         }
 
         match revision_has_change(self.compared_revision()) {
@@ -317,15 +340,8 @@ impl<'a> ArgoApplication<'a> {
             self.name(),
             display_revision(self.compared_revision())
         );
-        let automated = self
-            .object
-            .pointer("/spec/syncPolicy/automated")
-            .filter(|automated| automated.is_object());
 
-        // An `automated` block turns automatic sync on, unless it has `enabled: false`.
-        let is_automated = automated.is_some_and(|automated| automated["enabled"] != false);
-
-        if is_automated {
+        if self.is_automated() {
             let operation = self.last_operation();
             let note = if is_dry_run(operation) {
                 "; the last sync was a dry run"
@@ -345,7 +361,7 @@ impl<'a> ArgoApplication<'a> {
         ))
     }
 
-    fn with_sync_hint(&self, check: Check) -> Check {
+    pub(super) fn with_sync_hint(&self, check: Check) -> Check {
         let name = text_at(self.object, "/metadata/name");
         if !is_safe_operand(name) {
             return check;

@@ -54,9 +54,11 @@ pub fn find_controller<'a>(live: &'a LiveData, desired: &'a DesiredCluster) -> C
     }
 
     // Git declares none, so any controller object in `live` was read because the labels or
-    // annotations of the live cluster refer to it.
-    let Some((id, read_result)) = live.objects.iter().find(|(id, _)| is_controller_object(id))
-    else {
+    // annotations of the live cluster refer to it. The exception is the Application of a Helm chart:
+    // its revision is that of the chart.
+    let installer = desired.installer_id();
+    let is_owner = |id: &ObjectId| is_controller_object(id) && Some(id) != installer.as_ref();
+    let Some((id, read_result)) = live.objects.iter().find(|(id, _)| is_owner(id)) else {
         return ControllerState::Unknown;
     };
 
@@ -112,7 +114,7 @@ fn classify_controller<'a>(
         return ControllerState::Argo(ArgoApplication {
             object,
             root: desired.root.path.as_str(),
-            cluster: desired.name(),
+            cluster: desired.applied_object_name(),
         });
     }
 

@@ -2,19 +2,22 @@
 //!
 //! The comparison reuses `leeward preview` with an empty change, so all that it reports is drift
 //! between Git and the live object. Like any preview, it ignores defaults, fields that the operator
-//! writes, substituted variables and namespaces.
+//! writes, substituted variables and namespaces. A cluster from a Helm chart has no manifest in Git,
+//! so the prediction of the chart is compared instead.
 
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
 use serde_json::Value;
 
+use super::helm::compare_prediction;
 use super::{DriftedField, SpecComparison, UnpredictableField};
 use crate::discovery::{Owner, Root};
 use crate::model::cluster::Cluster;
 use crate::model::live::{LiveData, ReadResult};
 use crate::model::object::{Object, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::version::VersionRules;
+use crate::preview::schema::KindSchema;
 use crate::preview::{self, MergeTarget, ObjectPreview, PreviewOptions, RootChange, SecretReading};
 
 const BACKUP_POINTER: &str = "/spec/backup";
@@ -25,7 +28,8 @@ pub struct DesiredCluster {
     /// The deployed kustomization that contains the cluster.
     pub root: Root,
     /// The input of the preview. Its `before` and `after` both hold a single object: the cluster's
-    /// manifest as built from Git.
+    /// manifest as built from Git, or else its `HelmRelease` or Application. They are empty for a
+    /// file of Helm values.
     pub empty_change: RootChange,
     pub cluster: Cluster,
     pub namespace: String,
@@ -43,6 +47,24 @@ impl DesiredCluster {
         ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, &self.namespace, self.name())
     }
 
+    /// Returns the id of the `HelmRelease` or Application that installs the cluster.
+    pub fn installer_id(&self) -> Option<ObjectId> {
+        Some(self.cluster.backup_source.installer_manifest()?.0)
+    }
+
+    /// Returns the name of the object that the owner of the root applies.
+    pub(super) fn applied_object_name(&self) -> &str {
+        let applied = self.empty_change.after.first();
+        applied.map_or(self.name(), |object| &object.id.name)
+    }
+
+    /// Returns whether both clusters have the same manifests, before and after Helm.
+    pub fn has_same_manifests(&self, other: &Self) -> bool {
+        self.empty_change.after == other.empty_change.after
+            && self.cluster.backup_source.predicted_object()
+                == other.cluster.backup_source.predicted_object()
+    }
+
     /// Finds the backup settings that the live object lacks. `schemas` has the API server's schemas
     /// by API version.
     pub fn compare_with_live(
@@ -50,17 +72,21 @@ impl DesiredCluster {
         live: &LiveData,
         schemas: &BTreeMap<String, Value>,
     ) -> anyhow::Result<SpecComparison> {
-        let manifest_in_git = &self.empty_change.after[0];
+        let predicted = self.cluster.backup_source.predicted_object();
+        let manifest_in_git = predicted.unwrap_or_else(|| &self.empty_change.after[0]);
         let id = ObjectId {
             namespace: Some(self.namespace.clone()),
             ..manifest_in_git.id.clone()
         };
-        match live.objects.get(&id) {
-            Some(ReadResult::Found(_)) => {}
+        let live_object = match live.objects.get(&id) {
+            Some(ReadResult::Found(object)) => object,
             Some(ReadResult::Unread(error)) => return Ok(SpecComparison::Unread(error.clone())),
             Some(ReadResult::Absent(_)) | None => {
                 return Ok(SpecComparison::Absent(id.to_string()));
             }
+        };
+        if predicted.is_some() {
+            return self.compare_with_prediction(&id, live_object, schemas);
         }
 
         let live = LiveData {
@@ -85,6 +111,36 @@ impl DesiredCluster {
 
         let object = objects.iter().find(|object| object.id == id);
         Ok(self.backup_drift(object.with_context(|| format!("the preview does not have `{id}`"))?))
+    }
+
+    fn compare_with_prediction(
+        &self,
+        id: &ObjectId,
+        live: &Value,
+        schemas: &BTreeMap<String, Value>,
+    ) -> anyhow::Result<SpecComparison> {
+        let schema = (schemas.get(&id.api_version()))
+            .and_then(|document| KindSchema::from_openapi(document, id))
+            .or_else(|| KindSchema::embedded(id, self.cluster.cr_version.as_deref()))
+            .unwrap_or_else(KindSchema::unknown);
+        let diff = compare_prediction(&self.cluster.backup_source, live, &schema)
+            .with_context(|| format!("failed to read the Helm values of `{id}`"))?;
+
+        let mut summary = self.summarize_backup_spec();
+        if !diff.with_variables.is_empty() {
+            let fields = diff.with_variables.join("`, `");
+            summary = format!("{summary}; not compared because of Flux variables: `{fields}`");
+        }
+
+        let drifted = diff.drifted.into_iter().map(|path| DriftedField {
+            path,
+            changed_by: None,
+        });
+        Ok(SpecComparison::Compared {
+            drifted: drifted.collect(),
+            unsure: Vec::new(),
+            summary,
+        })
     }
 
     /// Returns the Flux or Argo CD objects that deploy the root. Prefers those that exist on this

@@ -259,7 +259,7 @@ impl FluxKustomization<'_> {
     }
 }
 
-fn describe_condition(condition: &Condition<'_>) -> String {
+pub(super) fn describe_condition(condition: &Condition<'_>) -> String {
     format!(
         "{}: {}",
         condition.reason,

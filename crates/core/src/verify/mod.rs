@@ -17,6 +17,7 @@ mod controller_lookup;
 mod desired_cluster;
 mod expected_change;
 mod flux;
+mod helm;
 mod intended;
 mod location;
 mod lock;
@@ -48,6 +49,7 @@ pub use controller_lookup::{find_controller, flux_source_ids, is_controller_obje
 pub use desired_cluster::DesiredCluster;
 pub use expected_change::ExpectedChange;
 pub use flux::FluxKustomization;
+pub use helm::ReleaseRollout;
 pub use intended::{ApplyStatus, DriftedField, SpecComparison, UnpredictableField, check_intended};
 pub use location::{BackupDestination, check_location, location_mismatch};
 pub use lock::{BackupLock, LockHolder, check_lock};

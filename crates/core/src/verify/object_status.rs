@@ -5,13 +5,28 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 const MAX_MESSAGE_CHARS: usize = 300;
+const SECRET_MARKERS: [&str; 5] = [
+    "Secret/",
+    "Secret \"",
+    "secrets \"",
+    "kind Secret",
+    "Kind=Secret",
+];
+/// Argo CD quotes the command line of `helm template`, and Helm may quote values.
+const HELM_VALUE_MARKERS: [&str; 3] = [" --set", "credentialsAccessKey", "credentialsSecretKey"];
 
-/// Shortens a status message to one line. A message about a Secret is withheld, because it may
-/// contain a value.
+/// Shortens a status message to one line. A message about a Secret or with Helm values is
+/// withheld, because it may contain a secret.
 pub(super) fn quote_message(message: &str) -> String {
     let line = message.split_whitespace().collect::<Vec<_>>().join(" ");
-    if line.contains("Secret/") || line.contains("Secret \"") || line.contains("secrets \"") {
+    if SECRET_MARKERS.iter().any(|marker| line.contains(marker)) {
         return "its message is about a Secret and is not shown".to_owned();
+    }
+    if HELM_VALUE_MARKERS
+        .iter()
+        .any(|marker| line.contains(marker))
+    {
+        return "its message has Helm values and is not shown".to_owned();
     }
     match line.char_indices().nth(MAX_MESSAGE_CHARS) {
         Some((end, _)) => format!("{}…", &line[..end]),
@@ -46,6 +61,8 @@ pub(super) struct Condition<'a> {
     pub(super) message: &'a str,
     /// The `lastTransitionTime`.
     pub(super) since: Option<Timestamp>,
+    /// The `observedGeneration`, if the controller sets it.
+    pub(super) generation: Option<i64>,
 }
 
 /// Returns the newest condition whose `type` is `kind`.
@@ -58,6 +75,7 @@ pub(super) fn condition<'a>(object: &'a Value, kind: &str) -> Option<Condition<'
         reason: text_at(value, "/reason"),
         message: text_at(value, "/message"),
         since: time_at(value, "/lastTransitionTime"),
+        generation: value["observedGeneration"].as_i64(),
     };
 
     conditions
@@ -82,6 +100,8 @@ mod tests {
         for message in [
             "Secret/pxc/keys dry-run failed: sesame",
             "secrets \"keys\" is invalid: sesame",
+            "cannot patch \"keys\" with kind Secret: sesame",
+            "`helm template . --set secrets.passwords.root=sesame` failed",
         ] {
             assert!(!quote_message(message).contains("sesame"));
         }
