@@ -8,7 +8,7 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
 use crate::model::path::RepoPath;
-use crate::plan::{check_added_schedules, check_binlogs_away};
+use crate::plan::{check_added_schedules, check_binlogs_away, check_inherited_schedules};
 use crate::report::IncidentGitState;
 use crate::workflow::RepositoryOptions;
 use crate::workflow::incidents::{IncidentRecord, IncidentsByCluster};
@@ -44,6 +44,7 @@ pub(super) fn check_additions(
         }
         findings.extend(check_binlogs_away(incident, &cluster.backup));
         findings.extend(check_shared_location(incident, cluster, &writers));
+        findings.extend(check_inherited_schedules(incident, &cluster.backup_source));
         findings.extend(check_values_text(incident, cluster));
     }
 
