@@ -175,6 +175,14 @@ impl HistorySearch<'_> {
         let clusters = load_root_clusters(&files, root, &BuildOptions::default().create_builder())?;
 
         let mut inputs = files.inputs.into_inner();
+        // Discovery reads the lower layers of Helm values, so the build does not record them.
+        for file in root
+            .releases
+            .iter()
+            .flat_map(|release| &release.inherited_files)
+        {
+            inputs.add_path(file.as_str());
+        }
         match &root.owner {
             Some(owner) => inputs.add_path(owner.file.as_str()),
             None => inputs.has_variables = false,

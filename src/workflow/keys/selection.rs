@@ -53,6 +53,7 @@ pub(super) fn resolve_scope(request: &KeyRequest) -> anyhow::Result<(KeyScope, O
 
     if let Some(git) = &git {
         scope.add_sharing_storages(git)?;
+        check_no_inline_keys(&scope)?;
         scope
             .unchecked_messages
             .clone_from(&git.unread_folder_messages);
@@ -62,6 +63,26 @@ pub(super) fn resolve_scope(request: &KeyRequest) -> anyhow::Result<(KeyScope, O
     }
     apply_connection_settings(request, &mut scope.locations)?;
     Ok((scope, git))
+}
+
+/// Refuses a storage whose key is in Helm values, because the next upgrade would overwrite its
+/// Secret.
+fn check_no_inline_keys(scope: &KeyScope) -> Result<(), Failure> {
+    for scoped in &scope.clusters {
+        let source = &scoped.cluster.backup_source;
+        if let Some(storage) =
+            (scoped.storages.iter()).find(|storage| source.has_inline_keys(&storage.name))
+        {
+            let message = format!(
+                "the key of storage `{}` of `{}` is in the Helm values, so the chart owns its Secret",
+                storage.name, scoped.name
+            );
+            return Err(refused(message).hint(
+                "change `credentialsAccessKey` and `credentialsSecretKey` in the values, or move the backups to a storage with `credentialsSecret`",
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// Applies the endpoint and the CA with which this machine reaches the server.

@@ -10,13 +10,14 @@ use std::panic::resume_unwind;
 use std::thread;
 
 use super::live_reader::Prefetch;
-use super::revision_roots::RevisionRoots;
+use super::revision_roots::{RevisionRoots, RootBuild};
 use super::revisions::Revisions;
 use crate::builder::Builder;
 use crate::discovery::Root;
 use crate::failure::{Failure, FailureKind, hint_of, kind_of};
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::restrict::Restrictor;
+use crate::model::cluster::Cluster;
 use crate::model::config::LoadRestrictor;
 use crate::model::finding::Finding;
 use crate::model::live::LiveData;
@@ -25,7 +26,7 @@ use crate::model::path::RepoPath;
 use crate::preview::changed_roots::{
     ChangedRoot, compare_owners, is_touched, parse_paths, undeployed_files_note,
 };
-use crate::preview::{self, RootChange};
+use crate::preview::{self, PredictedCluster, ReleaseChange, RootChange};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 use crate::workflow::errors::{error_messages, to_failure};
 use crate::workflow::recovery::read_committed_config;
@@ -44,6 +45,8 @@ pub(super) struct DiscoveredChanges<'a> {
 #[derive(Default)]
 pub(super) struct BuiltChanges {
     pub(super) changed: Vec<ChangedRoot>,
+    /// The clusters that Helm releases create in the head revision.
+    pub(super) helm_clusters: Vec<Cluster>,
     pub(super) findings: Vec<Finding>,
     /// The error of the first root that could not be built.
     pub(super) failure: Option<Failure>,
@@ -184,10 +187,12 @@ impl<'a> DiscoveredChanges<'a> {
         {
             match results {
                 (Ok(before), Ok(after)) => {
+                    let releases = ReleaseChange::pair(predict(&before), predict(&after));
+                    changes.helm_clusters.extend(after.helm_clusters);
                     let built = RootChange {
                         path: path.clone(),
-                        before,
-                        after,
+                        before: before.objects,
+                        after: after.objects,
                         in_base: base.has_folder(path),
                         in_head: head.has_folder(path),
                     };
@@ -199,6 +204,7 @@ impl<'a> DiscoveredChanges<'a> {
                         base.roots.get(path),
                         head.roots.get(path),
                         &built,
+                        &releases,
                     ));
                 }
                 (_, Err(error)) => {
@@ -246,6 +252,12 @@ impl BuiltChanges {
             hint,
         });
     }
+}
+
+fn predict(build: &RootBuild) -> Vec<PredictedCluster> {
+    (build.helm_clusters.iter())
+        .filter_map(PredictedCluster::new)
+        .collect()
 }
 
 /// Returns the load restrictor that `leeward.yaml` sets for both revisions, and a warning if the change

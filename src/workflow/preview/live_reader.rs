@@ -20,8 +20,8 @@ use crate::model::object::{Object, ObjectId};
 use crate::preview::changed_roots::{ChangedRoot, remove_roots_of_other_clusters};
 use crate::preview::schema::KindSchema;
 use crate::preview::{
-    self, ApplyMethod, MergeTarget, PreviewOptions, RootChange, RootController, RootPreview,
-    SecretReading, SharedPreviewData, preview_among,
+    self, ApplyMethod, MergeTarget, PreviewOptions, ReleaseChange, RootChange, RootController,
+    RootPreview, SecretReading, SharedPreviewData, preview_among,
 };
 use crate::suggestion::Hint;
 
@@ -103,6 +103,12 @@ impl LiveReader {
         for (change, controller) in changed.iter().zip(&controllers) {
             wanted.extend(preview::objects_to_read(&change.built, controller));
             wanted.extend(preview::related_object_to_read(controller));
+            wanted.extend(
+                change
+                    .releases
+                    .iter()
+                    .flat_map(ReleaseChange::objects_to_read),
+            );
         }
         self.read_missing_objects(wanted);
         findings.extend(self.store_schemas(&changed));
@@ -117,10 +123,20 @@ impl LiveReader {
             .map(|change| &change.built)
             .zip(&controllers)
             .collect();
-        let shared = SharedPreviewData::new(&roots_with_controllers, &live, &options);
-        let roots = parallel_map(&roots_with_controllers, |(built, controller)| {
+        let releases = changed.iter().flat_map(|change| &change.releases);
+        let helm_values: Vec<&Value> = releases.flat_map(ReleaseChange::values).collect();
+        let shared = SharedPreviewData::with_helm_values(
+            &roots_with_controllers,
+            &helm_values,
+            &live,
+            &options,
+        );
+        let mut roots = parallel_map(&roots_with_controllers, |(built, controller)| {
             preview_among(built, controller, &live, &options, &shared)
         });
+        for (root, change) in roots.iter_mut().zip(&changed) {
+            preview::add_release_previews(root, &change.releases, &live, &shared);
+        }
 
         // The process exits soon, and freeing all these JSON values would take a tenth of its run
         // time.

@@ -82,12 +82,16 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     });
     let BuiltChanges {
         mut changed,
+        helm_clusters,
         mut findings,
         failure: build_failure,
         broken_root_count,
     } = discovered.build(&builder)?;
     findings.extend(reverted::find_harmful_reverts(
-        repository, &revisions, &changed,
+        repository,
+        &revisions,
+        &changed,
+        &helm_clusters,
     )?);
     let base_branch = repository.base_branch(&revisions.base)?;
     findings.extend(select_clusters(&mut changed, &request.clusters)?);

@@ -25,6 +25,7 @@ pub(super) fn find_harmful_reverts(
     repository: &Repository,
     revisions: &Revisions,
     changed: &[ChangedRoot],
+    helm_clusters: &[Cluster],
 ) -> anyhow::Result<Vec<Finding>> {
     let reverted = find_reverted_incidents(repository, revisions)?;
 
@@ -34,7 +35,13 @@ pub(super) fn find_harmful_reverts(
         keeps_earlier_stage,
     } in &reverted
     {
-        let Some(cluster) = find_cluster_in_head(incident, changed) else {
+        let from_helm = helm_clusters.iter().find(|cluster| {
+            cluster.id.root.as_str() == incident.cluster.root
+                && incident.cluster.matches_id(&cluster.id)
+        });
+        let Some(cluster) =
+            (from_helm.cloned()).or_else(|| find_cluster_in_head(incident, changed))
+        else {
             continue;
         };
 

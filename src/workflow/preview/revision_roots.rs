@@ -14,13 +14,45 @@ use crate::discovery::{self, IndexedTree, Root};
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::files::Files as _;
 use crate::kustomize::restrict::Restrictor;
+use crate::model::cluster::Cluster;
 use crate::model::object::{Object, PXC_KIND};
 use crate::model::path::RepoPath;
-use crate::workflow::recovery::build_manifests;
+use crate::workflow::recovery::{build_manifests, read_clusters};
 use crate::workflow::roots::build_deployed_root;
 
 /// The files that a root reads, or why that is not known.
 type RootInputs = anyhow::Result<BTreeSet<RepoPath>>;
+
+/// The result of building a root.
+#[derive(Default)]
+pub(super) struct RootBuild {
+    pub(super) objects: Vec<Object>,
+    /// The clusters that the root's Helm releases create.
+    pub(super) helm_clusters: Vec<Cluster>,
+}
+
+impl RootBuild {
+    fn new(root: &Root, built: BuildOutput) -> anyhow::Result<Self> {
+        let mut build = Self::default();
+        if root.releases.is_empty() {
+            build.objects = (built.objects.into_iter())
+                .map(|built| built.object)
+                .collect();
+            return Ok(build);
+        }
+
+        // A file of values is not an object that a controller applies.
+        if !root.is_values_file() {
+            build.objects = (built.objects.iter())
+                .map(|built| built.object.clone())
+                .collect();
+        }
+        let mut clusters = read_clusters(root, &built.with_flux_changes(root))?;
+        clusters.retain(|cluster| cluster.backup_source.release().is_some());
+        build.helm_clusters = clusters;
+        Ok(build)
+    }
+}
 
 /// Holds no Git tree, so that it can be sent between threads.
 pub(super) struct RevisionRoots {
@@ -202,24 +234,16 @@ impl RevisionRoots {
         revision: &Base,
         paths: &[RepoPath],
         builder: &Builder,
-    ) -> anyhow::Result<Vec<anyhow::Result<Vec<Object>>>> {
+    ) -> anyhow::Result<Vec<anyhow::Result<RootBuild>>> {
         // All roots share one tree, which caches the folders that it reads.
         let tree = repository.tree(&revision.commit)?;
-        let into_objects = |built: BuildOutput| {
-            built
-                .objects
-                .into_iter()
-                .map(|built| built.object)
-                .collect()
-        };
-
         let build_root = |path: &RepoPath| match self.roots.get(path) {
             Some(root) if self.converted_folders.contains(path) => {
                 let manifests = [&root.manifests[..], &root.possible_manifests[..]].concat();
-                build_manifests(&tree, root, &manifests, builder).map(into_objects)
+                RootBuild::new(root, build_manifests(&tree, root, &manifests, builder)?)
             }
-            Some(root) => build_deployed_root(&tree, root, builder).map(into_objects),
-            None => Ok(Vec::new()),
+            Some(root) => RootBuild::new(root, build_deployed_root(&tree, root, builder)?),
+            None => Ok(RootBuild::default()),
         };
 
         Ok(paths.iter().map(build_root).collect())
@@ -234,5 +258,13 @@ fn find_inputs(tree: &Tree<'_>, root: &Root) -> RootInputs {
         Some(_) => discovery::list_build_inputs(tree, &root.path)?,
         None => root.manifests.iter().cloned().collect(),
     };
-    Ok(files.into_iter().chain(owners).collect())
+    let values_files = root.releases.iter().flat_map(|release| {
+        let edited = release.location.file.iter().map(|file| &file.path);
+        edited.chain(&release.inherited_files).cloned()
+    });
+    Ok(files
+        .into_iter()
+        .chain(owners)
+        .chain(values_files)
+        .collect())
 }

@@ -1,6 +1,6 @@
 //! Reduces the preview of a root to its difference in Git, for a run that did not read the cluster.
 
-use super::{Basis, ObjectAction, RootPreview};
+use super::{Basis, ObjectAction, ObjectPreview, RootPreview};
 
 impl RootPreview {
     /// Keeps the objects that Git changes, and marks their live effect as unknown.
@@ -13,12 +13,18 @@ impl RootPreview {
         self.findings
             .retain(|finding| finding.id != "controller-unknown");
         self.objects
-            .retain(|object| !object.intended_changes.is_empty());
+            .retain(|object| !object.intended_changes.is_empty() || has_unmodelled_change(object));
 
         for object in &mut self.objects {
             object.action = ObjectAction::CannotTell;
-            object.basis = Basis::NoPrediction;
+            if object.basis != Basis::ChartModel {
+                object.basis = Basis::NoPrediction;
+            }
             object.error = None;
         }
     }
+}
+
+fn has_unmodelled_change(object: &ObjectPreview) -> bool {
+    (object.findings.iter()).any(|finding| finding.id == "values-unmodelled")
 }

@@ -30,6 +30,8 @@ pub enum Basis {
     Predicted,
     /// Confirmed or corrected by a dry run on the API server.
     ServerVerified,
+    /// Computed from leeward's model of the Helm chart, which has only some fields.
+    ChartModel,
     /// No prediction was possible.
     #[serde(rename = "nothing")]
     NoPrediction,

@@ -39,6 +39,16 @@ impl<'a> SharedPreviewData<'a> {
         live: &LiveData,
         options: &PreviewOptions,
     ) -> Self {
+        Self::with_helm_values(roots, &[], live, options)
+    }
+
+    /// Like [`Self::new`], but also redacts the secrets in the merged values of Helm releases.
+    pub fn with_helm_values(
+        roots: &[(&'a RootChange, &'a RootController)],
+        helm_values: &[&Value],
+        live: &LiveData,
+        options: &PreviewOptions,
+    ) -> Self {
         let dry_run_results = live
             .dry_runs
             .values()
@@ -51,7 +61,10 @@ impl<'a> SharedPreviewData<'a> {
         };
         let values = in_git().map(|object| &object.value);
         let redactor = PreviewRedactor::from_objects(
-            values.chain(live_objects).chain(dry_run_results),
+            values
+                .chain(helm_values.iter().copied())
+                .chain(live_objects)
+                .chain(dry_run_results),
             &options.secrets,
         );
 

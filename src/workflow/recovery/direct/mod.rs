@@ -9,6 +9,8 @@ pub(super) mod kubectl;
 mod parents;
 mod reconciler;
 pub(super) mod script;
+mod release;
+mod script;
 mod suspension;
 
 use std::collections::BTreeMap;
@@ -160,7 +162,8 @@ fn build_block(
         context: access.context.as_deref(),
         kubeconfig: access.kubeconfig.as_deref(),
     };
-    let mut object = current.backup_source.object.clone();
+    let deployed = release::as_deployed(current)?;
+    let mut object = deployed.backup_source.object.clone();
     object.namespace = object.namespace.or_else(|| current.id.namespace.clone());
 
     let mut block = ScriptBlock {
@@ -185,28 +188,40 @@ fn build_block(
         );
     }
 
-    suspender.add_commands(&mut block, root, &object, kubectl)?;
+    if current.backup_source.release().is_some() {
+        suspender.add_release_commands(&mut block, root, current, &object, kubectl)?;
+    } else {
+        suspender.add_commands(&mut block, root, &object, kubectl)?;
+    }
 
     // The default field manager lets Flux take these fields over after the merge.
     block.commands.push(kubectl.command(
         "patch",
         &object,
-        &["--type", "json", "-p", &json_patch(plan, current)?],
+        &[
+            "--type",
+            "json",
+            "-p",
+            &json_patch(plan, current, &deployed)?,
+        ],
     )?);
     Ok(block)
 }
 
 /// Returns the JSON patch of a cluster, which tests each old value before it replaces it.
-fn json_patch(plan: &ClusterPlan, current: &Cluster) -> anyhow::Result<String> {
+fn json_patch(plan: &ClusterPlan, current: &Cluster, deployed: &Cluster) -> anyhow::Result<String> {
     let name = current.id.namespaced_name();
     let incident = plan
         .incident
         .as_ref()
         .ok_or_else(|| refused("the plan was refused"))?;
-    let rendered = render_backup_patch(incident, &plan.changes_on_merge, current, &name)?;
-    let steps = yaml::parse_documents(&String::from_utf8_lossy(&rendered))?
+    let rendered = render_backup_patch(incident, &plan.changes_on_merge, deployed, &name)?;
+    let mut steps = yaml::parse_documents(&String::from_utf8_lossy(&rendered))?
         .pop()
         .unwrap_or_else(|| json!([]));
+    if let Some(operations) = steps.as_array_mut() {
+        release::adjust_pitr(operations, plan, current);
+    }
     let text = steps.to_string();
 
     let redactor = Redactor::new(

@@ -97,7 +97,7 @@ impl<'a> Reconciler<'a> {
     }
 
     /// Returns whether a Flux parent might reset the suspension.
-    fn needs_flux_annotation(&self) -> bool {
+    pub(super) fn needs_flux_annotation(&self) -> bool {
         let has_flux_parent = self
             .parent
             .is_some_and(|parent| parent.owner.controller == Controller::Flux);

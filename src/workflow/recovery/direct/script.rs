@@ -27,6 +27,8 @@ pub(in crate::workflow::recovery) struct ScriptBlock {
     pub commands: Vec<String>,
     /// Commands that show which revision the controller has fetched.
     pub show_revision: Vec<String>,
+    /// Commands that let the parents update a suspended `HelmRelease` or Application.
+    pub update_release: Vec<String>,
     /// Commands that lift the suspensions.
     pub resume: Vec<String>,
 }
@@ -69,6 +71,10 @@ pub(super) fn render_script(blocks: &[ScriptBlock], propose: &str) -> Vec<String
             .iter()
             .flat_map(|block| &block.show_revision)
             .map(String::as_str),
+    ));
+    lines.extend(later_step(
+        "After the merge: let the parent update the HelmRelease or Application, and wait until that has the new values.",
+        blocks.iter().flat_map(|block| &block.update_release).map(String::as_str),
     ));
     lines.extend(later_step(
         "Only when the merge is in the branch that the controller follows: resume the controller.",

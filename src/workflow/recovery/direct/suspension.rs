@@ -14,9 +14,11 @@ use super::reconciler::{
     ARGO_SKIP_RECONCILE, FIELD_MANAGER, FLUX_RECONCILE, Reconciler, source_paths,
 };
 use super::script::ScriptBlock;
-use crate::discovery::{Installation, Inventory, Root};
+use crate::discovery::{Controller, Installation, Inventory, Owner, Root};
 use crate::failure::{Failure, refused};
-use crate::model::object::ObjectId;
+use crate::model::cluster::Cluster;
+use crate::model::helm::Installer;
+use crate::model::object::{Object, ObjectId};
 use crate::suggestion::{Hint, placeholder};
 
 /// Writes the commands that keep controllers from reverting a patch.
@@ -46,21 +48,7 @@ impl<'a> Suspender<'a> {
         cluster_kubectl: Kubectl<'_>,
     ) -> Result<(), Failure> {
         let installations = self.inventory.installations(&root.path);
-        let sites: BTreeSet<_> = installations
-            .iter()
-            .map(|installation| &installation.site)
-            .collect();
-        // A template, such as an `ApplicationSet`, can deploy to any number of sites.
-        let has_template = installations
-            .iter()
-            .any(|installation| installation.is_template);
-        if sites.len() > 1 || has_template {
-            let message = format!(
-                "`{}` is deployed to several sites, and the script would change only one",
-                root.path
-            );
-            return Err(refused(message).hint("leave out --direct"));
-        }
+        check_single_site(root, installations)?;
 
         // An `ApplicationSet` would undo the suspension of an Application that it generates.
         let has_generated = installations
@@ -74,12 +62,109 @@ impl<'a> Suspender<'a> {
         block
             .commands
             .push(cluster_kubectl.command("get", cluster, &["-o", "name"])?);
+        let suspensions = self.find_suspensions(installations.iter(), false)?;
+        self.add_suspensions(block, suspensions, cluster_kubectl)
+    }
+
+    /// Like [`Self::add_commands`], for a cluster from a Helm release. Its `HelmRelease` or
+    /// Application is suspended, and so is each parent that would undo that.
+    pub(super) fn add_release_commands(
+        &self,
+        block: &mut ScriptBlock,
+        root: &Root,
+        current: &Cluster,
+        cluster: &ObjectId,
+        cluster_kubectl: Kubectl<'_>,
+    ) -> Result<(), Failure> {
+        let installations = self.inventory.installations(&root.path);
+        check_single_site(root, installations)?;
+        block
+            .commands
+            .push(cluster_kubectl.command("get", cluster, &["-o", "name"])?);
+
+        let source = &current.backup_source;
+        let (controller, id) = match source.release().map(|release| &release.installer) {
+            Some(Installer::Flux(id)) => (Controller::Flux, id),
+            Some(Installer::ArgoCd(id)) => (Controller::ArgoCd, id),
+            Some(Installer::Other) | None => {
+                block.notes.push(
+                    "Git does not say what installs this Helm release. Stop it first: an upgrade with the old values can revert this change."
+                        .to_owned(),
+                );
+                block.commands.push(RELEASE_REMINDER.to_owned());
+                return Ok(());
+            }
+        };
+
+        let value = source.document().cloned().unwrap_or_default();
+        if value["kind"] != id.kind.as_str() {
+            let message =
+                format!("`{id}` would revert the change, and the script cannot tell where it runs");
+            return Err(refused(message).hint("leave out --direct"));
+        }
+        let installer = Owner {
+            controller,
+            display_name: id.to_string(),
+            file: root.path.clone(),
+            manifest: value.clone(),
+            namespace: None,
+            substitution: None,
+            transforms: Vec::new(),
+            suspension_reason: None,
+        };
+        let is_remote = installer.deploys_remotely();
+        let reconciler = Reconciler {
+            controller,
+            object: Object {
+                id: id.clone(),
+                value,
+            },
+            parent: installations.first(),
+        };
+
+        let is_skipped_by_flux = reconciler.needs_flux_annotation();
+        let parents = reconciler.overriding_parent().into_iter();
+        let mut suspensions = self.find_suspensions(parents, is_remote)?;
+        suspensions.insert(
+            0,
+            Suspension {
+                reconciler,
+                is_remote,
+            },
+        );
+        self.add_suspensions(block, suspensions, cluster_kubectl)?;
+
+        // Resumed with the old values, the release would revert the patch. So its parents have to
+        // deliver the merged values first.
+        block.update_release = block.resume.split_off(1);
+        let kubectl = if is_remote {
+            Kubectl {
+                context: Some(self.remote_context(id)?),
+                ..cluster_kubectl
+            }
+        } else {
+            cluster_kubectl
+        };
+        if is_skipped_by_flux {
+            let lift = json!({"metadata": {"annotations": {FLUX_RECONCILE: null}}});
+            block.update_release.push(merge_patch(kubectl, id, &lift)?);
+        }
+        Ok(())
+    }
+
+    /// Adds the commands for `suspensions`, which lists children before their parents.
+    fn add_suspensions(
+        &self,
+        block: &mut ScriptBlock,
+        suspensions: Vec<Suspension<'_>>,
+        cluster_kubectl: Kubectl<'_>,
+    ) -> Result<(), Failure> {
         let mut suspend_commands = Vec::new();
 
         for Suspension {
             reconciler,
             is_remote,
-        } in self.find_suspensions(installations)?
+        } in suspensions
         {
             let id = &reconciler.object.id;
             let kubectl = if is_remote {
@@ -126,12 +211,12 @@ impl<'a> Suspender<'a> {
     /// suspension.
     fn find_suspensions(
         &self,
-        installations: &'a [Installation],
+        installations: impl Iterator<Item = &'a Installation>,
+        is_child_remote: bool,
     ) -> Result<Vec<Suspension<'a>>, Failure> {
         // Each entry also says whether its child is on another API server than the database.
         let mut pending: VecDeque<_> = installations
-            .iter()
-            .map(|installation| (installation, false))
+            .map(|installation| (installation, is_child_remote))
             .collect();
         let mut visited = HashSet::new();
         let mut suspensions = Vec::new();
@@ -218,6 +303,30 @@ impl<'a> Suspender<'a> {
         Ok(())
     }
 }
+
+/// Refuses a root that is deployed to several sites.
+fn check_single_site(root: &Root, installations: &[Installation]) -> Result<(), Failure> {
+    let sites: BTreeSet<_> = installations
+        .iter()
+        .map(|installation| &installation.site)
+        .collect();
+    // A template, such as an `ApplicationSet`, can deploy to any number of sites.
+    let has_template = installations
+        .iter()
+        .any(|installation| installation.is_template);
+    if sites.len() > 1 || has_template {
+        let message = format!(
+            "`{}` is deployed to several sites, and the script would change only one",
+            root.path
+        );
+        return Err(refused(message).hint("leave out --direct"));
+    }
+
+    Ok(())
+}
+
+const RELEASE_REMINDER: &str =
+    "echo 'Unknown installer: the next Helm upgrade can revert this change.' >&2";
 
 /// A shell command that fails unless the user has set `CONTROLLER_SUSPENDED=yes`.
 const CONFIRMATION: &str = concat!(

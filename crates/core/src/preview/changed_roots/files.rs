@@ -57,8 +57,18 @@ pub fn undeployed_files_note(
     paths: &BTreeSet<RepoPath>,
     inputs: &BTreeSet<RepoPath>,
 ) -> Option<Finding> {
+    // The overlay of a file that is edited in place is only a record.
+    let is_in_place_patch = |path: &RepoPath| {
+        let record = path
+            .as_str()
+            .replace("/backup-patch.yaml", "/values-edit.yaml");
+        path.name() == "backup-patch.yaml"
+            && RepoPath::parse(&record).is_ok_and(|record| paths.contains(&record))
+    };
     let is_leeward_file = |path: &RepoPath| {
-        path.name() == "incident.yaml" || config::CONFIG_FILE_NAMES.contains(&path.as_str())
+        ["incident.yaml", "values-edit.yaml"].contains(&path.name())
+            || is_in_place_patch(path)
+            || config::CONFIG_FILE_NAMES.contains(&path.as_str())
     };
     let undeployed: Vec<&RepoPath> = paths
         .iter()

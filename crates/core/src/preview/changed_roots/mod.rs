@@ -15,7 +15,7 @@ pub use select::select_clusters;
 use serde_json::Value;
 
 use crate::discovery::Root;
-use crate::preview::RootChange;
+use crate::preview::{ReleaseChange, RootChange};
 
 /// A root that differs between the base revision (before the change) and the head revision (after
 /// it), with at most one owner.
@@ -24,6 +24,8 @@ pub struct ChangedRoot {
     pub root: Root,
     /// The objects before and after the change.
     pub built: RootChange,
+    /// The clusters that the root's Helm releases create.
+    pub releases: Vec<ReleaseChange>,
     /// Whether the base deploys the root with the same owner.
     pub was_deployed: bool,
     /// The owner's manifest in the base. For a new owner, this is the manifest of the previous one.
@@ -39,6 +41,7 @@ impl ChangedRoot {
         in_base: Option<&Root>,
         in_head: Option<&Root>,
         built: &RootChange,
+        releases: &[ReleaseChange],
     ) -> Vec<Self> {
         let Some(root) = in_head.or(in_base) else {
             return Vec::new();
@@ -56,6 +59,7 @@ impl ChangedRoot {
                     ..root.clone()
                 },
                 built: built.clone(),
+                releases: releases.to_vec(),
                 was_deployed: same_owner_in_base.is_some(),
                 owner_before: same_owner_in_base
                     .or(first_base_owner)
@@ -69,6 +73,7 @@ impl ChangedRoot {
             changed.push(Self {
                 root: root.clone(),
                 built: built.clone(),
+                releases: releases.to_vec(),
                 was_deployed: in_base.is_some(),
                 owner_before: first_base_owner.map(|owner| owner.manifest.clone()),
                 is_deployed: in_head.is_some(),

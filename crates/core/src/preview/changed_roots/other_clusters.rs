@@ -162,6 +162,7 @@ mod tests {
                 in_base: true,
                 in_head: true,
             },
+            releases: Vec::new(),
             was_deployed: true,
             is_deployed: true,
             owner_before: None,

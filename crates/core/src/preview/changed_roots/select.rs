@@ -162,9 +162,11 @@ fn cluster_ids(changed: &ChangedRoot) -> impl Iterator<Item = ClusterId> {
     let objects = changed.built.before.iter().chain(&changed.built.after);
     objects
         .filter(|object| object.is_cluster())
-        .map(|object| ClusterId {
+        .map(|object| &object.id)
+        .chain(changed.releases.iter().map(|release| &release.id))
+        .map(|id| ClusterId {
             root: changed.built.path.clone(),
-            namespace: object.id.namespace.clone(),
-            name: object.id.name.clone(),
+            namespace: id.namespace.clone(),
+            name: id.name.clone(),
         })
 }

@@ -151,7 +151,12 @@ fn write_section(writer: &mut TextWriter, section: &Section<'_>, notation: Notat
         ObjectAction::Delete => ('-', Style::Removed, ": deleted"),
         _ => ('#', Style::Plain, ""),
     };
-    for line in wrapped(&format!("{subject}{effect}"), WIDTH - 2) {
+    let origin = if section.is_from_chart {
+        " (predicted from the chart)"
+    } else {
+        ""
+    };
+    for line in wrapped(&format!("{subject}{origin}{effect}"), WIDTH - 2) {
         writer.styled_line(style, &format!("{marker} {line}"));
     }
 

@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::edits::{self, Edit};
-use crate::preview::{ObjectAction, ObjectPreview};
+use crate::preview::{Basis, ObjectAction, ObjectPreview};
 
 /// Edits that apply to each of some objects.
 pub(super) struct Section<'a> {
     pub(super) kind: &'a str,
     pub(super) action: ObjectAction,
+    /// Whether the edits come from leeward's model of a Helm chart.
+    pub(super) is_from_chart: bool,
     pub(super) names: Vec<&'a str>,
     /// Whether `names` has every object of this kind and action.
     pub(super) has_all: bool,
@@ -32,20 +34,28 @@ pub(super) fn group<'a>(
             ObjectAction::Unchanged | ObjectAction::CannotTell => continue,
         };
         by_kind
-            .entry((rank, object.id.kind.as_str(), object.action))
+            .entry((
+                rank,
+                object.id.kind.as_str(),
+                object.action,
+                object.basis == Basis::ChartModel,
+            ))
             .or_default()
             .push((name, edits::from_object(object)));
     }
 
     by_kind
         .into_iter()
-        .flat_map(|((_, kind, action), objects)| group_kind(kind, action, objects))
+        .flat_map(|((_, kind, action, is_from_chart), objects)| {
+            group_kind(kind, action, is_from_chart, objects)
+        })
         .collect()
 }
 
 fn group_kind<'a>(
     kind: &'a str,
     action: ObjectAction,
+    is_from_chart: bool,
     objects: Vec<(&'a str, Vec<Edit>)>,
 ) -> Vec<Section<'a>> {
     let total = objects.len();
@@ -57,6 +67,7 @@ fn group_kind<'a>(
     let section = |names: Vec<&'a str>, edits, is_addition| Section {
         kind,
         action,
+        is_from_chart,
         has_all: names.len() == total,
         is_addition,
         names,

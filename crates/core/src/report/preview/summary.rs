@@ -161,6 +161,9 @@ pub(super) fn describe_controllers(report: &PreviewReport) -> String {
 
     match report.roots.as_slice() {
         [] => "no deployed folder changes".to_owned(),
+        [root] if !root.objects.is_empty() && count(Basis::ChartModel) == root.objects.len() => {
+            "a file of Helm values, predicted from the chart".to_owned()
+        }
         [root] => format!(
             "controller {} ({}){basis_note}",
             method_name(root.method),

@@ -139,10 +139,10 @@ pub(super) fn describe_action(action: ObjectAction) -> &'static str {
 
 fn write_object(writer: &mut TextWriter, object: &ObjectPreview) {
     let outcome = describe_action(object.action);
-    let basis = if object.basis == Basis::ServerVerified {
-        " (verified by the server)"
-    } else {
-        ""
+    let basis = match object.basis {
+        Basis::ServerVerified => " (verified by the server)",
+        Basis::ChartModel => " (predicted from the chart)",
+        Basis::Predicted | Basis::NoPrediction => "",
     };
     writer.line("");
     writer.sentence(&format!(

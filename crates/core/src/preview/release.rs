@@ -1,0 +1,482 @@
+//! Previews the cluster objects that Helm releases create, from the model of the chart.
+//!
+//! The model knows only some fields. A field that it lacks is never compared with the live object,
+//! and a changed value that it does not evaluate makes the outcome uncertain.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::controller::prune::data_loss_warning;
+use super::diff::field_path::{FieldPath, is_within};
+use super::diff::normalize::annotation;
+use super::diff::{change_at, differences, identity_only};
+use super::identity::{find_read_result, is_same};
+use super::schema::KindSchema;
+use super::{Basis, FieldChange, ObjectAction, ObjectPreview, RootPreview, SharedPreviewData};
+use crate::model::cluster::Cluster;
+use crate::model::finding::Finding;
+use crate::model::helm::{Installer, Release};
+use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError};
+use crate::model::object::{Object, ObjectId};
+use crate::report::abbreviate_list;
+
+/// The findings of a root whose controller does not apply the branch of the merge.
+const UNREACHED_FINDINGS: [&str; 2] = ["owner-follows-other", "owner-of-other-repository"];
+
+/// The cluster of a release in one revision.
+#[derive(Debug, Clone)]
+pub struct PredictedCluster {
+    object: Object,
+    release: Release,
+    /// The values of all readable layers. They may contain secrets.
+    values: Value,
+    /// The document with the values, with the chart's own values set to null.
+    surroundings: Value,
+}
+
+impl PredictedCluster {
+    /// Returns `None` for a cluster that has a manifest.
+    pub fn new(cluster: &Cluster) -> Option<Self> {
+        let source = &cluster.backup_source;
+        let release = source.release()?;
+        let document = source.document()?;
+
+        let mut surroundings = source.expand(document).ok()?;
+        let pointer = format!("{}{}", release.location.pointer, release.location.key);
+        if let Some(values) = surroundings.pointer_mut(&pointer) {
+            values.take();
+        }
+        Some(Self {
+            object: source.predicted_object()?.clone(),
+            values: release.merged_values(document).ok()?,
+            release: release.clone(),
+            surroundings,
+        })
+    }
+
+    fn installer(&self) -> Option<&ObjectId> {
+        match &self.release.installer {
+            Installer::Flux(id) | Installer::ArgoCd(id) => Some(id),
+            Installer::Other => None,
+        }
+    }
+}
+
+/// One cluster of a release in the base and head revisions. At least one side is present.
+#[derive(Debug, Clone)]
+pub struct ReleaseChange {
+    pub id: ObjectId,
+    before: Option<PredictedCluster>,
+    after: Option<PredictedCluster>,
+}
+
+impl ReleaseChange {
+    /// Matches the clusters of both revisions by namespace and name.
+    pub fn pair(before: Vec<PredictedCluster>, after: Vec<PredictedCluster>) -> Vec<Self> {
+        let mut sides: BTreeMap<ObjectId, (Option<_>, Option<_>)> = BTreeMap::new();
+        for cluster in before {
+            let entry = sides.entry(cluster.object.id.clone()).or_default();
+            entry.0 = Some(cluster);
+        }
+        for cluster in after {
+            let entry = sides.entry(cluster.object.id.clone()).or_default();
+            entry.1 = Some(cluster);
+        }
+
+        (sides.into_iter())
+            .map(|(id, (before, after))| Self { id, before, after })
+            .collect()
+    }
+
+    fn sides(&self) -> impl Iterator<Item = &PredictedCluster> {
+        self.after.iter().chain(&self.before)
+    }
+
+    /// Returns the values of both revisions, whose secrets have to be redacted.
+    pub fn values(&self) -> impl Iterator<Item = &Value> {
+        self.sides().map(|side| &side.values)
+    }
+
+    /// Returns the cluster object, and the `HelmRelease` or Application if there is one.
+    pub fn objects_to_read(&self) -> impl Iterator<Item = ObjectId> {
+        let installers = self.sides().filter_map(PredictedCluster::installer);
+        installers.chain([&self.id]).cloned()
+    }
+
+    fn intended_changes(&self) -> Vec<FieldChange> {
+        match (&self.before, &self.after) {
+            (Some(before), Some(after)) => compare(&before.object.value, &after.object.value),
+            (None, Some(PredictedCluster { object, .. })) => {
+                compare(&identity_only(&object.value), &object.value)
+            }
+            (Some(PredictedCluster { object, .. }), None) => {
+                compare(&object.value, &identity_only(&object.value))
+            }
+            (None, None) => Vec::new(),
+        }
+    }
+
+    /// Names the changed settings whose effect is not among `intended`. Their values are left out,
+    /// because they may be secrets.
+    fn unmodelled_settings(&self, intended: &[FieldChange]) -> Vec<String> {
+        let (Some(before), Some(after)) = (&self.before, &self.after) else {
+            return Vec::new();
+        };
+        let is_modelled = |change: &FieldChange| {
+            let pointer = format!("/spec{}", change.pointer);
+            // The chart omits these settings while point-in-time recovery is off.
+            is_within(&pointer, "/spec/backup/pitr")
+                || intended.iter().any(|other| {
+                    is_within(&pointer, &other.pointer)
+                        || (is_within(&pointer, "/spec/backup")
+                            && is_within(&other.pointer, &pointer))
+                })
+        };
+
+        let mut changes = compare(&before.values, &after.values);
+        changes.retain(|change| !is_modelled(change));
+        // The preview of a `HelmRelease` or Application shows its values, but not their effect.
+        let surroundings = compare(&before.surroundings, &after.surroundings);
+        changes.extend(surroundings.into_iter().filter(|change| {
+            !is_within(&after.release.location.backup_pointer(), &change.pointer)
+        }));
+
+        let mut names: Vec<String> = (changes.iter())
+            .map(|change| format!("`{}`", change.path))
+            .collect();
+        if before.release.chart_version != after.release.chart_version {
+            names.push("the version of the chart".to_owned());
+        }
+        names
+    }
+}
+
+/// Adds the cluster objects of `releases` to the preview of their root.
+pub fn add_release_previews(
+    root: &mut RootPreview,
+    releases: &[ReleaseChange],
+    live: &LiveData,
+    shared: &SharedPreviewData<'_>,
+) {
+    if !releases.is_empty() && root.objects.is_empty() {
+        // No controller applies a file of values as a folder of manifests.
+        root.findings
+            .retain(|finding| finding.id != "controller-unknown");
+        "not applicable to a file of Helm values".clone_into(&mut root.detection_reason);
+    }
+
+    let previews: Vec<ObjectPreview> = (releases.iter())
+        .map(|change| preview_release(change, root, live))
+        .collect();
+    for mut preview in previews {
+        shared.redactor.redact_object(&mut preview);
+        root.objects.push(preview);
+    }
+}
+
+fn preview_release(change: &ReleaseChange, root: &RootPreview, live: &LiveData) -> ObjectPreview {
+    let mut preview = ObjectPreview {
+        id: change.id.clone(),
+        action: ObjectAction::CannotTell,
+        error: None,
+        basis: Basis::ChartModel,
+        intended_changes: change.intended_changes(),
+        drift: Vec::new(),
+        effective_changes: Vec::new(),
+        unsure_fields: Vec::new(),
+        findings: Vec::new(),
+    };
+
+    let read_result = find_read_result(live, &change.id);
+    match (read_result, &change.before, &change.after) {
+        (Some(ReadResult::Unread(error)), ..) => preview.error = Some(error.clone()),
+        (Some(ReadResult::Found(object)), before, Some(after)) => {
+            preview_upgrade(before.as_ref(), after, object, &mut preview);
+        }
+        (Some(ReadResult::Absent(_)), None, Some(_)) => {
+            preview.action = ObjectAction::Create;
+            preview
+                .effective_changes
+                .clone_from(&preview.intended_changes);
+        }
+        (Some(ReadResult::Absent(_)), ..) => mark_unknown(
+            &mut preview,
+            "the cluster object is not there: the release is not installed, or it deploys to another API server or name",
+        ),
+        (Some(ReadResult::Found(_)), _, None) => {}
+        (None, ..) => mark_unknown(&mut preview, "the cluster object was not read"),
+    }
+
+    if let (Some(before), None) = (&change.before, &change.after) {
+        preview_removal(before, root, live, &mut preview);
+    }
+    warn_about_unmodelled_settings(change, &mut preview);
+
+    if let Some(current) = change.sides().next() {
+        preview
+            .findings
+            .extend(describe_release(current, live, &preview.intended_changes));
+        if !preview.intended_changes.is_empty() && is_unreached(current, root) {
+            mark_unknown(&mut preview, "the merge may not reach the Helm release");
+        }
+    }
+    preview
+}
+
+/// Compares the fields that the model knows with the live object.
+fn preview_upgrade(
+    before: Option<&PredictedCluster>,
+    after: &PredictedCluster,
+    live: &Value,
+    preview: &mut ObjectPreview,
+) {
+    let top = FieldPath::default().child("spec");
+    let mut pending = Vec::new();
+    compare_known(
+        &after.object.value["spec"],
+        &live["spec"],
+        &top,
+        &mut pending,
+    );
+    if let Some(before) = before {
+        compare_known(
+            &before.object.value["spec"],
+            &live["spec"],
+            &top,
+            &mut preview.drift,
+        );
+    }
+
+    // `compare_known` goes from Git to the live object, and the upgrade goes the other way.
+    let intended = &preview.intended_changes;
+    let (mut effective, manual): (Vec<_>, Vec<_>) = (pending.into_iter())
+        .map(|change| {
+            change_at(
+                &FieldPath::parse(&change.pointer),
+                change.after,
+                change.before,
+            )
+        })
+        .partition(|change| intended.iter().any(|other| overlap(change, other)));
+    let removals = intended.iter().filter(|change| change.after.is_none());
+    effective.extend(removals.filter_map(|change| {
+        let value = live.pointer(&change.pointer)?.clone();
+        Some(change_at(
+            &FieldPath::parse(&change.pointer),
+            Some(value),
+            None,
+        ))
+    }));
+
+    let is_pending = |drift: &&FieldChange| {
+        effective
+            .iter()
+            .chain(&manual)
+            .any(|other| overlap(drift, other))
+    };
+    let drifted: Vec<String> = (preview.drift.iter().filter(is_pending))
+        .map(|change| format!("`{}`", change.path))
+        .collect();
+    if !drifted.is_empty() {
+        let message = format!(
+            "the live cluster differs from the values in Git in {}: the upgrade may revert a manual \
+             change, or values that leeward cannot read may override this one",
+            abbreviate_list(&drifted)
+        );
+        preview
+            .findings
+            .push(Finding::warn("release-drift", message));
+    }
+
+    preview.unsure_fields = (manual.into_iter())
+        .map(|change| change.into_unsure("it differs from Git, and the upgrade may reset it"))
+        .collect();
+    preview.action = if effective.is_empty() {
+        ObjectAction::Unchanged
+    } else {
+        ObjectAction::Change
+    };
+    preview.effective_changes = effective;
+}
+
+/// Warns that a cluster is no longer part of any release, unless it is known to stay.
+fn preview_removal(
+    before: &PredictedCluster,
+    root: &RootPreview,
+    live: &LiveData,
+    preview: &mut ObjectPreview,
+) {
+    let read_result = find_read_result(live, &preview.id);
+    let is_kept = |object| annotation(object, "helm.sh/resource-policy") == Some("keep");
+    let is_flux = matches!(before.release.installer, Installer::Flux(_));
+    let is_uninstalled = is_flux
+        && !is_suspended(before, live)
+        && find_installer(before, root).is_some_and(|source| source.action == ObjectAction::Delete);
+
+    match read_result.and_then(ReadResult::found) {
+        Some(object) if is_uninstalled && !is_kept(object) => {
+            preview.action = ObjectAction::Delete;
+            preview
+                .effective_changes
+                .clone_from(&preview.intended_changes);
+            preview.findings.extend(data_loss_warning(&preview.id));
+        }
+        _ => {
+            let message = format!(
+                "`{}` may be deleted: leeward no longer finds it in release `{}`. Its finalizers \
+                 decide whether its volumes and Secrets are deleted too",
+                preview.id, before.release.name
+            );
+            preview
+                .findings
+                .push(Finding::warn("deletes-data", message));
+        }
+    }
+}
+
+fn warn_about_unmodelled_settings(change: &ReleaseChange, preview: &mut ObjectPreview) {
+    let names = change.unmodelled_settings(&preview.intended_changes);
+    if names.is_empty() {
+        return;
+    }
+
+    let message = format!(
+        "leeward's model of the chart does not predict the full effect of changing {}",
+        abbreviate_list(&names)
+    );
+    preview
+        .findings
+        .push(Finding::warn("values-unmodelled", message));
+    if preview.action == ObjectAction::Unchanged {
+        preview.action = ObjectAction::CannotTell;
+    }
+}
+
+/// Returns the findings that say what the prediction rests on, and what delays the upgrade.
+fn describe_release(
+    cluster: &PredictedCluster,
+    live: &LiveData,
+    intended: &[FieldChange],
+) -> Vec<Finding> {
+    let release = &cluster.release;
+    let mut message = format!(
+        "predicted for release `{}` from leeward's model of the chart {}, which has the backup settings and few other fields",
+        release.name, release.chart_version.version
+    );
+    if !release.unread.is_empty() {
+        message = format!("{message}; not read: {}", abbreviate_list(&release.unread));
+    }
+
+    let mut findings = vec![Finding::note("chart-predicted", message)];
+    if intended.is_empty() {
+        return findings;
+    }
+
+    let is_manual = |id| {
+        let application = find_read_result(live, id).and_then(ReadResult::found);
+        application.is_some_and(|application| {
+            let automated = &application["spec"]["syncPolicy"]["automated"];
+            automated.is_null() || automated["enabled"] == false
+        })
+    };
+    findings.extend(match &release.installer {
+        Installer::Flux(id) if is_suspended(cluster, live) => Some(Finding::warn(
+            "suspended",
+            format!("`{id}` is suspended: merging changes nothing until it is resumed"),
+        )),
+        Installer::ArgoCd(id) if is_manual(id) => Some(Finding::warn(
+            "not-automated",
+            format!("automated sync is off: merging changes nothing until somebody syncs `{id}`"),
+        )),
+        Installer::Other => Some(Finding::warn(
+            "not-automated",
+            format!(
+                "Git does not show what installs release `{}`: the cluster changes only when it is upgraded",
+                release.name
+            ),
+        )),
+        Installer::Flux(_) | Installer::ArgoCd(_) => None,
+    });
+    findings
+}
+
+fn is_suspended(cluster: &PredictedCluster, live: &LiveData) -> bool {
+    (cluster.installer())
+        .and_then(|id| find_read_result(live, id)?.found())
+        .is_some_and(|installer| installer["spec"]["suspend"] == true)
+}
+
+fn find_installer<'a>(
+    cluster: &PredictedCluster,
+    root: &'a RootPreview,
+) -> Option<&'a ObjectPreview> {
+    let id = cluster.installer()?;
+    root.objects.iter().find(|object| is_same(&object.id, id))
+}
+
+/// Returns whether the controller may not apply the change to the `HelmRelease` or Application.
+fn is_unreached(cluster: &PredictedCluster, root: &RootPreview) -> bool {
+    let is_blocked = |installer: &ObjectPreview| {
+        !installer.intended_changes.is_empty()
+            && matches!(
+                installer.action,
+                ObjectAction::Unchanged | ObjectAction::CannotTell
+            )
+    };
+    (root.findings.iter()).any(|finding| UNREACHED_FINDINGS.contains(&finding.id))
+        || find_installer(cluster, root).is_some_and(is_blocked)
+}
+
+fn mark_unknown(preview: &mut ObjectPreview, reason: &str) {
+    preview.action = ObjectAction::CannotTell;
+    preview.effective_changes.clear();
+    (preview.error).get_or_insert_with(|| RequestError::new(ErrorReason::NotModelled, reason));
+}
+
+fn compare(before: &Value, after: &Value) -> Vec<FieldChange> {
+    differences(before, after, &KindSchema::unknown().root)
+}
+
+fn overlap(first: &FieldChange, second: &FieldChange) -> bool {
+    is_within(&first.pointer, &second.pointer) || is_within(&second.pointer, &first.pointer)
+}
+
+/// Appends a change from `predicted` to `live` for each field of `predicted` that differs.
+fn compare_known(
+    predicted: &Value,
+    live: &Value,
+    path: &FieldPath,
+    changes: &mut Vec<FieldChange>,
+) {
+    match predicted {
+        _ if is_subset(predicted, live) => {}
+        Value::Object(fields) if live.is_object() => {
+            for (key, field) in fields {
+                compare_known(field, &live[key], &path.child(key), changes);
+            }
+        }
+        _ => {
+            let live = Some(live.clone()).filter(|value| !value.is_null());
+            changes.push(change_at(path, Some(predicted.clone()), live));
+        }
+    }
+}
+
+/// Returns whether `live` has everything in `predicted`. The items of a list have to be equal,
+/// because Helm replaces a list as a whole.
+fn is_subset(predicted: &Value, live: &Value) -> bool {
+    match (predicted, live) {
+        (Value::Null, _) => true,
+        (Value::Object(fields), _) => {
+            (fields.iter()).all(|(key, field)| is_subset(field, &live[key]))
+        }
+        (Value::Array(items), Value::Null) => items.is_empty(),
+        (Value::Number(left), Value::Number(right)) => left.as_f64() == right.as_f64(),
+        (Value::String(left), Value::String(right)) => left.trim_end() == right.trim_end(),
+        _ => predicted == live,
+    }
+}
+
+#[cfg(test)]
+mod tests;
