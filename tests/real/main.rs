@@ -75,6 +75,7 @@ const VERSITYGW: Requirement = Requirement::Programs(&["versitygw", "mc"]);
 const SEAWEEDFS: Requirement = Requirement::Programs(&["weed", "mc"]);
 const GARAGE: Requirement = Requirement::Programs(&["garage", "mc"]);
 const KUSTOMIZE: Requirement = Requirement::Programs(&["kustomize"]);
+const HELM: Requirement = Requirement::Programs(&["helm"]);
 const RCLONE: Requirement = Requirement::Programs(&["rclone"]);
 const MC: Requirement = Requirement::Programs(&["mc"]);
 const AWS_CLI: Requirement = Requirement::Programs(&["aws"]);
@@ -279,6 +280,14 @@ const TESTS: &[RealTest] = &[
     test!(
         incident::failover_and_failback_lose_no_backup,
         [OPERATOR, FLUX, MINIO]
+    ),
+    test!(
+        incident::helm::argocd::failover_and_failback_change_only_one_application,
+        [OPERATOR, ARGO_CD, MINIO, HELM]
+    ),
+    test!(
+        incident::helm::flux::verify_tells_an_upgrade_from_a_rollback,
+        [OPERATOR, FLUX, MINIO, HELM]
     ),
     test!(
         incident::planned_move::moves_backups_and_detects_a_binlog_gap,

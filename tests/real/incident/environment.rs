@@ -60,6 +60,22 @@ impl<'a> IncidentEnv<'a> {
     /// Like [`Self::start`], with `spec_patch` merged into the cluster's `spec`.
     pub(crate) fn start_with_spec(
         testbed: &'a Testbed,
+        storage_names: [&'static str; 2],
+        options_b: S3Options,
+        schedules: &[ScheduleSpec],
+        spec_patch: &Value,
+    ) -> Self {
+        let env = Self::prepare(testbed, storage_names, options_b, schedules, spec_patch);
+        let manifest = serde_yaml::to_string(&env.pxc.manifest).unwrap();
+        env.deploy_with_flux(&manifest);
+        env.pxc.wait_until_reconciled();
+
+        env
+    }
+
+    /// Starts both storages, and creates the Secrets and an empty repository. Deploys nothing.
+    pub(super) fn prepare(
+        testbed: &'a Testbed,
         [name_a, name_b]: [&'static str; 2],
         options_b: S3Options,
         schedules: &[ScheduleSpec],
@@ -93,25 +109,32 @@ impl<'a> IncidentEnv<'a> {
             .gitea()
             .create_repository(&format!("incident-{}", pxc.namespace))
             .unwrap();
-        let files = repository_files(&repository, &pxc.manifest, &storage_b);
-        let first_commit = repository.push(&files, "first").unwrap();
 
-        let env = Self {
+        Self {
             testbed,
             storage_a,
             storage_b,
             pxc,
             repository,
-        };
-        testbed
-            .operator_flux()
-            .deploy_folders(&env.repository, &["pxc"], &json!({}))
-            .unwrap();
-        env.reconcile(&first_commit);
-        env.pxc.wait_until_reconciled();
-        env.fetch();
+        }
+    }
 
-        env
+    /// Pushes the first commit, which has `files` and `leeward.yaml`, and returns its id.
+    pub(super) fn push_first_commit(&self, mut files: FileTree) -> String {
+        files.insert("leeward.yaml".to_owned(), leeward_config(&self.storage_b));
+        let commit = self.repository.push(&files, "first").unwrap();
+        self.fetch();
+        commit
+    }
+
+    /// Commits `manifests` to the folder `pxc`, and waits until Flux has applied them.
+    pub(super) fn deploy_with_flux(&self, manifests: &str) {
+        let first_commit = self.push_first_commit(flux_files(&self.repository, manifests));
+        self.testbed
+            .operator_flux()
+            .deploy_folders(&self.repository, &["pxc"], &json!({}))
+            .unwrap();
+        self.reconcile(&first_commit);
     }
 
     /// Returns the value for `--cluster`.
@@ -245,6 +268,13 @@ impl<'a> IncidentEnv<'a> {
         report["incidents"][0]["stage"].clone()
     }
 
+    /// Asserts that every file of `main` is as in the first commit, byte for byte.
+    pub(super) fn assert_files_restored(&self) {
+        let git = |args: &[&str]| self.repository.git(args).unwrap();
+        let first_commit = git(&["rev-list", "--max-parents=0", "origin/main"]);
+        assert_eq!(git(&["diff", &first_commit, "origin/main"]), "");
+    }
+
     /// Returns the path of a temporary file outside the repository.
     pub(super) fn temp_file(&self, name: &str) -> std::path::PathBuf {
         self.testbed
@@ -316,12 +346,8 @@ fn backup_settings(storage_a: &S3Server, schedules: &[ScheduleSpec]) -> Value {
     backup_patch
 }
 
-/// Returns the cluster, the Flux objects that deploy it, and `leeward.yaml`.
-fn repository_files(
-    repository: &GiteaRepo<'_>,
-    manifest: &Value,
-    storage_b: &S3Server,
-) -> FileTree {
+/// Returns the folder `pxc` with `manifests`, and the Flux objects that deploy it.
+fn flux_files(repository: &GiteaRepo<'_>, manifests: &str) -> FileTree {
     let source = json!({
         "apiVersion": "source.toolkit.fluxcd.io/v1",
         "kind": "GitRepository",
@@ -333,15 +359,11 @@ fn repository_files(
             "flux/pxc.yaml".to_owned(),
             format!("{}\n---\n{source}\n", kustomization(repository, "pxc")),
         ),
-        ("leeward.yaml".to_owned(), leeward_config(storage_b)),
         (
             "pxc/kustomization.yaml".to_owned(),
             "resources: [cluster.yaml]\n".to_owned(),
         ),
-        (
-            "pxc/cluster.yaml".to_owned(),
-            serde_yaml::to_string(manifest).unwrap(),
-        ),
+        ("pxc/cluster.yaml".to_owned(), manifests.to_owned()),
     ]
     .into()
 }

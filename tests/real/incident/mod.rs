@@ -8,6 +8,7 @@
 
 mod backups;
 pub(crate) mod environment;
+pub(crate) mod helm;
 pub(crate) mod planned_move;
 pub(crate) mod retention;
 
@@ -348,21 +349,7 @@ fn fail_back_and_clean_up(env: &IncidentEnv<'_>, backup_on_b: &str) {
 
     let pull = env.open_pull_request(&["--stage", "cleanup", "--kubeconfig", &kubeconfig]);
     env.merge_and_reconcile(pull);
-    let tree = |revision: &str| {
-        env.repository
-            .git(&["rev-parse", &format!("{revision}^{{tree}}")])
-            .unwrap()
-    };
-    let initial_commit = env
-        .repository
-        .git(&["rev-list", "--max-parents=0", "origin/main"])
-        .unwrap();
-
-    assert_eq!(
-        tree("origin/main"),
-        tree(&initial_commit),
-        "every file is as at the start"
-    );
+    env.assert_files_restored();
 
     env.pxc.wait_until_reconciled();
 }

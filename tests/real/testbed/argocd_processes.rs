@@ -222,9 +222,10 @@ fn component_command(
     Ok(command)
 }
 
-/// Returns a `PATH` with `kustomize`, `argocd` and Argo CD's script that verifies Git signatures.
+/// Returns a `PATH` with `kustomize`, `helm`, `argocd` and Argo CD's script that verifies Git
+/// signatures.
 pub(super) fn argocd_search_path() -> String {
-    let folders = ["kustomize", "argocd"]
+    let folders = ["kustomize", "helm", "argocd"]
         .into_iter()
         .filter_map(program::path);
     let folders = folders.filter_map(|path| Some(path.parent()?.to_owned()));
