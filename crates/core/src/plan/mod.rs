@@ -19,6 +19,7 @@ mod guard;
 mod hints;
 mod incident_id;
 mod live_records;
+mod prediction;
 mod repair;
 mod request;
 mod retention;

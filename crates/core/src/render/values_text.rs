@@ -88,7 +88,7 @@ pub(super) fn replace_operations(
             "the `values` string of `{}` {reason}",
             location.object
         ))
-        .hint("write it as `valuesObject` first")
+        .hint("write it as `valuesObject` first, or get the block to paste from `plan --manual`")
     };
 
     let old = document.pointer(&location.pointer).unwrap_or(&Value::Null);

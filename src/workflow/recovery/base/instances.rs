@@ -6,7 +6,6 @@
 
 use std::collections::BTreeMap;
 
-use super::BuiltRoot;
 use crate::builder::{BuildOutput, BuiltObject};
 use crate::discovery::{Installation, Root};
 use crate::model::backup::BackupSpec;
@@ -19,7 +18,8 @@ use crate::plan::ClusterInstance;
 /// Otherwise the list is empty.
 pub(crate) fn find_multiple_instances(
     cluster: &Cluster,
-    BuiltRoot { root, built, .. }: &BuiltRoot,
+    root: &Root,
+    built: &BuildOutput,
     installations: &[Installation],
 ) -> Vec<ClusterInstance> {
     let has_template = installations

@@ -23,7 +23,7 @@ pub(crate) fn add_installation_findings(state: &BaseState, plan: &mut Plan) -> a
         };
         let root = state.root(&cluster.id.root)?;
         let installations = state.inventory.installations(&cluster.id.root);
-        let instances = find_multiple_instances(cluster, root, installations);
+        let instances = find_multiple_instances(cluster, &root.root, &root.built, installations);
         let merged_incident = state
             .merged_overlay(&plan.incident, &cluster.id)
             .map(|overlay| &overlay.incident);

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::builder::BuildOutput;
-use crate::discovery::{ClusterOrigin, Inventory, UnmanagedCluster};
+use crate::discovery::{ClusterOrigin, Inventory, Root, UnmanagedCluster};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
@@ -64,11 +64,11 @@ pub(crate) fn find_left_behind(
     let loaded_roots = state
         .roots
         .iter()
-        .map(|(path, root)| (state.clusters_of(path), &root.built));
+        .map(|(path, root)| (state.clusters_of(path), &root.root, &root.built));
     let roots = loaded_roots.chain(
         other_roots
             .iter()
-            .map(|root| (root.clusters.as_slice(), &root.built)),
+            .map(|root| (root.clusters.as_slice(), &root.root, &root.built)),
     );
 
     let selected_ids = selected.iter().map(|selected_cluster| &selected_cluster.id);
@@ -82,7 +82,7 @@ pub(crate) fn find_left_behind(
         .collect();
 
     let mut unselected: BTreeMap<Usage, Vec<String>> = BTreeMap::new();
-    for (clusters, built) in roots {
+    for (clusters, root, built) in roots {
         for cluster in clusters
             .iter()
             .filter(|cluster| !reported.contains(&cluster.id))
@@ -102,7 +102,7 @@ pub(crate) fn find_left_behind(
             if is_done || needs_no_repair {
                 continue;
             }
-            if let Some(usage) = old.usage_by_instances(state, cluster, built) {
+            if let Some(usage) = old.usage_by_instances(state, cluster, root, built) {
                 let usage = if unowned.contains(&cluster.id.root) {
                     Usage::Possible
                 } else {
@@ -273,10 +273,12 @@ impl<'a> OldStorage<'a> {
         &self,
         state: &BaseState,
         cluster: &Cluster,
+        root: &Root,
         built: &BuildOutput,
     ) -> Option<Usage> {
         let instances = find_multiple_instances(
             cluster,
+            root,
             built,
             state.inventory.installations(&cluster.id.root),
         );

@@ -8,9 +8,8 @@ mod contexts;
 pub(super) mod kubectl;
 mod parents;
 mod reconciler;
-pub(super) mod script;
 mod release;
-mod script;
+pub(super) mod script;
 mod suspension;
 
 use std::collections::BTreeMap;

@@ -124,9 +124,9 @@ impl<'a> LiveBackups<'a> {
     /// has to exist and match Git.
     fn find_complete_list(&self, cluster: &Cluster) -> anyhow::Result<BackupLookup<'_>> {
         let id = &cluster.id;
-        let built = &self.state.root(&id.root)?.built;
+        let root = self.state.root(&id.root)?;
         let installations = self.state.inventory.installations(&id.root);
-        if !find_multiple_instances(cluster, built, installations).is_empty() {
+        if !find_multiple_instances(cluster, &root.root, &root.built, installations).is_empty() {
             let message = format!(
                 "`{}` is deployed several times, and leeward can read only one of these clusters",
                 id.root

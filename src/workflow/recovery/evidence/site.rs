@@ -54,13 +54,22 @@ pub(crate) fn check_sites(
         match observation {
             Ok(None) => {}
             Ok(Some(observation)) => match &observation.state {
-                Ok(_) => {
+                Ok(live_cluster) => {
+                    if let Some(current) = state.cluster(&cluster.cluster.id) {
+                        cluster.check_prediction(current, live_cluster);
+                    }
+
                     let access = access_for(&state.config, &cluster.cluster.id, &live.access());
                     let clusters = by_context.entry(access.context).or_default();
                     clusters.push((cluster, observation));
                     continue;
                 }
-                Err(reason) => cluster.note_failed_read("the cluster", &reason.failure.message),
+                Err(reason) => {
+                    if reason.is_absent {
+                        cluster.refuse_assumed_name();
+                    }
+                    cluster.note_failed_read("the cluster", &reason.failure.message);
+                }
             },
             Err(reason) => cluster.note_failed_read("the cluster", &reason),
         }

@@ -42,6 +42,15 @@ impl Definition {
     }
 
     fn of_declared(state: &BaseState, cluster: &Cluster) -> Self {
+        if let Some(release) = cluster.backup_source.release() {
+            let location = &release.location;
+            let file = location.file.as_ref().map(|document| &document.path);
+            return Self {
+                files: vec![file.unwrap_or(&release.file).to_string()],
+                form: BlockForm::Values(format!("{}{VALUES_POINTER}", location.key)),
+            };
+        }
+
         let root = state.roots.get(&cluster.id.root).map(|built| &built.root);
         let manifests = root.into_iter().flat_map(|root| &root.cluster_manifests);
         let mut files: Vec<String> = manifests.map(ToString::to_string).collect();

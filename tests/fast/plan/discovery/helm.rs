@@ -1,14 +1,13 @@
-//! leeward cannot change clusters that come from Helm charts or templates. It reports them, names
-//! the file to edit, and suggests the command that prints the change.
+//! Discovery of the ways in which a chart is installed. leeward changes the values of Percona's
+//! chart. For other charts and templates, it names the file to edit.
 //!
 //! `OLD` is the failed endpoint. The cluster `wiki` comes from a chart, and `orders` is a plain
-//! manifest. A test that calls `assert_names_values_file` is named after the way in which it
-//! installs the chart.
+//! manifest. Each test is named after the way in which it installs the chart.
 
 use super::*;
 use crate::support::exit_code::REFUSED;
 
-fn helm_release(mut spec: Value) -> Value {
+pub(super) fn helm_release(mut spec: Value) -> Value {
     spec["chart"] = json!({"spec": {"chart": "pxc-db"}});
     object("helm.toolkit.fluxcd.io/v2", "HelmRelease", "wiki", &spec)
 }
@@ -46,9 +45,34 @@ fn assert_names_values_file(file: &str, install: impl Fn(&TestRepo, &Value)) {
     assert_succeeds_without(&plan_failover(&repo), "cluster-left-behind");
 }
 
+/// Asserts that a failover changes `file` for the chart that `install` writes with the given values.
+/// Checks the chart alone, beside a plain cluster, and on a healthy endpoint.
+#[track_caller]
+fn assert_changes(file: &str, install: impl Fn(&TestRepo, &Value)) {
+    let repo = TestRepo::empty();
+    let plan = || {
+        commit_and_run(
+            &repo,
+            &format!("plan {FAILOVER} --create-kustomization --details"),
+        )
+    };
+
+    install(&repo, &json!({"backup": backup_settings(OLD, "wiki")}));
+    assert_output(&plan(), 0, &[file]);
+
+    let orders = cluster("orders", &backup_settings(OLD, "orders"));
+    write_root(&repo, "orders", &orders);
+    assert_output(&plan(), 0, &[file, "orders/kustomization.yaml"]);
+    assert_succeeds_without(&plan(), "cluster-left-behind");
+
+    install(&repo, &json!({"backup": backup_settings(HEALTHY, "wiki")}));
+    let command = format!("plan {FAILOVER} --cluster db/orders --details");
+    assert_succeeds_without(&commit_and_run(&repo, &command), "cluster-left-behind");
+}
+
 #[test]
 fn helm_release_with_a_chart_reference_and_a_variable() {
-    assert_names_values_file("wiki/object.yaml", |repo, values| {
+    assert_changes("wiki/kustomization.yaml", |repo, values| {
         let source = json!({"url": "oci://charts.example/pxc-db"});
         write_yaml(
             repo,
@@ -82,7 +106,7 @@ fn helm_release_with_a_chart_reference_and_a_variable() {
 
 #[test]
 fn helm_release_with_a_config_map() {
-    assert_names_values_file("settings/wiki.yaml", |repo, values| {
+    assert_changes("wiki/kustomization.yaml", |repo, values| {
         write_root(
             repo,
             "wiki",
@@ -102,7 +126,7 @@ fn helm_release_with_a_config_map() {
 
 #[test]
 fn helm_release_with_a_generated_config_map() {
-    assert_names_values_file("wiki/mine.yaml", |repo, values| {
+    assert_changes("wiki/kustomization.yaml", |repo, values| {
         write_root(
             repo,
             "wiki",
@@ -125,7 +149,7 @@ fn helm_release_with_a_generated_config_map() {
 
 #[test]
 fn helm_release_with_an_overlay() {
-    assert_names_values_file("eu/patch.yaml", |repo, values| {
+    assert_changes("eu/kustomization.yaml", |repo, values| {
         write_root(
             repo,
             "wiki",
@@ -162,13 +186,13 @@ fn application_with_inline_values_for_a_fork() {
 
 #[test]
 fn application_set_with_a_values_file() {
-    assert_names_values_file("values/eu.yaml", |repo, values| {
+    assert_changes("argocd/kustomization.yaml", |repo, values| {
         let source =
             json!({"chart": "pxc-db", "helm": {"valueFiles": ["$git/values/{{site}}.yaml"]}});
         let generator = json!({"list": {"elements": [{"site": "eu"}]}});
-        write_yaml(
+        write_root(
             repo,
-            "set.yaml",
+            "argocd",
             &application_set(&generator, &application("wiki", &source, "{{site}}")),
         );
         write_yaml(repo, "values/eu.yaml", values);
@@ -177,7 +201,7 @@ fn application_set_with_a_values_file() {
 
 #[test]
 fn umbrella_chart_with_an_alias() {
-    assert_names_values_file("wiki/eu.yaml", |repo, values| {
+    assert_changes("argocd/kustomization.yaml", |repo, values| {
         write_yaml(
             repo,
             "wiki/Chart.yaml",
@@ -190,9 +214,9 @@ fn umbrella_chart_with_an_alias() {
         );
         write_yaml(repo, "wiki/eu.yaml", &json!({"mysql": values}));
 
-        write_yaml(
+        write_root(
             repo,
-            "app.yaml",
+            "argocd",
             &application(
                 "wiki",
                 &json!({"path": "wiki", "helm": {"valueFiles": ["eu.yaml"]}}),
@@ -203,24 +227,50 @@ fn umbrella_chart_with_an_alias() {
 }
 
 #[test]
-fn helmfile_and_kustomize_charts() {
-    for (file, content) in [
-        (
-            "helmfile.yaml",
-            json!({
-                "releases": [{"name": "wiki", "chart": "percona/pxc-db", "values": ["v.yaml"]}],
-            }),
-        ),
-        (
-            "kustomization.yaml",
-            json!({"helmCharts": [{"name": "pxc-db", "valuesFile": "v.yaml"}]}),
-        ),
-    ] {
-        assert_names_values_file("wiki/v.yaml", |repo, values| {
-            write_yaml(repo, &format!("wiki/{file}"), &content);
-            write_yaml(repo, "wiki/v.yaml", values);
-        });
-    }
+fn helmfile() {
+    assert_changes("wiki/v.yaml", |repo, values| {
+        let release = json!({"name": "wiki", "namespace": "db", "chart": "percona/pxc-db", "values": ["v.yaml"]});
+        write_yaml(repo, "wiki/helmfile.yaml", &json!({"releases": [release]}));
+        write_yaml(repo, "wiki/v.yaml", values);
+    });
+}
+
+#[test]
+fn values_file_that_leeward_yaml_names() {
+    assert_changes("wiki/prod.yaml", |repo, values| {
+        let entry =
+            json!({"file": "wiki/prod.yaml", "release": "wiki", "namespace": "db", "key": "a.b"});
+        write_yaml(
+            repo,
+            "leeward.yaml",
+            &json!({"version": 1, "helmValues": [entry]}),
+        );
+        write_yaml(repo, "wiki/prod.yaml", &json!({"a": {"b": values}}));
+    });
+}
+
+#[test]
+fn kustomize_chart() {
+    assert_names_values_file("wiki/v.yaml", |repo, values| {
+        let chart = json!({"name": "pxc-db", "valuesFile": "v.yaml"});
+        write_yaml(
+            repo,
+            "wiki/kustomization.yaml",
+            &json!({"helmCharts": [chart]}),
+        );
+        write_yaml(repo, "wiki/v.yaml", values);
+    });
+}
+
+#[test]
+fn application_set_with_one_values_file_for_two_sites() {
+    assert_names_values_file("values/all.yaml", |repo, values| {
+        let source = json!({"chart": "pxc-db", "helm": {"valueFiles": ["$git/values/all.yaml"]}});
+        let generator = json!({"list": {"elements": [{"site": "eu"}, {"site": "us"}]}});
+        let set = application_set(&generator, &application("wiki", &source, "{{site}}"));
+        write_root(repo, "argocd", &set);
+        write_yaml(repo, "values/all.yaml", values);
+    });
 }
 
 #[test]
@@ -234,10 +284,32 @@ fn chart_with_a_cluster_template() {
 }
 
 #[test]
-fn values_without_a_release() {
-    assert_names_values_file("wiki.yaml", |repo, values| {
-        write_yaml(repo, "wiki.yaml", values);
-    });
+fn values_without_a_release_count_only_if_selected_or_alone() {
+    let repo = TestRepo::empty();
+    write_yaml(
+        &repo,
+        "wiki.yaml",
+        &json!({"backup": backup_settings(OLD, "wiki")}),
+    );
+    let warnings = ["helm-release-assumed", "helm-values-edited"];
+    assert_output(&plan_failover(&repo), 0, &warnings);
+
+    write_root(
+        &repo,
+        "orders",
+        &cluster("orders", &backup_settings(OLD, "orders")),
+    );
+    assert_output(
+        &plan_failover(&repo),
+        0,
+        &["warning cluster-left-behind", "`wiki.yaml`"],
+    );
+
+    let selected = commit_and_run(
+        &repo,
+        &format!("plan {FAILOVER} --cluster wiki:wiki-pxc-db"),
+    );
+    assert_output(&selected, 0, &warnings);
 }
 
 #[test]
@@ -300,15 +372,9 @@ fn a_leftover_manifest_does_not_hide_a_release() {
         &helm_release(json!({"values": {"backup": backup_settings(OLD, "wiki")}})),
     );
 
-    for (flags, code) in [
-        ("", REFUSED),
-        ("--create-kustomization", 0),
-        ("--cluster db/wiki-pxc-db", REFUSED),
-    ] {
-        assert_output(
-            &commit_and_run(&repo, &format!("plan {FAILOVER} {flags}")),
-            code,
-            &["`db/wiki`", "wiki/object.yaml"],
-        );
-    }
+    assert_output(
+        &plan_failover(&repo),
+        0,
+        &["wiki-pxc-db", "attic/cluster.yaml"],
+    );
 }

@@ -5,6 +5,7 @@
 
 mod controllers;
 mod helm;
+mod helm_changes;
 mod left_behind;
 mod shared_folder;
 

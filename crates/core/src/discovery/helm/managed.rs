@@ -328,6 +328,7 @@ impl Candidate<'_> {
             name: (installation.name.clone()).unwrap_or_else(|| assume_name(&layer.root)),
             is_name_assumed: installation.name.is_none(),
             namespace: installation.namespace.clone().or(object_namespace),
+            file: self.release.file.clone(),
             installer: installation.installer.clone().unwrap_or(Installer::Other),
             chart_version: ChartVersion::resolve(version.as_deref())?,
             alias: json_pointer::keys(&self.chart.key).last(),

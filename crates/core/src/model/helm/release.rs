@@ -35,6 +35,8 @@ pub struct Release {
     pub is_name_assumed: bool,
     /// The namespace of the cluster. `None` stands for that of the object with the values.
     pub namespace: Option<String>,
+    /// The file that declares the release.
+    pub file: RepoPath,
     pub installer: Installer,
     pub chart_version: ChartVersion,
     /// The `alias` of the chart in an umbrella chart.

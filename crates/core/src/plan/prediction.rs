@@ -1,0 +1,145 @@
+//! Compares the cluster that the chart model predicts from Git with the live one, before a plan
+//! relies on the prediction.
+//!
+//! Only the settings that decide where and when backups go are compared. The API server and the
+//! chart fill in defaults for the others.
+
+use super::ClusterPlan;
+use crate::model::backup::{BackupSpec, Schedule, Storage};
+use crate::model::cluster::Cluster;
+use crate::model::finding::Finding;
+use crate::model::observed::ClusterState;
+use crate::model::version::Version;
+use crate::suggestion::Hint;
+
+const FINDING_ID: &str = "helm-live-differs";
+
+impl ClusterPlan {
+    /// Refuses the plan if `live` differs from `current`, the cluster in the base, for no known
+    /// reason. Does nothing unless Helm creates the cluster.
+    pub fn check_prediction(&mut self, current: &Cluster, live: &ClusterState) {
+        let (Some(release), Ok(live_spec)) = (current.backup_source.release(), live.backup())
+        else {
+            return;
+        };
+
+        let allows_other_storages = !release.unread.is_empty();
+        let differences =
+            |spec: &BackupSpec| find_differences(spec, &live_spec, allows_other_storages);
+        let mut paths = differences(&current.backup);
+
+        // A range may have installed any version in it. Operators differ by their minor version.
+        let minor = |text: &str| Version::parse(text).ok().map(|version| version.minor);
+        if let Some(running) = minor(&live.cr_version)
+            && current.cr_version.as_deref().and_then(minor) != Some(running)
+        {
+            let message = format!(
+                "the live cluster has `crVersion: {}`, but the chart version in Git gives {}",
+                live.cr_version.escape_debug(),
+                current.cr_version.as_deref().unwrap_or("none")
+            );
+            let hint =
+                "pin the installed chart version in Git, or as `chartVersion` in leeward.yaml";
+            self.findings
+                .push(Finding::refuse(FINDING_ID, message).hint(hint));
+        }
+        if paths.is_empty() {
+            return;
+        }
+
+        paths.truncate(3);
+        let paths = paths.join("`, `");
+        let finding = if differences(&self.desired_spec).is_empty() {
+            Finding::note(
+                FINDING_ID,
+                "the live cluster already has the planned settings",
+            )
+        } else if differences(&self.cluster.backup).is_empty() {
+            let message = format!("the live cluster does not have the merged stage yet: `{paths}`");
+            Finding::warn(FINDING_ID, message)
+        } else {
+            let message = format!(
+                "the live cluster differs from the Helm values in Git at `{paths}`: values that leeward \
+                 cannot see, a failed upgrade or a manual edit may override this change too"
+            );
+            Finding::refuse(FINDING_ID, message).hint(Hint::switch("--manual"))
+        };
+        self.findings.push(finding);
+    }
+
+    /// Refuses the plan if the cluster's name is only assumed. Call this if no live cluster has it.
+    pub fn refuse_assumed_name(&mut self) {
+        let release = self.cluster.backup_source.release();
+        if !release.is_some_and(|release| release.is_name_assumed) {
+            return;
+        }
+
+        let message = format!(
+            "no live cluster has the assumed name `{}`",
+            self.cluster.id.name
+        );
+        let hint = "name the release and its namespace under `helmValues` in leeward.yaml";
+        self.findings
+            .push(Finding::refuse(FINDING_ID, message).hint(hint));
+    }
+}
+
+/// Returns the paths in `spec.backup` at which `live` differs from `predicted`.
+fn find_differences(
+    predicted: &BackupSpec,
+    live: &BackupSpec,
+    allows_other_storages: bool,
+) -> Vec<String> {
+    let mut paths = Vec::new();
+
+    for (name, storage) in &predicted.storages {
+        if !(live.storages.get(name)).is_some_and(|other| is_same_storage(storage, other)) {
+            paths.push(format!("storages.{name}"));
+        }
+    }
+    if !allows_other_storages {
+        let others = (live.storages.keys()).filter(|name| !predicted.storages.contains_key(*name));
+        paths.extend(others.map(|name| format!("storages.{}", name.escape_debug())));
+    }
+
+    let mut schedules = predicted.schedules.iter().zip(&live.schedules);
+    if predicted.schedules.len() != live.schedules.len()
+        || !schedules.all(|(schedule, other)| is_same_schedule(schedule, other))
+    {
+        paths.push("schedule".to_owned());
+    }
+    if !matches(predicted.active_pitr_storage(), live.active_pitr_storage()) {
+        paths.push("pitr".to_owned());
+    }
+    paths
+}
+
+fn is_same_storage(predicted: &Storage, live: &Storage) -> bool {
+    let fields = [
+        "bucket",
+        "container",
+        "prefix",
+        "endpointUrl",
+        "credentialsSecret",
+    ];
+
+    predicted.kind() == live.kind()
+        && (fields.iter())
+            .all(|field| matches(predicted.string_field(field), live.string_field(field)))
+}
+
+fn is_same_schedule(predicted: &Schedule, live: &Schedule) -> bool {
+    let pairs = [
+        (&predicted.name, &live.name),
+        (&predicted.cron, &live.cron),
+        (&predicted.storage, &live.storage),
+    ];
+    pairs
+        .iter()
+        .all(|(predicted, live)| matches(Some(predicted), Some(live)))
+}
+
+/// A Flux variable whose value is not in Git matches any value.
+fn matches(predicted: Option<&str>, live: Option<&str>) -> bool {
+    predicted == live || predicted.is_some_and(|text| text.contains("${"))
+}
