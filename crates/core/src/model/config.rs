@@ -344,7 +344,6 @@ fn add_schema_hint(failure: Failure, text: &str) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::path::RepoPath;
     use crate::model::target::Target;
 
     const VALID_CONFIG: &str = "version: 1\ntargets:\n  minio-b: {type: s3, endpoint: 'https://b:9000', bucket: dr, credentialsSecret: k}\n  nas: {type: filesystem, size: 10Gi}\n";

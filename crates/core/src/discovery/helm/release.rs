@@ -446,6 +446,8 @@ fn find_backup_values(value: &Value, pointer: &str) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     fn path(text: &str) -> RepoPath {
@@ -473,6 +475,7 @@ mod tests {
             pxc_dependencies: vec![PxcDependency {
                 key: "archive".to_owned(),
                 condition: Some("archive.enabled".to_owned()),
+                version: None,
             }],
             ..LocalChart::default()
         };
@@ -491,12 +494,12 @@ mod tests {
     fn a_file_in_several_layers_is_listed_once() {
         let values = json!({"backup": backup_values("minio")});
         let mut release = Release::new(&path("helmfile.yaml"), PXC_CHART);
-        release.add_inline(&values);
+        release.add_inline(&values, None);
         release.layers.push(ValuesLayer::parse(
             &path("values.yaml"),
             &values.to_string(),
         ));
-        release.add_inline(&values);
+        release.add_inline(&values, None);
 
         assert_eq!(
             release.files_setting("/backup"),

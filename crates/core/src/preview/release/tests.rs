@@ -25,7 +25,7 @@ fn predict(values: &Value) -> PredictedCluster {
     let release = Release {
         name: "db".to_owned(),
         is_name_assumed: false,
-        file: crate::model::path::RepoPath::default(),
+        file: RepoPath::default(),
         namespace: None,
         installer: Installer::Flux(source.id.clone()),
         chart_version: ChartVersion::resolve(Some("1.20.0")).unwrap(),

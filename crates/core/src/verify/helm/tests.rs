@@ -89,7 +89,7 @@ fn desired(document: Value) -> DesiredCluster {
     let release = Release {
         name: "db".to_owned(),
         is_name_assumed: false,
-        file: crate::model::path::RepoPath::default(),
+        file: RepoPath::default(),
         namespace: Some("shop".to_owned()),
         installer,
         chart_version: ChartVersion::resolve(Some("1.20.0")).unwrap(),
