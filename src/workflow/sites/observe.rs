@@ -7,7 +7,7 @@ use super::{access_for, check_identity};
 use crate::failure::{Failure, external, hint_of, refused};
 use crate::fleet::{Fleet, context_hint};
 use crate::kubernetes::{KubeClient, KubeOptions, ListRequest, ReadDetail, ReadRequest};
-use crate::model::cluster::ClusterId;
+use crate::model::cluster::{ClusterId, NAMESPACE_HINT};
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::{BackupObject, ClusterState, NamespaceBackups};
@@ -172,7 +172,7 @@ impl SiteReader<'_> {
         let observe_one = |id: &ClusterId| {
             let Some(namespace) = id.namespace.as_deref() else {
                 let message = format!("Git does not say which namespace `{}` is in", id.name);
-                return Observation::unknown(refused(message).hint("`metadata.namespace` in Git"));
+                return Observation::unknown(refused(message).hint(NAMESPACE_HINT));
             };
             self.interpret(
                 id,

@@ -145,11 +145,13 @@ fn read_clusters(request: &StatusRequest) -> anyhow::Result<BaseClusters> {
 
     let inventory =
         IndexedTree::read(&tree, &tree.walk()?, &tree.remote_addresses()?)?.inventory(&[])?;
-    let unmanaged = inventory
+    let mut unmanaged: Vec<String> = inventory
         .unmanaged
         .iter()
         .map(|cluster| redact::redact_url_credentials(&cluster.to_string()))
         .collect();
+    unmanaged.dedup();
+
     let problems = inventory
         .discovery
         .findings

@@ -7,7 +7,7 @@ use crate::builder::Builder;
 use crate::discovery::{IndexedTree, Root};
 use crate::failure::{Failure, refused};
 use crate::git::Tree;
-use crate::model::cluster::Cluster;
+use crate::model::cluster::{Cluster, NAMESPACE_HINT};
 use crate::model::config::Config;
 use crate::model::incident::IncidentCluster;
 use crate::model::live::ResourceScope;
@@ -66,8 +66,7 @@ fn build_desired_cluster(
     };
 
     let namespace = cluster.id.namespace.clone().ok_or_else(|| {
-        refused(format!("the namespace of `{}` is not known", recorded.name))
-            .hint("`metadata.namespace` in Git")
+        refused(format!("the namespace of `{}` is not known", recorded.name)).hint(NAMESPACE_HINT)
     })?;
 
     let operator_version = request

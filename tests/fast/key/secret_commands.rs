@@ -312,7 +312,7 @@ fn the_key_covers_each_site_that_deploys_a_folder_and_helm_releases() {
     sites.add("eu", "release", &release);
     assert_eq!(
         sites.folders_of_eu(),
-        ["backups/eu", "backups/uk", "backups/helm"]
+        ["backups/eu", "backups/helm", "backups/uk"]
     );
     assert_contains(
         &sites.run(&[]).stderr,

@@ -15,6 +15,10 @@ use super::object::Object;
 use super::path::RepoPath;
 use crate::failure::Failure;
 
+/// Says where to set the namespace of a cluster that has none in Git.
+pub const NAMESPACE_HINT: &str =
+    "`metadata.namespace` in Git; for a file of Helm values, `helmValues` in leeward.yaml";
+
 /// The identity of a cluster. Namespace and name alone are not unique, because the roots for
 /// different Kubernetes clusters often include the same manifests.
 ///

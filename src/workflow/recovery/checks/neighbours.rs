@@ -14,6 +14,8 @@ use crate::kustomize::restrict::Restrictor;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
+use crate::model::helm::Installer;
+use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 use crate::plan::Plan;
 use crate::workflow::recovery::base::BaseState;
@@ -101,9 +103,28 @@ impl Neighbours {
         request: &RecoveryRequest,
         builder: &Builder,
     ) -> anyhow::Result<()> {
+        // An edit in place changes the Application that has the values, in whichever root lists it.
+        let releases =
+            (plan.clusters.iter()).filter_map(|plan| plan.cluster.backup_source.release());
+        let edited_installers: BTreeSet<(&str, &str)> = releases
+            .filter(|release| {
+                release
+                    .location
+                    .file
+                    .as_ref()
+                    .is_some_and(|file| file.path == release.file)
+            })
+            .filter_map(|release| match &release.installer {
+                Installer::Flux(id) | Installer::ArgoCd(id) => {
+                    Some((id.kind.as_str(), id.name.as_str()))
+                }
+                Installer::Other => None,
+            })
+            .collect();
+
         let mut changes: Vec<UnintendedChange> = Vec::new();
         for neighbour in &self.built {
-            changes.extend(neighbour.find_change(files, builder)?);
+            changes.extend(neighbour.find_change(files, builder, &edited_installers)?);
         }
         let Some(first_change) = changes.first() else {
             return Ok(());
@@ -144,11 +165,22 @@ impl Neighbour {
         &self,
         files: &dyn Files,
         builder: &Builder,
+        edited_installers: &BTreeSet<(&str, &str)>,
     ) -> anyhow::Result<Option<UnintendedChange>> {
+        let other_objects = |built: &BuildOutput| -> Vec<String> {
+            let is_edited =
+                |id: &ObjectId| edited_installers.contains(&(id.kind.as_str(), id.name.as_str()));
+            let others = built
+                .objects
+                .iter()
+                .filter(|built| !is_edited(&built.object.id));
+            others.map(|built| built.text.clone()).collect()
+        };
+
         let path = &self.root.path;
         let before = self.backup_specs(&self.before)?;
         let after = match builder.build(files, path, Restrictor::None, Extent::Whole) {
-            Ok(after) if after.text == self.before.text => return Ok(None),
+            Ok(after) if other_objects(&after) == other_objects(&self.before) => return Ok(None),
             Ok(after) => self.backup_specs(&after.with_flux_changes(&self.root))?,
             Err(error) => {
                 let cause = error.root_cause();

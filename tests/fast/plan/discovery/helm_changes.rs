@@ -3,6 +3,7 @@
 use super::helm::helm_release;
 use super::*;
 use crate::support::exit_code::REFUSED;
+use crate::support::kube_api::FakeKubeApi;
 
 const CANARY: &str = "canary-7f3a9c1e5b";
 
@@ -120,27 +121,18 @@ fn a_key_in_the_values_is_not_rotated() {
 fn secrets_in_the_values_reach_neither_the_output_nor_a_new_file() {
     let values = values_with_secrets();
     let text = serde_yaml::to_string(&values).unwrap();
-    let layouts: [(&dyn Fn(&TestRepo), i32); 3] = [
-        (
-            &|repo| write_root(repo, "wiki", &helm_release(json!({"values": values}))),
-            0,
-        ),
-        (&|repo| write_helmfile(repo, &values), 0),
-        (
-            &|repo| {
-                write_root(
-                    repo,
-                    "argocd",
-                    &helm_application(&json!({"values": text}), "eu"),
-                )
-            },
-            REFUSED,
-        ),
-    ];
 
-    for (install, code) in layouts {
+    for (form, code) in [("flux", 0), ("file", 0), ("text", REFUSED)] {
         let repo = TestRepo::empty();
-        install(&repo);
+        match form {
+            "flux" => write_root(&repo, "wiki", &helm_release(json!({"values": values}))),
+            "file" => write_helmfile(&repo, &values),
+            _ => write_root(
+                &repo,
+                "argocd",
+                &helm_application(&json!({"values": text}), "eu"),
+            ),
+        }
 
         for command in [
             "plan --details",
@@ -192,6 +184,66 @@ fn clusters_with_the_same_name_in_one_folder_get_a_root_each() {
         "leeward/outage/protect",
     ]);
     assert_eq!(changed.trim(), "argocd/eu.yaml");
+}
+
+#[test]
+fn the_test_values_of_an_umbrella_chart_are_not_edited() {
+    let repo = TestRepo::empty();
+    let chart = json!({"name": "app", "dependencies": [{"name": "pxc-db", "version": "1.19.x"}]});
+    write_yaml(&repo, "app/Chart.yaml", &chart);
+    write_yaml(&repo, "app/values.yaml", &json!({"pxc-db": values()}));
+    write_yaml(&repo, "app/test.values.yaml", &json!({"replicas": 1}));
+    repo.write(
+        "app/templates/_names.tpl",
+        "{{ define \"pxc-database.fullname\" }}db{{ end }}",
+    );
+    assert_output(&plan_failover(&repo), REFUSED, &["app/values.yaml"]);
+
+    let entry = json!({"file": "app/values.yaml", "release": "wiki", "namespace": "db"});
+    write_yaml(
+        &repo,
+        "leeward.yaml",
+        &json!({"version": 1, "helmValues": [entry]}),
+    );
+    let run = commit_and_run(&repo, &format!("propose {FAILOVER} --incident outage"));
+    assert_output(&run, 0, &["redefines `pxc-database.fullname`"]);
+
+    let changed = repo.git(&[
+        "diff",
+        "--name-only",
+        "--diff-filter=M",
+        "HEAD",
+        "leeward/outage/protect",
+    ]);
+    assert_eq!(changed.trim(), "app/values.yaml");
+}
+
+#[test]
+fn a_live_cluster_that_differs_from_the_values_is_refused() {
+    let repo = TestRepo::empty();
+    write_root(&repo, "wiki", &helm_release(json!({"values": values()})));
+
+    for (bucket, version, is_refused) in [
+        ("wiki", "1.20.0", false),
+        ("other", "1.20.0", true),
+        ("wiki", "1.17.0", true),
+    ] {
+        let mut live = cluster("wiki-pxc-db", &backup_settings(OLD, bucket));
+        live["spec"]["crVersion"] = version.into();
+        let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "new", "namespace": "db"}});
+        let api = FakeKubeApi::start(vec![live, secret]);
+        repo.write("../kubeconfig", &api.kubeconfig());
+
+        let run = commit_and_run(
+            &repo,
+            &format!("plan {FAILOVER} --kubeconfig ../kubeconfig"),
+        );
+        if is_refused {
+            assert_output(&run, REFUSED, &["helm-live-differs"]);
+        } else {
+            assert_succeeds_without(&run, "helm-live-differs");
+        }
+    }
 }
 
 #[test]

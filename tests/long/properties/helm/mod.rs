@@ -183,7 +183,8 @@ fn run_incident(seed: u64) {
         println!("{action:?} of {}: {:?}", site.folder, site.layout);
         site.write(&repo, &mut random);
     }
-    repo.write("leeward.yaml", CONFIG);
+    let entries: Value = sites.iter().filter_map(HelmSite::config_entry).collect();
+    repo.write("leeward.yaml", &format!("{CONFIG}helmValues: {entries}\n"));
     repo.commit("Add two sites");
     repo.git(&["tag", "start"]);
 

@@ -103,6 +103,12 @@ impl HelmSite {
         let mut spec = serde_yaml::from_str::<Value>(&text).unwrap()["spec"].take();
         spec["backup"].as_object_mut().unwrap().remove("image");
 
+        // leeward refuses a buffer for two schedules that start at the same time.
+        let schedules = spec["backup"]["schedule"].as_array_mut().unwrap();
+        for (index, schedule) in schedules.iter_mut().enumerate() {
+            schedule["schedule"] = format!("{} 2 * * *", index * 7 + 1).into();
+        }
+
         json!({
             "fullnameOverride": "db",
             "crVersion": spec["crVersion"],
@@ -116,6 +122,13 @@ impl HelmSite {
         for (path, text) in helm_chart::umbrella_files(&chart, Some(ALIAS)) {
             repo.write(&path, &text);
         }
+    }
+
+    /// Returns the entry of `helmValues` in `leeward.yaml`, if no file shows the site's release.
+    pub(super) fn config_entry(&self) -> Option<Value> {
+        let file = format!("{}/chart/values.yaml", self.folder);
+        matches!(self.layout, Layout::Umbrella)
+            .then(|| json!({"file": file, "release": RELEASE, "namespace": RELEASE}))
     }
 
     /// Returns the value for `--cluster`.

@@ -10,7 +10,11 @@ use super::{CandidateFiles, PXC_CHART};
 use crate::discovery::documents::{items, text_field};
 use crate::discovery::rendering::read_text;
 use crate::discovery::scan::{TreeScan, has_yaml_or_json_name};
+use crate::kustomize::files::Entry;
 use crate::model::path::RepoPath;
+
+/// The named template with which Percona's chart names the cluster.
+pub(super) const NAME_TEMPLATE: &str = "pxc-database.fullname";
 
 /// A chart in the repository.
 #[derive(Default)]
@@ -23,6 +27,8 @@ pub(super) struct LocalChart {
     pub(super) template: Option<RepoPath>,
     /// Whether the template copies the storages and schedules of the `backup` value unchanged.
     pub(super) copies_backup_values: bool,
+    /// Whether it has its own definition of [`NAME_TEMPLATE`], which Helm also uses for dependencies.
+    pub(super) redefines_name: bool,
     pub(super) pxc_dependencies: Vec<PxcDependency>,
 }
 
@@ -108,6 +114,7 @@ impl LocalCharts {
         }
 
         for (folder, chart) in &mut charts {
+            chart.redefines_name = defines_name_template(scan, folder)?;
             if has_file(scan, folder, "values.yaml") {
                 chart.defaults = ValuesLayer::read(scan, folder, "values.yaml")?;
             }
@@ -157,6 +164,21 @@ impl LocalCharts {
 
         Ok(releases)
     }
+}
+
+fn defines_name_template(scan: &TreeScan<'_>, folder: &RepoPath) -> anyhow::Result<bool> {
+    let prefix = format!("{}/", folder.join("templates")?);
+    let definition = format!("define \"{NAME_TEMPLATE}\"");
+
+    let entries = scan.entries.range::<&str, _>(prefix.as_str()..);
+    for (path, entry) in entries.take_while(|(path, _)| path.starts_with(&prefix)) {
+        if let (Entry::File { .. }, Ok(file)) = (entry, RepoPath::parse(path))
+            && read_text(scan.files, &file)?.contains(&definition)
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Returns the version of Percona's chart in the lock file next to `file`, if there is only one.

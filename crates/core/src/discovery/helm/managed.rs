@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::chart::{LocalChart, LocalCharts};
+use super::chart::{LocalChart, LocalCharts, NAME_TEMPLATE};
 use super::installation::Slot;
 use super::release::{Release, ValuesLayer};
 use super::{PXC_CHART, ReleaseKey};
@@ -35,6 +35,8 @@ pub(super) struct ChartUse {
     /// The JSON pointer to the chart's part of the values.
     pub(super) key: String,
     pub(super) version: Option<String>,
+    /// Whether the umbrella chart redefines the template that names the cluster.
+    pub(super) may_rename_cluster: bool,
 }
 
 /// A use of the chart whose values leeward understands.
@@ -247,7 +249,10 @@ impl Candidate<'_> {
         for (position, layer) in layers.iter().enumerate().skip(highest.unwrap_or_default()) {
             let Some(slot) = &layer.slot else { continue };
             let id = layer_id(self.release, slot);
-            if readers[&id] > 1 {
+            // A file without backup settings or a known release may be only a test fixture.
+            let is_unrelated =
+                self.release.installation.name.is_none() && Some(position) != highest;
+            if readers[&id] > 1 || is_unrelated {
                 continue;
             }
 
@@ -342,7 +347,12 @@ impl Candidate<'_> {
             findings: installation.findings.clone(),
         };
         let values = release.merged_values(&layer.document.value).ok()?;
-        release.is_name_assumed &= !values["fullnameOverride"].is_string();
+        if self.chart.may_rename_cluster && !values["fullnameOverride"].is_string() {
+            release.findings.push(describe_renaming(&release, &values));
+        }
+        release
+            .findings
+            .extend(describe_missing_values(&release, &layer.document));
         release.findings.extend(describe_assumptions(&release));
 
         let mut document = layer.document;
@@ -381,6 +391,30 @@ fn assume_name(root: &RepoPath) -> String {
     }
 }
 
+fn describe_renaming(release: &helm::Release, values: &Value) -> Finding {
+    let message = format!(
+        "the umbrella chart redefines `{NAME_TEMPLATE}`, so the cluster may not be named `{}`",
+        release.chart().cluster_name(values)
+    );
+    let hint = "before the first merge of an incident, set `fullnameOverride` next to `backup` to the cluster's real name";
+    Finding::warn("helm-release-assumed", message).hint(hint)
+}
+
+/// Warns if the patch has to create the values, because it then tests that they are missing.
+fn describe_missing_values(release: &helm::Release, document: &Object) -> Option<Finding> {
+    let location = &release.location;
+    if location.file.is_some() || !location.read(&document.value).ok()?.is_null() {
+        return None;
+    }
+
+    let message = format!(
+        "the patch creates `{}{}`: if you add values there, the folder does not build until you propose \
+         stage protect again",
+        location.pointer, location.key
+    );
+    Some(Finding::warn("helm-values-created", message))
+}
+
 /// Returns a finding for each fact about the release that Git does not show.
 fn describe_assumptions(release: &helm::Release) -> Vec<Finding> {
     let mut findings = Vec::new();
@@ -404,8 +438,8 @@ fn describe_assumptions(release: &helm::Release) -> Vec<Finding> {
         Some(FileDocument { path, .. }) => {
             if release.installer == Installer::Other {
                 let message = format!(
-                    "`{path}` is edited in place: deploy it after the merge. Values that leeward cannot see, \
-                     such as `--set` or a later file, may override it"
+                    "`{path}` is edited in place: deploy it after the merge. Values outside Git, \
+                     such as those of a pipeline, may override it"
                 );
                 findings.push(Finding::warn("helm-values-edited", message));
             }
@@ -416,7 +450,8 @@ fn describe_assumptions(release: &helm::Release) -> Vec<Finding> {
                     release.name
                 );
                 let hint = format!(
-                    "add to leeward.yaml: helmValues: [{{file: {}, release: NAME, namespace: NAMESPACE}}]",
+                    "before the first merge of an incident, add to leeward.yaml: \
+                     helmValues: [{{file: {}, release: NAME, namespace: NAMESPACE}}]",
                     Value::from(path.as_str())
                 );
                 findings.push(Finding::warn("helm-release-assumed", message).hint(hint));

@@ -66,7 +66,7 @@ pub(super) struct ReleaseKey {
 }
 
 /// The releases of a tree that may create a cluster.
-struct Releases {
+struct HelmFiles {
     releases: Vec<Release>,
     charts: LocalCharts,
     /// The files that install Percona's chart in a way that leeward cannot read.
@@ -117,7 +117,7 @@ fn read_releases(
     tree: &IndexedTree<'_>,
     templates: &[RepoPath],
     scripts: &[RepoPath],
-) -> anyhow::Result<Option<Releases>> {
+) -> anyhow::Result<Option<HelmFiles>> {
     let scan = &tree.scan;
     let has_signs = scan.mentions_helm_cluster || !tree.declared_releases.is_empty();
     if !has_signs && templates.is_empty() && scripts.is_empty() {
@@ -161,7 +161,7 @@ fn read_releases(
         releases.extend(values);
     }
 
-    Ok(Some(Releases {
+    Ok(Some(HelmFiles {
         releases,
         charts,
         installers,
@@ -200,6 +200,15 @@ fn add_declared_releases(
             }
             None => releases.push(declared),
         }
+
+        // The entry says that only its release has these backup settings.
+        let file = RepoPath::parse(&entry.file)?;
+        releases.retain(|release| {
+            let mut layers = release.layers.iter().rev();
+            let highest = layers.find(|layer| layer.values.to_string().contains("\"storageName\""));
+            release.installation.name.is_some()
+                || highest.is_none_or(|layer| !layer.files.contains(&file))
+        });
     }
     Ok(())
 }

@@ -199,6 +199,7 @@ impl Release {
         let with_own_version = |key: &str| ChartUse {
             key: key.to_owned(),
             version: installation.version.clone(),
+            may_rename_cluster: false,
         };
 
         if let Some(key) = &installation.declared_key {
@@ -227,6 +228,7 @@ impl Release {
                 (is_dependency || is_values_file).then(|| ChartUse {
                     key: key.to_owned(),
                     version: None,
+                    may_rename_cluster: false,
                 })
             }
         })
@@ -239,6 +241,7 @@ impl Release {
             let copy = self.installation.name.as_ref().map(|_| ChartUse {
                 key: TOP_POINTER.to_owned(),
                 version: chart.version.clone(),
+                may_rename_cluster: false,
             });
             return Vec::from_iter(copy);
         }
@@ -248,6 +251,7 @@ impl Release {
             .map(|dependency| ChartUse {
                 key: child_pointer(TOP_POINTER, &dependency.key),
                 version: dependency.version.clone(),
+                may_rename_cluster: chart.redefines_name,
             })
             .collect()
     }

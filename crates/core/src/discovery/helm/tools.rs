@@ -66,17 +66,16 @@ fn read_helmfile_release(
     }
 
     for (position, values) in items(&entry["values"]).iter().enumerate() {
-        match values.as_str() {
-            Some(path) => release
+        if let Some(path) = values.as_str() {
+            release
                 .layers
-                .push(ValuesLayer::read(scan, &file.parent(), path)?),
-            None => {
-                let slot = Slot::File {
-                    path: file.clone(),
-                    pointer: format!("/releases/{index}/values/{position}"),
-                };
-                release.add_inline(values, Some(slot));
-            }
+                .push(ValuesLayer::read(scan, &file.parent(), path)?);
+        } else {
+            let slot = Slot::File {
+                path: file.clone(),
+                pointer: format!("/releases/{index}/values/{position}"),
+            };
+            release.add_inline(values, Some(slot));
         }
     }
 

@@ -12,7 +12,12 @@ pub(in crate::plan) fn check(context: &GuardContext) -> Vec<Finding> {
         return Vec::new();
     };
 
+    // Once the incident is merged, another name would separate the cluster from its record.
     let mut findings = release.findings.clone();
+    if context.subject.incident_in_base.is_some() {
+        findings.retain(|finding| finding.id != "helm-release-assumed");
+    }
+
     findings.extend(refuse_rotating_inline_keys(context));
     findings.extend(check_copied_schedules(context));
     findings

@@ -350,9 +350,10 @@ fn compares_only_the_fields_that_reach_the_cluster() {
     let drift = |cluster: Value| match desired
         .compare_with_live(&live_data(&[cluster]), &BTreeMap::new())
     {
-        Ok(SpecComparison::Compared { drifted, .. }) => {
-            Vec::from_iter(drifted.into_iter().map(|field| field.path))
-        }
+        Ok(SpecComparison::Compared { drifted, .. }) => drifted
+            .into_iter()
+            .map(|field| field.path)
+            .collect::<Vec<_>>(),
         other => panic!("{other:?}"),
     };
 
