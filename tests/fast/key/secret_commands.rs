@@ -314,6 +314,12 @@ fn the_key_covers_each_site_that_deploys_a_folder_and_helm_releases() {
         sites.folders_of_eu(),
         ["backups/eu", "backups/helm", "backups/uk"]
     );
+
+    // leeward cannot predict the cluster of another chart.
+    let mut fork = release;
+    fork["spec"]["chart"]["spec"]["chart"] = json!("mysql");
+    fork["metadata"]["name"] = json!("third");
+    sites.add("eu", "fork", &fork);
     assert_contains(
         &sites.run(&[]).stderr,
         "uses the same endpoint, and leeward cannot check it",

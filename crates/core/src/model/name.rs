@@ -125,3 +125,26 @@ pub fn parse_object_name(description: &str, text: &str) -> Result<String, Failur
         text.escape_debug()
     )))
 }
+
+/// The longest list of names that is printed in full.
+const MAX_NAMES: usize = 4;
+
+/// Joins names with commas, and shortens a long list to `a, b, c … and 5 more`.
+pub fn abbreviate_list(names: &[impl AsRef<str>]) -> String {
+    let (listed, omitted) = names.split_at(if names.len() > MAX_NAMES {
+        MAX_NAMES - 1
+    } else {
+        names.len()
+    });
+    let listed = listed
+        .iter()
+        .map(AsRef::as_ref)
+        .collect::<Vec<&str>>()
+        .join(", ");
+
+    if omitted.is_empty() {
+        listed
+    } else {
+        format!("{listed} … and {} more", omitted.len())
+    }
+}

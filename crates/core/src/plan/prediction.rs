@@ -12,8 +12,6 @@ use crate::model::observed::ClusterState;
 use crate::model::version::Version;
 use crate::suggestion::Hint;
 
-const FINDING_ID: &str = "helm-live-differs";
-
 impl ClusterPlan {
     /// Refuses the plan if `live` differs from `current`, the cluster in the base, for no known
     /// reason. Does nothing unless Helm creates the cluster.
@@ -41,7 +39,7 @@ impl ClusterPlan {
             let hint =
                 "pin the installed chart version in Git, or as `chartVersion` in leeward.yaml";
             self.findings
-                .push(Finding::refuse(FINDING_ID, message).hint(hint));
+                .push(Finding::refuse("helm-live-differs", message).hint(hint));
         }
         if paths.is_empty() {
             return;
@@ -51,18 +49,18 @@ impl ClusterPlan {
         let paths = paths.join("`, `");
         let finding = if differences(&self.desired_spec).is_empty() {
             Finding::note(
-                FINDING_ID,
+                "helm-live-differs",
                 "the live cluster already has the planned settings",
             )
         } else if differences(&self.cluster.backup).is_empty() {
             let message = format!("the live cluster does not have the merged stage yet: `{paths}`");
-            Finding::warn(FINDING_ID, message)
+            Finding::warn("helm-live-differs", message)
         } else {
             let message = format!(
                 "the live cluster differs from the Helm values in Git at `{paths}`: values that leeward \
                  cannot see, a failed upgrade or a manual edit may override this change too"
             );
-            Finding::refuse(FINDING_ID, message).hint(Hint::switch("--manual"))
+            Finding::refuse("helm-live-differs", message).hint(Hint::switch("--manual"))
         };
         self.findings.push(finding);
     }
@@ -80,7 +78,7 @@ impl ClusterPlan {
         );
         let hint = "name the release and its namespace under `helmValues` in leeward.yaml";
         self.findings
-            .push(Finding::refuse(FINDING_ID, message).hint(hint));
+            .push(Finding::refuse("helm-live-differs", message).hint(hint));
     }
 }
 

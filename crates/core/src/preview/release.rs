@@ -18,8 +18,8 @@ use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::helm::{Installer, Release};
 use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError};
+use crate::model::name::abbreviate_list;
 use crate::model::object::{Object, ObjectId};
-use crate::report::abbreviate_list;
 
 /// The findings of a root whose controller does not apply the branch of the merge.
 const UNREACHED_FINDINGS: [&str; 2] = ["owner-follows-other", "owner-of-other-repository"];

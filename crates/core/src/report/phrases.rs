@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
-/// The longest list of names that is printed in full.
-const MAX_NAMES: usize = 4;
+pub use crate::model::name::abbreviate_list;
 
 /// Returns, for example, `1 backup failed` or `2 backups failed`.
 pub(super) fn pluralize(
@@ -21,26 +20,6 @@ pub(super) fn pluralize(
 /// Returns the names in backticks, separated by commas.
 pub(super) fn quote_names(names: &[String]) -> String {
     format!("`{}`", names.join("`, `"))
-}
-
-/// Joins names with commas, and shortens a long list to `a, b, c … and 5 more`.
-pub fn abbreviate_list(names: &[impl AsRef<str>]) -> String {
-    let (listed, omitted) = names.split_at(if names.len() > MAX_NAMES {
-        MAX_NAMES - 1
-    } else {
-        names.len()
-    });
-    let listed = listed
-        .iter()
-        .map(AsRef::as_ref)
-        .collect::<Vec<&str>>()
-        .join(", ");
-
-    if omitted.is_empty() {
-        listed
-    } else {
-        format!("{listed} … and {} more", omitted.len())
-    }
 }
 
 /// Groups values by their keys, in the order in which the keys first appear.

@@ -1,7 +1,7 @@
 //! Guards for a cluster whose backup settings are Helm values.
 
 use super::GuardContext;
-use crate::model::finding::Finding;
+use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Stage};
 use crate::plan::changes::BackupChange;
 use crate::plan::drift::check_inherited_schedules;
@@ -49,7 +49,10 @@ fn check_copied_schedules(context: &GuardContext) -> Option<Finding> {
         && matches!(stage, Stage::Resume | Stage::Cleanup)
         && let Some(outdated) = check_inherited_schedules(merged, source)
     {
-        return Some(Finding::refuse(outdated.id, outdated.message).optional_hint(outdated.hint));
+        return Some(Finding {
+            level: Level::Refuse,
+            ..outdated
+        });
     }
 
     if !source.inherits_schedules() || !BackupChange::any_moves_schedule(&context.desired.changes) {

@@ -9,6 +9,7 @@ mod ids;
 mod integrity;
 mod operator;
 mod pitr;
+mod release;
 mod repair;
 mod repository;
 mod resume;
