@@ -3,6 +3,7 @@
 
 mod failback;
 mod generated;
+mod helm;
 mod incident;
 mod input;
 mod pipelines;

@@ -80,6 +80,14 @@ impl Site {
         self.api.put(cluster);
     }
 
+    /// Stores a `HelmRelease` whose upgrade has succeeded.
+    pub(super) fn apply_release(&self, mut release: Value) {
+        let ready = json!({"type": "Ready", "status": "True", "observedGeneration": 1});
+        release["metadata"]["generation"] = 1.into();
+        release["status"] = json!({"observedGeneration": 1, "conditions": [ready]});
+        self.api.put(release);
+    }
+
     fn start_collector(&self, s3: &Value) {
         let mut deployment = collector_deployment(s3, 1);
         deployment["metadata"]["name"] = "db-pitr".into();

@@ -12,6 +12,7 @@ use serde_json::Value;
 use super::site::Site;
 use crate::forge::fake::state::StoredPull;
 use crate::forge::hosted_repo::{HostedRepo, run_without_leak};
+use crate::support::helm_chart;
 use crate::support::http::{Response, Server};
 use crate::support::repo::{LONG_AGO, NOW, Run, TestRepo, kustomize_build};
 use crate::support::s3::{EMPTY_LIST, is_signed, minio_header_error};
@@ -353,11 +354,33 @@ impl World {
     /// Deploys `main` on both sites.
     pub(super) fn apply(&self) {
         for site in &self.sites {
-            let built = kustomize_build(&self.person.path().join(site.name));
-            for document in built.split("\n---\n") {
-                site.apply(serde_yaml::from_str(document).unwrap());
+            let folder = self.person.path().join(site.name);
+            if let Ok(values) = std::fs::read_to_string(folder.join("values.yaml")) {
+                site.apply(self.render_chart(&values));
+                continue;
+            }
+
+            for document in kustomize_build(&folder).split("\n---\n") {
+                let object: Value = serde_yaml::from_str(document).unwrap();
+                if object["kind"] == "HelmRelease" {
+                    site.apply(self.render_chart(&object["spec"]["values"].to_string()));
+                    site.apply_release(object);
+                } else {
+                    site.apply(object);
+                }
             }
         }
+    }
+
+    /// Returns the cluster that Helm renders from `values`.
+    fn render_chart(&self, values: &str) -> Value {
+        let home = self.person.temp_dir();
+        let file = home.join("values.yaml");
+        std::fs::write(&file, values).unwrap();
+
+        let mut helm = helm_chart::template_command(home, "db", &helm_chart::folder());
+        helm.args(["--namespace", "shop", "--values"]).arg(file);
+        helm_chart::find_cluster(&helm_chart::render(&mut helm).unwrap()).clone()
     }
 
     /// Returns everything that `advance` can create or change, for comparing two moments.

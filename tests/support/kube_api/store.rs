@@ -13,7 +13,8 @@ use crate::support::json::merge_patch;
 use crate::support::repo::NOW;
 
 /// The API version, resource name and kind of each type that the store serves.
-const KINDS: [(&str, &str, &str); 12] = [
+const KINDS: [(&str, &str, &str); 13] = [
+    ("helm.toolkit.fluxcd.io/v2", "helmreleases", "HelmRelease"),
     ("v1", "persistentvolumeclaims", "PersistentVolumeClaim"),
     (
         "pxc.percona.com/v1",

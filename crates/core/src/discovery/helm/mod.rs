@@ -183,13 +183,14 @@ fn add_declared_releases(
         };
 
         match releases.iter_mut().find(is_assumed_for_file) {
-            Some(assumed)
-                if entry.inherits.is_empty()
-                    && entry.key.is_none()
-                    && entry.chart_version.is_none() =>
-            {
+            Some(assumed) if entry.inherits.is_empty() && entry.chart_version.is_none() => {
                 assumed.name = declared.name;
                 assumed.installation = declared.installation;
+
+                // A chart in the repository shows the key, and the version that belongs to it.
+                if assumed.chart_folder().is_some() {
+                    assumed.installation.declared_key = None;
+                }
             }
             Some(assumed) => {
                 let mut declared = declared;

@@ -1,0 +1,68 @@
+//! An outage of clusters that Helm installs: `eu` from a `HelmRelease`, and `us` from a values file.
+//! Real Helm renders what each merge deploys.
+
+use serde_json::{Value, json};
+
+use super::world::World;
+use crate::support::repo::TestRepo;
+use crate::support::two_sites::MANIFEST;
+
+fn install_with_helm(repo: &TestRepo) {
+    let mut cluster: Value = serde_yaml::from_str(&repo.read(MANIFEST)).unwrap();
+    let mut backup = cluster["spec"]["backup"].take();
+    backup.as_object_mut().unwrap().remove("image");
+    let values = json!({"fullnameOverride": "db", "backup": backup});
+
+    let release = json!({
+        "apiVersion": "helm.toolkit.fluxcd.io/v2",
+        "kind": "HelmRelease",
+        "metadata": {"name": "db", "namespace": "shop"},
+        "spec": {"chart": {"spec": {"chart": "pxc-db", "version": "1.20.0"}}, "values": values},
+    });
+    repo.write(MANIFEST, &serde_yaml::to_string(&release).unwrap());
+
+    std::fs::remove_dir_all(repo.path().join("us")).unwrap();
+    repo.write("us/values.yaml", &serde_yaml::to_string(&values).unwrap());
+    repo.replace("leeward.yaml", "'us:shop/db'", "'us/values:shop/db'");
+    repo.append(
+        "leeward.yaml",
+        "helmValues: [{file: us/values.yaml, release: db, namespace: shop, chartVersion: 1.20.0}]\n",
+    );
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test_with::executable(helm)]
+#[test]
+fn an_outage_ends_with_the_original_files() {
+    let mut world = World::healthy_with(install_with_helm);
+    let first_commit = world.person.rev_parse("main");
+    let assert_storages = |world: &World, backups: &str, binlogs: &str| {
+        for site in &world.sites {
+            assert_eq!(site.scheduled_storage(), backups, "{}", site.name);
+            assert_eq!(site.backup_spec()["pitr"]["storageName"], binlogs);
+        }
+    };
+
+    world.start_outage();
+    world.fail_over();
+    assert_storages(&world, "new", "new-binlogs");
+
+    world.old.set_down(false);
+    world.advance();
+    world.run_backups();
+    world.advance();
+    world.pass_minutes(60);
+    world.advance();
+    world.merge_and_apply();
+    assert_storages(&world, "old", "old-binlogs");
+
+    world.advance();
+    world.run_schedules();
+    let report = world.advance();
+    assert!(world.run_deletions(&report), "{:#}", report.0);
+    world.advance();
+    world.merge_and_apply();
+
+    assert_eq!(world.advance().state(), "idle");
+    assert_eq!(world.person.git(&["diff", &first_commit, "main"]), "");
+}
