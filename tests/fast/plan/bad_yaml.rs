@@ -146,7 +146,7 @@ fn refuses_a_broken_config() {
         REFUSED,
         "error: failed to read config `leeward.yaml`\n\
         caused by: unknown field `cluster`, expected one of `version`, `forge`, `context`, \
-        `reviewers`, `readSecrets`, `failbackAfterMinutes`, `loadRestrictor`, `targets`, `clusters` at \
+        `reviewers`, `readSecrets`, `failbackAfterMinutes`, `loadRestrictor`, `targets`, `clusters`, `helmValues` at \
         line 15 column 1\n\
         hint: clusters: …\n",
     );
@@ -246,7 +246,7 @@ fn refuses_a_broken_incident() {
         "error: failed to read `clusters/prod-a/pxc/recovery/old/incident.yaml`\n\
         caused by: unknown field `colour`, expected one of `apiVersion`, `kind`, `id`, `stage`, \
         `action`, `cause`, `opened_at`, `cluster`, `from`, `to`, `schedules`, `pitr`, \
-        `settings`, `confirmed_backup`, `binlogs_remain_on`, `needs_full_backup` at line 4 column 1\n",
+        `settings`, `confirmed_backup`, `binlogs_remain_on`, `needs_full_backup`, `inherited_schedules` at line 4 column 1\n",
     );
 }
 
