@@ -25,7 +25,7 @@ pub(super) struct GitState {
     pub(super) unread_folder_messages: Vec<String>,
     /// Every file of the repository.
     pub(super) paths: BTreeSet<String>,
-    /// Clusters that may use the key but cannot be selected, such as those from Helm.
+    /// Clusters that may use the key but cannot be selected, such as those from Terraform.
     pub(super) other_clusters: Vec<OtherCluster>,
     inventory: Inventory,
 }

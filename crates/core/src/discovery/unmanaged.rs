@@ -1,4 +1,4 @@
-//! Finds the database clusters that leeward cannot change, such as those created by Helm or
+//! Finds the database clusters that leeward cannot change, such as those created by Jsonnet or
 //! Terraform, so that it can report them. They are not part of any root (a deployed kustomization
 //! or folder of manifests).
 

@@ -1,7 +1,7 @@
 //! Names every cluster that still writes to the old endpoint after the plan is merged.
 //!
 //! Such a cluster either was not selected, or is "unmanaged": leeward cannot change it, for example
-//! because a Helm chart renders it. The search covers all roots (deployed folders).
+//! because Terraform creates it. The search covers all roots (deployed folders).
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,8 @@
 //! Selects the clusters to recover: the named ones, else those of the incident, else all that use
 //! the failed storage.
 //!
-//! Errors also mention "unmanaged" clusters, which leeward cannot change (such as those from a Helm
-//! chart), because the user may have meant one of them.
+//! Errors also mention "unmanaged" clusters, which leeward cannot change (such as those from
+//! Terraform), because the user may have meant one of them.
 
 use std::collections::BTreeSet;
 
