@@ -9,6 +9,7 @@ use regex::Regex;
 use serde_json::Value;
 
 use crate::failure::Failure;
+pub(super) use crate::model::json_merge::merge_values;
 use crate::model::yaml;
 
 static DOCUMENT_SEPARATOR: LazyLock<Regex> =
@@ -133,18 +134,6 @@ pub(super) fn is_non_empty(value: &Value) -> bool {
         Value::Array(list) => !list.is_empty(),
         Value::Object(fields) => !fields.is_empty(),
         Value::Bool(_) | Value::Number(_) => true,
-    }
-}
-
-/// Merges mappings key by key. Any other value of `overlay` replaces that of `base`.
-pub(super) fn merge_values(base: &mut Value, overlay: &Value) {
-    match (base, overlay) {
-        (Value::Object(base), Value::Object(overlay)) => {
-            for (key, value) in overlay {
-                merge_values(base.entry(key).or_insert(Value::Null), value);
-            }
-        }
-        (base, _) => base.clone_from(overlay),
     }
 }
 

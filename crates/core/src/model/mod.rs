@@ -14,6 +14,7 @@ pub mod finding;
 pub mod git_address;
 pub mod helm;
 pub mod incident;
+pub mod json_merge;
 pub mod json_pointer;
 pub mod live;
 pub mod location;

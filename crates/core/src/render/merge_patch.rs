@@ -12,6 +12,7 @@ use super::yaml_edit::{KeyRename, YamlFile, write_document};
 use crate::failure::{Failure, refused};
 use crate::model::backup::Schedule;
 use crate::model::backup_source::BackupSource;
+use crate::model::json_merge::merge_values;
 use crate::model::json_pointer;
 use crate::model::object::child_pointer;
 use crate::plan::BackupChange;
@@ -216,18 +217,6 @@ fn move_schedule(schedules: &mut Value, old: &Schedule, new: &Schedule) -> Resul
         }
     }
     Ok(())
-}
-
-/// Merges mappings key by key. Any other value of `patch`, also null, replaces that of `target`.
-fn merge_values(target: &mut Value, patch: &Value) {
-    match patch {
-        Value::Object(fields) if target.is_object() => {
-            for (key, value) in fields {
-                merge_values(&mut target[key], value);
-            }
-        }
-        _ => target.clone_from(patch),
-    }
 }
 
 /// Appends the JSON 6902 operations that apply the merge `patch` to `target`, the value at

@@ -2,25 +2,16 @@
 
 use serde_json::{Map, Value, json};
 
+use crate::model::json_merge::merge_values;
+
 /// Merges layers of values, lowest precedence first. Mappings merge key by key. Any other value,
 /// including a list and null, replaces the one below it.
 pub fn merge_layers<'a>(layers: impl IntoIterator<Item = &'a Value>) -> Value {
     let mut merged = json!({});
     for layer in layers.into_iter().filter(|layer| layer.is_object()) {
-        merge_into(&mut merged, layer);
+        merge_values(&mut merged, layer);
     }
     merged
-}
-
-fn merge_into(base: &mut Value, layer: &Value) {
-    match (base, layer) {
-        (Value::Object(base), Value::Object(layer)) => {
-            for (key, value) in layer {
-                merge_into(base.entry(key).or_insert(Value::Null), value);
-            }
-        }
-        (base, _) => base.clone_from(layer),
-    }
 }
 
 /// Fills in a chart's defaults. A null removes a default, and stays where there is none.
