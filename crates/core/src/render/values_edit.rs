@@ -70,11 +70,11 @@ impl ValuesFile<'_> {
             &encoding::likely_text(self.bytes),
             &encoding::likely_text(&file),
         );
-        let has_secret = |Replacement { was, now, .. }: &Replacement| {
+        let has_secret = |Replacement { was, .. }: &Replacement| {
             (secrets
                 .iter()
                 .filter(|secret| secret.len() >= MIN_SECRET_LENGTH))
-            .any(|secret| was.contains(secret) && now.contains(secret))
+            .any(|secret| was.contains(secret))
         };
         if lines.iter().any(has_secret) {
             lines.clear();
