@@ -11,7 +11,7 @@ use crate::support::repo::{files_below, isolated_command};
 
 /// The address of Percona's chart repository. The tests never contact it.
 pub(crate) const REPOSITORY_URL: &str = "https://percona.github.io/percona-helm-charts/";
-/// The version of Percona's chart that the test chart stands in for.
+/// The test chart renders the same backup settings as this version of Percona's chart.
 pub(crate) const VERSION: &str = "1.20.0";
 
 /// Returns the folder of the test chart.
