@@ -22,6 +22,7 @@ use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::config::{CONFIG_FILE_NAMES, Config, HelmValuesEntry, LoadRestrictor};
+use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 use crate::suggestion::{Hint, placeholder};
 
@@ -145,6 +146,18 @@ impl<'a> IndexedTree<'a> {
         if roots.is_empty() || roots.iter().any(|root| root.owner.is_none()) {
             findings.extend(self.owners.findings());
         }
+        for entry in &self.declared_releases {
+            if resolve(self.scan.files, &RepoPath::parse(&entry.file)?)
+                .is_ok_and(|found| found.is_none())
+            {
+                let message = format!(
+                    "`helmValues` in leeward.yaml names `{}`, which does not exist",
+                    entry.file.escape_debug()
+                );
+                findings.push(Finding::warn("helm-values-missing", message));
+            }
+        }
+
         Ok(RepoDiscovery {
             roots,
             findings,

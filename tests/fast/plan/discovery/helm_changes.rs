@@ -247,6 +247,24 @@ fn a_live_cluster_that_differs_from_the_values_is_refused() {
 }
 
 #[test]
+fn a_redundant_or_mistyped_entry_of_helm_values_blocks_no_release() {
+    let repo = TestRepo::empty();
+    write_helmfile(&repo, &values());
+    let entries = json!([
+        {"file": "v.yaml", "release": "wiki", "namespace": "db"},
+        {"file": "typo.yaml", "release": "shop", "namespace": "db"},
+    ]);
+    write_yaml(
+        &repo,
+        "leeward.yaml",
+        &json!({"version": 1, "helmValues": entries}),
+    );
+
+    let expected = ["db/wiki-pxc-db", "helm-values-missing", "`typo.yaml`"];
+    assert_output(&plan_failover(&repo), 0, &expected);
+}
+
+#[test]
 fn an_edit_of_copied_schedules_has_to_be_proposed_again() {
     let repo = TestRepo::empty();
     write_root(

@@ -176,6 +176,16 @@ fn add_declared_releases(
 ) -> anyhow::Result<()> {
     for entry in &tree.declared_releases {
         let declared = declared::read_release(&tree.scan, entry)?;
+
+        // Counting a known release twice would make its file look shared.
+        let is_known = |release: &Release| {
+            release.name == declared.name
+                && (release.layers.iter()).any(|layer| layer.files.contains(&declared.file))
+        };
+        if releases.iter().any(is_known) {
+            continue;
+        }
+
         let is_assumed_for_file = |release: &&mut Release| {
             release.installation.name.is_none()
                 && (release.layers.last())
