@@ -282,7 +282,12 @@ fn check_settings(object: &Object, file: &RepoPath) -> Vec<Finding> {
         findings.push(overriding_field("`targetPath` of `spec.valuesFrom`", file));
     }
     let mut renderers = items(&spec["postRenderers"]).iter();
-    if renderers.any(|renderer| patches_backup(&renderer["kustomize"]["patches"])) {
+    let fields = ["patches", "patchesStrategicMerge", "patchesJson6902"];
+    if renderers.any(|renderer| {
+        fields
+            .iter()
+            .any(|field| patches_backup(&renderer["kustomize"][field]))
+    }) {
         findings.push(overriding_field("`spec.postRenderers`", file));
     }
     findings

@@ -8,6 +8,7 @@ use crate::model::helm::Installer;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
+use crate::model::yaml;
 
 /// How a release is installed.
 #[derive(Default)]
@@ -52,7 +53,66 @@ pub(super) fn overriding_field(field: &str, file: &RepoPath) -> Finding {
 /// Returns whether a list of kustomize patches may change backup settings of a chart or a cluster.
 pub(super) fn patches_backup(patches: &Value) -> bool {
     items(patches).iter().any(|entry| {
-        let text = entry["patch"].as_str().unwrap_or_default();
-        text.contains("/backup") || text.contains("backup:") || text.contains("\"backup\"")
+        let Some(text) = entry["patch"].as_str() else {
+            // The older fields `patchesStrategicMerge` and `patchesJson6902` have no string.
+            return names_backup(entry);
+        };
+        match yaml::parse_documents(text) {
+            Ok(documents) => documents.iter().any(names_backup),
+            Err(_) => text.contains("backup"),
+        }
     })
+}
+
+/// Returns whether a patch has the key `backup`, or an operation on a path with that key.
+fn names_backup(patch: &Value) -> bool {
+    match patch {
+        Value::Array(items) => items.iter().any(names_backup),
+        Value::Object(fields) => fields
+            .iter()
+            .any(|(key, value)| match (key.as_str(), value) {
+                ("backup", _) => true,
+                ("path" | "from", Value::String(path)) => {
+                    fields.contains_key("op") && path.split('/').any(|key| key == "backup")
+                }
+                // The values of an Application can be YAML in a string.
+                (_, Value::String(text)) => text.contains("backup:"),
+                _ => names_backup(value),
+            }),
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_patch_is_recognised_by_its_content_in_any_spelling() {
+        for (patch, expected) in [
+            (
+                json!({"patch": "spec: {'backup' : {pitr: {enabled: true}}}"}),
+                true,
+            ),
+            (
+                json!({"patch": r#"[{"op": "remove", "path": "\/spec\u002fbackup"}]"#}),
+                true,
+            ),
+            (
+                json!({"patch": [{"op": "remove", "path": "/spec/backup/pitr"}]}),
+                true,
+            ),
+            (json!({"spec": {"backup": {"schedule": []}}}), true),
+            (json!({"patch": "spec: {values: 'backup: {}'}"}), true),
+            (
+                json!({"patch": "- {op: add, path: /metadata/labels/backup-team, value: a}"}),
+                false,
+            ),
+            (json!({"patch": "spec: {mountPath: /backup}"}), false),
+        ] {
+            assert_eq!(patches_backup(&json!([patch])), expected, "{patch}");
+        }
+    }
 }
