@@ -52,8 +52,10 @@ pub(super) fn read_releases(
         release.installation = Installation {
             name: Some(name.to_owned()),
             namespace: text_field(&spec["destination"], "namespace"),
-            version: text_field(source, "targetRevision")
-                .filter(|_| source["path"].is_null() || source["path"] == "."),
+            version: text_field(source, "targetRevision").filter(|_| {
+                // For a folder in Git, the revision is a branch or a tag.
+                source["chart"].is_string() || source["path"].is_null() || source["path"] == "."
+            }),
             installer: Some(Installer::ArgoCd(application.id.clone())),
             object: Some(application.clone()),
             findings: Vec::from_iter(check_automated(application)),
