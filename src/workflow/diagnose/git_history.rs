@@ -175,11 +175,11 @@ impl HistorySearch<'_> {
         let clusters = load_root_clusters(&files, root, &BuildOptions::default().create_builder())?;
 
         let mut inputs = files.inputs.into_inner();
-        // Discovery reads the lower layers of Helm values, so the build does not record them.
+        // Discovery reads the other layers of Helm values, so the build does not record them.
         for file in root
             .releases
             .iter()
-            .flat_map(|release| &release.inherited_files)
+            .flat_map(|release| &release.other_layers.files)
         {
             inputs.add_path(file.as_str());
         }

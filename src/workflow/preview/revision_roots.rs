@@ -260,7 +260,7 @@ fn find_inputs(tree: &Tree<'_>, root: &Root) -> RootInputs {
     };
     let values_files = root.releases.iter().flat_map(|release| {
         let edited = release.location.file.iter().map(|file| &file.path);
-        edited.chain(&release.inherited_files).cloned()
+        edited.chain(&release.other_layers.files).cloned()
     });
     Ok(files
         .into_iter()

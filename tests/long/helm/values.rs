@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::Path;
 
-use leeward::model::helm::values::{apply_defaults, merge_layers, parameter_layer};
+use leeward::model::helm::values::{apply_defaults, merge_release, parameter_layer};
 use serde_json::{Map, Value, json};
 use tempfile::TempDir;
 
@@ -70,9 +70,6 @@ fn generate_mapping(random: &mut Random, depth: usize, has_nulls: bool) -> Value
 
 impl Case {
     /// Puts no null into a `values.yaml`, because its effect there depends on Helm's version.
-    ///
-    /// With an umbrella chart, only the last file has nulls. If a later file sets a mapping again
-    /// that an earlier one removed, Helm keeps the umbrella's keys in it, and leeward does not.
     fn generate(random: &mut Random) -> Self {
         let key = random.pick(&[None, Some("pxc-db"), Some("mysql")]);
         let layer = |random: &mut Random, has_nulls| {
@@ -87,10 +84,7 @@ impl Case {
 
         let defaults = generate_mapping(random, 0, false);
         let umbrella = key.map_or(Value::Null, |_| layer(random, false));
-        let file_count = random.below(4);
-        let files: Vec<Value> = (1..=file_count)
-            .map(|number| layer(random, key.is_none() || number == file_count))
-            .collect();
+        let files: Vec<Value> = (0..random.below(4)).map(|_| layer(random, true)).collect();
 
         let mut parameters = Vec::new();
         for _ in 0..random.below(4) {
@@ -124,13 +118,15 @@ impl Case {
         let parameters: Vec<Value> = (self.parameters.iter())
             .map(|(name, text, is_string)| parameter_layer(name, text, *is_string).unwrap())
             .collect();
-        let layers = [&self.umbrella]
-            .into_iter()
-            .chain(&self.files)
-            .chain(&parameters);
+        let chart_part = |layer: &Value| self.key.map_or(layer, |key| &layer[key]).clone();
+        let layers: Vec<Value> = self
+            .files
+            .iter()
+            .chain(&parameters)
+            .map(chart_part)
+            .collect();
 
-        let mut values =
-            merge_layers(layers.map(|layer| self.key.map_or(layer, |key| &layer[key])));
+        let mut values = merge_release(&chart_part(&self.umbrella), &layers);
         apply_defaults(&mut values, &self.defaults);
         values
     }

@@ -63,6 +63,8 @@ pub struct UnmanagedCluster {
     pub backup: Option<BackupSpec>,
     /// Descriptions of the inputs that were not evaluated and may change the settings.
     pub unread_inputs: Vec<String>,
+    /// The reason why leeward cannot change these Helm values, if the origin does not say it.
+    pub obstacle: Option<String>,
 }
 
 impl UnmanagedCluster {
@@ -76,6 +78,7 @@ impl UnmanagedCluster {
             values_pointer: None,
             backup: None,
             unread_inputs: Vec::new(),
+            obstacle: None,
         }
     }
 
@@ -129,6 +132,9 @@ impl fmt::Display for UnmanagedCluster {
         if self.settings_files.iter().any(|file| *file != self.file) {
             let files: Vec<&str> = self.settings_files.iter().map(RepoPath::as_str).collect();
             write!(f, " (backup settings: `{}`)", files.join("`, `"))?;
+        }
+        if let Some(obstacle) = &self.obstacle {
+            write!(f, " ({obstacle})")?;
         }
         if !self.unread_inputs.is_empty() {
             write!(f, " (not read: {})", self.unread_inputs.join(", "))?;

@@ -192,7 +192,8 @@ impl BackupSource {
     /// of this source cannot remove it.
     pub fn inherits_storage(&self, storage: &str) -> bool {
         self.release().is_some_and(|release| {
-            release.chart().backup_values(&release.inherited)["storages"][storage].is_object()
+            let inherited = release.other_layers.inherited();
+            release.chart().backup_values(&inherited)["storages"][storage].is_object()
         })
     }
 
@@ -207,7 +208,8 @@ impl BackupSource {
 
     /// Returns a digest of the schedules in the lower layers of Helm values.
     pub fn inherited_schedules_digest(&self) -> Option<String> {
-        let schedules = &self.release()?.inherited["backup"]["schedule"];
+        let inherited = self.release()?.other_layers.inherited();
+        let schedules = &inherited["backup"]["schedule"];
 
         let digest = Sha256::digest(schedules.to_string());
         Some(format!(

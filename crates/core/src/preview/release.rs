@@ -142,6 +142,11 @@ impl ReleaseChange {
             !is_within(&after.release.location.backup_pointer(), &change.pointer)
         }));
 
+        changes.extend(compare(
+            &before.release.other_layers.outside_chart,
+            &after.release.other_layers.outside_chart,
+        ));
+
         let mut names: Vec<String> = (changes.iter())
             .map(|change| format!("`{}`", change.path))
             .collect();

@@ -33,7 +33,8 @@ pub(crate) fn explain_kept_storages(
     let source = &plan.cluster.backup_source;
     let files = match source.release() {
         Some(release) if storages.iter().any(|name| source.inherits_storage(name)) => release
-            .inherited_files
+            .other_layers
+            .backup_files
             .iter()
             .map(ToString::to_string)
             .collect(),

@@ -132,6 +132,7 @@ impl<'a> HelmReleaseReader<'a> {
             .cloned()
             .collect();
         release.layers.push(ValuesLayer {
+            is_chart_default: false,
             files,
             values: spec["values"].clone(),
             unread_source: None,

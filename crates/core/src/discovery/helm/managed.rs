@@ -7,9 +7,11 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::chart::{LocalChart, LocalCharts, NAME_TEMPLATE};
+use super::caveats::{describe_assumptions, describe_missing_values, describe_renaming};
+use super::chart::{LocalChart, LocalCharts};
 use super::installation::Slot;
-use super::release::{Release, ValuesLayer};
+use super::release::{Release, ValuesLayer, find_obstacle, split_umbrella};
+use super::sharing::LayerReaders;
 use super::{PXC_CHART, ReleaseKey};
 use crate::discovery::rendering::read_text;
 use crate::discovery::{Controller, IndexedTree, plain};
@@ -17,7 +19,7 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::helm::values::merge_layers;
 use crate::model::helm::version::ChartVersion;
-use crate::model::helm::{self, FileDocument, Installer, ValuesLocation};
+use crate::model::helm::{self, FileDocument, Installer, OtherLayers, ValuesLocation};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::{json_pointer, yaml};
@@ -87,7 +89,7 @@ pub(super) fn find_managed(
         }
     }
 
-    let readers = count_readers(releases);
+    let readers = LayerReaders::count(releases);
     let mut by_root: BTreeMap<RepoPath, Vec<ManagedRelease>> = BTreeMap::new();
     for candidate in unpatchable {
         let layer = candidate.editable_layer(tree, &readers)?;
@@ -112,19 +114,12 @@ fn find_candidates<'a>(release: &'a Release, chart: Option<&LocalChart>) -> Vec<
         return Vec::new();
     }
 
-    let values = merge_layers(release.layers.iter().map(|layer| &layer.values));
+    let values = release.merged_values();
     let uses = release.chart_uses(&values, chart);
     let has_several_clusters = uses.len() > 1;
 
-    // Other charts have the same name but other values, and a template is not the final text.
-    let is_understood = |chart: &ChartUse| {
-        let backup = values.pointer(&format!("{}/backup", chart.key));
-        backup.is_some_and(|backup| {
-            let storages = backup["storages"].as_object();
-            storages.is_some_and(|storages| !storages.is_empty())
-                && !backup.to_string().contains("{{")
-        })
-    };
+    let is_understood =
+        |chart: &ChartUse| find_obstacle(&values, &format!("{}/backup", chart.key)).is_none();
     // The patch of a string replaces all of it, so two such patches would depend on each other.
     let has_text = (release.layers.iter())
         .any(|layer| matches!(layer.slot, Some(Slot::Object { is_text: true, .. })));
@@ -137,35 +132,6 @@ fn find_candidates<'a>(release: &'a Release, chart: Option<&LocalChart>) -> Vec<
             chart,
         })
         .collect()
-}
-
-/// Identifies a layer across releases: its file, and the object or field in that file.
-fn layer_id(release: &Release, slot: &Slot) -> (RepoPath, String) {
-    match (slot, &release.installation.object) {
-        (Slot::File { path, pointer }, _) => (path.clone(), pointer.clone()),
-        (Slot::Object { pointer, .. }, object) => {
-            let name = object.as_ref().map(|object| object.id.name.as_str());
-            (release.file.clone(), format!("{name:?}{pointer}"))
-        }
-    }
-}
-
-fn count_readers(releases: &[Release]) -> BTreeMap<(RepoPath, String), usize> {
-    let mut readers = BTreeMap::new();
-    for release in releases {
-        let slots = release
-            .layers
-            .iter()
-            .filter_map(|layer| layer.slot.as_ref());
-        let mut ids: Vec<_> = slots.map(|slot| layer_id(release, slot)).collect();
-        ids.sort();
-        ids.dedup();
-
-        for id in ids {
-            *readers.entry(id).or_default() += 1;
-        }
-    }
-    readers
 }
 
 /// Returns whether the overlay folder of an in-place edit is usable. A controller that applies every
@@ -241,22 +207,21 @@ impl Candidate<'_> {
     fn editable_layer(
         &self,
         tree: &IndexedTree<'_>,
-        readers: &BTreeMap<(RepoPath, String), usize>,
+        readers: &LayerReaders,
     ) -> anyhow::Result<Option<WritableLayer>> {
         let layers = &self.release.layers;
         let highest = layers.iter().rposition(|layer| self.sets_backup(layer));
 
         for (position, layer) in layers.iter().enumerate().skip(highest.unwrap_or_default()) {
             let Some(slot) = &layer.slot else { continue };
-            let id = layer_id(self.release, slot);
             // A file without backup settings or a known release may be only a test fixture.
             let is_unrelated =
                 self.release.installation.name.is_none() && Some(position) != highest;
-            if readers[&id] > 1 || is_unrelated {
+            if readers.is_shared(self.release, slot) || is_unrelated {
                 continue;
             }
 
-            let (path, _) = id;
+            let path = self.release.file_of(slot).clone();
             let documents = yaml::parse_documents(&read_text(tree.scan.files, &path)?);
             let documents = documents.unwrap_or_default();
             if let Some(found) = self.locate_in_file(position, slot, path, documents) {
@@ -308,6 +273,38 @@ impl Candidate<'_> {
         })
     }
 
+    /// Returns the layers of the release, except the one at `position`.
+    fn other_layers(&self, position: usize) -> OtherLayers {
+        let key = &self.chart.key;
+        let (below, rest) = self.release.layers.split_at(position);
+        let above = &rest[1..];
+        let (umbrella, lower) = split_umbrella(below);
+        let chart_part =
+            |layer: &ValuesLayer| layer.values.pointer(key).cloned().unwrap_or_default();
+
+        let others = || below.iter().chain(above);
+        let mut outside_chart = merge_layers(others().map(|layer| &layer.values));
+        if let Some(part) = json_pointer::get_or_create(&mut outside_chart, key) {
+            part.take();
+        }
+
+        // If leeward writes to the umbrella chart's own values, Helm first merges all higher layers.
+        let mut higher: Vec<Value> = above.iter().map(chart_part).collect();
+        if rest[0].is_chart_default {
+            higher = vec![merge_layers(&higher)];
+        }
+
+        let with_backup = below.iter().filter(|layer| self.sets_backup(layer));
+        OtherLayers {
+            umbrella: umbrella.map(chart_part).unwrap_or_default(),
+            lower: merge_layers(lower.iter().filter_map(|layer| layer.values.pointer(key))),
+            higher,
+            outside_chart,
+            files: others().flat_map(|layer| layer.files.clone()).collect(),
+            backup_files: with_backup.flat_map(|layer| layer.files.clone()).collect(),
+        }
+    }
+
     /// Returns `None` if the release would not give a valid cluster.
     fn to_managed(&self, layer: WritableLayer) -> Option<ManagedRelease> {
         let installation = &self.release.installation;
@@ -316,14 +313,11 @@ impl Candidate<'_> {
             substitution.map_or_else(|| text.to_owned(), |variables| variables.apply_to_str(text))
         };
 
-        let (below, rest) = self.release.layers.split_at(layer.position);
-        let chart_values = |layers: &[ValuesLayer]| {
-            let parts = layers
-                .iter()
-                .filter_map(|layer| layer.values.pointer(&self.chart.key));
-            merge_layers(parts)
-        };
-        let inherited_files = below.iter().filter(|layer| self.sets_backup(layer));
+        let is_in_object = matches!(
+            self.release.layers[layer.position].slot,
+            Some(Slot::Object { .. })
+        );
+        let reader = installation.object.as_ref().filter(|_| !is_in_object);
         let object_namespace = (installation.object.as_ref())
             .filter(|_| layer.location.file.is_some())
             .and_then(|object| object.id.namespace.clone());
@@ -335,14 +329,11 @@ impl Candidate<'_> {
             namespace: installation.namespace.clone().or(object_namespace),
             file: self.release.file.clone(),
             installer: installation.installer.clone().unwrap_or(Installer::Other),
+            reader: reader.map(|object| object.value.clone()),
             chart_version: ChartVersion::resolve(version.as_deref())?,
             alias: json_pointer::keys(&self.chart.key).last(),
             location: layer.location,
-            inherited: chart_values(below),
-            inherited_files: inherited_files
-                .flat_map(|layer| layer.files.clone())
-                .collect(),
-            overrides: chart_values(&rest[1..]),
+            other_layers: self.other_layers(layer.position),
             unread: self.release.unread_sources(),
             findings: installation.findings.clone(),
         };
@@ -389,80 +380,4 @@ fn assume_name(root: &RepoPath) -> String {
     } else {
         words.join("-")
     }
-}
-
-fn describe_renaming(release: &helm::Release, values: &Value) -> Finding {
-    let message = format!(
-        "the umbrella chart redefines `{NAME_TEMPLATE}`, so the cluster may not be named `{}`",
-        release.chart().cluster_name(values)
-    );
-    let hint = "before the first merge of an incident, set `fullnameOverride` next to `backup` to the cluster's real name";
-    Finding::warn("helm-release-assumed", message).hint(hint)
-}
-
-/// Warns if the patch has to create the values, because it then tests that they are missing.
-fn describe_missing_values(release: &helm::Release, document: &Object) -> Option<Finding> {
-    let location = &release.location;
-    if location.file.is_some() || !location.read(&document.value).ok()?.is_null() {
-        return None;
-    }
-
-    let message = format!(
-        "the patch creates `{}{}`: if you add values there, the folder does not build until you propose \
-         stage protect again",
-        location.pointer, location.key
-    );
-    Some(Finding::warn("helm-values-created", message))
-}
-
-/// Returns a finding for each fact about the release that Git does not show.
-fn describe_assumptions(release: &helm::Release) -> Vec<Finding> {
-    let mut findings = Vec::new();
-
-    if !release.unread.is_empty() {
-        let message = format!(
-            "not read: {}; the cluster's backup settings may differ from the plan",
-            release.unread.join(", ")
-        );
-        findings.push(Finding::warn("helm-values-unread", message));
-    }
-    if !release.chart_version.is_exact {
-        let message = format!(
-            "Git does not pin the version of the chart: assuming {}",
-            release.chart_version.version
-        );
-        findings.push(Finding::warn("helm-version-assumed", message));
-    }
-
-    match &release.location.file {
-        Some(FileDocument { path, .. }) => {
-            if release.installer == Installer::Other {
-                let message = format!(
-                    "`{path}` is edited in place: deploy it after the merge. Values outside Git, \
-                     such as those of a pipeline, may override it"
-                );
-                findings.push(Finding::warn("helm-values-edited", message));
-            }
-            if release.is_name_assumed {
-                let message = format!(
-                    "Git does not show which release reads `{path}`: assuming a single one named `{}`. The name is \
-                     part of the new backup folders, and two releases must not share them",
-                    release.name
-                );
-                let hint = format!(
-                    "before the first merge of an incident, add to leeward.yaml: \
-                     helmValues: [{{file: {}, release: NAME, namespace: NAMESPACE}}]",
-                    Value::from(path.as_str())
-                );
-                findings.push(Finding::warn("helm-release-assumed", message).hint(hint));
-            }
-        }
-        None if release.location.is_text => {
-            let message = "the patch tests the whole `values` string: after any edit of that string, \
-                           its folder does not build until you propose stage protect again";
-            findings.push(Finding::warn("helm-values-text", message));
-        }
-        None => {}
-    }
-    findings
 }

@@ -2,6 +2,7 @@
 //! merged as Helm merges them; charts are never rendered.
 
 mod argo;
+mod caveats;
 mod chart;
 mod controllers;
 mod declared;
@@ -9,6 +10,7 @@ mod flux;
 mod installation;
 mod managed;
 mod release;
+mod sharing;
 mod tools;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,6 +28,7 @@ use chart::LocalCharts;
 pub(super) use chart::chart_of_template;
 pub(super) use managed::ManagedRelease;
 use release::{Release, ValuesLayer};
+use sharing::LayerReaders;
 
 /// Matches the chart outside comments, as in `chart = "pxc-db"` or
 /// `helm install db percona/pxc-db`.
@@ -100,10 +103,18 @@ pub(super) fn find_unmanaged(
         return Ok(Vec::new());
     };
 
+    let readers = LayerReaders::count(&found.releases);
     let mut clusters = Vec::new();
     for mut release in found.releases {
         release.substitute_variables();
-        clusters.extend(release.clusters(found.charts.find(&release), managed));
+        for mut cluster in release.clusters(found.charts.find(&release), managed) {
+            if let (None, Some(pointer)) = (&cluster.obstacle, &cluster.values_pointer)
+                && !matches!(cluster.origin, ClusterOrigin::Template(_))
+            {
+                cluster.obstacle = readers.describe_sharing(&release, pointer);
+            }
+            clusters.push(cluster);
+        }
     }
     for file in found.installers {
         let origin = ClusterOrigin::Chart(PXC_CHART.to_owned());
@@ -136,7 +147,11 @@ fn read_releases(
     for release in &mut releases {
         if let Some(chart) = charts.find(release) {
             // The chart's own `values.yaml` has the lowest precedence.
-            release.layers.insert(0, chart.defaults.clone());
+            let defaults = ValuesLayer {
+                is_chart_default: true,
+                ..chart.defaults.clone()
+            };
+            release.layers.insert(0, defaults);
         }
     }
     add_declared_releases(tree, &mut releases)?;

@@ -18,10 +18,10 @@ use crate::discovery::scan::{TreeScan, has_yaml_or_json_name};
 use crate::discovery::unmanaged::{ClusterOrigin, UnmanagedCluster};
 use crate::kustomize::files::Entry;
 use crate::model::backup::BackupSpec;
-use crate::model::helm::values::merge_layers;
+use crate::model::helm::values::{merge_layers, merge_release};
 use crate::model::object::child_pointer;
 use crate::model::path::RepoPath;
-use crate::model::yaml;
+use crate::model::{json_pointer, yaml};
 
 /// Percona Server's chart. Its backup values look the same, but it uses another operator and is
 /// skipped.
@@ -41,6 +41,8 @@ pub(super) struct ValuesLayer {
     pub(super) unread_source: Option<String>,
     /// Where the layer can be edited, if it can.
     pub(super) slot: Option<Slot>,
+    /// Whether this is the `values.yaml` of the chart, which Helm merges after all other layers.
+    pub(super) is_chart_default: bool,
 }
 
 impl ValuesLayer {
@@ -100,6 +102,14 @@ impl ValuesLayer {
         } else {
             format!("`{path}`")
         }))
+    }
+}
+
+/// Separates the `values.yaml` of the chart from the other layers.
+pub(super) fn split_umbrella(layers: &[ValuesLayer]) -> (Option<&ValuesLayer>, &[ValuesLayer]) {
+    match layers.split_first() {
+        Some((first, others)) if first.is_chart_default => (Some(first), others),
+        _ => (None, layers),
     }
 }
 
@@ -167,6 +177,21 @@ impl Release {
 
         let slot = slot.filter(|_| layer.unread_source.is_none());
         self.layers.push(ValuesLayer { slot, ..layer });
+    }
+
+    /// Returns the file in which a layer is written.
+    pub(super) fn file_of<'a>(&'a self, slot: &'a Slot) -> &'a RepoPath {
+        match slot {
+            Slot::File { path, .. } => path,
+            Slot::Object { .. } => &self.file,
+        }
+    }
+
+    /// Returns the values of all layers.
+    pub(super) fn merged_values(&self) -> Value {
+        let (umbrella, others) = split_umbrella(&self.layers);
+        let umbrella = umbrella.map_or(&Value::Null, |layer| &layer.values);
+        merge_release(umbrella, others.iter().map(|layer| &layer.values))
     }
 
     /// Fills in the variables that Flux substitutes after the build.
@@ -273,7 +298,7 @@ impl Release {
         local_chart: Option<&LocalChart>,
         managed: &BTreeSet<&ReleaseKey>,
     ) -> Vec<UnmanagedCluster> {
-        let values = merge_layers(self.layers.iter().map(|layer| &layer.values));
+        let values = self.merged_values();
         let origins = self.find_origins(&values, local_chart);
         let has_several_clusters = origins.len() > 1;
 
@@ -297,7 +322,10 @@ impl Release {
                 self.name.clone()
             };
 
+            let is_template = matches!(origin, ClusterOrigin::Template(_));
+
             clusters.push(UnmanagedCluster {
+                obstacle: find_obstacle(&values, &pointer).filter(|_| !is_template),
                 name,
                 origin,
                 file: self.file.clone(),
@@ -403,6 +431,22 @@ fn find_origins_in_chart(chart: &LocalChart, values: &Value) -> OriginsByPointer
     }
 
     origins
+}
+
+/// Returns why leeward cannot plan from the backup values at `pointer`, if it cannot. Other charts have
+/// the same name but other values, and a template is not the final text.
+pub(super) fn find_obstacle(values: &Value, pointer: &str) -> Option<String> {
+    let backup = values.pointer(pointer).unwrap_or(&Value::Null);
+    let path = json_pointer::keys(pointer).collect::<Vec<_>>().join(".");
+
+    let storages = backup["storages"].as_object();
+    if storages.is_none_or(serde_json::Map::is_empty) {
+        Some(format!("its values in Git have no `{path}.storages`"))
+    } else if backup.to_string().contains("{{") {
+        Some(format!("`{path}` has a template expression"))
+    } else {
+        None
+    }
 }
 
 /// Reads the backup settings at `pointer`. Returns `None` if they are unknown.

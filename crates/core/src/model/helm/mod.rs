@@ -4,10 +4,12 @@
 //! predicts the cluster object from the result.
 
 pub mod chart;
+mod layers;
 mod location;
 mod release;
 pub mod values;
 pub mod version;
 
+pub use layers::OtherLayers;
 pub use location::{FileDocument, ValuesLocation};
 pub use release::{Installer, Release};

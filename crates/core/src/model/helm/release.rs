@@ -2,10 +2,9 @@
 
 use serde_json::Value;
 
-use super::ValuesLocation;
 use super::chart::Chart;
-use super::values::merge_layers;
 use super::version::ChartVersion;
+use super::{OtherLayers, ValuesLocation};
 use crate::failure::Failure;
 use crate::model::finding::Finding;
 use crate::model::object::ObjectId;
@@ -38,16 +37,13 @@ pub struct Release {
     /// The file that declares the release.
     pub file: RepoPath,
     pub installer: Installer,
+    /// The Application or `ApplicationSet` that reads the values, if they are in a file of their own.
+    pub reader: Option<Value>,
     pub chart_version: ChartVersion,
     /// The `alias` of the chart in an umbrella chart.
     pub alias: Option<String>,
     pub location: ValuesLocation,
-    /// The chart's values from the layers below `location`, merged.
-    pub inherited: Value,
-    /// The files that have backup settings in `inherited`, lowest precedence first.
-    pub inherited_files: Vec<RepoPath>,
-    /// The chart's values from the layers above `location`, merged.
-    pub overrides: Value,
+    pub other_layers: OtherLayers,
     /// Descriptions of the layers that leeward cannot read.
     pub unread: Vec<String>,
     /// The warnings and refusals that apply to every change of this release.
@@ -66,7 +62,7 @@ impl Release {
     /// Returns the chart's values from all layers. `document` has those at [`Self::location`].
     pub fn merged_values(&self, document: &Value) -> Result<Value, Failure> {
         let written = self.location.read(document)?;
-        Ok(merge_layers([&self.inherited, &written, &self.overrides]))
+        Ok(self.other_layers.merge_with(&written))
     }
 
     /// Returns the release with Flux's variables filled in.
@@ -77,8 +73,7 @@ impl Release {
         let mut release = self.clone();
         release.name = substitute(&self.name);
         release.namespace = self.namespace.as_ref().map(substitute);
-        substitution.apply(&mut release.inherited);
-        substitution.apply(&mut release.overrides);
+        release.other_layers.substitute(substitution);
         release
     }
 }

@@ -14,6 +14,12 @@ pub fn merge_layers<'a>(layers: impl IntoIterator<Item = &'a Value>) -> Value {
     merged
 }
 
+/// Merges the layers that a user gives Helm, and then lays them over the `values.yaml` of an umbrella
+/// chart. So a mapping that one layer removes and a later one sets again keeps the umbrella's keys.
+pub fn merge_release<'a>(umbrella: &Value, layers: impl IntoIterator<Item = &'a Value>) -> Value {
+    merge_layers([umbrella, &merge_layers(layers)])
+}
+
 /// Fills in a chart's defaults. A null removes a default, and stays where there is none.
 pub fn apply_defaults(values: &mut Value, defaults: &Value) {
     let (Value::Object(values), Value::Object(defaults)) = (values, defaults) else {

@@ -58,7 +58,7 @@ fn check_copied_schedules(context: &GuardContext) -> Option<Finding> {
     if !source.inherits_schedules() || !BackupChange::any_moves_schedule(&context.desired.changes) {
         return None;
     }
-    let lower_layer = (source.release()?.inherited_files.last())
+    let lower_layer = (source.release()?.other_layers.backup_files.last())
         .map_or_else(|| "the chart".to_owned(), |file| format!("`{file}`"));
     let message = format!(
         "Helm replaces a list as a whole, so the change copies all schedules from {lower_layer}: \

@@ -6,7 +6,7 @@ use super::fixture::PlanCase;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Level;
 use crate::model::helm::version::ChartVersion;
-use crate::model::helm::{Installer, Release, ValuesLocation};
+use crate::model::helm::{Installer, OtherLayers, Release, ValuesLocation};
 use crate::model::object::Object;
 use crate::model::observed::ClusterState;
 use crate::model::path::RepoPath;
@@ -32,9 +32,11 @@ fn with_inherited_values(case: PlanCase, edit: impl FnOnce(&mut Value)) -> PlanC
             is_text: false,
             key: String::new(),
         },
-        inherited: json!({"backup": backup}),
-        inherited_files: Vec::new(),
-        overrides: json!({}),
+        other_layers: OtherLayers {
+            lower: json!({"backup": backup}),
+            ..OtherLayers::default()
+        },
+        reader: None,
         unread: Vec::new(),
         findings: Vec::new(),
     };

@@ -3,8 +3,8 @@
 use serde_json::json;
 
 use super::*;
-use crate::model::helm::ValuesLocation;
 use crate::model::helm::version::ChartVersion;
+use crate::model::helm::{OtherLayers, ValuesLocation};
 use crate::model::path::RepoPath;
 use crate::preview::ApplyMethod;
 
@@ -37,9 +37,8 @@ fn predict(values: &Value) -> PredictedCluster {
             is_text: false,
             key: String::new(),
         },
-        inherited: json!({}),
-        inherited_files: Vec::new(),
-        overrides: json!({}),
+        other_layers: OtherLayers::default(),
+        reader: None,
         unread: Vec::new(),
         findings: Vec::new(),
     };

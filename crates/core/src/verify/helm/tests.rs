@@ -8,7 +8,7 @@ use super::*;
 use crate::discovery::Root;
 use crate::model::cluster::Cluster;
 use crate::model::helm::version::ChartVersion;
-use crate::model::helm::{Installer, Release, ValuesLocation};
+use crate::model::helm::{Installer, OtherLayers, Release, ValuesLocation};
 use crate::model::incident::{Incident, Stage};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
@@ -101,9 +101,8 @@ fn desired(document: Value) -> DesiredCluster {
             is_text: false,
             key: String::new(),
         },
-        inherited: Value::Null,
-        inherited_files: Vec::new(),
-        overrides: Value::Null,
+        other_layers: OtherLayers::default(),
+        reader: None,
         unread: Vec::new(),
         findings: Vec::new(),
     };

@@ -1,0 +1,93 @@
+//! The warnings about a release that leeward can change: what it assumes, and what a change entails.
+
+use serde_json::Value;
+
+use super::chart::NAME_TEMPLATE;
+use crate::model::finding::Finding;
+use crate::model::helm::{self, FileDocument, Installer};
+use crate::model::object::Object;
+
+pub(super) fn describe_renaming(release: &helm::Release, values: &Value) -> Finding {
+    let message = format!(
+        "the umbrella chart redefines `{NAME_TEMPLATE}`, so the cluster may not be named `{}`",
+        release.chart().cluster_name(values)
+    );
+    let hint = "before the first merge of an incident, set `fullnameOverride` next to `backup` to the cluster's real name";
+    Finding::warn("helm-release-assumed", message).hint(hint)
+}
+
+/// Warns if the patch has to create the values, because it then tests that they are missing.
+pub(super) fn describe_missing_values(
+    release: &helm::Release,
+    document: &Object,
+) -> Option<Finding> {
+    let location = &release.location;
+    if location.file.is_some() || !location.read(&document.value).ok()?.is_null() {
+        return None;
+    }
+
+    let message = format!(
+        "the patch creates `{}{}`: if you add values there, the folder does not build until you propose \
+         stage protect again",
+        location.pointer, location.key
+    );
+    Some(Finding::warn("helm-values-created", message))
+}
+
+/// Returns a finding for each fact about the release that Git does not show.
+pub(super) fn describe_assumptions(release: &helm::Release) -> Vec<Finding> {
+    let mut findings = Vec::new();
+
+    if !release.unread.is_empty() {
+        let message = format!(
+            "not read: {}; the cluster's backup settings may differ from the plan",
+            release.unread.join(", ")
+        );
+        findings.push(Finding::warn("helm-values-unread", message));
+    }
+    if !release.chart_version.is_exact {
+        let message = format!(
+            "Git does not pin the version of the chart: assuming {}. An older operator ignores newer settings",
+            release.chart_version.version
+        );
+        let hint = match release.installer {
+            Installer::Other => {
+                "pin the version, or set `chartVersion` under `helmValues` in leeward.yaml"
+            }
+            Installer::Flux(_) | Installer::ArgoCd(_) => "pin the version",
+        };
+        findings.push(Finding::warn("helm-version-assumed", message).hint(hint));
+    }
+
+    match &release.location.file {
+        Some(FileDocument { path, .. }) => {
+            if release.installer == Installer::Other {
+                let message = format!(
+                    "`{path}` is edited in place: deploy it after the merge. Values outside Git, \
+                     such as those of a pipeline, may override it"
+                );
+                findings.push(Finding::warn("helm-values-edited", message));
+            }
+            if release.is_name_assumed {
+                let message = format!(
+                    "Git does not show which release reads `{path}`: assuming a single one named `{}`. The name is \
+                     part of the new backup folders, and two releases must not share them",
+                    release.name
+                );
+                let hint = format!(
+                    "before the first merge of an incident, add to leeward.yaml: \
+                     helmValues: [{{file: {}, release: NAME, namespace: NAMESPACE}}]",
+                    Value::from(path.as_str())
+                );
+                findings.push(Finding::warn("helm-release-assumed", message).hint(hint));
+            }
+        }
+        None if release.location.is_text => {
+            let message = "the patch tests the whole `values` string: after any edit of that string, \
+                           its folder does not build until you propose stage protect again";
+            findings.push(Finding::warn("helm-values-text", message));
+        }
+        None => {}
+    }
+    findings
+}
