@@ -478,7 +478,7 @@ fn is_subset(predicted: &Value, live: &Value) -> bool {
         }
         (Value::Array(items), Value::Null) => items.is_empty(),
         (Value::Number(left), Value::Number(right)) => left.as_f64() == right.as_f64(),
-        (Value::String(left), Value::String(right)) => left.trim_end() == right.trim_end(),
+        (Value::String(left), Value::String(right)) => left.trim() == right.trim(),
         _ => predicted == live,
     }
 }
