@@ -13,6 +13,7 @@ use super::request::{PlanSubject, StageRequest};
 use crate::model::backup::Storage;
 use crate::model::finding::Finding;
 use crate::model::incident::REVISION_ANNOTATION;
+use crate::suggestion::Hint;
 
 /// Edits the draft for the keys in `request.new_secret`, or else for new keys in the same Secret.
 pub(super) fn rotate_keys(
@@ -21,6 +22,8 @@ pub(super) fn rotate_keys(
     affected: &AffectedSet,
     mut draft: BackupDraft,
 ) -> Result<BackupDraft, Finding> {
+    refuse_inline_keys(subject, affected)?;
+
     let storage = &subject.without_overlay.backup.storages[&subject.storage];
     let Some(old_secret) = storage.credentials_secret() else {
         let message = format!(
@@ -38,6 +41,21 @@ pub(super) fn rotate_keys(
         }
         _ => Ok(restart_collector(request, subject, affected, draft)),
     }
+}
+
+/// The Helm chart deletes the Secret of a key that leaves the values, and old backups need that Secret.
+fn refuse_inline_keys(subject: &PlanSubject, affected: &AffectedSet) -> Result<(), Finding> {
+    let source = &subject.without_overlay.backup_source;
+    let Some(storage) = (affected.storages.iter()).find(|storage| source.has_inline_keys(storage))
+    else {
+        return Ok(());
+    };
+
+    let message = format!(
+        "the key of storage `{storage}` is in the Helm values, and the chart owns its Secret: \
+         replace the key in the values, or fail over to a new storage"
+    );
+    Err(Finding::refuse("helm-inline-keys", message).hint(Hint::flag("--action", "failover")))
 }
 
 /// Restarts the binlog collector, if it is affected, by changing an annotation on its storage.

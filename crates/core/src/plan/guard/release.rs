@@ -2,10 +2,9 @@
 
 use super::GuardContext;
 use crate::model::finding::{Finding, Level};
-use crate::model::incident::{Action, Stage};
+use crate::model::incident::Stage;
 use crate::plan::changes::BackupChange;
 use crate::plan::drift::check_inherited_schedules;
-use crate::suggestion::Hint;
 
 pub(in crate::plan) fn check(context: &GuardContext) -> Vec<Finding> {
     let Some(release) = context.subject.without_overlay.backup_source.release() else {
@@ -18,25 +17,14 @@ pub(in crate::plan) fn check(context: &GuardContext) -> Vec<Finding> {
         findings.retain(|finding| finding.id != "helm-release-assumed");
     }
 
-    findings.extend(refuse_rotating_inline_keys(context));
-    findings.extend(check_copied_schedules(context));
-    findings
-}
-
-/// The chart deletes the Secret of a key that leaves the values, and old backups need that Secret.
-fn refuse_rotating_inline_keys(context: &GuardContext) -> Option<Finding> {
-    if context.request.action != Action::Rotate {
-        return None;
+    // A cleanup removes the patch that these are about.
+    if context.request.stage == Stage::Cleanup {
+        findings
+            .retain(|finding| !["helm-values-text", "helm-values-created"].contains(&finding.id));
     }
 
-    let source = &context.subject.without_overlay.backup_source;
-    let storage = (context.desired.affected.storages.iter())
-        .find(|storage| source.has_inline_keys(storage))?;
-    let message = format!(
-        "the key of storage `{storage}` is in the Helm values, and the chart owns its Secret: \
-         replace the key in the values, or fail over to a new storage"
-    );
-    Some(Finding::refuse("helm-inline-keys", message).hint(Hint::flag("--action", "failover")))
+    findings.extend(check_copied_schedules(context));
+    findings
 }
 
 /// Reports that the change hides the schedules of a lower layer, and refuses to keep a copy of

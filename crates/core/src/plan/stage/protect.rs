@@ -63,7 +63,7 @@ pub(super) fn desired_state(
 
     let changes = diff_specs(without_overlay, &backup, &incident)?;
     if changes.is_empty() {
-        let message = "nothing in Git has to change: backups read the Secret when they start, and no binlog collector runs";
+        let message = "nothing in Git has to change: backups read the Secret when they start, and no binlog collector uses it";
         return Err(
             Finding::refuse("nothing-to-change", message).hint("put the new keys into the Secret")
         );

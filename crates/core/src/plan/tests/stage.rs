@@ -160,7 +160,7 @@ fn refuses_a_rotation_that_changes_nothing_in_git() {
         .assert_findings(
             "nothing-to-change",
             "refuse: nothing in Git has to change: backups read the Secret when they start, \
-             and no binlog collector runs\n  \
+             and no binlog collector uses it\n  \
              hint: put the new keys into the Secret",
         );
 }
