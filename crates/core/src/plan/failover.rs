@@ -206,7 +206,16 @@ fn move_schedule(
             entry.insert("storageName".to_owned(), json!(storage));
 
             if !is_planned_move {
-                retention::set_retention(entry, request.action, request.retention, subject.rules);
+                let release = subject.without_overlay.backup_source.release();
+                let is_version_assumed =
+                    release.is_some_and(|release| !release.chart_version.is_exact);
+                retention::set_retention(
+                    entry,
+                    request.action,
+                    request.retention,
+                    subject.rules,
+                    is_version_assumed,
+                );
             }
         }
     }

@@ -52,17 +52,22 @@ pub(super) fn restore_recorded(schedule: &mut Map<String, Value>, moved: &MovedS
 
 /// Writes the retention in the form that the operator supports. `requested` overrides the number of
 /// backups.
+///
+/// If the version is only assumed, a schedule gets `keep`, which every version supports, unless it
+/// already has `retention`.
 pub(super) fn set_retention(
     schedule: &mut Map<String, Value>,
     action: Action,
     requested: Option<u32>,
     rules: VersionRules,
+    is_version_assumed: bool,
 ) {
     let requested = match requested {
         None if action == Action::Buffer => Some(DEFAULT_BUFFER_RETENTION),
         other => other,
     };
-    if rules.crd_has_field("retention") {
+    let is_known = !is_version_assumed || schedule.contains_key("retention");
+    if is_known && rules.crd_has_field("retention") {
         write_retention_block(schedule, action, requested);
     } else if let Some(count) = requested {
         schedule.insert("keep".to_owned(), json!(count));
@@ -153,7 +158,7 @@ mod tests {
     ) -> Value {
         let rules = VersionRules::new(Some(Version::parse(version).unwrap()), None).unwrap();
         let mut schedule = schedule.as_object().unwrap().clone();
-        set_retention(&mut schedule, action, requested, rules);
+        set_retention(&mut schedule, action, requested, rules, false);
         Value::Object(schedule)
     }
 
