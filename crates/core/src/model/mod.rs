@@ -30,6 +30,7 @@ pub mod quantity;
 pub mod region;
 pub mod repair;
 pub mod revision;
+pub mod schedule_name;
 mod selector_index;
 pub mod setting;
 pub mod shell;

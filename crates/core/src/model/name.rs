@@ -148,3 +148,20 @@ pub fn abbreviate_list(names: &[impl AsRef<str>]) -> String {
         format!("{listed} … and {} more", omitted.len())
     }
 }
+
+/// Returns `name` if it has at most `limit` bytes, or else its start and a checksum.
+///
+/// The checksum keeps the result unique. Cutting `daily-inc1` down to `daily` would bring back a
+/// name that old backups still have, and retention would prune them.
+pub fn shorten_name(name: &str, limit: usize) -> String {
+    if name.len() <= limit {
+        return name.to_owned();
+    }
+
+    let checksum = format!("-{:08x}", crc32fast::hash(name.as_bytes()));
+    let start = &name[..name.floor_char_boundary(limit.saturating_sub(checksum.len()))];
+
+    // Cut at the last hyphen, so that no partial word remains.
+    let words = start.rsplit_once('-').map_or(start, |(words, _)| words);
+    format!("{words}{checksum}")
+}

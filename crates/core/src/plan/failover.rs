@@ -19,6 +19,7 @@ use crate::model::backup::{Schedule, Storage};
 use crate::model::cron;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, MovedSchedule};
+use crate::model::schedule_name::name_during_incident;
 use crate::model::version::VersionRules;
 use crate::suggestion::{Hint, placeholder};
 
@@ -175,7 +176,7 @@ fn move_schedule(
         (schedule.name.as_str(), schedule.name.clone())
     } else {
         let original_name = schedule_name::original_name(&schedule.name, &subject.other_incidents);
-        let new_name = schedule_name::name_during_incident(original_name, &request.incident);
+        let new_name = name_during_incident(original_name, request.incident.as_str());
         schedule_name::check_length(&schedule.name)?;
         schedule_name::check_unused(
             &new_name,

@@ -6,7 +6,7 @@
 use crate::model::backup::BackupSpec;
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
-use crate::model::name::{IncidentId, SCHEDULE_NAME_MAX};
+use crate::model::name::SCHEDULE_NAME_MAX;
 use crate::suggestion::{Hint, placeholder};
 
 /// Returns the name a schedule had before any incident.
@@ -16,29 +16,6 @@ pub(super) fn original_name<'a>(name: &'a str, other_incidents: &'a [Incident]) 
         .flat_map(|incident| &incident.schedules)
         .find(|schedule| schedule.new_name == name)
         .map_or(name, |schedule| schedule.original_name.as_str())
-}
-
-/// Returns `<original>-<incident>`, shortened to fit.
-pub(super) fn name_during_incident(original: &str, incident: &IncidentId) -> String {
-    let limit = SCHEDULE_NAME_MAX - incident.as_str().len() - "-".len();
-    format!("{}-{incident}", shorten_name(original, limit))
-}
-
-/// Returns `name` if it has at most `limit` bytes, or else its start and a checksum.
-///
-/// The checksum keeps the result unique. Cutting `daily-inc1` down to `daily` would bring back a
-/// name that old backups still have, and retention would prune them.
-pub(super) fn shorten_name(name: &str, limit: usize) -> String {
-    if name.len() <= limit {
-        return name.to_owned();
-    }
-
-    let checksum = format!("-{:08x}", crc32fast::hash(name.as_bytes()));
-    let start = &name[..name.floor_char_boundary(limit.saturating_sub(checksum.len()))];
-
-    // Cut at the last hyphen, so that no partial word remains.
-    let words = start.rsplit_once('-').map_or(start, |(words, _)| words);
-    format!("{words}{checksum}")
 }
 
 /// Returns the names that existing backups can have: those of the current schedules and those in

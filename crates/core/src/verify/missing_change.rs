@@ -9,8 +9,9 @@
 //! - `failback`: the schedules have their original names and storages again.
 
 use crate::lifecycle::IncidentState;
-use crate::model::backup::BackupSpec;
+use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::incident::{Incident, MovedSchedule, REVISION_ANNOTATION, Stage};
+use crate::model::schedule_name::is_name_during_incident;
 
 /// Describes the first change that the incident records but `spec` lacks.
 pub fn find_missing_change(incident: &Incident, spec: &BackupSpec) -> Option<String> {
@@ -36,8 +37,16 @@ fn schedule_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
 /// Finds a schedule that does not have its original name and storage back.
 fn restored_schedule_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     let is_restored = |moved: &MovedSchedule| {
-        spec.schedule(&moved.original_name)
-            .is_some_and(|schedule| schedule.storage == moved.original_storage)
+        let is_back = |schedule: &Schedule| schedule.storage == moved.original_storage;
+        if let Some(schedule) = spec.schedule(&moved.original_name) {
+            return is_back(schedule);
+        }
+
+        // While an earlier incident is open, the schedule returns to the name that it has there.
+        spec.schedule(&moved.new_name).is_none()
+            && (spec.schedules.iter()).any(|schedule| {
+                is_name_during_incident(&schedule.name, &moved.original_name) && is_back(schedule)
+            })
     };
     let unrestored = incident
         .schedules

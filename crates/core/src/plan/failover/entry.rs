@@ -13,10 +13,9 @@ use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
 use crate::model::location::canonical_endpoint_in_region;
-use crate::model::name::{closest_name, is_dns_label};
+use crate::model::name::{closest_name, is_dns_label, shorten_name};
 use crate::model::target::{FilesystemTarget, S3Target, Target};
 use crate::plan::request::PlanSubject;
-use crate::plan::schedule_name::shorten_name;
 use crate::suggestion::{Arguments, Hint, placeholder};
 
 /// The fields of a storage that configure backup pods instead of the location (docs/operator.md 1).
