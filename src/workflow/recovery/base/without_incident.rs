@@ -10,7 +10,7 @@ use super::root::read_clusters;
 use super::{BaseState, BuiltRoot};
 use crate::builder::Extent;
 use crate::discovery::Root;
-use crate::failure::{FailureKind, kind_of, refused};
+use crate::failure::{Failure, FailureKind, kind_of, refused};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{FoundIncident, IncidentCluster, Stage};
 use crate::model::name::IncidentId;
@@ -132,6 +132,9 @@ impl BaseState<'_> {
             };
 
             if is_selected || (stage == Stage::Protect && is_inherited()) {
+                if stage != Stage::Failback {
+                    self.check_is_last_edit(merged)?;
+                }
                 let host = self.overlay_host(&RepoPath::parse(&merged.incident.cluster.root)?)?;
                 remove_overlay(merged, &host, self.files, &mut changes)?;
             }
@@ -214,16 +217,18 @@ impl BaseState<'_> {
                     .try_for_each(|overlay| remove_overlay(overlay, &host, self.files, changes))
             };
 
-            // Try a build that keeps the overlay of `id` and lacks the earlier ones. Clusters with
-            // the same incidents can differ in this, so each needs a build of its own.
-            let mut trial = self.created_kustomizations.clone();
-            let built = remove_earlier(&mut trial).and_then(|()| {
-                let files = with_changes(self.files, &trial);
-                self.builder.build_root(&files, root, Extent::Whole)
-            });
-
-            let depends_on_earlier =
-                built.is_err_and(|error| kind_of(&error) == FailureKind::Refused);
+            let depends_on_earlier = if root.is_values_file() {
+                (earlier.iter()).any(|overlay| current.affects_target_of(&overlay.incident))
+            } else {
+                // Try a build that keeps the overlay of `id` and lacks the earlier ones. Clusters
+                // with the same incidents can differ in this, so each needs a build of its own.
+                let mut trial = self.created_kustomizations.clone();
+                let built = remove_earlier(&mut trial).and_then(|()| {
+                    let files = with_changes(self.files, &trial);
+                    self.builder.build_root(&files, root, Extent::Whole)
+                });
+                built.is_err_and(|error| kind_of(&error) == FailureKind::Refused)
+            };
             if depends_on_earlier {
                 remove_earlier(changes)?;
                 prerequisites.extend(earlier.into_iter().rev());
@@ -281,6 +286,31 @@ impl BaseState<'_> {
             .find(|merged| merged.incident.id == id.as_str())
     }
 
+    /// Refuses to undo an edit of a values file that a later incident has edited further. Unlike for an
+    /// overlay, no build would notice that.
+    fn check_is_last_edit(&self, merged: &FoundIncident) -> Result<(), Failure> {
+        let incident = &merged.incident;
+        let cluster = incident.cluster.id();
+        let is_values_file =
+            (self.roots.get(&cluster.root)).is_some_and(|built| built.root.is_values_file());
+        if !is_values_file {
+            return Ok(());
+        }
+
+        let others = self
+            .incidents_of(&cluster)
+            .into_iter()
+            .map(|other| &other.incident);
+        let later = others
+            .filter(|other| {
+                other.opened_at > incident.opened_at && other.affects_target_of(incident)
+            })
+            .max_by_key(|other| &other.opened_at);
+        later.map_or(Ok(()), |later| {
+            Err(builds_on_error(&later.id, &incident.id))
+        })
+    }
+
     /// Explains why a root does not build without an incident, if a later incident may depend on
     /// it.
     fn explain_removal_error(
@@ -301,12 +331,12 @@ impl BaseState<'_> {
             return error;
         };
 
-        let message = format!(
-            "incident `{}` builds on incident `{id}`, which therefore cannot change",
-            later.id
-        );
-        refused(message)
-            .hint(Hint::flag("--incident", &later.id))
-            .into()
+        builds_on_error(&later.id, id.as_str()).into()
     }
+}
+
+fn builds_on_error(later: &str, earlier: &str) -> Failure {
+    let message =
+        format!("incident `{later}` builds on incident `{earlier}`, which therefore cannot change");
+    refused(message).hint(Hint::flag("--incident", later))
 }
