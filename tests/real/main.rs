@@ -286,6 +286,14 @@ const TESTS: &[RealTest] = &[
         [OPERATOR, ARGO_CD, MINIO, HELM]
     ),
     test!(
+        incident::helm::direct::the_application_stays_suspended_until_the_merge,
+        [OPERATOR, ARGO_CD, MINIO, HELM]
+    ),
+    test!(
+        incident::helm::flux::helm_takes_over_a_direct_change,
+        [OPERATOR, FLUX, MINIO, HELM]
+    ),
+    test!(
         incident::helm::flux::verify_tells_an_upgrade_from_a_rollback,
         [OPERATOR, FLUX, MINIO, HELM]
     ),

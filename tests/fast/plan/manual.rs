@@ -157,9 +157,10 @@ fn every_action_has_a_block_and_a_script() {
         let output = live.sites.repo.shell_command(&script).output().unwrap();
         let printed = String::from_utf8(output.stdout).unwrap();
         assert!(output.status.success(), "{printed}");
-        assert_eq!(printed.matches("called ").count(), 1, "{printed}");
+        // The second patch gives up the fields that the first has changed.
+        assert_eq!(printed.matches("called patch ").count(), 2, "{printed}");
         assert!(
-            printed.contains("db -n shop --context eu --type json"),
+            printed.contains("db -n shop --context eu --field-manager=leeward-direct --type json"),
             "{printed}"
         );
     }

@@ -6,9 +6,11 @@
 
 mod contexts;
 pub(super) mod kubectl;
+pub(super) mod ownership;
 mod parents;
 mod reconciler;
 mod release;
+mod release_suspension;
 pub(super) mod script;
 mod suspension;
 
@@ -34,6 +36,7 @@ use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 use crate::workflow::sites::access_for;
 use contexts::check_context;
 use kubectl::Kubectl;
+use ownership::patch_without_ownership;
 use parents::Parents;
 use script::{ScriptBlock, render_script};
 use suspension::Suspender;
@@ -187,23 +190,17 @@ fn build_block(
         );
     }
 
-    if current.backup_source.release().is_some() {
-        suspender.add_release_commands(&mut block, root, current, &object, kubectl)?;
+    let source = &current.backup_source;
+    let patch = json_patch(plan, current, &deployed)?;
+    if let Some(release) = source.release() {
+        suspender.add_release_commands(&mut block, root, source, release, &object, kubectl)?;
+        (block.commands).extend(patch_without_ownership(kubectl, &object, &patch)?);
     } else {
         suspender.add_commands(&mut block, root, &object, kubectl)?;
+        // The default field manager lets Flux take these fields over after the merge.
+        let arguments = ["--type", "json", "-p", &patch];
+        (block.commands).push(kubectl.command("patch", &object, &arguments)?);
     }
-
-    // The default field manager lets Flux take these fields over after the merge.
-    block.commands.push(kubectl.command(
-        "patch",
-        &object,
-        &[
-            "--type",
-            "json",
-            "-p",
-            &json_patch(plan, current, &deployed)?,
-        ],
-    )?);
     Ok(block)
 }
 

@@ -45,14 +45,14 @@ impl<'a> Parents<'a> {
         Self { by_file }
     }
 
+    /// Returns the installations that apply a file.
+    pub(super) fn applying(&self, file: &RepoPath) -> &[&'a Installation] {
+        self.by_file.get(file).map_or(&[], Vec::as_slice)
+    }
+
     /// Returns the object of an installation as it is deployed, together with its parent.
     pub(super) fn resolve(&self, child: &Installation) -> Reconciler<'a> {
-        let mut candidates = self
-            .by_file
-            .get(&child.owner.file)
-            .into_iter()
-            .flatten()
-            .copied();
+        let mut candidates = self.applying(&child.owner.file).iter().copied();
         // An object can apply its own file, and one file can be applied on several sites. The
         // parent is another object whose copy of the child deploys to the child's site.
         let parent = candidates.find(|parent| {

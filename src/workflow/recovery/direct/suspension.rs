@@ -14,11 +14,9 @@ use super::reconciler::{
     ARGO_SKIP_RECONCILE, FIELD_MANAGER, FLUX_RECONCILE, Reconciler, source_paths,
 };
 use super::script::ScriptBlock;
-use crate::discovery::{Controller, Installation, Inventory, Owner, Root};
+use crate::discovery::{Installation, Inventory, Root};
 use crate::failure::{Failure, refused};
-use crate::model::cluster::Cluster;
-use crate::model::helm::Installer;
-use crate::model::object::{Object, ObjectId};
+use crate::model::object::ObjectId;
 use crate::suggestion::{Hint, placeholder};
 
 /// Writes the commands that keep controllers from reverting a patch.
@@ -32,10 +30,10 @@ pub(super) struct Suspender<'a> {
 }
 
 /// A reconciler to suspend.
-struct Suspension<'a> {
-    reconciler: Reconciler<'a>,
+pub(super) struct Suspension<'a> {
+    pub reconciler: Reconciler<'a>,
     /// Whether it is on another API server than the database.
-    is_remote: bool,
+    pub is_remote: bool,
 }
 
 impl<'a> Suspender<'a> {
@@ -48,7 +46,7 @@ impl<'a> Suspender<'a> {
         cluster_kubectl: Kubectl<'_>,
     ) -> Result<(), Failure> {
         let installations = self.inventory.installations(&root.path);
-        check_single_site(root, installations)?;
+        check_single_site(root, &Vec::from_iter(installations))?;
 
         // An `ApplicationSet` would undo the suspension of an Application that it generates.
         let has_generated = installations
@@ -66,94 +64,8 @@ impl<'a> Suspender<'a> {
         self.add_suspensions(block, suspensions, cluster_kubectl)
     }
 
-    /// Like [`Self::add_commands`], for a cluster from a Helm release. Its `HelmRelease` or
-    /// Application is suspended, and so is each parent that would undo that.
-    pub(super) fn add_release_commands(
-        &self,
-        block: &mut ScriptBlock,
-        root: &Root,
-        current: &Cluster,
-        cluster: &ObjectId,
-        cluster_kubectl: Kubectl<'_>,
-    ) -> Result<(), Failure> {
-        let installations = self.inventory.installations(&root.path);
-        check_single_site(root, installations)?;
-        block
-            .commands
-            .push(cluster_kubectl.command("get", cluster, &["-o", "name"])?);
-
-        let source = &current.backup_source;
-        let (controller, id) = match source.release().map(|release| &release.installer) {
-            Some(Installer::Flux(id)) => (Controller::Flux, id),
-            Some(Installer::ArgoCd(id)) => (Controller::ArgoCd, id),
-            Some(Installer::Other) | None => {
-                block.notes.push(
-                    "Git does not say what installs this Helm release. Stop it first: an upgrade with the old values can revert this change."
-                        .to_owned(),
-                );
-                block.commands.push(RELEASE_REMINDER.to_owned());
-                return Ok(());
-            }
-        };
-
-        let value = source.document().cloned().unwrap_or_default();
-        if value["kind"] != id.kind.as_str() {
-            let message =
-                format!("`{id}` would revert the change, and the script cannot tell where it runs");
-            return Err(refused(message).hint("leave out --direct"));
-        }
-        let installer = Owner {
-            controller,
-            display_name: id.to_string(),
-            file: root.path.clone(),
-            manifest: value.clone(),
-            namespace: None,
-            substitution: None,
-            transforms: Vec::new(),
-            suspension_reason: None,
-        };
-        let is_remote = installer.deploys_remotely();
-        let reconciler = Reconciler {
-            controller,
-            object: Object {
-                id: id.clone(),
-                value,
-            },
-            parent: installations.first(),
-        };
-
-        let is_skipped_by_flux = reconciler.needs_flux_annotation();
-        let parents = reconciler.overriding_parent().into_iter();
-        let mut suspensions = self.find_suspensions(parents, is_remote)?;
-        suspensions.insert(
-            0,
-            Suspension {
-                reconciler,
-                is_remote,
-            },
-        );
-        self.add_suspensions(block, suspensions, cluster_kubectl)?;
-
-        // Resumed with the old values, the release would revert the patch. So its parents have to
-        // deliver the merged values first.
-        block.update_release = block.resume.split_off(1);
-        let kubectl = if is_remote {
-            Kubectl {
-                context: Some(self.remote_context(id)?),
-                ..cluster_kubectl
-            }
-        } else {
-            cluster_kubectl
-        };
-        if is_skipped_by_flux {
-            let lift = json!({"metadata": {"annotations": {FLUX_RECONCILE: null}}});
-            block.update_release.push(merge_patch(kubectl, id, &lift)?);
-        }
-        Ok(())
-    }
-
     /// Adds the commands for `suspensions`, which lists children before their parents.
-    fn add_suspensions(
+    pub(super) fn add_suspensions(
         &self,
         block: &mut ScriptBlock,
         suspensions: Vec<Suspension<'_>>,
@@ -167,29 +79,8 @@ impl<'a> Suspender<'a> {
         } in suspensions
         {
             let id = &reconciler.object.id;
-            let kubectl = if is_remote {
-                Kubectl {
-                    context: Some(self.remote_context(id)?),
-                    ..cluster_kubectl
-                }
-            } else {
-                cluster_kubectl
-            };
-
-            // Two sites often use the same names, so check that this reconciler deploys the
-            // expected folder. With `--timeout=0`, `kubectl wait` is an assertion.
-            for source in source_paths(&reconciler.object.value) {
-                // `kubectl wait` cannot compare with an empty value, or with one that contains `=`.
-                if !source.path.is_empty() && !source.path.contains('=') {
-                    let condition = format!("--for=jsonpath={}={}", source.field, source.path);
-                    block.commands.push(kubectl.command(
-                        "wait",
-                        id,
-                        &[&condition, "--timeout=0"],
-                    )?);
-                }
-            }
-
+            let kubectl = self.kubectl_for(id, is_remote, cluster_kubectl)?;
+            add_source_checks(block, &reconciler, kubectl)?;
             suspend_commands.push(merge_patch(kubectl, id, &reconciler.suspend_patch())?);
             block
                 .resume
@@ -209,7 +100,7 @@ impl<'a> Suspender<'a> {
 
     /// Returns the reconcilers of `installations`, followed by the ancestors that would undo their
     /// suspension.
-    fn find_suspensions(
+    pub(super) fn find_suspensions(
         &self,
         installations: impl Iterator<Item = &'a Installation>,
         is_child_remote: bool,
@@ -254,12 +145,26 @@ impl<'a> Suspender<'a> {
         Ok(suspensions)
     }
 
-    fn remote_context(&self, id: &ObjectId) -> Result<&'a str, Failure> {
-        self.controller_context.ok_or_else(|| {
+    /// Returns the flags for the API server of the reconciler `id`.
+    pub(super) fn kubectl_for<'k>(
+        &'k self,
+        id: &ObjectId,
+        is_remote: bool,
+        cluster_kubectl: Kubectl<'k>,
+    ) -> Result<Kubectl<'k>, Failure> {
+        if !is_remote {
+            return Ok(cluster_kubectl);
+        }
+
+        let context = self.controller_context.ok_or_else(|| {
             let message = format!(
                 "`{id}` is on another API server than the database, and its context is not known"
             );
             refused(message).hint(Hint::flag("--controller-context", placeholder("NAME")))
+        })?;
+        Ok(Kubectl {
+            context: Some(context),
+            ..cluster_kubectl
         })
     }
 
@@ -278,13 +183,7 @@ impl<'a> Suspender<'a> {
         ]);
 
         if self.has_application_set {
-            block.notes.extend([
-                "An ApplicationSet removes that annotation unless its spec.preservedFields.annotations lists it."
-                    .to_owned(),
-                "Add it there first, and suspend the controller that deploys the ApplicationSet.".to_owned(),
-                "Then confirm with: export CONTROLLER_SUSPENDED=yes".to_owned(),
-            ]);
-            block.commands.push(CONFIRMATION.to_owned());
+            require_confirmation(block);
         } else {
             block.commands.push(REMINDER.to_owned());
         }
@@ -304,8 +203,44 @@ impl<'a> Suspender<'a> {
     }
 }
 
+/// Checks that a reconciler deploys the expected folder, because two sites often use the same names.
+pub(super) fn add_source_checks(
+    block: &mut ScriptBlock,
+    reconciler: &Reconciler<'_>,
+    kubectl: Kubectl<'_>,
+) -> Result<(), Failure> {
+    for source in source_paths(&reconciler.object.value) {
+        // `kubectl wait` cannot compare with an empty value, or with one that contains `=`.
+        if source.path.is_empty() || source.path.contains('=') {
+            continue;
+        }
+
+        // With `--timeout=0`, `kubectl wait` is an assertion.
+        let condition = format!("--for=jsonpath={}={}", source.field, source.path);
+        let check = kubectl.command("wait", &reconciler.object.id, &[&condition, "--timeout=0"])?;
+        if !block.commands.contains(&check) {
+            block.commands.push(check);
+        }
+    }
+    Ok(())
+}
+
+/// Stops the script until the user has suspended an Application that an `ApplicationSet` may control.
+pub(super) fn require_confirmation(block: &mut ScriptBlock) {
+    block.notes.extend([
+        "An ApplicationSet removes that annotation unless its spec.preservedFields.annotations lists it."
+            .to_owned(),
+        "Add it there first, and suspend the controller that deploys the ApplicationSet.".to_owned(),
+        "Then confirm with: export CONTROLLER_SUSPENDED=yes".to_owned(),
+    ]);
+    block.commands.push(CONFIRMATION.to_owned());
+}
+
 /// Refuses a root that is deployed to several sites.
-fn check_single_site(root: &Root, installations: &[Installation]) -> Result<(), Failure> {
+pub(super) fn check_single_site(
+    root: &Root,
+    installations: &[&Installation],
+) -> Result<(), Failure> {
     let sites: BTreeSet<_> = installations
         .iter()
         .map(|installation| &installation.site)
@@ -325,9 +260,6 @@ fn check_single_site(root: &Root, installations: &[Installation]) -> Result<(), 
     Ok(())
 }
 
-const RELEASE_REMINDER: &str =
-    "echo 'Unknown installer: the next Helm upgrade can revert this change.' >&2";
-
 /// A shell command that fails unless the user has set `CONTROLLER_SUSPENDED=yes`.
 const CONFIRMATION: &str = concat!(
     r#"{ test "${CONTROLLER_SUSPENDED-}" = yes || "#,
@@ -336,7 +268,11 @@ const CONFIRMATION: &str = concat!(
 const REMINDER: &str =
     "echo 'Unknown controller: unless it is Flux, it can revert this change.' >&2";
 
-fn merge_patch(kubectl: Kubectl<'_>, id: &ObjectId, patch: &Value) -> Result<String, Failure> {
+pub(super) fn merge_patch(
+    kubectl: Kubectl<'_>,
+    id: &ObjectId,
+    patch: &Value,
+) -> Result<String, Failure> {
     kubectl.command(
         "patch",
         id,

@@ -11,6 +11,7 @@ use crate::plan::Plan;
 use crate::render::manual::render_live_patch;
 use crate::report::ManualChange;
 use crate::workflow::recovery::direct::kubectl::Kubectl;
+use crate::workflow::recovery::direct::ownership::patch_without_ownership;
 use crate::workflow::recovery::direct::script::{EXIT_STATUS, ScriptBlock, render_blocks};
 
 /// Ends the text that the script prints.
@@ -48,12 +49,11 @@ pub(super) fn render(
 
         let namespace = id.namespace.as_deref().unwrap_or_default();
         let object = ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, namespace, &id.name);
-        let arguments = ["--type", "json", "-p", &patch.to_string()];
         blocks.push(ScriptBlock {
             notes: vec![format!(
                 "{name}: patch the cluster if it has the old values."
             )],
-            commands: vec![kubectl.command("patch", &object, &arguments)?],
+            commands: patch_without_ownership(kubectl, &object, &patch.to_string())?.into(),
             cluster: name,
             ..ScriptBlock::default()
         });

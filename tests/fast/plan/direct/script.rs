@@ -62,9 +62,10 @@ struct Execution {
 }
 
 impl Execution {
-    /// Returns `CONTEXT NAMESPACE/NAME` for each patch.
+    /// Returns `CONTEXT NAMESPACE/NAME` for each patch, except those that give up fields.
     fn patched(&self) -> Vec<String> {
-        let patches = self.calls.iter().filter(|call| call.starts_with("patch "));
+        let patches = (self.calls.iter())
+            .filter(|call| call.starts_with("patch ") && !call.contains("managedFields"));
 
         patches
             .map(|call| {
@@ -382,4 +383,77 @@ fn the_current_context_is_written_into_every_command() {
                 .all(|line| line.contains("--context prod-a")),
         "{run:?}"
     );
+}
+
+#[test]
+fn an_application_that_reads_a_values_file_is_suspended() {
+    let sites = TwoSites::new("");
+    let values = json!({"fullnameOverride": "db", "backup": sites.build_spec("eu")});
+    let repo = sites.repo;
+    repo.git(&["rm", "-rq", "base", "eu", "us"]);
+    repo.write("values/eu.yaml", &values.to_string());
+
+    let mut parent = application("parent", "apps");
+    parent["spec"]["source"]["directory"] = json!({"recurse": true});
+    repo.write("bootstrap/parent.yaml", &parent.to_string());
+
+    // Git sets the annotation, so the parent would reset it.
+    let mut child = application("db", "");
+    child["metadata"]["annotations"] = json!({"argocd.argoproj.io/skip-reconcile": "false"});
+    child["spec"]["destination"]["namespace"] = "shop".into();
+    child["spec"]["source"] = json!({
+        "chart": "pxc-db",
+        "targetRevision": "1.20.0",
+        "helm": {"valueFiles": ["$git/values/eu.yaml"]},
+    });
+    repo.write("apps/db.yaml", &child.to_string());
+
+    let execution = execute(&repo, &commit_and_plan(&repo, &["--context", "eu"]));
+    assert_eq!(
+        execution.patched(),
+        ["eu argocd/parent", "eu argocd/db", "eu shop/db"]
+    );
+
+    // The script cannot suspend a generated Application, so it waits for a confirmation.
+    child["spec"]["source"]["helm"]["valueFiles"] = json!(["$git/values/{{site}}.yaml"]);
+    let set = json!({
+        "apiVersion": "argoproj.io/v1alpha1",
+        "kind": "ApplicationSet",
+        "metadata": {"name": "db", "namespace": "argocd"},
+        "spec": {"generators": [{"list": {"elements": [{"site": "eu"}]}}], "template": child},
+    });
+    repo.write("apps/db.yaml", &set.to_string());
+
+    let plan = commit_and_plan(&repo, &["--context", "eu"]);
+    assert_eq!(execute(&repo, &plan).patched(), [""; 0]);
+    let confirmed = execute_after("CONTROLLER_SUSPENDED=yes", &repo, &plan);
+    assert_eq!(confirmed.patched(), ["eu shop/db"]);
+}
+
+#[test]
+fn a_helm_release_is_not_changed_on_a_site_that_deploys_another_folder() {
+    let repo = create_sites(&[]);
+    for site in SITES {
+        let file = format!("{site}/db.yaml");
+        let cluster: Value = serde_yaml::from_str(&repo.read(&file)).unwrap();
+        let release = json!({
+            "apiVersion": "helm.toolkit.fluxcd.io/v2",
+            "kind": "HelmRelease",
+            "metadata": {"name": "release", "namespace": "shop"},
+            "spec": {
+                "chart": {"spec": {"chart": "pxc-db"}},
+                "values": {"fullnameOverride": "db", "backup": cluster["spec"]["backup"]},
+            },
+        });
+        repo.write(&file, &release.to_string());
+    }
+    let plan = commit_and_plan(&repo, &[&ONLY_EU[..], &["--context", "eu"]].concat());
+
+    assert_eq!(
+        execute(&repo, &plan).patched(),
+        ["eu shop/release", "eu shop/db"]
+    );
+    let elsewhere = execute_after("failing='wait * apps *path}=eu *'", &repo, &plan);
+    assert_eq!(elsewhere.patched(), [""; 0]);
+    assert!(!elsewhere.succeeded);
 }

@@ -50,7 +50,7 @@ pub(crate) fn failover_and_failback_change_only_one_application(testbed: &Testbe
 }
 
 /// Waits until the parent has applied `revision`, and then until its `Applications` are in sync.
-fn sync(env: &IncidentEnv<'_>, revision: &str) {
+pub(super) fn sync(env: &IncidentEnv<'_>, revision: &str) {
     let argo = env.testbed.operator_argo();
     let results = argo.sync(&env.repository, revision).unwrap();
     assert!(results.values().all(Result::is_ok), "{results:?}");

@@ -1,4 +1,4 @@
-//! Runs a whole incident with a Flux `HelmRelease`, whose first upgrade is rolled back.
+//! Runs incidents with a Flux `HelmRelease`.
 //!
 //! The real source-controller and kustomize-controller apply the `HelmRelease`. `helm_controller`
 //! then runs Helm. The storages and the schedules come from a `ConfigMap`, and the other values from
@@ -15,14 +15,63 @@ use crate::support::helm_chart;
 use crate::testbed::Testbed;
 use crate::testbed::operator::CLUSTER;
 
-pub(crate) fn verify_tells_an_upgrade_from_a_rollback(testbed: &Testbed) {
-    let env = prepare(testbed, ["helm-flux-a", "helm-flux-b"]);
+/// Installs the release, takes a backup, and stops the first storage.
+fn begin<'a>(testbed: &'a Testbed, storage_names: [&'static str; 2]) -> HelmIncident<'a> {
+    let env = prepare(testbed, storage_names);
     let crd = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/real/incident/helm/crd.yaml");
     env.pxc.operator.kubernetes.install_crds(&[&crd]).unwrap();
     env.deploy_with_flux(&to_yaml(&manifests(&env)));
     HelmController::new(&env).upgrade();
 
-    let mut incident = HelmIncident::begin(env, reconcile_and_upgrade);
+    HelmIncident::begin(env, reconcile_and_upgrade)
+}
+
+pub(crate) fn helm_takes_over_a_direct_change(testbed: &Testbed) {
+    let mut incident = begin(testbed, ["helm-patch-a", "helm-patch-b"]);
+    let env = &incident.env;
+    let controller = HelmController::new(env);
+
+    let script = incident.run_direct_script();
+    let patched = incident.live_settings();
+
+    // kustomize-controller neither resumes the release nor gives it the merged values.
+    let revision = incident.merge_protect();
+    env.reconcile(&revision);
+    let suspended = controller.get("helmrelease", RELEASE);
+    assert_eq!(suspended["spec"]["suspend"], true);
+    assert_eq!(
+        suspended["spec"]["values"]["backup"]["pitr"]["enabled"],
+        true
+    );
+
+    // Resuming is the last step, and has to wait for the new values.
+    let (earlier_steps, resume) = script.rsplit_once("\n# kubectl").unwrap();
+    incident.run_later_steps(earlier_steps);
+    env.reconcile(&revision);
+    let updated = controller.get("helmrelease", RELEASE);
+    assert_eq!(updated["spec"]["suspend"], true);
+    assert_eq!(
+        updated["spec"]["values"]["backup"]["pitr"]["enabled"],
+        false
+    );
+
+    incident.run_later_steps(&format!("# kubectl{resume}"));
+    assert_ne!(
+        controller.get("helmrelease", RELEASE)["spec"]["suspend"],
+        true
+    );
+    controller.upgrade();
+    assert_eq!(incident.live_settings(), patched);
+
+    // Helm has to own the patched fields, or it could neither change nor remove them.
+    let test_backup = incident.verify_protect();
+    incident.resume();
+    incident.fail_back();
+    incident.clean_up(&test_backup);
+}
+
+pub(crate) fn verify_tells_an_upgrade_from_a_rollback(testbed: &Testbed) {
+    let mut incident = begin(testbed, ["helm-flux-a", "helm-flux-b"]);
     incident.env.reconcile(&incident.merge_protect());
 
     // The HelmRelease is still ready, but for its previous generation.

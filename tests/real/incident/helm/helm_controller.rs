@@ -25,7 +25,7 @@ impl<'a> HelmController<'a> {
     /// Installs or upgrades the release, and marks the `HelmRelease` as ready.
     pub(super) fn upgrade(&self) {
         let release = self.get("helmrelease", RELEASE);
-        let mut helm = self.helm(&["upgrade", "--install", "--force-conflicts", RELEASE]);
+        let mut helm = self.helm(&["upgrade", "--install", RELEASE]);
         helm.arg(helm_chart::folder());
         for (index, layer) in self.values_layers(&release).iter().enumerate() {
             let file = self.env.temp_file(&format!("values-{index}.yaml"));
@@ -127,7 +127,7 @@ impl<'a> HelmController<'a> {
         revisions.iter().rev().map(snapshot).collect()
     }
 
-    fn get(&self, kind: &str, name: &str) -> Value {
+    pub(super) fn get(&self, kind: &str, name: &str) -> Value {
         let pxc = &self.env.pxc;
         let get = [kind, name, "-n", &pxc.namespace];
         pxc.operator.kubernetes.get(&get).unwrap()

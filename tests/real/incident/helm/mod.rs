@@ -4,6 +4,7 @@
 //! effect. A is the original storage, and B is the one that the backups move to.
 
 pub(crate) mod argocd;
+pub(crate) mod direct;
 pub(crate) mod flux;
 mod helm_controller;
 
@@ -13,6 +14,7 @@ use super::backups::OBJECTS_PER_BACKUP;
 use super::environment::{Counts, DAILY, IncidentEnv};
 use crate::support::exit_code::{FOUND, SUCCESS};
 use crate::testbed::Testbed;
+use crate::testbed::process::run_checked;
 use crate::testbed::s3_server::S3Options;
 
 /// An incident, with the cluster's `spec.backup` from before it.
@@ -77,6 +79,33 @@ impl<'a> HelmIncident<'a> {
     /// Merges stage `protect`, and returns the new revision.
     fn merge_protect(&self) -> String {
         self.merge_stage(&["--storage", "minio-a", "--to", "minio-b"])
+    }
+
+    /// Runs the script of `plan --direct` for stage `protect`, and returns it.
+    fn run_direct_script(&self) -> String {
+        let plan = [
+            "plan",
+            "--direct",
+            "--storage",
+            "minio-a",
+            "--to",
+            "minio-b",
+        ];
+        let script = run_checked(&mut self.env.leeward(&plan));
+        self.env.pxc.run_shell(&script);
+
+        assert_eq!(
+            self.live_settings()["schedule"][0]["storageName"],
+            "minio-b"
+        );
+        script
+    }
+
+    /// Runs the `kubectl` commands that a script of `plan --direct` has for after the merge.
+    fn run_later_steps(&self, script: &str) {
+        let comments = script.lines().filter_map(|line| line.strip_prefix("# "));
+        self.env
+            .run_kubectl_lines(&comments.collect::<Vec<_>>().join("\n"));
     }
 
     /// Merges a stage, waits until it is applied, and returns the live `spec.backup`.

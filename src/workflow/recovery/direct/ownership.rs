@@ -1,0 +1,39 @@
+//! The patch of a cluster that a tool other than Flux or Argo CD may update by server-side apply.
+//!
+//! Helm 4 and Terraform refuse to change a field that another manager owns, and do not remove it. So
+//! the script gives up the fields right after the patch, and the next upgrade takes them over.
+
+use super::kubectl::Kubectl;
+use crate::failure::Failure;
+use crate::model::object::ObjectId;
+
+const FIELD_MANAGER: &str = "leeward-direct";
+
+/// Returns the commands that apply a JSON patch, and leave the changed fields without an owner.
+pub(in crate::workflow::recovery) fn patch_without_ownership(
+    kubectl: Kubectl<'_>,
+    cluster: &ObjectId,
+    patch: &str,
+) -> Result<[String; 2], Failure> {
+    let manager = format!("--field-manager={FIELD_MANAGER}");
+    let change = kubectl.command("patch", cluster, &[&manager, "--type", "json", "-p", patch])?;
+
+    // `kubectl get` prints a patch that removes the manager's entry, whose index only it knows.
+    let entry = "/metadata/managedFields/{{$index}}";
+    let operations = format!(
+        r#"{{"op":"test","path":"{entry}/manager","value":"{FIELD_MANAGER}"}},{{"op":"remove","path":"{entry}"}}"#
+    );
+    let template = [
+        "go-template=[{{range $index, $entry := .metadata.managedFields}}",
+        &format!(r#"{{{{if eq $entry.manager "{FIELD_MANAGER}"}}}}"#),
+        &operations,
+        "{{end}}{{end}}]",
+    ];
+    let print = kubectl.command("get", cluster, &["-o", &template.concat()])?;
+    let remove = kubectl.command("patch", cluster, &["--type", "json", "-p"])?;
+
+    // The entries are sorted by time, so the index changes when the operator reacts to the patch.
+    let retry =
+        format!(r#"for attempt in 1 2 3 4 5; do sleep 1; {remove} "$({print})" && break; done"#);
+    Ok([change, retry])
+}
