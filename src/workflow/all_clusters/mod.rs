@@ -126,6 +126,11 @@ impl AllClusters {
         Ok(Some(self.live(KubeClient::connect(&site.access)?, cluster)))
     }
 
+    /// Returns the errors of the sites that were not read.
+    pub(crate) fn errors(&self) -> impl Iterator<Item = &anyhow::Error> {
+        self.sites.iter().filter_map(|site| site.error.as_ref())
+    }
+
     /// Returns the storage names of all cluster objects that were read.
     pub(crate) fn storage_names(&self) -> impl Iterator<Item = &String> {
         let clusters = self.sites.iter().flat_map(|site| &site.clusters);

@@ -543,3 +543,47 @@ fn a_mistyped_storage_is_refused() {
     assert_eq!(run.code, REFUSED);
     assert!(run.stderr.ends_with("hint: --storage old\n"), "{run:?}");
 }
+
+#[test]
+fn clusters_from_helm_and_terraform_are_checked_with_the_others() {
+    let fixture = Fixture::new();
+    let mut backup = fixture.us.cluster["spec"]["backup"].clone();
+    backup.as_object_mut().unwrap().remove("image");
+    let release = json!({
+        "apiVersion": "helm.toolkit.fluxcd.io/v2",
+        "kind": "HelmRelease",
+        "metadata": {"name": "db", "namespace": "shop"},
+        "spec": {
+            "chart": {"spec": {"chart": "pxc-db", "version": "1.20.0"}},
+            "values": {"fullnameOverride": "db", "backup": backup},
+        },
+    });
+    fixture.repo.write("us/db.yaml", &release.to_string());
+    fixture.repo.commit("Install with Helm");
+
+    // This cluster is not the repository's, until Git has a tool that creates one.
+    let mut lost = fixture
+        .eu
+        .backup("lost", "old", "full/legacy-2026-11-22-03:00:00-full", "03");
+    lost["spec"]["pxcCluster"] = "legacy".into();
+    fixture.eu.api.put(lost);
+    let mut legacy = fixture.eu.cluster.clone();
+    legacy["metadata"]["name"] = "legacy".into();
+    fixture.eu.api.put(legacy);
+    assert_eq!(
+        verdicts(&fixture.report(&[], SUCCESS)),
+        json!([["eu:shop/db", "passed"], ["us:shop/db", "passed"]])
+    );
+
+    let terraform = "resource \"helm_release\" \"db\" {\n  chart = \"pxc-db\"\n}\n";
+    fixture.repo.write("main.tf", terraform);
+    fixture.repo.commit("Add Terraform");
+    assert_eq!(
+        verdicts(&fixture.report(&[], FOUND)),
+        json!([
+            ["shop/legacy", "failed"],
+            ["eu:shop/db", "passed"],
+            ["us:shop/db", "passed"]
+        ])
+    );
+}

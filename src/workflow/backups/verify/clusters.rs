@@ -6,6 +6,7 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::LiveSource;
+use crate::discovery::{ClusterOrigin, IndexedTree};
 use crate::failure::{Failure, FailureKind, external, refused};
 use crate::fleet::Fleet;
 use crate::git::Repository;
@@ -16,6 +17,8 @@ use crate::model::cluster::ClusterId;
 use crate::model::live::ErrorReason;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::RepositoryOptions;
+use crate::workflow::all_clusters::AllClusters;
 use crate::workflow::cluster_lookup::{self, NamespacedName};
 use crate::workflow::errors::{error_messages, to_external_failure};
 use crate::workflow::live_cluster::ClusterSelector;
@@ -44,6 +47,9 @@ pub(super) struct SelectedCluster {
 
 /// Reads the cluster that `--cluster` names. Without it, reads every cluster in Git from its site,
 /// or else every cluster on one API server.
+///
+/// Git does not show the name of a cluster from Terraform and the like. If it has one, all other
+/// clusters of the sites are read too.
 pub(super) fn read(
     source: &LiveSource,
     cluster: Option<&String>,
@@ -72,11 +78,64 @@ pub(super) fn read(
         notes.push("a kustomization does not build, so clusters may be missing".to_owned());
     }
 
-    if fleet.clusters().next().is_some() {
-        read_fleet(&fleet, &source.access, notes)
-    } else {
-        read_server(&source.access)
+    if fleet.clusters().next().is_none() {
+        return read_server(&source.access);
     }
+
+    let mut clusters = read_fleet(&fleet, &source.access, notes)?;
+    if has_generated_clusters(&source.repository)? {
+        clusters.extend(read_undeclared(source, notes));
+    }
+    Ok(clusters)
+}
+
+/// Returns whether a tool that leeward cannot evaluate creates a cluster from the repository.
+fn has_generated_clusters(options: &RepositoryOptions) -> anyhow::Result<bool> {
+    let repository = Repository::open(&options.path)?;
+    let tree = repository.tree(&repository.base(options.base.as_deref())?.commit)?;
+    let paths = tree.walk()?;
+    let index = IndexedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
+
+    let unmanaged = index.inventory(&[])?.unmanaged;
+    Ok((unmanaged.iter()).any(|cluster| cluster.origin != ClusterOrigin::Manifest))
+}
+
+/// Reads the live clusters that no root builds.
+fn read_undeclared(source: &LiveSource, notes: &mut Vec<String>) -> Vec<SelectedCluster> {
+    let describe_gap = |reason: &str| {
+        format!("clusters from Terraform and similar tools may be missing: {reason}")
+    };
+    let mut sites = match AllClusters::find(&source.repository, &source.access) {
+        Ok(sites) => sites,
+        Err(error) => {
+            notes.push(describe_gap(&error_messages(&error).join(": ")));
+            return Vec::new();
+        }
+    };
+    for note in std::mem::take(&mut sites.notes) {
+        if !notes.contains(&note) {
+            notes.push(note);
+        }
+    }
+    notes.extend(
+        sites
+            .errors()
+            .map(|error| describe_gap(&error_messages(error).join(": "))),
+    );
+
+    let visited = sites.visit(|live, _, access| {
+        Ok(live.id.is_none().then(|| {
+            let mut cluster = SelectedCluster::new(&live.namespace, &live.name, access.clone());
+            if let Err(error) = cluster.read_from(&live.client) {
+                cluster.record(to_external_failure(&error));
+            }
+            cluster
+        }))
+    });
+    visited
+        .into_iter()
+        .filter_map(|visited| visited.value?)
+        .collect()
 }
 
 fn read_named(
