@@ -68,7 +68,11 @@ pub(super) fn collect(
         _ => None,
     };
     if let Some(cluster) = cluster.or(connected.as_mut()) {
-        let live = live::collect(request, cluster, subject, now, bundle.as_mut())?;
+        let id = cluster.id.clone();
+        let mut live = live::collect(request, cluster, subject, now, bundle.as_mut())?;
+        if let Some(id) = id {
+            live.access.add_paused_binlog_storage(&shared.git, &id);
+        }
         logs.extend(live.logs);
         secrets = live.secrets;
         identity_note = live.identity_note;

@@ -10,8 +10,10 @@ use super::{DiagnoseRequest, ProbeScope};
 use crate::diagnose::Observed;
 use crate::integrity::CheckedBackups;
 use crate::kubernetes::KubeClient;
+use crate::model::cluster::ClusterId;
 use crate::s3::TimeLimits;
 use crate::suggestion::Hint;
+use crate::workflow::declared_clusters::LazyRepository;
 use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
 
 /// The access to a live cluster that the check needs.
@@ -20,6 +22,22 @@ pub(super) struct ClusterAccess<'a> {
     pub(super) client: &'a mut KubeClient,
     /// The objects before masking, which could change the location of a backup.
     pub(super) unmasked: Observed,
+}
+
+impl ClusterAccess<'_> {
+    /// Takes the binlog storage from Git if the live cluster names none. The Helm chart omits it while
+    /// point-in-time recovery is off, but the binlogs there still continue the backups.
+    pub(super) fn add_paused_binlog_storage(&mut self, git: &LazyRepository<'_>, id: &ClusterId) {
+        let spec = &mut self.unmasked.backup_spec;
+        if spec
+            .as_ref()
+            .is_some_and(|spec| spec.pitr.storage.is_none())
+            && let Ok(declared) = git.declared()
+            && let Ok(cluster) = declared.select_one(&[id.to_string()])
+        {
+            *spec = (spec.take()).map(|spec| spec.with_paused_binlog_storage(&cluster.backup));
+        }
+    }
 }
 
 pub(super) struct StoredBackupCheck<'a> {

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::helpers::{cause_and_confidence, cause_name, field};
 use crate::support::http::Response;
+use crate::support::kube_api::pxc_path;
 use crate::support::repo::Run;
 use crate::support::s3::{KEY_FILE, s3_error};
 use crate::support::stored_backup::gtid_cache;
@@ -278,4 +279,26 @@ fn a_refused_key_from_a_file_is_attributed_to_the_file() {
 
     let run = diagnose(&stored, "eu", &["--read-secrets"]);
     assert!(!run.stderr.contains("from the file"), "{run:?}");
+}
+
+#[test]
+fn binlogs_count_if_only_git_names_their_paused_storage() {
+    let stored = sites_with_a_gap();
+    stored
+        .sites
+        .edit("us/db.yaml", "enabled: true", "enabled: false");
+    stored.apply();
+    // Percona's Helm chart renders this while point-in-time recovery is off.
+    let path = pxc_path("shop", "perconaxtradbclusters", "db");
+    stored.site("us").api.change(&path, |cluster| {
+        cluster["spec"]["backup"]["pitr"] = json!({"enabled": false});
+    });
+
+    let run = diagnose(&stored, "us", &JSON_WITH_SECRETS);
+
+    assert_eq!(
+        field(&run, "/clock/0/restorable/at"),
+        "2026-11-22T09:41:00Z"
+    );
+    assert_eq!(field(&run, "/clock/0/restorable/checked"), true, "{run:?}");
 }
