@@ -5,6 +5,7 @@ use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
 use crate::model::incident::{Incident, Stage};
 use crate::plan::revoke_command;
 use crate::report::Advice;
+use crate::suggestion::{Subcommand, SuggestedCommand};
 
 impl CommandContext<'_> {
     /// Returns what a failback waits for, unless a backup shows that the original storage works.
@@ -29,6 +30,20 @@ impl CommandContext<'_> {
             format!("a failback needs a new backup on `{storage}`. Take one once it works again"),
             Some(self.repository.apply_to(command).append(&self.access_flags)),
         ))
+    }
+
+    /// Returns the note for a merged stage that has not reached the live cluster.
+    pub(super) fn describe_missing_rollout(&self, incident: &Incident) -> Advice {
+        let verify = SuggestedCommand::leeward(Subcommand::Verify)
+            .flag("--incident", &incident.id)
+            .optional_flag("--cluster", self.cluster);
+        Advice::new(
+            format!(
+                "stage {} is merged, but the cluster does not have it. To find out why",
+                incident.stage.as_str()
+            ),
+            Some(self.repository.apply_to(verify).append(&self.access_flags)),
+        )
     }
 
     /// Returns the notes for an incident. `is_live` says whether its Backups were looked for.

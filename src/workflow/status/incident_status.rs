@@ -85,6 +85,11 @@ impl StatusSources<'_> {
         if let (Some(incident), Some(state), Some(step)) = (incident, state, step) {
             status.waiting_for = commands.describe_wait(incident, step, &evidence);
             status.notes = commands.list_notes(incident, state, step, is_live);
+            if evidence.is_behind_git {
+                status
+                    .notes
+                    .insert(0, commands.describe_missing_rollout(incident));
+            }
             proposal = commands.find_proposal(incident, step, &evidence);
         }
 
@@ -192,9 +197,9 @@ impl StatusSources<'_> {
             &record.folder,
             incident,
         )?;
-        let first = first_in_chain(incident, &commands.merged_incidents);
         let Some((mut status, evidence)) =
-            self.live.to_report(incident, first, &self.roots, &bounds)
+            self.live
+                .to_report(incident, &commands.merged_incidents, &self.roots, &bounds)
         else {
             return Ok(None);
         };

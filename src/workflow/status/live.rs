@@ -18,6 +18,7 @@ use crate::fleet::Fleet;
 use crate::git::Tree;
 use crate::integrity::CheckedBackups;
 use crate::kubernetes::KubeOptions;
+use crate::lifecycle::first_in_chain;
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
@@ -164,11 +165,11 @@ impl LiveClusters {
     }
 
     /// Describes the live state of an incident's cluster, and what its Backups show. Returns
-    /// `None` if no read was attempted. `first` is the incident whose failback ends this one.
+    /// `None` if no read was attempted.
     pub(super) fn to_report(
         &self,
         incident: &Incident,
-        first: &Incident,
+        merged_incidents: &[&Incident],
         roots: &BuiltRoots,
         bounds: &BackupBounds,
     ) -> Option<(LiveStatus, StageEvidence)> {
@@ -188,9 +189,14 @@ impl LiveClusters {
         });
 
         // The live cluster can have the change before Git does, for example after `kubectl patch`.
+        // Git also lacks the change of an incident that a later one has taken over.
         let has_change = |spec: &BackupSpec| verify::find_missing_change(incident, spec).is_none();
-        let is_ahead_of_git = live_spec.as_ref().is_some_and(has_change)
-            && declared.is_some_and(|cluster| !has_change(&cluster.backup));
+        let is_live = live_spec.as_ref().map(has_change);
+        let is_in_git = declared.map(|cluster| has_change(&cluster.backup));
+        let is_superseded = merged_incidents
+            .iter()
+            .any(|later| later.supersedes(incident));
+        let is_ahead_of_git = is_live == Some(true) && is_in_git == Some(false) && !is_superseded;
 
         let mut errors: Vec<String> = read_errors(observation)
             .map(|error| error.failure.message.clone())
@@ -212,10 +218,12 @@ impl LiveClusters {
                 .filter(|_| !is_proof_unusable)
                 .map(|backup| backup.meta.name.clone()),
             has_unusable_backup: is_proof_unusable,
+            is_behind_git: is_live == Some(false) && is_in_git == Some(true),
             damaged_original_storage: newest_on_original
                 .filter(|backup| checked.is_damaged(&backup.meta.name))
                 .map(|backup| backup.storage.clone()),
             has_backup_on_original_storage: declared.is_some_and(|cluster| {
+                let first = first_in_chain(incident, merged_incidents);
                 let storages = failback_proof_storages(first, &cluster.backup);
                 let criteria = proof_criteria(incident, cluster, &storages, bounds);
                 (backups.iter())

@@ -29,6 +29,8 @@ pub(super) struct StageEvidence {
     pub(super) confirmed_backup: Option<String>,
     /// Whether a backup is damaged or followed by a gap, where a usable one is needed.
     pub(super) has_unusable_backup: bool,
+    /// Whether Git has the current stage, and the live cluster does not.
+    pub(super) is_behind_git: bool,
     /// The storage that the incident left, if its newest backup is damaged.
     pub(super) damaged_original_storage: Option<String>,
     /// Whether a backup since the merge shows that the storage of a failback works again.

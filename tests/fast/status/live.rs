@@ -151,6 +151,8 @@ fn details_show_the_cluster_state_its_backups_and_missed_runs() {
                 `spec.pxc.configuration` sets it
                 assumed: no node lost its binlogs through a full volume or by hand
                 assumed: no Backup object was deleted by hand
+      note      stage protect is merged, but the cluster does not have it. To find out why
+                hint: leeward verify --incident minio-a-1122 --context prod-a --kubeconfig ../kubeconfig
       next      leeward propose --incident minio-a-1122 --stage resume --confirmed-backup cron-1 --context prod-a --kubeconfig ../kubeconfig
     ");
 }
