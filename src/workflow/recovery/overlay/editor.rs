@@ -72,11 +72,22 @@ impl RootEditor<'_> {
                 .find(|item| item.object.id == source.object);
             found
                 .map(|item| {
-                    let yaml = source.predicted_yaml(&item.object);
-                    (
-                        yaml.unwrap_or_else(|| item.text.clone()),
-                        secret_values(&item.object.value),
-                    )
+                    let mut secrets = secret_values(&item.object.value);
+                    let Some(yaml) = source.predicted_yaml(&item.object) else {
+                        return (item.text.clone(), secrets);
+                    };
+
+                    // The report has no Helm values, only the predicted cluster. Masking a password
+                    // such as `shop` in the name `shop-pxc-db` would reveal it.
+                    let id = plan.cluster.id.to_string();
+                    secrets.retain(|secret| !id.contains(secret));
+                    secrets.extend(
+                        source
+                            .cluster_object(&item.object)
+                            .iter()
+                            .flat_map(|cluster| secret_values(&cluster.value)),
+                    );
+                    (yaml, secrets)
                 })
                 .unwrap_or_default()
         };
