@@ -117,7 +117,7 @@ fn suggest_recoveries(
         };
         if id.is_none() && declared.is_some() {
             notes.push(format!(
-                "{}: no single cluster in Git matches it, so no command recovers it",
+                "{}: no single cluster in Git matches it, so the suggested commands leave it out; `--manual` plans it from its live settings",
                 row.label()
             ));
             continue;

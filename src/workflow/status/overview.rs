@@ -1,6 +1,8 @@
 //! The overview that `leeward` prints without a subcommand: the open incidents, or else a summary
 //! of the repository. It reads only Git and never fails. Read errors become part of the output.
 
+use std::collections::BTreeSet;
+
 use jiff::Timestamp;
 
 use super::{StatusOutcome, StatusRequest, key_expiry, read_status};
@@ -83,6 +85,11 @@ fn try_read_overview(request: &StatusRequest, now: Timestamp) -> anyhow::Result<
         clusters.retain(has_backups);
     }
 
+    // Two sites can use one name for different endpoints.
+    let mut storages = storages_in_use(&Vec::from_iter(&clusters));
+    let mut seen = BTreeSet::new();
+    storages.retain(|name| seen.insert(name.clone()));
+
     let urgent_findings = report
         .findings
         .iter()
@@ -90,7 +97,7 @@ fn try_read_overview(request: &StatusRequest, now: Timestamp) -> anyhow::Result<
     Ok(OverviewOutcome::Summary(Overview {
         are_incidents_known: true,
         cluster_count: clusters.len(),
-        storages: storages_in_use(&clusters.iter().collect::<Vec<_>>()),
+        storages,
         unmanaged,
         expiring_keys: urgent_findings
             .map(|finding| finding.message.clone())

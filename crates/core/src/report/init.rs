@@ -107,7 +107,7 @@ impl InitReport {
                 ContextSource::Configured => "from leeward.yaml",
                 ContextSource::Live => "it runs there",
                 ContextSource::Name => "guessed from the folder's name",
-                ContextSource::Unknown => "not found",
+                ContextSource::Unknown => "not known",
             };
             let context = choice.context.as_deref().unwrap_or("?");
             vec![

@@ -8,6 +8,7 @@ use super::incident::{no_merged_incident_error, target_action};
 use super::undecided::{MissingOption, PossibleAnswer, Question};
 use super::unmanaged::mention_unmanaged;
 use crate::failure::{Failure, refused, usage};
+use crate::lifecycle::has_resume_stage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::Stage;
 use crate::model::name::closest_name;
@@ -228,6 +229,26 @@ fn cluster_flags<'a>(ids: impl IntoIterator<Item = &'a ClusterId>) -> Arguments 
         .fold(Arguments::new(), |flags, id| flags.flag("--cluster", id))
 }
 
+fn nothing_to_resume_error(state: &BaseState, clusters: &BTreeSet<&ClusterId>) -> Failure {
+    let merged = state.incidents_in_base().find(|incident| {
+        incident.stage == Stage::Protect
+            && !has_resume_stage(incident)
+            && clusters.contains(&incident.cluster.id())
+    });
+    let message = match merged {
+        Some(incident) => format!(
+            "incident `{}` has no stage resume, because it did not pause point-in-time recovery",
+            incident.id
+        ),
+        None => "no merged incident has point-in-time recovery to turn on again: \
+                 merge stage protect first"
+            .to_owned(),
+    };
+
+    let status = SuggestedCommand::leeward(Subcommand::Status);
+    usage(message).hint(state.request.repository.apply_to(status))
+}
+
 /// Returns the outage that the clusters' open incidents record, or `None` if there are none or they
 /// disagree.
 fn outage_of_open_incident(
@@ -256,14 +277,10 @@ fn outage_of_open_incident(
 
     let Some(first) = incidents.first() else {
         // Only the first stage, protect, can do without an open incident.
-        let message = "no merged incident has point-in-time recovery to turn on again: \
-                       merge stage protect first";
         return match state.request.incident.stage {
             Stage::Protect => Ok(None),
             _ if let Some(failure) = state.missing_cluster_error() => Err(failure),
-            Stage::Resume => {
-                Err(usage(message).hint(SuggestedCommand::leeward(Subcommand::Status)))
-            }
+            Stage::Resume => Err(nothing_to_resume_error(state, &ids)),
             Stage::Failback | Stage::Cleanup => Err(no_merged_incident_error()),
         };
     };

@@ -70,7 +70,12 @@ impl Undecided {
                 question.option.flag(),
                 question.reason
             ));
-            command = command.append(&question.example);
+
+            // Only `--cluster` may be given several times.
+            let example = &question.example;
+            let is_given = |name: &&str| *name != "--cluster" && command.has_flag(name);
+            let given: Vec<&str> = example.flag_names().filter(is_given).collect();
+            command = command.append(&example.clone().without(&given));
         }
 
         Self {

@@ -173,6 +173,8 @@ impl PlanReport {
                     "Make the repair of {} permanent for {clusters}",
                     self.describe_repair()
                 ),
+                // A refused plan may have no target.
+                _ if target.is_empty() => format!("Clean up the backup storages of {clusters}"),
                 Action::Failover | Action::Buffer | Action::Move => {
                     format!("Make {target} the permanent backup storage of {clusters}")
                 }
