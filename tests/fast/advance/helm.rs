@@ -7,7 +7,7 @@ use super::world::World;
 use crate::support::repo::TestRepo;
 use crate::support::two_sites::MANIFEST;
 
-fn install_with_helm(repo: &TestRepo) {
+pub(super) fn install_with_helm(repo: &TestRepo) {
     let mut cluster: Value = serde_yaml::from_str(&repo.read(MANIFEST)).unwrap();
     let mut backup = cluster["spec"]["backup"].take();
     backup.as_object_mut().unwrap().remove("image");
@@ -65,4 +65,22 @@ fn an_outage_ends_with_the_original_files() {
 
     assert_eq!(world.advance().state(), "idle");
     assert_eq!(world.person.git(&["diff", &first_commit, "main"]), "");
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test_with::executable(helm)]
+#[test]
+fn an_unreachable_site_does_not_hold_up_the_other() {
+    for (down, up) in [(0, 1), (1, 0)] {
+        let mut world = World::healthy_with(install_with_helm);
+        world.start_outage();
+        world.sites[down].api.set_down(true);
+
+        let report = world.advance();
+        world.merge_and_apply();
+
+        assert_eq!(report.state(), "cannot-tell", "{:#}", report.0);
+        assert_eq!(world.sites[up].scheduled_storage(), "new");
+        assert_eq!(world.sites[down].scheduled_storage(), "old");
+    }
 }

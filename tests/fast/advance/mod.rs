@@ -4,6 +4,7 @@
 mod failback;
 mod generated;
 mod helm;
+mod helm_commands;
 mod incident;
 mod input;
 mod pipelines;

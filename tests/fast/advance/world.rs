@@ -373,7 +373,7 @@ impl World {
     }
 
     /// Returns the cluster that Helm renders from `values`.
-    fn render_chart(&self, values: &str) -> Value {
+    pub(super) fn render_chart(&self, values: &str) -> Value {
         let home = self.person.temp_dir();
         let file = home.join("values.yaml");
         std::fs::write(&file, values).unwrap();

@@ -10,6 +10,7 @@ use super::sites::{
     CONTEXTS, ENDPOINT, EU, KEY, NO_COMMAND, SITES, SitesWithSecrets, US, assert_contains, cluster,
     encrypted_secret, extract_spec, sealed_secret, vault_provider,
 };
+use crate::support::exit_code::REFUSED;
 
 const CERTIFICATE: &str = "-----BEGIN CERTIFICATE-----\n";
 
@@ -324,4 +325,50 @@ fn the_key_covers_each_site_that_deploys_a_folder_and_helm_releases() {
         &sites.run(&[]).stderr,
         "uses the same endpoint, and leeward cannot check it",
     );
+}
+
+#[test]
+fn clusters_from_helm_get_commands_unless_the_chart_owns_the_secret() {
+    let sites = SitesWithSecrets::new();
+    let values =
+        |site| json!({"fullnameOverride": "db", "backup": cluster("db", site)["spec"]["backup"]});
+    let mut release = json!({
+        "apiVersion": "helm.toolkit.fluxcd.io/v2",
+        "kind": "HelmRelease",
+        "metadata": {"name": "db"},
+        "spec": {"chart": {"spec": {"chart": "pxc-db", "version": "1.20.0"}}, "values": values("eu")},
+    });
+    sites.repo.write("eu/db.yaml", &release.to_string());
+    sites.add("eu", "keys", &encrypted_secret("age1eu"));
+
+    for path in ["us", "flux/us"] {
+        std::fs::remove_dir_all(sites.repo.path().join(path)).unwrap();
+    }
+    sites
+        .repo
+        .write("us/values.yaml", &values("us").to_string());
+    let entry = "helmValues: [{file: us/values.yaml, release: db, namespace: shop}]\n";
+    let config = CONTEXTS.replace("'us:", "'us/values:") + entry;
+    sites.repo.write("leeward.yaml", &config);
+
+    let scripts = sites.scripts();
+    assert_contains(&scripts[EU], "eu/keys.yaml");
+    assert_contains(&scripts[US], "| kubectl --context us apply ");
+    assert_eq!(sites.capture_input(&scripts[US]), KEY);
+
+    let s3 = &mut release["spec"]["values"]["backup"]["storages"]["main"]["s3"];
+    s3.as_object_mut().unwrap().remove("credentialsSecret");
+    s3["credentialsAccessKey"] = "sesame-old".into();
+    s3["credentialsSecretKey"] = "sesame-older".into();
+    sites.repo.write("eu/db.yaml", &release.to_string());
+    sites.repo.commit("Move the key into the values");
+    let run = (sites.repo).leeward(&[
+        "key",
+        "--storage",
+        "main",
+        "--credentials",
+        "../new key.env",
+    ]);
+    assert_eq!(run.code, REFUSED, "{run:?}");
+    assert!(!format!("{run:?}").contains("sesame"), "{run:?}");
 }

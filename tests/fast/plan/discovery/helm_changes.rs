@@ -2,7 +2,7 @@
 
 use super::helm::helm_release;
 use super::*;
-use crate::support::exit_code::REFUSED;
+use crate::support::exit_code::{FOUND, REFUSED, USAGE};
 use crate::support::kube_api::FakeKubeApi;
 
 const CANARY: &str = "canary-7f3a9c1e5b";
@@ -110,11 +110,13 @@ fn a_key_in_the_values_is_not_rotated() {
         &helm_release(json!({"values": values_with_secrets()})),
     );
 
-    let run = commit_and_run(
-        &repo,
-        "plan --action rotate --storage old --credentials-secret new",
-    );
-    assert_output(&run, REFUSED, &["helm-inline-keys"]);
+    for flags in ["", "--credentials-secret new"] {
+        let run = commit_and_run(
+            &repo,
+            &format!("plan --action rotate --storage old {flags}"),
+        );
+        assert_output(&run, REFUSED, &["helm-inline-keys"]);
+    }
 }
 
 #[test]
@@ -197,7 +199,11 @@ fn the_test_values_of_an_umbrella_chart_are_not_edited() {
         "app/templates/_names.tpl",
         "{{ define \"pxc-database.fullname\" }}db{{ end }}",
     );
-    assert_output(&plan_failover(&repo), REFUSED, &["app/values.yaml"]);
+    assert_output(
+        &plan_failover(&repo),
+        REFUSED,
+        &["app/values.yaml", "`helmValues`"],
+    );
 
     let entry = json!({"file": "app/values.yaml", "release": "wiki", "namespace": "db"});
     write_yaml(
@@ -326,4 +332,192 @@ fn an_edit_in_place_is_not_undone_over_a_changed_value() {
 
     let run = commit_and_run(&repo, "plan --stage failback --confirmed-backup b");
     assert_output(&run, REFUSED, &["was changed after leeward had written it"]);
+}
+
+#[test]
+fn a_password_that_is_part_of_the_name_is_not_masked_in_the_name() {
+    let repo = TestRepo::empty();
+    let mut values = values();
+    values["secrets"] = json!({"passwords": {"root": "wiki"}});
+    write_helmfile(&repo, &values);
+
+    let run = commit_and_run(&repo, &format!("plan {FAILOVER} --details"));
+
+    assert_succeeds_without(&run, "***");
+}
+
+#[test]
+fn a_replaced_line_with_a_secret_is_not_recorded() {
+    let repo = TestRepo::empty();
+    write_helmfile(&repo, &values());
+    // JSON on one line is YAML too, so each edit replaces the line with the secrets.
+    let mut values = values();
+    values["secrets"] = json!({"passwords": {"root": CANARY}});
+    repo.write("v.yaml", &values.to_string());
+    merge_failover(&repo);
+
+    let record = repo.git(&["log", "--patch", "--", "v/recovery"]);
+    assert!(
+        record.contains("values-edit.yaml") && !record.contains(CANARY),
+        "{record}"
+    );
+
+    for stage in ["failback", "cleanup"] {
+        merge_stage_of(&repo, "outage", stage);
+    }
+    let restored: Value = serde_yaml::from_str(&repo.read("v.yaml")).unwrap();
+    assert_eq!(restored, values);
+}
+
+/// Merges a stage of the release that [`write_helmfile`] has. A cleanup finds no Backup.
+fn merge_stage_of(repo: &TestRepo, incident: &str, stage: &str) {
+    let mut command = format!("propose --incident {incident} --stage {stage} --confirmed-backup b");
+    let values: Value = serde_yaml::from_str(&repo.read("v.yaml")).unwrap();
+    let mut live = cluster("wiki-pxc-db", &values["backup"]);
+    live["spec"]["crVersion"] = "1.20.0".into();
+    let api = FakeKubeApi::start(vec![live]);
+    if stage == "cleanup" {
+        repo.write("../kubeconfig", &api.kubeconfig());
+        command.push_str(" --kubeconfig ../kubeconfig");
+    }
+
+    assert_output(&commit_and_run(repo, &command), 0, &[]);
+    repo.git(&["merge", "--quiet", &format!("leeward/{incident}/{stage}")]);
+}
+
+/// Merges the incident `second`, which moves the backups on from `new` to `third`.
+fn merge_second_failover(repo: &TestRepo) {
+    let second = FAILOVER.replace("new", "third").replace("old", "new");
+    let propose = format!("propose {second} --incident second");
+    let an_hour_later = [("LEEWARD_NOW", "2026-11-22T11:00:00Z")];
+    let run = repo.leeward_with_env(&propose.split(' ').collect::<Vec<_>>(), &an_hour_later);
+    assert_output(&run, 0, &[]);
+    repo.git(&["merge", "--quiet", "leeward/second/protect"]);
+}
+
+#[test]
+fn two_incidents_in_one_values_file_end_with_the_original_text() {
+    let repo = TestRepo::empty();
+    write_helmfile(&repo, &values());
+    let original = format!("# Production\n{}", repo.read("v.yaml"));
+    repo.write("v.yaml", &original);
+    let scheduled_storage = || {
+        let mut values: Value = serde_yaml::from_str(&repo.read("v.yaml")).unwrap();
+        values["backup"]["schedule"][0]["storageName"].take()
+    };
+    merge_failover(&repo);
+
+    merge_second_failover(&repo);
+    assert_eq!(scheduled_storage(), "third");
+
+    let early = commit_and_run(
+        &repo,
+        "plan --incident outage --stage cleanup --confirmed-backup b",
+    );
+    assert_output(&early, REFUSED, &["`second` builds on incident `outage`"]);
+
+    for (incident, storage) in [("second", "new"), ("outage", "old")] {
+        for stage in ["failback", "cleanup"] {
+            merge_stage_of(&repo, incident, stage);
+            assert_eq!(scheduled_storage(), storage, "{incident} {stage}");
+            assert_succeeds_without(&commit_and_run(&repo, "status"), "without effect");
+        }
+    }
+    assert_eq!(repo.read("v.yaml"), original);
+}
+
+#[test]
+fn a_refusal_says_what_the_values_lack() {
+    let repo = TestRepo::empty();
+    write_yaml(&repo, "v.yaml", &json!({"mysql": values()}));
+    let entry = json!({"file": "v.yaml", "release": "wiki", "namespace": "db", "key": "pxc-db"});
+    write_yaml(
+        &repo,
+        "leeward.yaml",
+        &json!({"version": 1, "helmValues": [entry]}),
+    );
+
+    assert_output(
+        &plan_failover(&repo),
+        REFUSED,
+        &["have no `pxc-db.backup.storages`"],
+    );
+}
+
+#[test]
+fn an_incident_without_point_in_time_recovery_has_no_stage_resume() {
+    let repo = TestRepo::empty();
+    let mut values = values();
+    values["backup"]["pitr"] = json!({"enabled": false});
+    write_helmfile(&repo, &values);
+    merge_failover(&repo);
+
+    let run = commit_and_run(&repo, "plan --stage resume");
+
+    assert_output(&run, USAGE, &["incident `outage` has no stage resume"]);
+}
+
+#[test]
+fn a_preview_names_changed_values_outside_the_chart() {
+    let repo = TestRepo::empty();
+    let release = json!({"name": "wiki", "namespace": "db", "chart": "acme/app", "values": ["all.yaml", "v.yaml"]});
+    write_yaml(&repo, "helmfile.yaml", &json!({"releases": [release]}));
+    write_yaml(&repo, "all.yaml", &json!({"web": {"replicas": 1}}));
+    write_yaml(&repo, "v.yaml", &json!({"pxc-db": values()}));
+    let base = repo.commit("Install");
+    edit(&repo, "all.yaml", "1", "2");
+
+    let run = commit_and_run(&repo, &format!("preview --git-only --base {base}"));
+
+    assert_output(&run, FOUND, &["values-unmodelled", "`web.replicas`"]);
+}
+
+#[test]
+fn a_cleanup_of_the_second_incident_in_a_values_file_ends_the_first() {
+    let repo = TestRepo::empty();
+    write_helmfile(&repo, &values());
+    merge_failover(&repo);
+    merge_second_failover(&repo);
+    let read_values = || serde_yaml::from_str::<Value>(&repo.read("v.yaml")).unwrap();
+    let storage = read_values()["backup"]["schedule"][0]["storageName"].take();
+
+    for stage in ["resume", "cleanup"] {
+        merge_stage_of(&repo, "second", stage);
+    }
+
+    assert_eq!(repo.git(&["ls-files"]), "helmfile.yaml\nv.yaml");
+    assert_eq!(
+        read_values()["backup"]["schedule"][0]["storageName"],
+        storage
+    );
+}
+
+#[test]
+fn retention_gets_its_newer_form_only_if_git_shows_the_version() {
+    for (version, field) in [("1.15.1", "keep"), ("1.19.0", "retention"), ("*", "keep")] {
+        let repo = TestRepo::empty();
+        let mut application = helm_application(&json!({"valuesObject": values()}), "eu");
+        // Argo CD ignores `path` next to `chart`.
+        application["spec"]["source"]["path"] = "charts/pxc-db".into();
+        application["spec"]["source"]["targetRevision"] = version.into();
+        write_root(&repo, "argocd", &application);
+        merge_failover(&repo);
+
+        let patch = repo.read("argocd/recovery/outage/backup-patch.yaml");
+        assert_eq!(
+            patch.contains("/retention"),
+            field == "retention",
+            "{version}: {patch}"
+        );
+    }
+}
+
+#[test]
+fn the_hint_for_a_missing_target_repeats_no_flag() {
+    let repo = repo_with_cluster_in_bucket("orders");
+
+    let run = commit_and_run(&repo, "plan --action failover --credentials-secret new");
+
+    assert_output(&run, USAGE, &["--credentials-secret new", "--endpoint URL"]);
+    assert_eq!(output(&run).matches("--credentials-secret").count(), 1);
 }
