@@ -154,7 +154,7 @@ fn read_releases(
             release.layers.insert(0, defaults);
         }
     }
-    add_declared_releases(tree, &mut releases)?;
+    declared::add_releases(tree, &mut releases)?;
 
     let mut known_files: BTreeSet<RepoPath> = templates.iter().cloned().collect();
     known_files.extend(scan.clusters.iter().map(|file| file.path.clone()));
@@ -181,62 +181,6 @@ fn read_releases(
         charts,
         installers,
     }))
-}
-
-/// Adds the releases of `leeward.yaml`. Each replaces the releases without a name that discovery has
-/// assumed for its file, and inherits their lower layers and chart.
-fn add_declared_releases(
-    tree: &IndexedTree<'_>,
-    releases: &mut Vec<Release>,
-) -> anyhow::Result<()> {
-    for entry in &tree.declared_releases {
-        let declared = declared::read_release(&tree.scan, entry)?;
-
-        // Counting a known release twice would make its file look shared.
-        let is_known = |release: &Release| {
-            release.name == declared.name
-                && (release.layers.iter()).any(|layer| layer.files.contains(&declared.file))
-        };
-        if releases.iter().any(is_known) {
-            continue;
-        }
-
-        let is_assumed_for_file = |release: &&mut Release| {
-            release.installation.name.is_none()
-                && (release.layers.last())
-                    .is_some_and(|layer| layer.files == [declared.file.clone()])
-        };
-
-        match releases.iter_mut().find(is_assumed_for_file) {
-            Some(assumed) if entry.inherits.is_empty() && entry.chart_version.is_none() => {
-                assumed.name = declared.name;
-                assumed.installation = declared.installation;
-
-                // A chart in the repository shows the key, and the version that belongs to it.
-                if assumed.chart_folder().is_some() {
-                    assumed.installation.declared_key = None;
-                }
-            }
-            Some(assumed) => {
-                let mut declared = declared;
-                if entry.inherits.is_empty() {
-                    declared.layers = std::mem::take(&mut assumed.layers);
-                }
-                *assumed = declared;
-            }
-            None => releases.push(declared),
-        }
-
-        // The entry says that only its release has these backup settings.
-        let file = RepoPath::parse(&entry.file)?;
-        releases.retain(|release| {
-            let mut layers = release.layers.iter().rev();
-            let highest = layers.find(|layer| layer.values.to_string().contains("\"storageName\""));
-            release.installation.name.is_some()
-                || highest.is_none_or(|layer| !layer.files.contains(&file))
-        });
-    }
-    Ok(())
 }
 
 /// Returns whether a YAML file, other than a cluster manifest, suggests that Helm creates a cluster.
