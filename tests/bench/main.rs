@@ -5,6 +5,7 @@
 //!
 //! - `one`: `plan` for one cluster, in a repository with 1,000 kustomizations and 20,000 files.
 //! - `plans` and `incidents`: many clusters at once, see [`fleet`].
+//! - `helm`: many clusters that Helm installs, see [`helm`].
 //! - `merged`: one merged incident with many clusters, see [`merged_incident`].
 //! - `advance`: `advance` with many clusters, see [`advance`].
 
@@ -24,6 +25,7 @@ mod fleet;
     reason = "the benchmark may use only a part of this module"
 )]
 mod git;
+mod helm;
 #[path = "../support/http.rs"]
 #[expect(dead_code, reason = "the benchmark uses only a part of this module")]
 mod http;
@@ -84,6 +86,7 @@ fn main() {
     for (part, run) in [
         ("one", bench_one_cluster as fn(&str)),
         ("plans", fleet::bench_plan_all),
+        ("helm", helm::bench_plan_all),
         ("incidents", fleet::bench_status),
         ("merged", merged_incident::bench_commands),
         ("advance", advance::bench_advance),
