@@ -252,6 +252,13 @@ fn check_location_is_empty(context: &GuardContext, level: Level) -> Option<Findi
 /// Checks that it is safe to turn PITR on again.
 fn check_resume(context: &GuardContext) -> Vec<Finding> {
     let mut findings = vec![check_backup_proof(context)];
+
+    // A move leaves binlogs on another server where they are, and their collector keeps running.
+    let incident = &context.desired.incident;
+    if incident.action == Action::Move && !incident.redirects_binlogs() {
+        return findings;
+    }
+
     findings.extend(check_binlog_only_target(context));
     findings.extend(note_assumed_binlogs(context));
     findings.extend(check_matches_tested_storage(context));

@@ -158,6 +158,19 @@ fn a_planned_move_reports_its_binlog_assumption_and_continued_pruning() {
     planned_move.assert_findings("retention-frozen", "");
 }
 
+#[test]
+fn a_planned_move_finishes_while_the_binlogs_stay_on_another_server() {
+    let plan = PlanCase::failover()
+        .patch_manifest("pitr: {storageName: archive}")
+        .with_request(|request| request.action = Action::Move)
+        .merged()
+        .confirm_resume()
+        .plan();
+
+    assert!(!plan.is_refused(), "{:#?}", plan.findings);
+    assert_eq!(plan.desired_spec.active_pitr_storage(), Some("archive"));
+}
+
 /// Returns stage resume of a planned move whose spec was patched after stage protect was merged.
 fn planned_move_after_edit(patch: &str) -> PlanCase {
     PlanCase::failover()
