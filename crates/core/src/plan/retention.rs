@@ -53,7 +53,7 @@ pub(super) fn restore_recorded(schedule: &mut Map<String, Value>, moved: &MovedS
 /// Writes the retention in the form that the operator supports. `requested` overrides the number of
 /// backups.
 ///
-/// If the version is only assumed, a schedule gets `keep`, which every version supports, unless it
+/// If the version is only assumed, a schedule gets `keep`, which all known versions support, unless it
 /// already has `retention`.
 pub(super) fn set_retention(
     schedule: &mut Map<String, Value>,
