@@ -1,12 +1,12 @@
 //! The environment of an incident: the storages A and B, a cluster that backs up to A, its
 //! repository on Gitea, and Flux.
 
-use std::process::Command;
+use std::process::{Command, Output};
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::support::exit_code::{FOUND, SUCCESS};
+use crate::support::exit_code::{EXTERNAL, FOUND, SUCCESS};
 use crate::support::json::merge_patch;
 use crate::testbed::Testbed;
 use crate::testbed::flux::kustomization;
@@ -178,10 +178,25 @@ impl<'a> IncidentEnv<'a> {
     /// Runs leeward, asserts its exit code and that it prints no secret, and returns its JSON
     /// report.
     pub(super) fn run_json(&self, args: &[&str], code: i32) -> Value {
-        let output = self
-            .leeward(&[args, &["--format", "json"]].concat())
-            .output()
-            .unwrap();
+        Self::parse_report(args, &self.json_output(args), code)
+    }
+
+    /// Like [`Self::run_json`], but tries again after "cannot tell". On a busy machine, the reads of
+    /// a `verify` with a short timeout can exceed their time limit.
+    pub(super) fn run_conclusive_json(&self, args: &[&str], code: i32) -> Value {
+        let conclusive = (0..2)
+            .map(|_| self.json_output(args))
+            .find(|output| output.status.code() != Some(EXTERNAL));
+        let output = conclusive.unwrap_or_else(|| self.json_output(args));
+        Self::parse_report(args, &output, code)
+    }
+
+    fn json_output(&self, args: &[&str]) -> Output {
+        let mut command = self.leeward(&[args, &["--format", "json"]].concat());
+        command.output().unwrap()
+    }
+
+    fn parse_report(args: &[&str], output: &Output, code: i32) -> Value {
         let printed = format!(
             "{}\n{}",
             String::from_utf8_lossy(&output.stdout),

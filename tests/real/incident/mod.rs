@@ -207,18 +207,16 @@ fn resume_pitr(env: &IncidentEnv<'_>, test_backup: &str) {
         .operator
         .set_pod_log(&collector, "no answer yet")
         .unwrap();
-    let early_verdict = env.run_json(
-        &[
-            "verify",
-            "--stage",
-            "resume",
-            "--secrets",
-            "values",
-            "--timeout",
-            "20",
-        ],
-        FOUND,
-    );
+    let verify = [
+        "verify",
+        "--stage",
+        "resume",
+        "--secrets",
+        "values",
+        "--timeout",
+        "20",
+    ];
+    let early_verdict = env.run_conclusive_json(&verify, FOUND);
 
     let collector_check = early_verdict["checks"]
         .as_array()
