@@ -50,11 +50,14 @@ pub(super) fn describe_assumptions(release: &helm::Release) -> Vec<Finding> {
             "Git does not pin the version of the chart: assuming {}. An older operator ignores newer settings",
             release.chart_version.version
         );
-        let hint = match release.installer {
-            Installer::Other => {
-                "pin the version, or set `chartVersion` under `helmValues` in leeward.yaml"
-            }
-            Installer::Flux(_) | Installer::ArgoCd(_) => "pin the version",
+        // `helmValues` has no effect on a release that another file declares.
+        let location = &release.location;
+        let has_only_values = location.pointer.is_empty()
+            && (location.file.as_ref()).is_some_and(|file| file.path == release.file);
+        let hint = if has_only_values {
+            "set `chartVersion` under `helmValues` in leeward.yaml"
+        } else {
+            "pin the version of the chart"
         };
         findings.push(Finding::warn("helm-version-assumed", message).hint(hint));
     }
