@@ -137,14 +137,19 @@ fn status_tells_that_a_merged_stage_has_not_reached_the_cluster() {
     merge("old", "second");
     merge("second", "third");
 
-    let status = one_line(&run(&mut world, "status --context us").stdout);
-    assert!(
-        status.contains("merged, but the cluster does not have it"),
-        "{status}"
+    let has_note = |world: &mut World| {
+        one_line(&run(world, "status --context us").stdout).contains("the cluster does not have it")
+    };
+    assert!(has_note(&mut world));
+    let report = run(&mut world, "status --context us --format json").json();
+    let incidents = report["incidents"].as_array().unwrap().iter();
+    let ahead = incidents.map(|incident| incident["live"]["is_ahead"].clone());
+    assert_eq!(
+        ahead.collect::<Value>(),
+        json!([false, false]),
+        "{report:#}"
     );
-    assert!(!status.contains("Git does not: merge it"), "{status}");
 
     world.apply();
-    let status = one_line(&run(&mut world, "status --context us").stdout);
-    assert!(!status.contains("does not have it"), "{status}");
+    assert!(!has_note(&mut world));
 }
