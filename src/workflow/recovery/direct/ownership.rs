@@ -1,7 +1,7 @@
-//! The patch of a cluster that a tool other than Flux or Argo CD may update by server-side apply.
+//! Patches a cluster that Helm or another tool may later update by server-side apply.
 //!
-//! Helm 4 and Terraform refuse to change a field that another manager owns, and do not remove it. So
-//! the script gives up the fields right after the patch, and the next upgrade takes them over.
+//! Helm 4 refuses to change a field that another manager owns, and does not remove it. So the script
+//! gives up the fields right after the patch, and the next upgrade takes them over.
 
 use super::kubectl::Kubectl;
 use crate::failure::Failure;
