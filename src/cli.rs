@@ -7,6 +7,7 @@
 mod advance;
 mod backups;
 mod build;
+mod check;
 mod diagnose;
 mod flag_rules;
 mod help;
@@ -39,6 +40,7 @@ use crate::kubernetes::KubeOptions;
 pub use advance::AdvanceArgs;
 pub use backups::BackupsArgs;
 pub use build::{BuildArgs, BuilderArgs, LoadRestrictor};
+pub use check::CheckArgs;
 pub use diagnose::{AccessArgs, DiagnoseArgs, EvidenceArgs, SubjectArgs};
 pub use init::{InitArgs, RbacArgs, SetupArgs};
 pub use key::KeyArgs;
@@ -109,6 +111,10 @@ pub enum Format {
     Markdown,
     /// For programs
     Json,
+    /// One web page; only for `check`
+    Html,
+    /// Metrics; only for `check`
+    Prometheus,
 }
 
 /// When to use colour.
@@ -126,6 +132,8 @@ pub enum Color {
 pub enum CliCommand {
     /// Take the next safe step of every incident, and say what it waits for
     Advance(Box<AdvanceArgs>),
+    /// Check that each cluster can be restored and could fail over
+    Check(Box<CheckArgs>),
     /// Draft leeward.yaml for a repository, and write its pipeline
     Init(Box<InitArgs>),
     /// Print the service accounts and roles that a pipeline needs
@@ -178,6 +186,7 @@ impl CliCommand {
     pub fn name(&self) -> &'static str {
         match self {
             Self::Advance(_) => "advance",
+            Self::Check(_) => "check",
             Self::Init(_) => "init",
             Self::Rbac(_) => "rbac",
             Self::Demo(_) => "demo",
@@ -202,6 +211,7 @@ impl CliCommand {
     pub fn repo_and_base(&self) -> (&Path, Option<&str>) {
         let (repo, base) = match self {
             Self::Advance(args) => (&args.repo, &args.base),
+            Self::Check(args) => (&args.repository.repo, &args.repository.base),
             Self::Init(args) => (&args.setup.repo, &args.setup.base),
             Self::Rbac(args) => (&args.setup.repo, &args.setup.base),
             Self::Build(args) => (&args.repo, &args.base),
@@ -278,6 +288,8 @@ pub enum SchemaArg {
     Diagnosis,
     /// What `diagnose --format json` prints for several clusters
     DiagnosisList,
+    /// What `check --format json` prints
+    Readiness,
     /// What `status --format json` prints
     Status,
     /// What `verify --format json` prints for one cluster

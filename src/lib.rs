@@ -26,7 +26,7 @@ pub mod workflow;
 
 pub use leeward_core::{
     advance, backups, diagnose, discovery, failure, fleet, integrity, lifecycle, model, plan,
-    preview, publish, redact, render, report, setup, suggestion, verify,
+    preview, publish, readiness, redact, render, report, setup, suggestion, verify,
 };
 /// The built-in implementation of kustomize.
 pub use leeward_kustomize as kustomize;

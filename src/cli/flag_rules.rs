@@ -30,6 +30,11 @@ fn conflicts(command: &str) -> &'static [(&'static str, &'static str)] {
             ("git_only", "kubeconfig"),
             ("git_only", "dry_run"),
         ],
+        "check" => &[
+            ("git_only", "context"),
+            ("git_only", "kubeconfig"),
+            ("git_only", "write_probe"),
+        ],
         "diagnose" => &[("ca_file", "no_verify_tls"), ("probe", "no_probe")],
         "verify" => &[("test_backup", "backup")],
         "backups" => &[

@@ -16,13 +16,27 @@ struct ShortHelp {
     examples: &'static [(&'static str, &'static str)],
 }
 
-const SHORT_HELP: [ShortHelp; 15] = [
+const SHORT_HELP: [ShortHelp; 16] = [
     ShortHelp {
         command: "advance",
         flags: &["dry_run", "wait", "context", "read_secrets"],
         examples: &[
             ("leeward advance", "safe to run every five minutes"),
             ("leeward advance --dry-run", "only say what it would do"),
+        ],
+    },
+    ShortHelp {
+        command: "check",
+        flags: &[
+            "context",
+            "cluster",
+            "read_secrets",
+            "write_probe",
+            "git_only",
+        ],
+        examples: &[
+            ("leeward check", "only reads; run it daily"),
+            ("leeward check --format html", "a page with timelines"),
         ],
     },
     ShortHelp {

@@ -25,6 +25,10 @@ impl Cli {
         match &mut self.command {
             // It reads the settings itself, after it has fetched the base.
             CliCommand::Advance(args) => args.has_secrets_flag = self.has_secrets_flag,
+            CliCommand::Check(args) => {
+                args.has_contexts = has_contexts;
+                args.live.read_secrets |= reads_secrets;
+            }
             CliCommand::Diagnose(args) => {
                 let has_other_evidence = !args.evidence.log.is_empty()
                     || !args.evidence.evidence.is_empty()

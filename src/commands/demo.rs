@@ -14,7 +14,7 @@ use super::{CommandOutput, SCREEN_END, run as run_command};
 use crate::cli::{Cli, CliCommand, DemoArgs, Format};
 use crate::git::Repository;
 use crate::model::incident::Stage;
-use crate::report::parse_verdict;
+use crate::report::{ReadinessReport, parse_verdict};
 use crate::suggestion::{Subcommand, SuggestedCommand, quoted};
 use crate::workflow::files::check_empty_folder;
 use crate::workflow::incidents::{branch_name, incident_id_of};
@@ -43,6 +43,7 @@ const BACKUP_LOG: &str = include_str!("../../overlays/live/backup.log");
 const LIVE_OBJECTS: &str = include_str!("../../overlays/live/prod-a.yaml");
 /// The result of `verify`, with placeholders in capitals for the values that differ in each run.
 const VERDICT_TEMPLATE: &str = include_str!("../../overlays/live/verdict.json");
+const READINESS_REPORT: &str = include_str!("../../overlays/live/readiness.json");
 
 pub(super) fn run(args: &DemoArgs, now: Timestamp) -> anyhow::Result<CommandOutput> {
     let dir = create_folder(args)?;
@@ -100,9 +101,15 @@ pub(super) fn run(args: &DemoArgs, now: Timestamp) -> anyhow::Result<CommandOutp
     let second_merge = merge(&branch_name(incident, Stage::Resume))?;
     screens.push(format!(
         "6. It proposes to turn point-in-time recovery on again, and you merge:\n\n{resume}{second_merge}{}\
-         When minio-a works again, `leeward advance` proposes the failback, and then the cleanup.\n\
-         Everything is in that folder. `git log -p` shows each change.\n",
+         When minio-a works again, `leeward advance` proposes the failback, and then the cleanup.\n\n",
         run_leeward("status")?
+    ));
+    screens.push(format!(
+        "7. A daily check finds problems before the next outage (recorded here, on another day):\n\n{}\
+         Open {} in a browser for the timelines.\n\
+         Everything is in that folder. `git log -p` shows each change.\n",
+        replay_check()?,
+        dir.join("readiness.html").display()
     ));
 
     Ok(CommandOutput::success(
@@ -164,6 +171,17 @@ fn replay_verify(incident: &str, now: Timestamp) -> anyhow::Result<String> {
         "--cluster pxc-a/cluster1 --context prod-a --test-backup --verdict-out verdict-a.json";
     let report = CommandOutput::from_report(&parse_verdict(&verdict_a)?, Format::Text).text;
     Ok(format!("$ leeward verify {flags}\n{report}\n"))
+}
+
+/// Writes the page of the recorded check, and returns a transcript.
+fn replay_check() -> anyhow::Result<String> {
+    let report: ReadinessReport = serde_json::from_str(READINESS_REPORT)?;
+    write_file("readiness.html", &report.html()?)?;
+
+    let text = CommandOutput::from_report(&report, Format::Text).text;
+    Ok(format!(
+        "$ leeward check\n{text}\n$ leeward check --format html > readiness.html\n\n"
+    ))
 }
 
 /// Returns the branch that was just proposed.

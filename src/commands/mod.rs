@@ -6,6 +6,7 @@
 mod advance;
 mod backups;
 mod build;
+mod check;
 mod comment;
 mod complete;
 mod demo;
@@ -78,6 +79,7 @@ impl CommandOutput {
             }
             Format::Markdown => Self::success(report.markdown(usize::MAX)),
             Format::Json => Self::success(report.json()),
+            Format::Html | Format::Prometheus => unreachable!("only `check` accepts these formats"),
         }
     }
 
@@ -114,30 +116,7 @@ pub fn run(
     now: Timestamp,
     show_progress: &dyn Fn(&str),
 ) -> anyhow::Result<CommandOutput> {
-    let is_text_only = matches!(
-        cli.command,
-        CliCommand::Demo(_)
-            | CliCommand::Build(_)
-            | CliCommand::Rbac(_)
-            | CliCommand::Schema { .. }
-            | CliCommand::Completions { .. }
-            | CliCommand::Man
-    );
-
-    if is_text_only && cli.format != Format::Text {
-        let name = cli.command.name();
-        let format = cli
-            .format
-            .to_possible_value()
-            .map(|value| value.get_name().to_owned())
-            .unwrap_or_default();
-
-        return Err(usage(format!(
-            "`{name}` has only one format, so `--format {format}` does not work"
-        ))
-        .hint(Hint::flag("--format", "text"))
-        .into());
-    }
+    check_format(cli)?;
 
     let format = if cli.details && cli.format == Format::Text {
         Format::Details
@@ -146,6 +125,7 @@ pub fn run(
     };
     match &cli.command {
         CliCommand::Advance(args) => advance::run(args, format, now, show_progress),
+        CliCommand::Check(args) => check::run(args, format, now),
         CliCommand::Init(args) => init::run(args, format),
         CliCommand::Rbac(args) => rbac::run(args),
         CliCommand::Demo(args) => demo::run(args, now),
@@ -164,6 +144,33 @@ pub fn run(
         CliCommand::Man => reference::man(),
         CliCommand::Overview(args) => status::run_overview(args, format, now),
     }
+}
+
+/// Refuses a `--format` that the command does not have.
+fn check_format(cli: &Cli) -> Result<(), Failure> {
+    let formats = match (&cli.command, cli.format) {
+        (CliCommand::Check(_), _) | (_, Format::Text) => return Ok(()),
+        (
+            CliCommand::Demo(_)
+            | CliCommand::Build(_)
+            | CliCommand::Rbac(_)
+            | CliCommand::Schema { .. }
+            | CliCommand::Completions { .. }
+            | CliCommand::Man,
+            _,
+        ) => "one format",
+        (_, Format::Html | Format::Prometheus) => "text, markdown and json",
+        (_, Format::Details | Format::Markdown | Format::Json) => return Ok(()),
+    };
+
+    let name = cli.command.name();
+    let format = cli
+        .format
+        .to_possible_value()
+        .map(|value| value.get_name().to_owned())
+        .unwrap_or_default();
+    let message = format!("`{name}` has only {formats}, so `--format {format}` does not work");
+    Err(usage(message).hint(Hint::flag("--format", "text")))
 }
 
 /// Fills in the unset flags of `cli` from the `leeward.yaml` of the base revision.

@@ -6,8 +6,8 @@ use super::CommandOutput;
 use crate::cli::{Cli, SchemaArg};
 use crate::model::config::Config;
 use crate::report::{
-    AdvanceReport, BackupVerificationReport, DiagnosisList, DiagnosisReport, StatusReport,
-    VerdictListReport, VerdictReport,
+    AdvanceReport, BackupVerificationReport, DiagnosisList, DiagnosisReport, ReadinessReport,
+    StatusReport, VerdictListReport, VerdictReport,
 };
 
 pub(super) fn schema(document: SchemaArg) -> anyhow::Result<CommandOutput> {
@@ -17,6 +17,7 @@ pub(super) fn schema(document: SchemaArg) -> anyhow::Result<CommandOutput> {
         SchemaArg::BackupVerification => schemars::schema_for!(BackupVerificationReport),
         SchemaArg::Diagnosis => schemars::schema_for!(DiagnosisReport),
         SchemaArg::DiagnosisList => schemars::schema_for!(DiagnosisList),
+        SchemaArg::Readiness => schemars::schema_for!(ReadinessReport),
         SchemaArg::Status => schemars::schema_for!(StatusReport),
         SchemaArg::Verdict => schemars::schema_for!(VerdictReport),
         SchemaArg::VerdictList => schemars::schema_for!(VerdictListReport),

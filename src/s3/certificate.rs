@@ -8,6 +8,8 @@ use std::time::Instant;
 use jiff::Timestamp;
 use reqwest::tls::TlsInfo;
 use reqwest::{Client, Method, Url};
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject as _;
 use x509_cert::certificate::{CertificateInner, Raw};
 use x509_cert::der::Decode as _;
 use x509_cert::ext::pkix::SubjectAltName;
@@ -17,6 +19,7 @@ use x509_cert::time::Time;
 
 use super::send::{time_left, without_query};
 use crate::http_client;
+use crate::model::probe::ValidityPeriod;
 
 const MAX_NAME_CHARS: usize = 100;
 
@@ -55,6 +58,15 @@ pub(super) fn insecure_client() -> Option<Client> {
         .tls_info(true)
         .build()
         .ok()
+}
+
+/// Returns the validity of the certificate in a CA bundle that expires last. The bundle is useless
+/// after that, whereas one expired certificate may only be left over from a rotation.
+pub fn bundle_validity(pem: &[u8]) -> Option<ValidityPeriod> {
+    CertificateDer::pem_slice_iter(pem)
+        .filter_map(|der| CertificateInfo::from_der(&der.ok()?))
+        .map(|certificate| certificate.validity())
+        .max_by_key(|validity| validity.until)
 }
 
 impl CertificateInfo {
@@ -128,6 +140,13 @@ impl CertificateInfo {
         }
 
         problems
+    }
+
+    pub(super) fn validity(&self) -> ValidityPeriod {
+        ValidityPeriod {
+            from: self.valid_from,
+            until: self.valid_until,
+        }
     }
 
     pub(super) fn expiry_date(&self) -> String {

@@ -149,6 +149,7 @@ fn record_certificate(
         }
     }
 
+    recorder.log.certificate = Some(certificate.validity());
     recorder.add_summary(format!("certificate until {}", certificate.expiry_date()));
 }
 

@@ -37,6 +37,7 @@ use crate::failure::{Failure, external};
 use crate::model::probe::{ProbeFinding, ProbeLog};
 pub use admin::{Account, MinioAdmin, is_access_key_rejected};
 pub use bucket::{Bucket, TimeLimits};
+pub use certificate::bundle_validity;
 pub use credentials::S3Credentials;
 pub use download::{ObjectSink, object_too_large};
 use exchange::Exchange;
@@ -58,6 +59,13 @@ pub struct StorageProbe {
     /// Whether the location is a candidate for a new storage. Adds `ListObjects` (v1) and a
     /// multipart upload.
     pub is_new_target: bool,
+}
+
+/// Returns a random name for [`StorageProbe::test_object`].
+pub fn test_object_name() -> Result<String, Failure> {
+    let random = getrandom::u64()
+        .map_err(|error| external(format!("no random name for the test object: {error}")))?;
+    Ok(format!("leeward-probe-{random:016x}"))
 }
 
 /// Probes all locations in parallel and returns one log for each, within `timeout`.

@@ -12,6 +12,7 @@
 mod advance;
 mod backups;
 mod build;
+mod check;
 mod cli;
 mod diagnose;
 mod forge;

@@ -22,6 +22,7 @@ pub(crate) mod merged_incident;
 pub(crate) mod object_store;
 pub(crate) mod programs;
 pub(crate) mod random;
+pub(crate) mod readiness;
 pub(crate) mod refusal;
 pub(crate) mod release;
 pub(crate) mod repo;

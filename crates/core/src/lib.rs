@@ -17,6 +17,7 @@
 //! - [`model`] has the shared types.
 //! - [`backups`] predicts how long each Backup is retained.
 //! - [`integrity`] decides whether a backup can be restored, and up to which time.
+//! - [`readiness`] decides before an outage whether a restore and a failover would work.
 //! - [`setup`] prepares a repository: contexts, rights and the release that a pipeline installs.
 //! - [`publish`] generates the commands that store a new S3 key in a Secret.
 //! - [`failure`] has the errors that the user can fix, and [`suggestion`] the hints for them.
@@ -47,6 +48,7 @@ pub mod model;
 pub mod plan;
 pub mod preview;
 pub mod publish;
+pub mod readiness;
 pub mod redact;
 pub mod render;
 pub mod report;

@@ -128,7 +128,7 @@ impl AdminResponse {
     }
 
     /// Returns the body of a successful response, and converts any other response into an error.
-    fn into_body(self) -> Result<Vec<u8>, RequestError> {
+    pub(super) fn into_body(self) -> Result<Vec<u8>, RequestError> {
         let code = if self.code.is_empty() {
             self.status.to_string()
         } else {

@@ -242,6 +242,28 @@ impl<'a> MinioAdmin<'a> {
         response.require_success()
     }
 
+    /// Returns when the client's own key expires, or `None` if it does not. A service account may
+    /// read this without admin rights, and the key of a user never expires.
+    ///
+    /// # Errors
+    /// Fails if the server rejects the request or does not respond.
+    pub fn own_expiry(&self) -> Result<Option<Timestamp>, RequestError> {
+        let access_key = self.api.credentials.access_key.expose_secret();
+        if let Ok(account) = self.service_account(access_key) {
+            return Ok(account.as_ref().and_then(read_expiry));
+        }
+
+        let fields = [("accessKey", access_key)];
+        let body = self
+            .api
+            .call(Method::GET, "user-info", &fields, None)?
+            .into_body()?;
+        match serde_json::from_slice::<Value>(&body) {
+            Ok(user) if user["status"] == "enabled" => Ok(None),
+            _ => Err(unreadable_response()),
+        }
+    }
+
     /// Creates the bucket unless it exists.
     ///
     /// # Errors
@@ -290,6 +312,12 @@ fn inline_policy(account: &Value) -> Option<Value> {
     serde_json::from_str(account["policy"].as_str()?).ok()
 }
 
+/// Returns when a service account expires. MinIO writes "never" as the Unix epoch or an earlier time.
+fn read_expiry(account: &Value) -> Option<Timestamp> {
+    let time = account["expiration"].as_str()?.parse().ok()?;
+    (Timestamp::UNIX_EPOCH < time).then_some(time)
+}
+
 /// Returns the keys of a listing that are neither disabled nor expired. Older servers list only
 /// names. Returns `None` if the listing is malformed.
 fn read_active_keys(listing: &Value, now: Timestamp) -> Option<Vec<SecretString>> {
@@ -299,11 +327,7 @@ fn read_active_keys(listing: &Value, now: Timestamp) -> Option<Vec<SecretString>
     }
 
     let is_active = |account: &&Value| {
-        // MinIO writes "never" as the Unix epoch or an earlier time.
-        let expiration = account["expiration"]
-            .as_str()
-            .and_then(|text| text.parse::<Timestamp>().ok());
-        let is_expired = expiration.is_some_and(|time| Timestamp::UNIX_EPOCH < time && time <= now);
+        let is_expired = read_expiry(account).is_some_and(|time| time <= now);
         account["accountStatus"] != "off" && !is_expired
     };
 

@@ -151,13 +151,7 @@ impl ProposalSpec<'_> {
                 storage: None,
                 scope: StorageScope::Endpoint,
             },
-            target: TargetOptions {
-                name: None,
-                inline: None,
-                credentials_secret: None,
-                key_expires: None,
-                retention: None,
-            },
+            target: TargetOptions::default(),
             repair,
             incident: IncidentOptions {
                 id: self.incident.clone(),

@@ -236,12 +236,8 @@ impl<'a> Snapshot<'a> {
         }
     }
 
-    /// Returns whether the user has selected one site, and a cluster without a configured context is
-    /// not there. Without `--context`, every cluster has to be found.
     fn is_on_other_site(&self, cluster: &Cluster, reason: &Unobserved) -> bool {
-        self.request.access.context.is_some()
-            && self.config().own_context(&cluster.id).is_none()
-            && (reason.is_other_site || reason.is_absent)
+        reason.is_outside_selected_site(self.config(), &cluster.id, &self.request.access)
     }
 
     /// Returns a name that tells same-named clusters apart, such as `prod-eu shop/db`.

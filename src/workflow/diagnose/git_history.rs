@@ -12,7 +12,6 @@ use std::time::Instant;
 use anyhow::Context as _;
 use jiff::{SignedDuration, Timestamp};
 
-use super::memo::Memo;
 use crate::diagnose::{Cause, CommitSummary, EarlierSettings, SettingsHistory, StorageSettings};
 use crate::discovery::{self, Root};
 use crate::git::{Commit, Repository};
@@ -20,6 +19,7 @@ use crate::kustomize::files::{Entry, Files, ReadError};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::path::RepoPath;
 use crate::workflow::BuildOptions;
+use crate::workflow::memo::Memo;
 use crate::workflow::roots::load_root_clusters;
 
 const MAX_COMMITS: usize = 2000;

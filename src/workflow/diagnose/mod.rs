@@ -19,7 +19,6 @@ mod input;
 mod known_hosts;
 mod live;
 mod log_sink;
-mod memo;
 mod new_backup;
 mod next_command;
 mod probe;
@@ -44,6 +43,7 @@ pub(crate) use all::{AllOutcome, run_all};
 use defaults::TargetAdvice;
 use evidence::CollectedEvidence;
 use next_command::FollowUps;
+pub(crate) use probe::ProbeCache;
 pub(crate) use request::{
     CredentialsFile, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope, key_file_flags,
 };

@@ -97,6 +97,19 @@ impl StorageKeys {
         now: Timestamp,
     ) -> Result<Bucket, RequestError> {
         let cluster = cluster.into();
+        let mut location = self.locate(cluster, storage)?;
+        bucket_name.clone_into(&mut location.bucket);
+
+        let credentials = self.credentials(cluster, storage)?;
+        Bucket::open(&location, &credentials, REQUEST_TIMEOUT, now)
+    }
+
+    /// Returns the address of a storage, with its CA if that can be read.
+    pub(crate) fn locate(
+        &self,
+        cluster: Option<ClusterStorages<'_>>,
+        storage: &Storage,
+    ) -> Result<S3Location, RequestError> {
         let mut location = S3Location::from_storage(storage).map_err(|error| match error {
             UnsupportedStorage::Kind(kind) => RequestError::new(
                 ErrorReason::NotModelled,
@@ -104,19 +117,32 @@ impl StorageKeys {
             ),
             UnsupportedStorage::Setting(reason) => RequestError::new(ErrorReason::Rejected, reason),
         })?;
-        bucket_name.clone_into(&mut location.bucket);
 
         // The storage names a Secret with its CA. `--ca-file` takes precedence over that Secret.
         if let TlsTrust::UnreadBundle { secret, key } = &location.trust {
-            let from_secret =
-                || files::decode_secret_entry(&self.read_secret(cluster, secret)?.ok()?, key);
+            let from_secret = || self.read_ca(cluster, secret, key)?.ok();
             if let Some(pem) = self.ca_pem.clone().or_else(from_secret) {
                 location.trust = TlsTrust::Bundle(pem);
             }
         }
+        Ok(location)
+    }
 
-        let credentials = self.credentials(cluster, storage)?;
-        Bucket::open(&location, &credentials, REQUEST_TIMEOUT, now)
+    /// Reads a CA bundle from a Secret. Returns `None` if Secrets may not be read. The errors are
+    /// those of [`Self::credentials`].
+    pub(crate) fn read_ca(
+        &self,
+        cluster: Option<ClusterStorages<'_>>,
+        name: &str,
+        key: &str,
+    ) -> Option<Result<Vec<u8>, RequestError>> {
+        let decode = |secret: Value| {
+            files::decode_secret_entry(&secret, key).ok_or_else(|| {
+                let message = format!("Secret `{name}` has no entry `{key}`");
+                RequestError::new(ErrorReason::Rejected, message)
+            })
+        };
+        Some(self.read_secret(cluster, name)?.and_then(decode))
     }
 
     /// Returns the keys for a storage.

@@ -25,6 +25,7 @@ mod manual;
 mod overlay;
 mod parallel;
 mod plain_folder;
+mod rehearsal;
 mod report;
 mod request;
 mod sanitize;
@@ -84,6 +85,7 @@ pub use evidence::bounds::{BackupBounds, find_backup_bounds};
 pub use inputs::resolve_operator_rules;
 pub use manual::{ManualOptions, plan_by_hand};
 pub use plain_folder::build_manifests;
+pub(crate) use rehearsal::{Rehearsal, RehearsedCluster, UnreadReason, UnreadSource, rehearse};
 pub use report::{RecoveryOutcome, build_report, failure_if_refused};
 pub use request::{
     IncidentOptions, KeyOptions, RecoveryRequest, RepairOptions, SavedVerdict, SelectionOptions,
@@ -209,19 +211,10 @@ pub fn recover(
     let mut neighbours = Neighbours::default();
     let mut proven = None;
     if !plan.is_refused() {
-        refuse_roots_in_plain_folders(&state, &plan)?;
-        let (result, kustomization_findings) =
-            prove_stage(&state, &tree, &without_incident, &mut plan)?;
-        findings.extend(kustomization_findings);
-        neighbours = Neighbours::find(&state, &plan, &result.changes);
-        neighbours.check_unchanged(
-            &with_changes(state.files, &result.changes),
-            &plan,
-            request,
-            &builder,
-        )?;
-
-        proven = Some(result);
+        let proof = prove_plan(&state, &tree, &without_incident, &mut plan)?;
+        findings.extend(proof.findings);
+        neighbours = proof.neighbours;
+        proven = Some(proof.changes);
     }
 
     findings.extend(state.describe_broken_roots(&state.broken_roots, selected));
@@ -282,6 +275,37 @@ fn keep_planned_roots(
         .filter(|built| planned.contains_key(&built.root.path))
         .map(|built| (built.root, built.built))
         .collect()
+}
+
+/// The result of [`prove_plan`].
+struct PlanProof {
+    changes: ProvenChanges,
+    neighbours: Neighbours,
+    findings: Vec<Finding>,
+}
+
+/// Proves that the plan changes its clusters as intended, and no others.
+fn prove_plan(
+    state: &BaseState,
+    tree: &Tree<'_>,
+    without_incident: &BaseWithoutIncident,
+    plan: &mut Plan,
+) -> anyhow::Result<PlanProof> {
+    refuse_roots_in_plain_folders(state, plan)?;
+    let (proven, findings) = prove_stage(state, tree, without_incident, plan)?;
+
+    let neighbours = Neighbours::find(state, plan, &proven.changes);
+    neighbours.check_unchanged(
+        &with_changes(state.files, &proven.changes),
+        plan,
+        state.request,
+        state.builder,
+    )?;
+    Ok(PlanProof {
+        changes: proven,
+        neighbours,
+        findings,
+    })
 }
 
 /// Renders and proves the plan. The findings describe the kustomizations that are created for

@@ -61,6 +61,7 @@ impl RecoveryRequest {
 }
 
 /// The sources of keys for checking backups and binlogs in their buckets.
+#[derive(Default)]
 pub struct KeyOptions {
     pub reads_secrets: bool,
     /// A file with keys for the server that backups use after the stage.
@@ -87,6 +88,7 @@ pub struct SelectionOptions {
 }
 
 /// The new destination or credentials of the backups.
+#[derive(Default)]
 pub struct TargetOptions {
     /// A target in `leeward.yaml`, an existing storage, or the name for `inline`.
     pub name: Option<String>,

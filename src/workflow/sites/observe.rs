@@ -8,6 +8,7 @@ use crate::failure::{Failure, external, hint_of, refused};
 use crate::fleet::{Fleet, context_hint};
 use crate::kubernetes::{KubeClient, KubeOptions, ListRequest, ReadDetail, ReadRequest};
 use crate::model::cluster::{ClusterId, NAMESPACE_HINT};
+use crate::model::config::Config;
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::{BackupObject, ClusterState, NamespaceBackups};
@@ -41,6 +42,21 @@ pub struct Unobserved {
     pub is_other_site: bool,
     /// Whether the API server has no cluster with this name.
     pub is_absent: bool,
+}
+
+impl Unobserved {
+    /// Returns whether `flags` select one site, and a cluster without a configured context is not
+    /// there. Without `--context`, every cluster has to be found.
+    pub(crate) fn is_outside_selected_site(
+        &self,
+        config: &Config,
+        id: &ClusterId,
+        flags: &KubeOptions,
+    ) -> bool {
+        flags.context.is_some()
+            && config.own_context(id).is_none()
+            && (self.is_other_site || self.is_absent)
+    }
 }
 
 impl From<Failure> for Unobserved {

@@ -5,21 +5,18 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use jiff::civil::Date;
-use jiff::tz::TimeZone;
 
 use crate::discovery;
 use crate::git::{Base, Repository};
 use crate::model::finding::Finding;
 use crate::model::incident::EXPIRY_ANNOTATION;
+use crate::readiness::describe_key_expiry;
 use crate::report::abbreviate_list;
 use crate::suggestion::{Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::declared_clusters::DeclaredClusters;
 
 pub(super) const FINDING_ID: &str = "key-expires";
-
-/// The warning starts this many days before a key expires.
-const NOTICE_DAYS: i32 = 30;
 
 /// Returns a warning for each key in use that has expired or expires soon.
 pub(super) fn find_expiring_keys(
@@ -45,9 +42,7 @@ pub(super) fn find_expiring_keys(
             .values()
             .filter(|storage| cluster.backup.uses(&storage.name))
         {
-            if let Some(annotation) = storage.value["annotations"][EXPIRY_ANNOTATION].as_str()
-                && let Ok(expiry) = annotation.parse()
-            {
+            if let Some(expiry) = storage.key_expiry() {
                 clusters_by_expiry_and_storage
                     .entry((expiry, &storage.name))
                     .or_default()
@@ -56,15 +51,10 @@ pub(super) fn find_expiring_keys(
         }
     }
 
-    let today = now.to_zoned(TimeZone::UTC).date();
     let mut findings = Vec::new();
     for ((expiry, storage), clusters) in clusters_by_expiry_and_storage {
-        let expiry_phrase = match (expiry - today).get_days() {
-            ..0 => format!("ended on {expiry}"),
-            0 => "ends today".to_owned(),
-            1 => format!("ends on {expiry}, in 1 day"),
-            days @ 2..=NOTICE_DAYS => format!("ends on {expiry}, in {days} days"),
-            _ => continue,
+        let Some(expiry_phrase) = describe_key_expiry(expiry, now) else {
+            continue;
         };
 
         let message = format!(

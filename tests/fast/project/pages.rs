@@ -12,9 +12,10 @@ use leeward::model::config::Config;
 use crate::support::repo::env_var;
 
 /// The commands whose help has a snapshot. The empty one is `leeward` itself.
-const COMMANDS: [&[&str]; 15] = [
+const COMMANDS: [&[&str]; 16] = [
     &[],
     &["advance"],
+    &["check"],
     &["init"],
     &["rbac"],
     &["build"],
@@ -102,6 +103,7 @@ fn schemas_match_their_snapshots_and_describe_every_field() {
             &["schema", "backup-verification"],
             "backup-verification.schema.json",
         ),
+        (&["schema", "readiness"], "readiness.schema.json"),
         (&["schema", "status"], "status.schema.json"),
     ] {
         let schema = leeward(args);
@@ -169,6 +171,7 @@ fn each_shell_has_completions_and_the_man_page_lists_the_commands() {
     let page = leeward(&["man"]);
     for command in [
         "advance",
+        "check",
         "demo",
         "build",
         "diagnose",

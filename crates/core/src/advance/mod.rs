@@ -28,3 +28,4 @@ pub use progress::{AdvanceState, Progress, Reason};
 pub use rescue::{Outage, Rescue, RescueEvidence, SiteLocation};
 pub use stage::{MergedStage, StageStep};
 pub use symptoms::has_symptoms;
+pub(crate) use symptoms::is_stuck;

@@ -46,7 +46,7 @@ pub fn has_symptoms(
 }
 
 /// Returns whether a Backup should have begun to run or have ended by now.
-pub(super) fn is_stuck(backup: &BackupObject, now: Timestamp) -> bool {
+pub(crate) fn is_stuck(backup: &BackupObject, now: Timestamp) -> bool {
     let limit = match backup.state {
         BackupState::New | BackupState::Suspended | BackupState::Starting => MAX_START_DELAY,
         BackupState::Running | BackupState::Other => MAX_RUN_TIME,

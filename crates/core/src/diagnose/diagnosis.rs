@@ -15,7 +15,8 @@ use super::judge::{Judgement, judge_logs};
 use super::line_subject::StorageHosts;
 use super::observed::Observed;
 use super::probe::{
-    is_failed_storage_ambiguous, is_probe_of_other_storage, is_storage_probe, probe_notes,
+    PROBE_LOG_NAME, is_failed_storage_ambiguous, is_probe_of_other_storage, is_storage_probe,
+    probe_notes, scan_probe,
 };
 use super::probe_comparison::{
     Contradiction, Mismatch, ProbeSummary, find_contradiction, summarize_probes,
@@ -25,6 +26,7 @@ use super::unrestorable::apply_restorability;
 use super::unused_storages::{
     is_failed_unused_probe, retired_locations, unused_storage_notes, without_unused_endpoints,
 };
+use crate::model::probe::ProbeLog;
 
 /// The result of [`diagnose`].
 #[derive(Debug, Clone, PartialEq)]
@@ -62,6 +64,15 @@ pub fn diagnose(evidence: &Evidence) -> Diagnosis {
         Some(observed) => diagnose_cluster(evidence, observed),
         None => diagnose_logs(evidence),
     }
+}
+
+/// Returns the most likely cause that one probe shows by itself.
+pub fn diagnose_probe(log: &ProbeLog) -> Suspect {
+    let evidence = Evidence {
+        logs: vec![scan_probe(PROBE_LOG_NAME, log)],
+        ..Evidence::default()
+    };
+    diagnose(&evidence).leading_suspect
 }
 
 /// Diagnoses from logs and probes alone.

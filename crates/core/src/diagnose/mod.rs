@@ -64,7 +64,7 @@ mod worked_before;
 pub use advice::{Advice, Check};
 pub use cause::{Cause, Confidence, Remedy, Side};
 pub use decision::{Decision, Intent, NextStep, decide};
-pub use diagnosis::{Diagnosis, OtherFailure, diagnose, failing_storage};
+pub use diagnosis::{Diagnosis, OtherFailure, diagnose, diagnose_probe, failing_storage};
 pub use evidence::{ContainerLogId, Evidence, Log, LogContext, LogOrigin, PodRole};
 pub use failing_storage::live_storage_name;
 pub use failure_context::{FailureContext, FailurePeriod, LastGoodBackup, PendingDeletion};

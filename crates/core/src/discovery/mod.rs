@@ -13,6 +13,9 @@
 
 use memchr::memmem;
 
+use std::collections::BTreeMap;
+
+use crate::failure::Failure;
 use crate::kustomize::files::{Entry, Files};
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
@@ -70,6 +73,8 @@ pub use unmanaged::{ClusterOrigin, UnmanagedCluster};
 pub struct RepoDiscovery {
     /// The roots that contain a cluster, sorted by path.
     pub roots: Vec<Root>,
+    /// The folders that may contain a cluster, but cannot be read. Each also has a finding.
+    pub unreadable_roots: BTreeMap<RepoPath, Failure>,
     /// Assumptions and warnings for the reviewer of a change.
     pub findings: Vec<Finding>,
     /// The incidents recorded in the tree.

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::folder_sync::FolderSync;
 use super::scan::ClusterFile;
-use super::{CreatedKustomization, IndexedTree, Root, plain};
+use super::{CreatedKustomization, IndexedTree, RepoDiscovery, Root, plain};
 use crate::failure::Failure;
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
@@ -243,8 +243,8 @@ impl<'a> RootSelection<'a> {
         self.roots.get_mut(folder)
     }
 
-    /// Returns the roots, sorted by path, and the findings about them.
-    pub(super) fn finish(mut self) -> anyhow::Result<(Vec<Root>, Vec<Finding>)> {
+    /// Returns the roots, sorted by path, and the findings about them. The result has no incidents.
+    pub(super) fn finish(mut self) -> anyhow::Result<RepoDiscovery> {
         let graph = &self.tree.graph;
         // A broken kustomization might include a cluster. Report it if it is deployed, or if it is
         // next to a cluster manifest that nothing seems to include.
@@ -271,7 +271,12 @@ impl<'a> RootSelection<'a> {
         }
 
         let findings = self.findings();
-        Ok((self.roots.into_values().collect(), findings))
+        Ok(RepoDiscovery {
+            roots: self.roots.into_values().collect(),
+            unreadable_roots: self.unreadable_roots,
+            findings,
+            incidents: Vec::new(),
+        })
     }
 
     fn findings(&self) -> Vec<Finding> {

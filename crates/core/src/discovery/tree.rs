@@ -140,8 +140,12 @@ impl<'a> IndexedTree<'a> {
     /// # Errors
     /// Fails when a file cannot be read.
     pub fn discover(&self) -> anyhow::Result<RepoDiscovery> {
-        let (roots, mut findings) =
-            RootSelection::for_clusters(self, UnreadableRoots::Skip)?.finish()?;
+        let RepoDiscovery {
+            roots,
+            unreadable_roots,
+            mut findings,
+            ..
+        } = RootSelection::for_clusters(self, UnreadableRoots::Skip)?.finish()?;
         // Owners that could not be followed only matter if they may explain a gap in the result.
         if roots.is_empty() || roots.iter().any(|root| root.owner.is_none()) {
             findings.extend(self.owners.findings());
@@ -160,6 +164,7 @@ impl<'a> IndexedTree<'a> {
 
         Ok(RepoDiscovery {
             roots,
+            unreadable_roots,
             findings,
             incidents: find_incident_files(self.scan.files, self.paths)?,
         })
@@ -182,8 +187,7 @@ impl<'a> IndexedTree<'a> {
             }
         }
 
-        let (roots, _findings) = selection.finish()?;
-        Ok(roots)
+        Ok(selection.finish()?.roots)
     }
 
     /// Returns the root at `path` with its owners, even if it cannot be built.

@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::{Completeness, Gap, Restorability};
 
 /// The times that can be restored from the backups of one cluster.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Timeline {
     /// The ranges, oldest first. They can overlap, but none contains another.
     pub ranges: Vec<RestorableRange>,
@@ -21,7 +21,7 @@ pub struct Timeline {
 
 /// A period in which a restore to any time has every transaction. That holds only for these
 /// backups together with these binlogs.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RestorableRange {
     /// The end of the oldest backup of the range.
     pub from: Timestamp,

@@ -5,10 +5,12 @@
 
 use std::collections::BTreeMap;
 
+use jiff::civil::Date;
 use jiff::{SignedDuration, Timestamp};
 use serde::Serialize;
 use serde_json::Value;
 
+use super::incident::EXPIRY_ANNOTATION;
 use super::location::{canonical_endpoint, canonical_endpoint_in_region};
 use crate::failure::{Failure, refused};
 
@@ -310,6 +312,14 @@ impl Storage {
         self.value[self.kind()]["endpointUrl"]
             .to_string()
             .contains(['$', '{'])
+    }
+
+    /// Returns the date that `propose --key-expires` has recorded.
+    pub fn key_expiry(&self) -> Option<Date> {
+        self.value["annotations"][EXPIRY_ANNOTATION]
+            .as_str()?
+            .parse()
+            .ok()
     }
 
     pub fn credentials_secret(&self) -> Option<&str> {

@@ -6,6 +6,8 @@
 
 use std::collections::BTreeMap;
 
+use jiff::Timestamp;
+
 /// The meaning of a line in which the probe reports its own result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProbeFinding {
@@ -107,6 +109,13 @@ impl ProbeFinding {
     }
 }
 
+/// The period in which a certificate is valid.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ValidityPeriod {
+    pub from: Timestamp,
+    pub until: Timestamp,
+}
+
 /// The log of a probe.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ProbeLog {
@@ -115,6 +124,8 @@ pub struct ProbeLog {
     findings: BTreeMap<usize, ProbeFinding>,
     /// The region that the server reported. It is not saved.
     pub region: Option<String>,
+    /// The validity of the server's certificate. It is not saved.
+    pub certificate: Option<ValidityPeriod>,
 }
 
 impl ProbeLog {
@@ -144,6 +155,7 @@ impl ProbeLog {
         );
         self.lines.extend(other.lines);
         self.region = other.region.or(self.region);
+        self.certificate = other.certificate.or(self.certificate);
         self
     }
 
@@ -166,7 +178,7 @@ impl ProbeLog {
         Self {
             lines,
             findings,
-            region: None,
+            ..Self::default()
         }
     }
 
@@ -183,6 +195,10 @@ impl ProbeLog {
         (1..)
             .zip(&self.lines)
             .map(|(number, line)| (line.as_str(), self.findings.get(&number).copied()))
+    }
+
+    pub fn contains(&self, finding: ProbeFinding) -> bool {
+        self.findings.values().any(|other| *other == finding)
     }
 
     /// Returns whether the server sent any HTTP response.

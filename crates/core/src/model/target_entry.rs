@@ -3,6 +3,7 @@
 //!
 //! Errors name the offending field, and never repeat a password from the endpoint URL.
 
+use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -21,12 +22,13 @@ const NAME_PLACEHOLDER: &str = "NAME";
 /// 1 MiB.
 const MIN_VOLUME_BYTES: u128 = 1 << 20;
 
-const S3_FIELDS: [&str; 7] = [
+const S3_FIELDS: [&str; 8] = [
     "endpoint",
     "bucket",
     "prefix",
     "region",
     "credentialsSecret",
+    "keyExpires",
     "ca",
     "verifyTLS",
 ];
@@ -49,6 +51,9 @@ pub struct TargetEntry {
     /// S3: Secret with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`; naming it declares that it
     /// exists.
     pub credentials_secret: Option<String>,
+    /// S3: the day on which the key expires, as `YYYY-MM-DD`, if the server does not report it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_expires: Option<Date>,
     /// S3: where the CA certificate is, for a private CA (operator 1.19 and newer).
     pub ca: Option<CaEntry>,
     /// S3: whether certificates are verified; true unless set.

@@ -206,7 +206,7 @@ impl ClusterPlan {
         let (create, file) = match &secret.content {
             SecretContent::S3Keys => (
                 create.flag("--from-env-file", placeholder("FILE")),
-                ", from a file that sets `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`",
+                " from a file that sets `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`",
             ),
             SecretContent::OtherKeys => (create.flag("--from-env-file", placeholder("FILE")), ""),
             SecretContent::Certificate { key } => (
@@ -214,9 +214,8 @@ impl ClusterPlan {
                 "",
             ),
         };
-        let message = format!(
-            "Secret `{name}` does not exist, so backups would fail. Create it before the merge{file}"
-        );
+        let message =
+            format!("Secret `{name}` does not exist, so backups would fail. Create it{file}");
         Finding::warn("secret-missing", message).hint(create)
     }
 

@@ -15,7 +15,7 @@ pub mod rbac;
 pub mod rebase;
 pub mod restore;
 pub mod setup;
-mod template;
+pub(crate) mod template;
 pub mod values_edit;
 pub mod values_text;
 pub mod variables;

@@ -1,8 +1,8 @@
 //! Renders the embedded templates of the files that leeward writes.
 //!
 //! Values are escaped so that they cannot change a file's structure: as JSON (which is valid YAML)
-//! in `*.yaml.j2`, and as one shell word in `*.sh.j2`. Never print a template error with `{:#}` or
-//! `{:?}`, which include the values.
+//! in `*.yaml.j2`, as one shell word in `*.sh.j2`, and as HTML in `*.html.j2`. Never print a
+//! template error with `{:#}` or `{:?}`, which include the values.
 
 use std::sync::LazyLock;
 
@@ -39,6 +39,8 @@ const TEMPLATES: &[(&str, &str)] = embed![
     "overlay-kustomization.yaml.j2",
     "rbac.sh.j2",
     "rbac.yaml.j2",
+    "readiness.css",
+    "readiness.html.j2",
     "restore-binlogs.yaml.j2",
     "restore-copy.yaml.j2",
     "restore-gap.yaml.j2",
@@ -86,7 +88,7 @@ static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(|| {
 ///
 /// # Errors
 /// Fails if a field is missing from `context`, or if a value for a comment contains a line break.
-pub(super) fn render(name: &str, context: &impl Serialize) -> anyhow::Result<Vec<u8>> {
+pub(crate) fn render(name: &str, context: &impl Serialize) -> anyhow::Result<Vec<u8>> {
     let rendered = ENVIRONMENT
         .get_template(name)
         .and_then(|template| template.render(minijinja::value::Serde(context)));

@@ -22,6 +22,7 @@ mod phrases;
 mod plan;
 mod preview;
 mod pull;
+mod readiness;
 mod revision;
 mod status;
 mod styled;
@@ -57,6 +58,10 @@ pub use plan::{
 };
 pub use preview::{PreviewReport, PreviewSummary};
 pub use pull::{FollowUp, PullRequestBody, hold_comment};
+pub use readiness::{
+    BackupHistory, BackupSummary, ClusterIdentity, ClusterReadiness, DataState, IncidentSummary,
+    ReadinessReport,
+};
 pub use revision::NamedCommit;
 pub use status::{
     Advice, IncidentGitState, IncidentStatus, LiveBackup, LiveStatus, ProposalStatus,

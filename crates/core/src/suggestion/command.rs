@@ -12,6 +12,7 @@ pub enum Subcommand {
     Advance,
     Backups,
     Build,
+    Check,
     Demo,
     Diagnose,
     Init,
@@ -27,10 +28,11 @@ pub enum Subcommand {
 }
 
 impl Subcommand {
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::Advance,
         Self::Backups,
         Self::Build,
+        Self::Check,
         Self::Demo,
         Self::Diagnose,
         Self::Init,
@@ -50,6 +52,7 @@ impl Subcommand {
             Self::Advance => "advance",
             Self::Backups => "backups",
             Self::Build => "build",
+            Self::Check => "check",
             Self::Demo => "demo",
             Self::Diagnose => "diagnose",
             Self::Init => "init",
@@ -196,7 +199,7 @@ impl SuggestedCommand {
     /// Returns whether the command cannot work without the user's repository.
     pub(super) fn requires_repository(&self) -> bool {
         use Subcommand::{
-            Advance, Init, Key, Plan, Preview, Propose, Rbac, Status, Verify, Withdraw,
+            Advance, Check, Init, Key, Plan, Preview, Propose, Rbac, Status, Verify, Withdraw,
         };
 
         matches!(
@@ -204,6 +207,7 @@ impl SuggestedCommand {
             Program::Git { .. }
                 | Program::Leeward(
                     Advance
+                        | Check
                         | Init
                         | Key
                         | Plan

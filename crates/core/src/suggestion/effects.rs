@@ -40,6 +40,7 @@ fn unconditional_writes(subcommand: Subcommand) -> &'static [Writes] {
         Subcommand::Backups
         | Subcommand::Schema
         | Subcommand::Build
+        | Subcommand::Check
         | Subcommand::Diagnose
         | Subcommand::Plan
         | Subcommand::Preview
@@ -57,6 +58,7 @@ pub fn writing_flags(subcommand: Subcommand) -> &'static [(&'static str, &'stati
             ("--write-probe", &[Storage]),
             ("--as-target", &[Storage]),
         ],
+        Subcommand::Check => &[("--write-probe", &[Storage])],
         Subcommand::Plan => &[("--out", &[Files])],
         Subcommand::Preview => &[
             ("--comment", &[PullRequest]),

@@ -21,28 +21,32 @@ use crate::workflow::RepositoryOptions;
 use crate::workflow::all_clusters::AllClusters;
 use crate::workflow::cluster_lookup::{self, NamespacedName};
 use crate::workflow::errors::{error_messages, to_external_failure};
+use crate::workflow::integrity::{BackupChecker, CheckOptions, StorageKeys};
 use crate::workflow::live_cluster::ClusterSelector;
 use crate::workflow::sites::{self, Observation};
 
 /// A cluster with the parts of it that could be read.
-pub(super) struct SelectedCluster {
+#[derive(Clone)]
+pub(crate) struct SelectedCluster {
     /// The value of `--cluster` that selects it.
-    pub(super) selector: String,
-    pub(super) namespace: String,
-    pub(super) name: String,
-    pub(super) access: KubeOptions,
+    pub(crate) selector: String,
+    pub(crate) namespace: String,
+    pub(crate) name: String,
+    pub(crate) access: KubeOptions,
     /// Empty if the cluster object was not read. Backups record their own storage.
-    pub(super) spec: BackupSpec,
+    pub(crate) spec: BackupSpec,
     /// Empty if the cluster object was not read.
-    pub(super) cr_version: String,
-    pub(super) is_paused: bool,
+    pub(crate) cr_version: String,
+    pub(crate) is_paused: bool,
+    /// Whether `status.state` is `error`.
+    pub(crate) is_in_error: bool,
     /// Oldest first.
-    pub(super) backups: Vec<BackupObject>,
+    pub(crate) backups: Vec<BackupObject>,
     /// Whether `--storage` leaves out the newest backup.
-    pub(super) has_newer_backup: bool,
-    pub(super) unchecked: Vec<Unchecked>,
+    pub(crate) has_newer_backup: bool,
+    pub(crate) unchecked: Vec<Unchecked>,
     /// The servers of its storages according to Git, if the cluster object was not read.
-    pub(super) declared_endpoints: BTreeSet<String>,
+    pub(crate) declared_endpoints: BTreeSet<String>,
 }
 
 /// Reads the cluster that `--cluster` names. Without it, reads every cluster in Git from its site,
@@ -84,7 +88,7 @@ pub(super) fn read(
 
     let mut clusters = read_fleet(&fleet, &source.access, notes)?;
     if has_generated_clusters(&source.repository)? {
-        clusters.extend(read_undeclared(source, notes));
+        clusters.extend(read_undeclared(&source.repository, &source.access, notes));
     }
     Ok(clusters)
 }
@@ -101,11 +105,15 @@ fn has_generated_clusters(options: &RepositoryOptions) -> anyhow::Result<bool> {
 }
 
 /// Reads the live clusters that no root builds.
-fn read_undeclared(source: &LiveSource, notes: &mut Vec<String>) -> Vec<SelectedCluster> {
+pub(crate) fn read_undeclared(
+    repository: &RepositoryOptions,
+    access: &KubeOptions,
+    notes: &mut Vec<String>,
+) -> Vec<SelectedCluster> {
     let describe_gap = |reason: &str| {
         format!("clusters from Terraform and similar tools may be missing: {reason}")
     };
-    let mut sites = match AllClusters::find(&source.repository, &source.access) {
+    let mut sites = match AllClusters::find(repository, access) {
         Ok(sites) => sites,
         Err(error) => {
             notes.push(describe_gap(&error_messages(&error).join(": ")));
@@ -203,22 +211,12 @@ fn read_fleet(
 
     let convert = |(id, observation): (ClusterId, Observation)| {
         let access = sites::access_for(fleet.config(), &id, flags);
-        let namespace = id.namespace.as_deref().unwrap_or("-");
-        let mut cluster = SelectedCluster::new(namespace, &id.name, access);
+        let mut cluster = SelectedCluster::from_observation(&id, &observation, access);
         if fleet.has_name_clash(&id) {
             cluster.selector = id.to_string();
         }
-
-        match observation.state {
-            Ok(state) => cluster.set_spec(&state),
-            Err(reason) => {
-                cluster.declared_endpoints = fleet.storage_endpoints(&id);
-                cluster.record(reason.failure);
-            }
-        }
-        match observation.backups {
-            Ok(backups) => cluster.set_backups(backups),
-            Err(reason) => cluster.record(reason.failure),
+        if observation.state.is_err() {
+            cluster.declared_endpoints = fleet.storage_endpoints(&id);
         }
         cluster
     };
@@ -235,11 +233,35 @@ impl SelectedCluster {
             spec: BackupSpec::from_value(&Value::Null).expect("a missing block is valid"),
             cr_version: String::new(),
             is_paused: false,
+            is_in_error: false,
             backups: Vec::new(),
             has_newer_backup: false,
             unchecked: Vec::new(),
             declared_endpoints: BTreeSet::new(),
         }
+    }
+
+    pub(crate) fn from_observation(
+        id: &ClusterId,
+        observation: &Observation,
+        access: KubeOptions,
+    ) -> Self {
+        let mut cluster = Self::new(id.namespace.as_deref().unwrap_or("-"), &id.name, access);
+        match &observation.state {
+            Ok(state) => cluster.set_spec(state),
+            Err(reason) => cluster.record(reason.failure.clone()),
+        }
+        match &observation.backups {
+            Ok(backups) => cluster.set_backups(backups.clone()),
+            Err(reason) => cluster.record(reason.failure.clone()),
+        }
+        cluster
+    }
+
+    pub(crate) fn create_checker(&self, keys: StorageKeys, options: CheckOptions) -> BackupChecker {
+        BackupChecker::new(keys, options)
+            .with_cr_version(&self.cr_version)
+            .with_paused_cluster(self.is_paused)
     }
 
     fn read_from(&mut self, client: &KubeClient) -> anyhow::Result<()> {
@@ -253,6 +275,7 @@ impl SelectedCluster {
     fn set_spec(&mut self, state: &ClusterState) {
         self.cr_version.clone_from(&state.cr_version);
         self.is_paused = state.is_paused;
+        self.is_in_error = state.state == "error";
         match state.backup() {
             Ok(spec) => self.spec = spec,
             Err(failure) => self.record(failure),
@@ -266,7 +289,7 @@ impl SelectedCluster {
     }
 
     /// Records the reason why a part of the cluster was not read.
-    pub(super) fn record(&mut self, failure: Failure) {
+    pub(crate) fn record(&mut self, failure: Failure) {
         let unchecked = Unchecked {
             reason: match failure.kind {
                 FailureKind::External => ErrorReason::CannotTell,

@@ -56,9 +56,7 @@ pub(super) fn verify(
 
     let mut results = Vec::new();
     for cluster in &mut clusters {
-        let checker = BackupChecker::new(keys.clone(), request.options)
-            .with_cr_version(&cluster.cr_version)
-            .with_paused_cluster(cluster.is_paused);
+        let checker = cluster.create_checker(keys.clone(), request.options);
         let mut result = verify_cluster(cluster, checker);
         result.next = (result.needs_full_backup).then(|| suggest_full_backup(cluster).into());
         results.push(result);
@@ -162,26 +160,37 @@ fn verify_cluster(
     cluster: &mut SelectedCluster,
     mut checker: BackupChecker,
 ) -> ClusterVerification {
-    let mut source = None;
-    let mut backups = Vec::new();
-    let mut skipped = Vec::new();
     match KubeClient::connect(&cluster.access) {
-        Ok(mut client) => {
-            source = Some(client.describe());
-            for backup in &cluster.backups {
-                match verify_backup(cluster, backup, &mut client, &mut checker) {
-                    Ok(verified) => backups.push(verified),
-                    Err(other) => skipped.push(other),
-                }
-            }
-        }
+        Ok(mut client) => return verify_connected(cluster, &mut client, &mut checker),
         Err(error) if cluster.unchecked.is_empty() => cluster.record(to_external_failure(&error)),
         Err(_) => {}
     }
 
     ClusterVerification::new(CheckedCluster {
         cluster: cluster.selector.clone(),
-        source,
+        unchecked: cluster.unchecked.clone(),
+        ..CheckedCluster::default()
+    })
+}
+
+/// Verifies all Backups of a cluster. `client` is connected to its site.
+pub(crate) fn verify_connected(
+    cluster: &SelectedCluster,
+    client: &mut KubeClient,
+    checker: &mut BackupChecker,
+) -> ClusterVerification {
+    let mut backups = Vec::new();
+    let mut skipped = Vec::new();
+    for backup in &cluster.backups {
+        match verify_backup(cluster, backup, client, checker) {
+            Ok(verified) => backups.push(verified),
+            Err(other) => skipped.push(other),
+        }
+    }
+
+    ClusterVerification::new(CheckedCluster {
+        cluster: cluster.selector.clone(),
+        source: Some(client.describe()),
         backups,
         has_newer_backup: cluster.has_newer_backup,
         skipped,
@@ -269,7 +278,7 @@ fn former_binlog_storages(spec: &BackupSpec) -> Vec<&str> {
 }
 
 /// Returns the command that creates a Backup on the storage of the cluster's first schedule.
-fn suggest_full_backup(cluster: &SelectedCluster) -> SuggestedCommand {
+pub(crate) fn suggest_full_backup(cluster: &SelectedCluster) -> SuggestedCommand {
     let scheduled = (cluster.spec.schedules.first()).map(|schedule| &schedule.storage);
     let storage = scheduled.or(cluster.backups.last().map(|backup| &backup.storage));
     full_backup_command(&cluster.namespace, &cluster.name, storage, &cluster.access)

@@ -16,6 +16,8 @@ use crate::report::BackupVerificationReport;
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::integrity::CheckOptions;
+pub(crate) use clusters::{SelectedCluster, read_undeclared};
+pub(crate) use live::{suggest_full_backup, verify_connected};
 pub(crate) use restores::RestoreRequest;
 pub(crate) use url::UrlSource;
 

@@ -13,12 +13,12 @@ use sha2::{Digest as _, Sha256};
 use crate::failure::Failure;
 use crate::model::probe::ProbeLog;
 use crate::s3::{AddressingStyle, StorageProbe, probe};
-use crate::workflow::diagnose::memo::Memo;
+use crate::workflow::memo::Memo;
 
 type ProbeResult = Result<ProbeLog, Failure>;
 
 #[derive(Default)]
-pub(in crate::workflow::diagnose) struct ProbeCache {
+pub(crate) struct ProbeCache {
     /// The first probe of each server.
     by_server: Memo<String, ProbeResult>,
     by_request: Memo<Vec<u8>, ProbeResult>,
@@ -42,7 +42,12 @@ impl ProbeCache {
         })
     }
 
-    fn probe_one(&self, request: &StorageProbe, timeout: Duration, now: Timestamp) -> ProbeResult {
+    pub(crate) fn probe_one(
+        &self,
+        request: &StorageProbe,
+        timeout: Duration,
+        now: Timestamp,
+    ) -> ProbeResult {
         let send = || {
             let result = self.by_request.get_or_init(request_key(request), || {
                 probe(std::slice::from_ref(request), timeout, now).remove(0)

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use crate::diagnose::{Evidence, Log, PROBE_LOG_NAME, Side, diagnose, error_lines, scan_probe};
+use crate::diagnose::{Log, Side, diagnose_probe, error_lines};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::probe::ProbeLog;
 
@@ -54,9 +54,5 @@ pub(super) fn from_probes(spec: &BackupSpec, probes: &[(&str, ProbeLog)]) -> Opt
 /// Returns whether a diagnosis of this log alone blames anything. It never blames a storage that
 /// nothing writes to.
 fn shows_failure(log: &ProbeLog) -> bool {
-    let diagnosis = diagnose(&Evidence {
-        logs: vec![scan_probe(PROBE_LOG_NAME, log)],
-        ..Evidence::default()
-    });
-    diagnosis.leading_suspect.cause.side() != Side::None
+    diagnose_probe(log).cause.side() != Side::None
 }

@@ -16,9 +16,9 @@ use super::shared_reads::SharedReads;
 use super::{DiagnosisSubject, ProbeOptions};
 use crate::diagnose::{self, Log, Observed, PROBE_LOG_NAME};
 use crate::model::backup::{BackupSpec, Storage};
-use crate::s3::{S3Credentials, S3Location, StorageProbe, TlsTrust, probe};
+use crate::s3::{self, S3Credentials, S3Location, StorageProbe, TlsTrust, probe};
 use crate::workflow::files::read_ca_file;
-pub(super) use cache::ProbeCache;
+pub(crate) use cache::ProbeCache;
 pub(super) use credentials::StorageSecrets;
 use credentials::{DefaultKeys, KeyChoice, KeySources, NO_KEY};
 use storages::probe_storages;
@@ -164,7 +164,5 @@ fn test_object_name(options: &ProbeOptions) -> anyhow::Result<Option<String>> {
     if !options.writes && !options.as_target {
         return Ok(None);
     }
-    let random = getrandom::u64()
-        .map_err(|error| anyhow::anyhow!("no random name for the test object: {error}"))?;
-    Ok(Some(format!("leeward-probe-{random:016x}")))
+    Ok(Some(s3::test_object_name()?))
 }

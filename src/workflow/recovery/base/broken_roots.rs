@@ -55,7 +55,7 @@ impl BaseState<'_> {
         (self.find_broken_root(name)).is_some_and(|broken| !self.uses_charts(broken))
     }
 
-    fn uses_charts(&self, broken: &BrokenRoot) -> bool {
+    pub(crate) fn uses_charts(&self, broken: &BrokenRoot) -> bool {
         self.mentions(&broken.root, &["helmCharts"])
     }
 

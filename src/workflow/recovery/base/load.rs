@@ -65,6 +65,7 @@ impl<'a> BaseState<'a> {
         let deployed_roots = index.deployed_roots()?;
         let RepoDiscovery {
             roots,
+            unreadable_roots,
             mut findings,
             incidents: incident_files,
         } = match named {
@@ -110,6 +111,7 @@ impl<'a> BaseState<'a> {
             inventory,
             unset_variable_warnings: Vec::new(),
             broken_roots: Vec::new(),
+            unreadable_roots,
             created_kustomizations: FileChanges::new(),
         };
 
@@ -204,7 +206,7 @@ impl<'a> BaseState<'a> {
 
 /// Returns the `ROOT` of each `--cluster ROOT:NAME`. Returns `None` if no cluster is named or one
 /// lacks its root, because all roots have to be searched then.
-fn named_roots(request: &RecoveryRequest) -> Option<Vec<&str>> {
+pub(crate) fn named_roots(request: &RecoveryRequest) -> Option<Vec<&str>> {
     let named: Option<Vec<&str>> = request
         .selection
         .clusters
@@ -234,6 +236,7 @@ fn discover_named_roots(
 
     Ok(RepoDiscovery {
         roots,
+        unreadable_roots: BTreeMap::new(),
         findings: Vec::new(),
         incidents: discovery::find_incident_files(tree, paths)?,
     })

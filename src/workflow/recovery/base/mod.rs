@@ -36,6 +36,7 @@ use crate::model::incident::FoundIncident;
 use crate::model::path::RepoPath;
 use crate::workflow::incidents::IncidentBranches;
 use broken_roots::BrokenRoot;
+pub(super) use load::named_roots;
 use readers::ReaderIndex;
 
 /// A root and its build output.
@@ -89,6 +90,8 @@ pub(crate) struct BaseState<'a> {
     pub unset_variable_warnings: Vec<(RepoPath, Finding)>,
     /// The roots that are skipped because they cannot be read.
     pub broken_roots: Vec<BrokenRoot>,
+    /// The folders that discovery has skipped, so that no build was attempted.
+    pub unreadable_roots: BTreeMap<RepoPath, Failure>,
     /// The generated kustomizations for folders of plain manifests.
     pub created_kustomizations: FileChanges,
 }

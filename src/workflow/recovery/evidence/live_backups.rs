@@ -3,6 +3,7 @@
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use anyhow::Context as _;
 
@@ -32,7 +33,7 @@ pub(crate) struct LiveBackups<'a> {
     state: &'a BaseState<'a>,
     /// The clusters for which an API server is selected.
     requested: BTreeSet<ClusterId>,
-    observations: OnceCell<Observations>,
+    observations: OnceCell<Arc<Observations>>,
 }
 
 impl<'a> LiveBackups<'a> {
@@ -52,6 +53,19 @@ impl<'a> LiveBackups<'a> {
             state,
             requested: ids.iter().filter(is_requested).cloned().collect(),
             observations: OnceCell::new(),
+        }
+    }
+
+    /// Uses the results of an earlier read. A cluster that they lack is not read.
+    pub(crate) fn from_observations(
+        state: &'a BaseState<'a>,
+        ids: &BTreeSet<ClusterId>,
+        observations: Arc<Observations>,
+    ) -> Self {
+        Self {
+            state,
+            requested: ids.clone(),
+            observations: OnceCell::from(observations),
         }
     }
 
@@ -195,7 +209,7 @@ impl<'a> LiveBackups<'a> {
 
         Ok(self
             .observations
-            .get_or_init(|| observations)
+            .get_or_init(|| Arc::new(observations))
             .clusters
             .get(id))
     }

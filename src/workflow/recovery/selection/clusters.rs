@@ -123,7 +123,7 @@ pub(crate) fn select_clusters(state: &BaseState) -> anyhow::Result<ClusterSelect
     })
 }
 
-fn all_excluded_error() -> Failure {
+pub(crate) fn all_excluded_error() -> Failure {
     refused("no cluster is left").hint("leave out --exclude")
 }
 
@@ -209,7 +209,7 @@ fn find_named_clusters<'a>(state: &'a BaseState) -> Result<Option<Vec<&'a Cluste
 
 /// Finds a cluster in the base. If it is missing, the error explains why it may not have been
 /// discovered.
-fn find_by_name<'a>(state: &'a BaseState, name: &str) -> Result<&'a Cluster, Failure> {
+pub(crate) fn find_by_name<'a>(state: &'a BaseState, name: &str) -> Result<&'a Cluster, Failure> {
     let result = select_one_cluster(&state.clusters, Some(name));
     // With one match this is the cluster, and with several the error needs no further explanation.
     if state

@@ -34,17 +34,8 @@ fn infer_target_name(
         return Ok(Some(name));
     }
 
-    let s3 = suitable_targets(state, selected, TargetType::S3, &failed_endpoint);
-    let volumes = suitable_targets(state, selected, TargetType::Filesystem, &failed_endpoint);
-    // Volumes are preferred only on request (action buffer), or if there is no S3 target. `others`
-    // are never chosen automatically, only offered in the question.
-    let (preferred, others) = match action {
-        Some(Action::Buffer) => (volumes, Vec::new()),
-        Some(_) => (s3, Vec::new()),
-        None if s3.is_empty() => (volumes, Vec::new()),
-        None => (s3, volumes),
-    };
-
+    let TargetRanking { preferred, others } =
+        rank_targets(state, selected, action, &failed_endpoint);
     match preferred.as_slice() {
         [only] => Ok(Some(only.value.clone())),
         [] => Err(missing_target_question(action)),
@@ -61,6 +52,32 @@ fn infer_target_name(
             })
         }
     }
+}
+
+/// The targets in `leeward.yaml` that suit a recovery.
+pub(crate) struct TargetRanking {
+    pub preferred: Vec<PossibleAnswer>,
+    /// These are never chosen automatically, only offered in a question.
+    others: Vec<PossibleAnswer>,
+}
+
+/// Prefers volumes only on request (action buffer), or if there is no S3 target.
+pub(crate) fn rank_targets(
+    state: &BaseState,
+    selected: &[SelectedCluster],
+    action: Option<Action>,
+    failed_endpoint: &str,
+) -> TargetRanking {
+    let s3 = suitable_targets(state, selected, TargetType::S3, failed_endpoint);
+    let volumes = suitable_targets(state, selected, TargetType::Filesystem, failed_endpoint);
+    let (preferred, others) = match action {
+        Some(Action::Buffer) => (volumes, Vec::new()),
+        Some(_) => (s3, Vec::new()),
+        None if s3.is_empty() => (volumes, Vec::new()),
+        None => (s3, volumes),
+    };
+
+    TargetRanking { preferred, others }
 }
 
 /// Asks the user to define a target with flags, because `leeward.yaml` has no suitable one.

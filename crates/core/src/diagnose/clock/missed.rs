@@ -14,7 +14,7 @@ use crate::model::cron::Cron;
 use crate::model::observed::{BackupObject, BackupState};
 
 /// How long after its due time a run may take to create its Backup.
-const BACKUP_CREATION_GRACE: SignedDuration = SignedDuration::from_mins(2);
+pub(crate) const BACKUP_CREATION_GRACE: SignedDuration = SignedDuration::from_mins(2);
 /// Bounds the work for a frequent schedule with a long outage.
 const MAX_RUNS: usize = 100_000;
 

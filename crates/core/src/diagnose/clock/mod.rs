@@ -12,6 +12,7 @@ mod restore_points;
 pub use caveats::{assumptions, unknowns, warnings};
 pub use deadlines::{ActBefore, BinlogClock, Expiries, FirstLoss};
 pub use facts::{BucketRules, ClockFacts, LiveBackupState, ReplacedSchedule};
+pub(crate) use missed::BACKUP_CREATION_GRACE;
 pub use missed::MissedRuns;
 pub use restore_points::{
     OverdueBinlogs, PitrCoverage, PitrState, RestorePoint, SuccessfulBackup, UnusableBackup,

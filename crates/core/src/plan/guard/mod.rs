@@ -14,7 +14,7 @@ mod repair;
 mod repair_address;
 mod repair_backups;
 mod repository;
-mod schedule;
+pub(super) mod schedule;
 mod shared_backup_name;
 mod shared_location;
 mod shared_quota;

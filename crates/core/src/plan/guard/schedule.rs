@@ -99,7 +99,7 @@ pub(super) fn backup_name_prefix(name: &str) -> String {
 
 /// Warns about a cron expression that the operator cannot run. leeward never changes these
 /// expressions.
-fn check_cron(schedule: &Schedule, rules: VersionRules) -> Option<Finding> {
+pub(crate) fn check_cron(schedule: &Schedule, rules: VersionRules) -> Option<Finding> {
     let reason = match find_hazard(&schedule.cron)? {
         CronHazard::Every if !rules.has_quirk(Quirk::PanicsOnEvery) => return None,
         CronHazard::Every => {

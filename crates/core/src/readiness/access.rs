@@ -1,0 +1,81 @@
+//! Judges the probe of a storage by the cause that `diagnose` finds in it.
+
+use super::{CheckKind, CheckResult};
+use crate::diagnose::{Cause, PROBE_LOG_NAME, Remedy, Side, Suspect, diagnose_probe, scan_probe};
+use crate::model::backup::Storage;
+use crate::model::probe::{ProbeFinding, ProbeLog};
+use crate::suggestion::Hint;
+
+/// Checks that a storage accepts its key. Messages call the storage `name`.
+///
+/// Returns `None` if the server responds, but no key was sent to it.
+pub fn check_access(
+    check: CheckKind,
+    name: &str,
+    storage: &Storage,
+    log: &ProbeLog,
+) -> Option<CheckResult> {
+    let suspect = diagnose_probe(log);
+    if suspect.cause.side() != Side::None {
+        let message = format!(
+            "`{name}` ({}/{}): {}",
+            storage.endpoint(),
+            storage.bucket().unwrap_or_default(),
+            suspect.cause.description_for("the server")
+        );
+        let result = check.not_ready(suspect.cause.name(), message);
+        return Some(result.hint(suggest_fix(&suspect, storage)));
+    }
+
+    if log.contains(ProbeFinding::ReadsWork) || log.contains(ProbeFinding::WritesWork) {
+        return Some(check.ready(format!("`{name}` accepts the key")));
+    }
+    (!log.has_response()).then(|| {
+        check
+            .cannot_tell(format!(
+                "this machine cannot reach `{name}` at {}",
+                storage.endpoint()
+            ))
+            .hint("run the check inside the site, for example as a CronJob")
+    })
+}
+
+/// Reports the test object of a probe, unless an earlier request has failed.
+pub fn check_write(name: &str, log: &ProbeLog) -> Option<CheckResult> {
+    let check = CheckKind::Write;
+    if log.contains(ProbeFinding::Leftover) {
+        let warnings = scan_probe(PROBE_LOG_NAME, log).leftover_warnings;
+        let message = format!("`{name}`: {}", warnings.join("; "));
+        return Some(check.cannot_tell(message).hint("delete the test object"));
+    }
+    if log.contains(ProbeFinding::WritesWork) {
+        return Some(check.ready(format!("`{name}` stored and deleted a test object")));
+    }
+
+    log.contains(ProbeFinding::ReadsWork).then(|| {
+        check
+            .not_checked("only a test object finds a full target or a read-only key")
+            .hint(Hint::switch("--write-probe"))
+    })
+}
+
+/// Returns the advice of the diagnosis, unless that advice is to leave the storage.
+fn suggest_fix(suspect: &Suspect, storage: &Storage) -> String {
+    let advice = match (suspect.cause, suspect.advice.remedy) {
+        (_, Remedy::Rotate) => {
+            let secret = storage.credentials_secret().unwrap_or_default();
+            return format!("put a working key for this server into Secret `{secret}`");
+        }
+        (Cause::BucketMissing, _) => "create the bucket, or correct its name",
+        (Cause::StorageFull, _) => "free space on the server",
+        (Cause::QuorumLost, _) => "bring the server's drives back",
+        (Cause::TlsUnknownCa, _) => {
+            "name the Secret with the CA: `ca` of a target in leeward.yaml, or `s3.caBundle` of a storage"
+        }
+        (_, Remedy::Failover) => {
+            "start the server or correct its address; if only pods reach it, run the check inside the site"
+        }
+        _ => &suspect.advice.text,
+    };
+    advice.to_owned()
+}

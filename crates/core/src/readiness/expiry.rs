@@ -1,0 +1,146 @@
+//! Decides whether a key or a certificate expires soon.
+
+use jiff::civil::Date;
+use jiff::tz::TimeZone;
+use jiff::{SignedDuration, Timestamp};
+
+use super::{CheckKind, CheckResult};
+use crate::model::duration::format_time;
+use crate::model::probe::ValidityPeriod;
+
+const KEY_NOTICE_DAYS: i32 = 30;
+const MAX_CERTIFICATE_NOTICE: SignedDuration = SignedDuration::from_hours(30 * 24);
+/// cert-manager and ACME clients renew a certificate when a third of its lifetime is left. A notice
+/// period of one sixth stays quiet as long as they work.
+const CERTIFICATE_NOTICE_DIVISOR: i32 = 6;
+
+/// The expiry of an access key, as its server reports it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum KeyExpiry {
+    Never,
+    At(Timestamp),
+    Unknown,
+}
+
+/// Returns a phrase such as `ends today` if a key has expired or expires soon.
+pub fn describe_key_expiry(expiry: Date, now: Timestamp) -> Option<String> {
+    let today = now.to_zoned(TimeZone::UTC).date();
+    Some(match (expiry - today).get_days() {
+        ..0 => format!("ended on {expiry}"),
+        0 => "ends today".to_owned(),
+        1 => format!("ends on {expiry}, in 1 day"),
+        days @ 2..=KEY_NOTICE_DAYS => format!("ends on {expiry}, in {days} days"),
+        _ => return None,
+    })
+}
+
+/// Checks the key that `secret` holds for `target`. The `declared` date from Git counts only if the
+/// server reports nothing.
+pub fn check_key_expiry(
+    target: &str,
+    secret: &str,
+    reported: KeyExpiry,
+    declared: Option<Date>,
+    now: Timestamp,
+) -> CheckResult {
+    let check = CheckKind::KeyExpiry;
+    let declared = declared.and_then(|date| date.to_zoned(TimeZone::UTC).ok());
+    let (expiry, source) = match (reported, declared) {
+        (KeyExpiry::Never, _) => {
+            return check.ready(format!("the key of `{target}` does not expire"));
+        }
+        (KeyExpiry::At(time), _) => (time.to_zoned(TimeZone::UTC), "the server"),
+        (KeyExpiry::Unknown, Some(time)) => (time, "Git"),
+        (KeyExpiry::Unknown, None) => {
+            return check
+                .not_checked(format!("`{target}` does not report when its key expires"))
+                .hint("if the key expires, set `keyExpires` of the target in leeward.yaml");
+        }
+    };
+
+    let describe = |phrase| format!("the key of `{target}` {phrase}, according to {source}");
+    let result = match describe_key_expiry(expiry.date(), now) {
+        Some(phrase) => check.not_ready("key-expires", describe(phrase)).hint(format!(
+            "put a new key into Secret `{secret}`, and update `keyExpires` if leeward.yaml has it"
+        )),
+        None => check.ready(describe(format!("is valid until {}", expiry.date()))),
+    };
+    CheckResult {
+        expires_at: Some(expiry.timestamp()),
+        ..result
+    }
+}
+
+/// Checks one certificate. `subject` is a phrase that names it.
+pub fn check_certificate(subject: &str, validity: ValidityPeriod, now: Timestamp) -> CheckResult {
+    let check = CheckKind::Certificate;
+    let lifetime = validity.until.duration_since(validity.from);
+    let notice = MAX_CERTIFICATE_NOTICE.min(lifetime / CERTIFICATE_NOTICE_DIVISOR);
+    let until = format_time(validity.until);
+
+    let result = if validity.until.duration_since(now) > notice {
+        check.ready(format!("{subject} is valid until {until}"))
+    } else {
+        let verb = if validity.until < now {
+            "expired"
+        } else {
+            "expires"
+        };
+        check
+            .not_ready(
+                "certificate-expires",
+                format!("{subject} {verb} at {until}"),
+            )
+            .hint("renew the certificate")
+    };
+    CheckResult {
+        expires_at: Some(validity.until),
+        ..result
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::readiness::Readiness::{NotChecked, NotReady, Ready};
+
+    const NOW: Timestamp = Timestamp::constant(1_795_341_600, 0);
+
+    fn in_days(days: i64) -> Timestamp {
+        NOW + SignedDuration::from_hours(days * 24)
+    }
+
+    #[test]
+    fn the_notice_for_a_certificate_depends_on_its_lifetime() {
+        for (lifetime, days_left, expected) in [
+            (365, 31, Ready),
+            (365, 30, NotReady),
+            (90, 29, Ready),
+            (90, 15, NotReady),
+            (6, 2, Ready),
+            (6, -1, NotReady),
+        ] {
+            let validity = ValidityPeriod {
+                from: in_days(days_left - lifetime),
+                until: in_days(days_left),
+            };
+            let result = check_certificate("it", validity, NOW);
+            assert_eq!(result.state, expected, "{days_left} of {lifetime} days");
+        }
+    }
+
+    #[test]
+    fn the_server_outranks_the_date_in_git() {
+        let outdated = Some(jiff::civil::date(2020, 1, 1));
+        for (reported, declared, expected) in [
+            (KeyExpiry::Never, outdated, Ready),
+            (KeyExpiry::At(in_days(31)), outdated, Ready),
+            (KeyExpiry::At(in_days(30)), None, NotReady),
+            (KeyExpiry::Unknown, outdated, NotReady),
+            (KeyExpiry::Unknown, None, NotChecked),
+        ] {
+            let result = check_key_expiry("new", "keys", reported, declared, NOW);
+            assert_eq!(result.state, expected, "{reported:?}");
+        }
+    }
+}

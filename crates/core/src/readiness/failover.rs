@@ -1,0 +1,213 @@
+//! Judges a rehearsal: the recovery that leeward would propose if one storage server failed now.
+
+use super::{CheckKind, CheckResult};
+use crate::failure::{Failure, FailureKind};
+use crate::model::backup::{BackupSpec, Storage};
+use crate::model::finding::{Finding, Level};
+use crate::model::incident::Stage;
+use crate::plan::ClusterPlan;
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+
+/// With these warnings a plan can be merged, but its backups would fail.
+const SECRET_PROBLEMS: [&str; 2] = ["secret-missing", "secret-not-applied"];
+/// These warnings can be resolved before an outage. The others describe the effects of the merge,
+/// which matter only to the person who approves it.
+const ACTIONABLE_WARNINGS: [&str; 6] = [
+    "controller-suspended",
+    "helm-live-differs",
+    "neighbour-unbuildable",
+    "owner-follows-other",
+    "pitr-without-secret",
+    "secret-elsewhere",
+];
+
+/// The recovery of one cluster from the failure of one server, to one target.
+pub struct OutageRehearsal {
+    /// A storage on the server that is assumed to fail.
+    pub storage: String,
+    pub target: String,
+    pub outcome: Result<ProvenRecovery, RehearsalError>,
+}
+
+/// The reason why `propose` would open no pull request.
+pub enum RehearsalError {
+    /// The refusals of the guards.
+    Refused(Vec<Finding>),
+    /// The plan could not be computed, or did not pass its proof.
+    Failed(Failure),
+}
+
+/// The parts of a proven plan that the checks need.
+pub struct ProvenRecovery {
+    /// The storages that would receive backups and binlogs.
+    pub storages: Vec<Storage>,
+    secret_count: usize,
+    findings: Vec<Finding>,
+}
+
+impl From<ClusterPlan> for ProvenRecovery {
+    fn from(mut plan: ClusterPlan) -> Self {
+        let secret_count = plan.required_secrets(Stage::Protect).len();
+        let destination = plan
+            .incident
+            .map(|incident| incident.destination)
+            .unwrap_or_default();
+        let names = destination
+            .storages
+            .iter()
+            .chain([&destination.binlog_storage]);
+
+        Self {
+            storages: names
+                .filter_map(|name| plan.desired_spec.storages.remove(name))
+                .collect(),
+            secret_count,
+            findings: plan.findings,
+        }
+    }
+}
+
+impl ProvenRecovery {
+    pub fn warnings(&self) -> impl Iterator<Item = &Finding> {
+        self.with_ids(&ACTIONABLE_WARNINGS)
+            .filter(|finding| finding.level == Level::Warn)
+    }
+
+    /// Reports the Secrets that the plan has looked for on its site. Returns `None` if one of them
+    /// could not be read.
+    pub fn check_secrets(&self) -> Option<Vec<CheckResult>> {
+        let check = CheckKind::Objects;
+        let mut results: Vec<CheckResult> = self
+            .with_ids(&SECRET_PROBLEMS)
+            .map(|finding| check.failed_by(finding))
+            .collect();
+        let has_problem = !results.is_empty();
+
+        let found = self.with_ids(&["secret-found"]);
+        results.extend(found.map(|finding| check.ready(&finding.message)));
+        (has_problem || results.len() == self.secret_count).then_some(results)
+    }
+
+    fn with_ids(&self, ids: &[&str]) -> impl Iterator<Item = &Finding> {
+        self.findings
+            .iter()
+            .filter(|finding| ids.contains(&finding.id))
+    }
+}
+
+impl OutageRehearsal {
+    /// Checks the target's location and the plan. `spec` is the live one if it is known, because Git
+    /// may have a variable in place of an address. `plan_command` repeats the rehearsal.
+    pub fn check_plan(
+        &self,
+        spec: &BackupSpec,
+        plan_command: &SuggestedCommand,
+    ) -> Vec<CheckResult> {
+        let check = CheckKind::Plan;
+        let recovery = format!("the recovery from `{}` to `{}`", self.storage, self.target);
+        let to_problem = |id: &str, reason: &str, hint: Option<&Hint>| {
+            check
+                .not_ready(id, format!("{recovery} is refused: {reason}"))
+                .hint(adapt_hint(hint, plan_command))
+        };
+
+        match &self.outcome {
+            Ok(proven) => vec![
+                self.check_location(spec, proven),
+                check.ready(format!("{recovery} passes its proof")),
+            ],
+            Err(RehearsalError::Refused(findings)) => findings
+                .iter()
+                .map(|finding| to_problem(finding.id, &finding.message, finding.hint.as_ref()))
+                .collect(),
+            Err(RehearsalError::Failed(failure)) if failure.kind == FailureKind::External => {
+                let hint = adapt_hint(failure.hint.as_ref(), plan_command);
+                vec![check.cannot_tell(&failure.message).hint(hint)]
+            }
+            Err(RehearsalError::Failed(failure)) => {
+                vec![to_problem(
+                    "plan-failed",
+                    &failure.message,
+                    failure.hint.as_ref(),
+                )]
+            }
+        }
+    }
+
+    fn check_location(&self, spec: &BackupSpec, proven: &ProvenRecovery) -> CheckResult {
+        let check = CheckKind::Target;
+        let Self {
+            storage, target, ..
+        } = self;
+        if proven.storages.iter().any(Storage::is_volume) {
+            return check.ready(format!(
+                "`{target}` takes the backups of `{storage}` on volumes"
+            ));
+        }
+
+        let source = spec.storages.get(storage);
+        let Some(source) = source.filter(|source| !source.has_unresolved_endpoint()) else {
+            return check.not_checked(format!("the address of `{storage}` is not known"));
+        };
+        if proven
+            .storages
+            .iter()
+            .any(|other| other.endpoint() == source.endpoint())
+        {
+            return missing_target(source);
+        }
+        check.ready(format!("`{target}` is on another server than `{storage}`"))
+    }
+}
+
+/// Judges a storage that has no target. That is acceptable for an additional copy, such as a weekly
+/// backup on the target's server, if the cluster `has_other_recovery`.
+pub fn check_missing_target(
+    spec: &BackupSpec,
+    storage: &Storage,
+    has_other_recovery: bool,
+) -> CheckResult {
+    let is_on_same_server = |name: &str| {
+        let other = spec.storages.get(name);
+        other.is_some_and(|other| other.endpoint() == storage.endpoint())
+    };
+    // A failing binlog collector stops the backups to every storage.
+    let has_binlogs = spec.active_pitr_storage().is_some_and(is_on_same_server);
+    let unaffected = spec
+        .schedules
+        .iter()
+        .find(|schedule| !is_on_same_server(&schedule.storage));
+
+    match unaffected {
+        Some(schedule) if has_other_recovery && !has_binlogs => CheckKind::Target.ready(format!(
+            "`{}` has no target, but schedule `{}` writes to another server",
+            storage.name, schedule.name
+        )),
+        _ => missing_target(storage),
+    }
+}
+
+fn missing_target(storage: &Storage) -> CheckResult {
+    let message = format!(
+        "there is no target on another server than `{}`",
+        storage.name
+    );
+    CheckKind::Target
+        .not_ready("target-missing", message)
+        .hint("add a bucket on a second server, or volumes, to `targets` in leeward.yaml")
+}
+
+/// The planner's hints are for `plan` and `propose`. `check` lacks their flags, and must not suggest
+/// opening an incident.
+fn adapt_hint(hint: Option<&Hint>, plan_command: &SuggestedCommand) -> Hint {
+    let plan = plan_command.clone();
+    match hint {
+        Some(Hint::Flags(flags)) => {
+            let names: Vec<&str> = flags.flag_names().collect();
+            plan.without(&names).append(flags).into()
+        }
+        Some(Hint::Command(command)) if command.is_leeward(Subcommand::Propose) => plan.into(),
+        Some(hint) => hint.clone(),
+        None => plan.into(),
+    }
+}

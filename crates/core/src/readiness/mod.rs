@@ -1,0 +1,22 @@
+//! The decisions of `leeward check`: whether a cluster can be restored now, and whether it could
+//! fail over now.
+//!
+//! The planner, the diagnosis of probes and the verification of backups keep their own rules. This
+//! module converts their results into [`CheckResult`]s, and adds the rules for the age of a backup
+//! and for expiry dates.
+
+mod access;
+mod expiry;
+mod failover;
+mod restore;
+mod result;
+mod schedule;
+mod storage_class;
+
+pub use access::{check_access, check_write};
+pub use expiry::{KeyExpiry, check_certificate, check_key_expiry, describe_key_expiry};
+pub use failover::{OutageRehearsal, ProvenRecovery, RehearsalError, check_missing_target};
+pub use restore::{RestoreFacts, check_paused_binlogs};
+pub use result::{CheckKind, CheckResult, Question, Readiness};
+pub use schedule::{check_backup_age, check_schedules};
+pub use storage_class::check_storage_class;

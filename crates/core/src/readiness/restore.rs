@@ -1,0 +1,117 @@
+//! Judges the newest backup and its binlogs by the result of their verification.
+
+use jiff::Timestamp;
+
+use super::{CheckKind, CheckResult};
+use crate::integrity::{Completeness, Continuity, Restorability};
+use crate::model::backup::BackupSpec;
+use crate::model::incident::Incident;
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+
+/// The live state of one cluster.
+pub struct RestoreFacts<'a> {
+    pub spec: &'a BackupSpec,
+    /// The name and the verification of the newest successful Backup.
+    pub newest: Option<(&'a str, &'a Restorability)>,
+    /// Whether the cluster is in state `error`, which is how a failing collector shows.
+    pub is_in_error: bool,
+    /// The command that creates a full backup.
+    pub take_backup: Hint,
+    pub now: Timestamp,
+}
+
+impl RestoreFacts<'_> {
+    pub fn check_backup(&self) -> CheckResult {
+        let check = CheckKind::Backup;
+        let Some((name, backup)) = self.newest else {
+            return check
+                .not_ready("backup-missing", "the cluster has no successful Backup")
+                .hint(&self.take_backup);
+        };
+
+        match &backup.data {
+            Completeness::Complete(_) => check.ready(format!("`{name}` is complete")),
+            Completeness::Damaged { .. } => {
+                let damage = backup.damage().unwrap_or_default();
+                let message = format!("the newest backup, `{name}`, is damaged: {damage}");
+                check
+                    .not_ready("backup-damaged", message)
+                    .hint(&self.take_backup)
+            }
+            Completeness::Uploading => check.not_checked(format!("`{name}` is still uploading")),
+            Completeness::NotChecked(obstacle) => check.prevented_by(obstacle),
+        }
+    }
+
+    pub fn check_binlogs(&self) -> CheckResult {
+        let check = CheckKind::Binlogs;
+        if !self.spec.pitr.enabled {
+            return check.ready("point-in-time recovery is off, so a restore ends with its backup");
+        }
+        let Some((_, backup)) = self.newest.filter(|(_, backup)| backup.damage().is_none()) else {
+            return check.not_checked("there is no backup to compare with");
+        };
+
+        if let Some(message) = backup.binlog_break() {
+            return check
+                .not_ready("binlog-gap", message)
+                .hint(&self.take_backup);
+        }
+        if let Some(obstacle) = backup.unchecked() {
+            return check.prevented_by(obstacle);
+        }
+        let Some(binlogs) = backup.active_binlogs() else {
+            let message = "point-in-time recovery is on, but names no storage of the cluster";
+            return check
+                .not_ready("storage-dangling", message)
+                .hint("correct `spec.backup.pitr.storageName`");
+        };
+        if let Some(message) = binlogs.describe_stopped_collector() {
+            return check.not_ready("collector-stopped", message);
+        }
+
+        if binlogs.continuity == Continuity::Pending {
+            let deadline = backup
+                .finished_at
+                .map(|end| self.spec.pitr.upload_deadline(end));
+            return if deadline.is_some_and(|deadline| deadline < self.now) {
+                let message = format!("{}, and their upload is overdue", binlogs.describe());
+                check.not_ready("binlogs-overdue", message)
+            } else {
+                check.not_checked(binlogs.describe())
+            };
+        }
+        if self.is_in_error {
+            return check
+                .cannot_tell("the cluster is in state `error`, so uploads of binlogs may fail");
+        }
+        check.ready(binlogs.describe())
+    }
+}
+
+/// Returns a problem if point-in-time recovery is off although the user's manifests turn it on.
+pub fn check_paused_binlogs(
+    in_git: &BackupSpec,
+    live: Option<&BackupSpec>,
+    merged_incidents: &[Incident],
+) -> Option<CheckResult> {
+    let check = CheckKind::Binlogs;
+    if live.unwrap_or(in_git).pitr.enabled {
+        return None;
+    }
+    if in_git.pitr.enabled {
+        let message = "point-in-time recovery is on in Git, but off in the live cluster";
+        let result = check.not_ready("binlogs-paused", message);
+        return Some(result.hint("check that the controller applies the cluster's folder"));
+    }
+
+    let incident = merged_incidents
+        .iter()
+        .find(|incident| incident.pitr.was_enabled)?;
+    let message = format!(
+        "incident `{}` has paused point-in-time recovery",
+        incident.id
+    );
+    let status = SuggestedCommand::leeward(Subcommand::Status).flag("--incident", &incident.id);
+    Some(check.not_ready("binlogs-paused", message).hint(status))
+}

@@ -1,0 +1,231 @@
+//! The result of one check, and how results combine into an answer.
+
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::integrity::Unchecked;
+use crate::model::finding::Finding;
+use crate::suggestion::Hint;
+
+/// The state of a check, a cluster or a whole run, from best to worst.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+pub enum Readiness {
+    /// The check passed.
+    Ready,
+    /// The check was not requested, or leeward has none for this setup.
+    NotChecked,
+    /// A read that the check needs has failed.
+    CannotTell,
+    /// The check found a problem.
+    NotReady,
+}
+
+impl_as_str! { Readiness:
+    Ready "ready", NotChecked "not-checked", CannotTell "cannot-tell", NotReady "not-ready"
+}
+
+impl Readiness {
+    pub const WORST_FIRST: [Self; 4] = [
+        Self::NotReady,
+        Self::CannotTell,
+        Self::NotChecked,
+        Self::Ready,
+    ];
+
+    /// Returns the exit code, as listed in `docs/command-line.md`.
+    pub fn exit_code(self) -> u8 {
+        match self {
+            Self::Ready | Self::NotChecked => 0,
+            Self::NotReady => 1,
+            Self::CannotTell => 4,
+        }
+    }
+
+    /// Returns whether somebody has to act.
+    pub fn is_problem(self) -> bool {
+        self >= Self::CannotTell
+    }
+}
+
+/// One of the two questions that `check` answers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Question {
+    Restore,
+    Failover,
+}
+
+impl_as_str!(Question: Restore "restore", Failover "failover");
+
+impl Question {
+    /// Returns the worst state among the results for this question.
+    pub fn answer(self, results: &[CheckResult]) -> Readiness {
+        results
+            .iter()
+            .filter(|result| result.check.question() == self)
+            .filter(|result| !(result.check.is_optional() && result.state == Readiness::NotChecked))
+            .map(|result| result.state)
+            .max()
+            .unwrap_or(Readiness::NotChecked)
+    }
+}
+
+/// The condition that a check tests.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+pub enum CheckKind {
+    /// The newest backup is complete.
+    Backup,
+    /// The newest backup is as recent as the schedules promise.
+    Schedule,
+    /// The binlogs continue the newest backup.
+    Binlogs,
+    /// There is a target on another server.
+    Target,
+    /// The recovery passes its guards and its proof.
+    Plan,
+    /// The target's Secrets or its `StorageClass` exist.
+    Objects,
+    /// The target accepts the key.
+    Access,
+    /// The target stores a test object.
+    Write,
+    /// The target's key does not expire soon.
+    KeyExpiry,
+    /// The target's certificate does not expire soon.
+    Certificate,
+}
+
+impl_as_str! { CheckKind:
+    Backup "backup", Schedule "schedule", Binlogs "binlogs", Target "target", Plan "plan",
+    Objects "objects", Access "access", Write "write", KeyExpiry "key-expiry",
+    Certificate "certificate"
+}
+
+impl CheckKind {
+    pub fn question(self) -> Question {
+        match self {
+            Self::Backup | Self::Schedule | Self::Binlogs => Question::Restore,
+            Self::Target
+            | Self::Plan
+            | Self::Objects
+            | Self::Access
+            | Self::Write
+            | Self::KeyExpiry
+            | Self::Certificate => Question::Failover,
+        }
+    }
+
+    /// Returns whether a cluster can be ready without this check. A write needs the user's consent,
+    /// and most servers do not report when a key expires.
+    fn is_optional(self) -> bool {
+        matches!(self, Self::Write | Self::KeyExpiry)
+    }
+
+    pub fn ready(self, message: impl Into<String>) -> CheckResult {
+        self.result(Readiness::Ready, message)
+    }
+
+    pub fn not_checked(self, message: impl Into<String>) -> CheckResult {
+        self.result(Readiness::NotChecked, message)
+    }
+
+    pub fn cannot_tell(self, message: impl Into<String>) -> CheckResult {
+        self.result(Readiness::CannotTell, message)
+    }
+
+    pub fn not_ready(self, problem: &str, message: impl Into<String>) -> CheckResult {
+        CheckResult {
+            problem: Some(problem.to_owned()),
+            ..self.result(Readiness::NotReady, message)
+        }
+    }
+
+    /// Fails the check with a finding of the planner.
+    pub fn failed_by(self, finding: &Finding) -> CheckResult {
+        self.not_ready(finding.id, &finding.message)
+            .optional_hint(finding.hint.as_ref())
+    }
+
+    /// Returns the result of a check that could not run.
+    pub fn prevented_by(self, obstacle: &Unchecked) -> CheckResult {
+        let result = if obstacle.reason.is_failure() {
+            self.cannot_tell(&obstacle.message)
+        } else {
+            self.not_checked(&obstacle.message)
+        };
+        result.optional_hint(obstacle.hint.as_ref())
+    }
+
+    fn result(self, state: Readiness, message: impl Into<String>) -> CheckResult {
+        CheckResult {
+            check: self,
+            state,
+            problem: None,
+            message: message.into(),
+            hint: None,
+            target: None,
+            expires_at: None,
+        }
+    }
+}
+
+/// The result of one check. A check can have several, such as one for each target.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[must_use]
+pub struct CheckResult {
+    /// The condition that was tested.
+    pub check: CheckKind,
+    /// The outcome.
+    pub state: Readiness,
+    /// The stable id of the problem; null unless the state is `not-ready`.
+    pub problem: Option<String>,
+    /// The outcome, for people.
+    #[serde(rename = "fact")]
+    pub message: String,
+    /// The fix, or a way to make the check possible.
+    pub hint: Option<Hint>,
+    /// The name of the target that was checked, if any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub target: Option<String>,
+    /// When the key or the certificate expires, if that is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_at: Option<Timestamp>,
+}
+
+impl CheckResult {
+    pub fn hint(self, hint: impl Into<Hint>) -> Self {
+        self.optional_hint(Some(hint))
+    }
+
+    pub fn optional_hint(mut self, hint: Option<impl Into<Hint>>) -> Self {
+        self.hint = hint.map(Into::into);
+        self
+    }
+
+    /// Returns the result of a check that can only run once this one passes.
+    pub fn skip_dependent(&self, check: CheckKind) -> Self {
+        match self.state {
+            Readiness::NotChecked | Readiness::CannotTell => Self {
+                check,
+                ..self.clone()
+            },
+            Readiness::Ready | Readiness::NotReady => {
+                check.not_checked(format!("check `{}` has to pass first", self.check.as_str()))
+            }
+        }
+    }
+
+    /// Sets the hint of a problem that has none yet.
+    pub fn fallback_hint(self, hint: impl Into<Hint>) -> Self {
+        if self.state.is_problem() && self.hint.is_none() {
+            return self.hint(hint);
+        }
+        self
+    }
+}

@@ -1,0 +1,171 @@
+//! The results of `leeward check` as gauges in the text format of Prometheus.
+//!
+//! An unknown value has no sample. The cluster's label is `pxc_cluster`, because many Prometheus
+//! servers add `cluster` and `namespace` themselves.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Display};
+
+use jiff::Timestamp;
+
+use super::{ClusterReadiness, ReadinessReport};
+use crate::readiness::{Question, Readiness};
+use crate::report::escaped;
+
+type Labels<'a> = Vec<(&'static str, &'a str)>;
+/// The values of one metric. A map keeps each series unique.
+type Samples<'a> = BTreeMap<Labels<'a>, i64>;
+
+struct Gauge<'a> {
+    name: &'static str,
+    help: &'static str,
+    samples: Samples<'a>,
+}
+
+pub(super) fn render(report: &ReadinessReport) -> String {
+    let gauges = [
+        Gauge {
+            name: "leeward_check_timestamp_seconds",
+            help: "When the check began.",
+            samples: time_sample(Some(report.checked_at)),
+        },
+        Gauge {
+            name: "leeward_readiness",
+            help: "1 for the current answer to each question, and 0 for the other states.",
+            samples: for_each_cluster(report, answer_samples),
+        },
+        Gauge {
+            name: "leeward_check_result",
+            help: "1 for each result of a check.",
+            samples: for_each_cluster(report, result_samples),
+        },
+        Gauge {
+            name: "leeward_last_backup_timestamp_seconds",
+            help: "When the newest successful Backup ended.",
+            samples: for_each_cluster(report, |cluster| time_sample(cluster.last_backup_at())),
+        },
+        Gauge {
+            name: "leeward_restorable_until_timestamp_seconds",
+            help: "The latest time that a restore is known to reach.",
+            samples: for_each_cluster(report, |cluster| time_sample(cluster.restorable_until())),
+        },
+        Gauge {
+            name: "leeward_expiry_timestamp_seconds",
+            help: "When the key or the first certificate of a target expires.",
+            samples: for_each_cluster(report, expiry_samples),
+        },
+        Gauge {
+            name: "leeward_open_incidents",
+            help: "The number of incidents that are proposed or merged.",
+            samples: for_each_cluster(report, |cluster| {
+                let count = i64::try_from(cluster.incidents.len()).unwrap_or(i64::MAX);
+                [(Labels::new(), count)].into()
+            }),
+        },
+    ];
+
+    gauges.iter().map(ToString::to_string).collect()
+}
+
+/// Collects the samples of all clusters, and adds the labels that identify each cluster.
+fn for_each_cluster(
+    report: &ReadinessReport,
+    sample: fn(&ClusterReadiness) -> Samples<'_>,
+) -> Samples<'_> {
+    let mut samples = Samples::new();
+    for cluster in &report.clusters {
+        let identity = [
+            ("pxc_cluster", cluster.identity.cluster.as_str()),
+            (
+                "context",
+                cluster.identity.context.as_deref().unwrap_or_default(),
+            ),
+        ];
+        for (labels, value) in sample(cluster) {
+            samples.insert([&identity[..], &labels].concat(), value);
+        }
+    }
+    samples
+}
+
+fn time_sample(time: Option<Timestamp>) -> Samples<'static> {
+    time.into_iter()
+        .map(|time| (Labels::new(), time.as_second()))
+        .collect()
+}
+
+fn answer_samples(cluster: &ClusterReadiness) -> Samples<'_> {
+    let mut samples = Samples::new();
+    for (question, answer) in [
+        (Question::Restore, cluster.restore),
+        (Question::Failover, cluster.failover),
+    ] {
+        for state in Readiness::WORST_FIRST {
+            let labels = vec![("question", question.as_str()), ("state", state.as_str())];
+            samples.insert(labels, (state == answer).into());
+        }
+    }
+    samples
+}
+
+fn result_samples(cluster: &ClusterReadiness) -> Samples<'_> {
+    let mut samples = Samples::new();
+    for result in &cluster.checks {
+        let labels = vec![
+            ("question", result.check.question().as_str()),
+            ("check", result.check.as_str()),
+            ("target", result.target.as_deref().unwrap_or_default()),
+            ("state", result.state.as_str()),
+            ("problem", result.problem.as_deref().unwrap_or_default()),
+        ];
+        samples.insert(labels, 1);
+    }
+    samples
+}
+
+fn expiry_samples(cluster: &ClusterReadiness) -> Samples<'_> {
+    let mut samples = Samples::new();
+    for result in &cluster.checks {
+        if let Some((target, time)) = result.target.as_deref().zip(result.expires_at) {
+            let labels = vec![("check", result.check.as_str()), ("target", target)];
+            let earliest = samples.entry(labels).or_insert(i64::MAX);
+            *earliest = time.as_second().min(*earliest);
+        }
+    }
+    samples
+}
+
+impl Display for Gauge<'_> {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self {
+            name,
+            help,
+            samples,
+        } = self;
+        if samples.is_empty() {
+            return Ok(());
+        }
+
+        writeln!(formatter, "# HELP {name} {help}\n# TYPE {name} gauge")?;
+        for (labels, value) in samples {
+            writeln!(formatter, "{name}{} {value}", format_labels(labels))?;
+        }
+        Ok(())
+    }
+}
+
+fn format_labels(labels: &Labels<'_>) -> String {
+    let pairs: Vec<String> = labels
+        .iter()
+        .filter(|(_, value)| !value.is_empty())
+        .map(|(name, value)| {
+            let value = escaped(value).replace('\\', r"\\").replace('"', r#"\""#);
+            format!(r#"{name}="{value}""#)
+        })
+        .collect();
+
+    if pairs.is_empty() {
+        return String::new();
+    }
+    format!("{{{}}}", pairs.join(","))
+}

@@ -1,0 +1,273 @@
+//! The report of `leeward check`: whether each cluster can be restored, and could fail over.
+
+mod html;
+mod metrics;
+mod summary;
+mod text;
+mod timeline;
+
+use std::cmp::Reverse;
+
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{FindingReport, Report, StyledText, VerifiedBackup, next_step};
+use crate::integrity::{Completeness, Timeline};
+use crate::model::incident::{Action, Incident, Stage};
+use crate::readiness::{CheckResult, Question, Readiness};
+use crate::redact::redact_url_credentials;
+use crate::suggestion::Hint;
+
+/// The readiness of the clusters of a repository.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct ReadinessReport {
+    /// The worst state. It decides the exit code.
+    pub state: Readiness,
+    /// When the check began.
+    #[serde(rename = "at")]
+    pub checked_at: Timestamp,
+    /// The name of the revision that was read.
+    pub base: String,
+    /// Its commit.
+    pub commit: String,
+    /// The clusters, worst state first.
+    pub clusters: Vec<ClusterReadiness>,
+    /// The warnings about the repository.
+    pub findings: Vec<FindingReport>,
+    /// The first command that helps with a problem. Each problem has its own `hint`.
+    #[serde(flatten, with = "next_step")]
+    #[schemars(with = "next_step::Next")]
+    pub next: Option<Hint>,
+}
+
+/// The readiness of one cluster.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct ClusterReadiness {
+    #[serde(flatten)]
+    pub identity: ClusterIdentity,
+    /// The worse of `restore` and `failover`.
+    pub state: Readiness,
+    /// Whether the cluster can be restored now.
+    pub restore: Readiness,
+    /// Whether its backups could fail over now.
+    pub failover: Readiness,
+    /// The results behind both answers.
+    pub checks: Vec<CheckResult>,
+    /// The warnings that change neither answer.
+    pub findings: Vec<FindingReport>,
+    /// The backups; null if the cluster was not read.
+    pub history: Option<BackupHistory>,
+    /// The open incidents.
+    pub incidents: Vec<IncidentSummary>,
+}
+
+/// The names of a cluster.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct ClusterIdentity {
+    /// `ROOT:NAMESPACE/NAME`. It is `NAMESPACE/NAME` for a cluster that is only known live, and a
+    /// path for a folder or file whose clusters are unknown.
+    pub cluster: String,
+    /// A short name for people.
+    pub name: String,
+    /// The kubeconfig context; null if none is set.
+    pub context: Option<String>,
+}
+
+/// The backups of a cluster, and the times that they can restore.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct BackupHistory {
+    /// The latest time that a restore is known to reach.
+    pub restorable_until: Option<Timestamp>,
+    /// The successful Backups, oldest first.
+    pub backups: Vec<BackupSummary>,
+    #[serde(flatten)]
+    pub timeline: Timeline,
+}
+
+/// A successful Backup.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct BackupSummary {
+    /// The name of the Backup.
+    pub name: String,
+    /// The name of its storage.
+    pub storage: String,
+    /// When it ended; null if that is not known.
+    pub finished_at: Option<Timestamp>,
+    /// The state of its data in the bucket.
+    pub data: DataState,
+}
+
+/// Whether the data of a backup is in its bucket.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum DataState {
+    Complete,
+    Damaged,
+    NotChecked,
+}
+
+impl_as_str!(DataState: Complete "complete", Damaged "damaged", NotChecked "not-checked");
+
+/// An open incident.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct IncidentSummary {
+    /// The id of the incident.
+    pub id: String,
+    /// The kind of recovery.
+    pub action: Action,
+    /// The merged stage; null if the incident is only proposed.
+    pub stage: Option<Stage>,
+    /// When it was opened.
+    pub opened_at: Option<Timestamp>,
+}
+
+impl ReadinessReport {
+    pub fn new(
+        mut clusters: Vec<ClusterReadiness>,
+        mut findings: Vec<FindingReport>,
+        base: String,
+        commit: String,
+        checked_at: Timestamp,
+    ) -> Self {
+        clusters.sort_by_key(|cluster| Reverse(cluster.state));
+        for result in clusters.iter_mut().flat_map(|cluster| &mut cluster.checks) {
+            redact(&mut result.message, &mut result.hint);
+        }
+        let cluster_findings = clusters
+            .iter_mut()
+            .flat_map(|cluster| &mut cluster.findings);
+        for finding in cluster_findings.chain(&mut findings) {
+            redact(&mut finding.message, &mut finding.hint);
+        }
+
+        let next = clusters
+            .iter()
+            .flat_map(ClusterReadiness::problems)
+            .filter_map(|problem| problem.hint.as_ref())
+            .find(|hint| matches!(hint, Hint::Command(_)))
+            .cloned();
+        Self {
+            state: clusters
+                .first()
+                .map_or(Readiness::CannotTell, |worst| worst.state),
+            checked_at,
+            base,
+            commit,
+            clusters,
+            findings,
+            next,
+        }
+    }
+
+    /// Returns a self-contained web page.
+    pub fn html(&self) -> anyhow::Result<String> {
+        html::render(self)
+    }
+
+    /// Returns metrics in the text format of Prometheus.
+    pub fn metrics(&self) -> String {
+        metrics::render(self)
+    }
+}
+
+/// Messages can quote a URL from the repository.
+fn redact(message: &mut String, hint: &mut Option<Hint>) {
+    *message = redact_url_credentials(message);
+    *hint = hint
+        .take()
+        .map(|hint| hint.redacted(redact_url_credentials));
+}
+
+impl ClusterReadiness {
+    /// Drops repeated results, which occur because the storages of one target share their server.
+    pub fn new(identity: ClusterIdentity, results: Vec<CheckResult>) -> Self {
+        let mut checks = Vec::new();
+        for result in results {
+            if !checks.contains(&result) {
+                checks.push(result);
+            }
+        }
+        checks.sort_by_key(|result| result.check);
+
+        let restore = Question::Restore.answer(&checks);
+        let failover = Question::Failover.answer(&checks);
+        Self {
+            identity,
+            state: restore.max(failover),
+            restore,
+            failover,
+            checks,
+            findings: Vec::new(),
+            history: None,
+            incidents: Vec::new(),
+        }
+    }
+
+    fn problems(&self) -> impl Iterator<Item = &CheckResult> {
+        self.checks
+            .iter()
+            .filter(|result| result.state.is_problem())
+    }
+
+    fn last_backup_at(&self) -> Option<Timestamp> {
+        let backups = &self.history.as_ref()?.backups;
+        backups.iter().filter_map(|backup| backup.finished_at).max()
+    }
+
+    fn restorable_until(&self) -> Option<Timestamp> {
+        self.history.as_ref()?.restorable_until
+    }
+}
+
+impl BackupSummary {
+    /// Returns `None` for a backup that is still running.
+    pub fn from_verified(backup: &VerifiedBackup) -> Option<Self> {
+        Some(Self {
+            name: backup.name.clone(),
+            storage: backup.storage.clone(),
+            finished_at: backup.restorability.finished_at,
+            data: match backup.restorability.data {
+                Completeness::Complete(_) => DataState::Complete,
+                Completeness::Damaged { .. } => DataState::Damaged,
+                Completeness::NotChecked(_) => DataState::NotChecked,
+                Completeness::Uploading => return None,
+            },
+        })
+    }
+}
+
+impl IncidentSummary {
+    pub fn merged(incident: &Incident) -> Self {
+        Self {
+            stage: Some(incident.stage),
+            ..Self::proposed(incident)
+        }
+    }
+
+    pub fn proposed(incident: &Incident) -> Self {
+        Self {
+            id: incident.id.clone(),
+            action: incident.action,
+            stage: None,
+            opened_at: incident.opened_at.parse().ok(),
+        }
+    }
+
+    fn describe(&self) -> String {
+        let stage = self.stage.map_or("proposed", Stage::as_str);
+        format!("`{}` ({}, {stage})", self.id, self.action.as_str())
+    }
+}
+
+impl Report for ReadinessReport {
+    const KIND: &'static str = "Readiness";
+
+    fn heading(&self) -> String {
+        format!("Backup readiness: {}", summary::state_label(self.state))
+    }
+
+    fn styled_text(&self, with_details: bool) -> StyledText {
+        text::render(self, with_details)
+    }
+}

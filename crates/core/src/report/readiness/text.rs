@@ -1,0 +1,186 @@
+//! The text output of `leeward check`: the problems with their fixes, one row for each cluster, and
+//! the checks that did not run.
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+
+use super::summary::{ResultGroup, answer_label, group_results, headline};
+use super::{ClusterReadiness, IncidentSummary, ReadinessReport};
+use crate::model::duration::format_duration;
+use crate::readiness::{Question, Readiness};
+use crate::report::finding::WHOLE_RUN;
+use crate::report::phrases::abbreviate_list;
+use crate::report::writer::{INDENT, Label, TextWriter};
+use crate::report::{Style, StyledText};
+
+const HEADERS: [&str; 6] = [
+    "CLUSTER",
+    "RESTORE",
+    "FAILOVER",
+    "LAST BACKUP",
+    "RESTORES UNTIL",
+    "TARGET",
+];
+/// The most messages of one kind, and the most hints of one message, without `--details`.
+const MAX_SIMILAR: usize = 5;
+
+pub(super) fn render(report: &ReadinessReport, with_details: bool) -> StyledText {
+    let mut writer = TextWriter::default();
+    let groups = group_results(&report.clusters);
+
+    writer.styled_sentence(style(report.state), &headline(report));
+    write_groups(&mut writer, report, &groups, Readiness::NotReady);
+    write_groups(&mut writer, report, &groups, Readiness::CannotTell);
+    write_warnings(&mut writer, report);
+
+    writer.line("");
+    let rows = report
+        .clusters
+        .iter()
+        .map(|cluster| table_row(cluster, report.checked_at));
+    writer.table(&HEADERS, rows);
+
+    if with_details {
+        for cluster in &report.clusters {
+            write_details(&mut writer, cluster);
+        }
+    } else if groups
+        .iter()
+        .any(|group| group.first.state == Readiness::NotChecked)
+    {
+        writer.line("");
+        write_groups(&mut writer, report, &groups, Readiness::NotChecked);
+    }
+    writer.finish()
+}
+
+fn style(state: Readiness) -> Style {
+    match state {
+        Readiness::Ready | Readiness::NotChecked => Style::Plain,
+        Readiness::CannotTell => Style::Warning,
+        Readiness::NotReady => Style::Error,
+    }
+}
+
+fn write_groups(
+    writer: &mut TextWriter,
+    report: &ReadinessReport,
+    groups: &[ResultGroup<'_>],
+    state: Readiness,
+) {
+    let groups: Vec<_> = groups
+        .iter()
+        .filter(|group| group.first.state == state)
+        .collect();
+    let is_similar = |left: &&ResultGroup<'_>, right: &&ResultGroup<'_>| {
+        left.first.check == right.first.check && left.first.problem == right.first.problem
+    };
+
+    for similar in groups.chunk_by(is_similar) {
+        for group in similar.iter().take(MAX_SIMILAR) {
+            write_group(writer, group, &name_clusters(report, &group.clusters));
+        }
+        write_omitted(writer, similar.len());
+    }
+}
+
+/// Returns a suffix such as ` (shop/db)`. The only cluster of a report is not named.
+fn name_clusters(report: &ReadinessReport, indices: &BTreeSet<usize>) -> String {
+    let names: Vec<&String> = indices
+        .iter()
+        .map(|&index| &report.clusters[index].identity.name)
+        .collect();
+    match report.clusters.len() {
+        1 => String::new(),
+        total if total == names.len() => " (all)".to_owned(),
+        _ => format!(" ({})", abbreviate_list(&names)),
+    }
+}
+
+fn write_group(writer: &mut TextWriter, group: &ResultGroup<'_>, suffix: &str) {
+    let result = group.first;
+    let label = match result.state {
+        Readiness::Ready => "ok",
+        Readiness::NotChecked => "unchecked",
+        Readiness::CannotTell => "unread",
+        Readiness::NotReady => "problem",
+    };
+    let subject = result
+        .problem
+        .clone()
+        .unwrap_or_else(|| group.check_names());
+
+    writer.repeat_label();
+    writer.rows(
+        Label::new(label, style(result.state)),
+        [format!("{subject}: {}{suffix}", result.message)],
+    );
+    for hint in group.hints.iter().take(MAX_SIMILAR) {
+        writer.hint(INDENT, Some(hint));
+    }
+    write_omitted(writer, group.hints.len());
+}
+
+fn write_omitted(writer: &mut TextWriter, total: usize) {
+    if total > MAX_SIMILAR {
+        writer.rows(
+            "",
+            [format!("… and {} more: --details", total - MAX_SIMILAR)],
+        );
+    }
+}
+
+fn write_warnings(writer: &mut TextWriter, report: &ReadinessReport) {
+    let general = report
+        .findings
+        .iter()
+        .map(|finding| (WHOLE_RUN, finding.clone()));
+    let by_cluster = report.clusters.iter().flat_map(|cluster| {
+        let name = cluster.identity.name.as_str();
+        cluster
+            .findings
+            .iter()
+            .map(move |finding| (name, finding.clone()))
+    });
+    writer.important_findings(report.clusters.len(), general.chain(by_cluster));
+}
+
+fn table_row(cluster: &ClusterReadiness, now: Timestamp) -> Vec<String> {
+    let age = |time: Timestamp| {
+        format!(
+            "{} ago",
+            format_duration(now.duration_since(time).as_secs())
+        )
+    };
+    let targets: BTreeSet<&str> = cluster
+        .checks
+        .iter()
+        .filter_map(|result| result.target.as_deref())
+        .collect();
+    let targets = (!targets.is_empty()).then(|| Vec::from_iter(targets).join(", "));
+    let or_dash = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
+
+    vec![
+        cluster.identity.name.clone(),
+        answer_label(cluster, Question::Restore).to_owned(),
+        answer_label(cluster, Question::Failover).to_owned(),
+        or_dash(cluster.last_backup_at().map(age)),
+        or_dash(cluster.restorable_until().map(age)),
+        or_dash(targets),
+    ]
+}
+
+fn write_details(writer: &mut TextWriter, cluster: &ClusterReadiness) {
+    writer.line("");
+    writer.line(&cluster.identity.cluster);
+    writer.rows("context", &cluster.identity.context);
+    writer.rows(
+        "incident",
+        cluster.incidents.iter().map(IncidentSummary::describe),
+    );
+    for group in group_results(std::slice::from_ref(cluster)) {
+        write_group(writer, &group, "");
+    }
+    writer.findings(cluster.findings.iter().cloned());
+}

@@ -1,0 +1,97 @@
+//! The flags of `leeward check`, which rehearses a restore and a failover.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use clap::builder::BoolishValueParser;
+
+use super::ApiServerArgs;
+use super::build::{BuilderArgs, LoadRestrictor};
+use super::help::describe_context;
+
+/// Arguments of `check`.
+#[derive(Debug, Clone, Args)]
+#[command(mut_args = describe_context("Check only the clusters of this kubeconfig context [default: all contexts of leeward.yaml]"))]
+pub struct CheckArgs {
+    /// Check only this cluster, repeatable
+    #[arg(long, env = "LEEWARD_CLUSTER", value_delimiter = ',')]
+    #[arg(value_name = "[ROOT:][NAMESPACE/]NAME")]
+    pub cluster: Vec<String>,
+
+    /// Leave out this cluster, or a path whose clusters are unknown, repeatable
+    #[arg(
+        long,
+        env = "LEEWARD_EXCLUDE",
+        value_delimiter = ',',
+        value_name = "NAME"
+    )]
+    pub exclude: Vec<String>,
+
+    /// Rehearse with this target, or with this storage of the cluster [default: each S3 target on
+    /// another server, else each buffer]
+    #[arg(long, env = "LEEWARD_TO", value_name = "TARGET")]
+    pub to: Option<String>,
+
+    #[command(flatten)]
+    pub repository: CheckRepositoryArgs,
+
+    #[command(flatten)]
+    pub api_server: ApiServerArgs,
+
+    #[command(flatten)]
+    pub live: CheckLiveArgs,
+
+    /// Whether `leeward.yaml` names any context.
+    #[arg(skip)]
+    pub has_contexts: bool,
+}
+
+/// Selects the revision, and how it is built.
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Repository")]
+pub struct CheckRepositoryArgs {
+    /// The GitOps repository, or a folder in it
+    #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
+    pub repo: PathBuf,
+
+    /// Revision to check [default: the remote's default branch, else the checked-out one]
+    #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
+    pub base: Option<String>,
+
+    /// Read leeward.yaml from this file [default: the one in --base]
+    #[arg(long, env = "LEEWARD_CONFIG", value_name = "FILE")]
+    pub config: Option<PathBuf>,
+
+    /// Which files a kustomization may read [default: none if Flux deploys the root, else
+    /// root-only]
+    #[arg(long, env = "LEEWARD_LOAD_RESTRICTOR")]
+    pub load_restrictor: Option<LoadRestrictor>,
+
+    /// Assume that a recovery may add a kustomization to a folder of plain manifests
+    #[arg(long, env = "LEEWARD_CREATE_KUSTOMIZATION", value_parser = BoolishValueParser::new())]
+    pub create_kustomization: bool,
+
+    #[command(flatten)]
+    pub builder: BuilderArgs,
+}
+
+/// Controls the access to clusters and storages.
+#[derive(Debug, Clone, Args)]
+pub struct CheckLiveArgs {
+    /// Contact neither clusters nor storages
+    #[arg(long, env = "LEEWARD_GIT_ONLY", value_parser = BoolishValueParser::new())]
+    pub git_only: bool,
+
+    /// Use the keys in the Secrets of storages and targets [default: `readSecrets` of leeward.yaml]
+    ///
+    /// Each Secret is read by its name. Values are never shown.
+    #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
+    pub read_secrets: bool,
+
+    /// Also write, read and delete a test object of 1 MiB on each target
+    ///
+    /// Only this finds a full disk, a used-up quota and a read-only key. The object is
+    /// `leeward-probe-…`, in each folder that a failover would use.
+    #[arg(long, env = "LEEWARD_WRITE_PROBE", value_parser = BoolishValueParser::new())]
+    pub write_probe: bool,
+}

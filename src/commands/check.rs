@@ -1,0 +1,63 @@
+//! `leeward check`: reports whether each cluster can be restored, and could fail over.
+
+use jiff::Timestamp;
+
+use super::CommandOutput;
+use crate::cli::{CheckArgs, Format};
+use crate::failure::{Failure, usage};
+use crate::suggestion::{Hint, placeholder};
+use crate::workflow::RepositoryOptions;
+use crate::workflow::check::{self, CheckOutcome, CheckRequest};
+
+pub(super) fn run(
+    args: &CheckArgs,
+    format: Format,
+    now: Timestamp,
+) -> anyhow::Result<CommandOutput> {
+    let CheckOutcome { report, notes } = check::run(&to_request(args)?, now)?;
+    let output = match format {
+        Format::Html => CommandOutput::success(report.html()?),
+        Format::Prometheus => CommandOutput::success(report.metrics()),
+        _ => CommandOutput::from_report(&report, format),
+    };
+
+    Ok(CommandOutput {
+        exit_code: report.state.exit_code(),
+        notes,
+        ..output
+    })
+}
+
+fn to_request(args: &CheckArgs) -> Result<CheckRequest, Failure> {
+    let CheckArgs {
+        repository, live, ..
+    } = args;
+    let build = repository.builder.to_options();
+    let uses_sites = !live.git_only && (args.has_contexts || args.api_server.is_explicit());
+
+    if live.write_probe && !uses_sites {
+        let message = "`--write-probe` needs the cluster that has the target's Secret";
+        return Err(usage(message).hint(Hint::flag("--context", placeholder("NAME"))));
+    }
+    if live.write_probe && !live.read_secrets {
+        let message = "`--write-probe` needs the key in the target's Secret";
+        return Err(usage(message).hint(Hint::switch("--read-secrets")));
+    }
+
+    Ok(CheckRequest {
+        repository: RepositoryOptions {
+            path: repository.repo.clone(),
+            base: repository.base.clone(),
+        },
+        config_file: repository.config.clone(),
+        build,
+        restrictor: repository.load_restrictor.map(Into::into),
+        create_kustomization: repository.create_kustomization,
+        clusters: args.cluster.clone(),
+        exclude: args.exclude.clone(),
+        target: args.to.clone(),
+        access: uses_sites.then(|| args.api_server.to_kube_options(build.timeout)),
+        reads_secrets: live.read_secrets,
+        writes_test_object: live.write_probe,
+    })
+}

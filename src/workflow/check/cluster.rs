@@ -1,0 +1,198 @@
+//! Connects to the site of one cluster, and combines both answers into its entry of the report.
+
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+
+use super::clock::RunClock;
+use super::failover::FailoverCheck;
+use super::probes::Prober;
+use super::{CheckRequest, restore};
+use crate::integrity::Unchecked;
+use crate::kubernetes::{KubeClient, ListResult};
+use crate::model::live::{ErrorReason, RequestError};
+use crate::readiness::{CheckKind, ProvenRecovery, check_paused_binlogs};
+use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use crate::workflow::backups::verify::SelectedCluster;
+use crate::workflow::errors::to_external_failure;
+use crate::workflow::integrity::{ClusterStorages, StorageKeys};
+use crate::workflow::memo::Memo;
+use crate::workflow::recovery::{Rehearsal, RehearsedCluster, resolve_operator_rules};
+use crate::workflow::sites::access_for;
+
+/// The state that the checks of all clusters share.
+pub(super) struct Checker<'a> {
+    pub(super) request: &'a CheckRequest,
+    pub(super) rehearsal: &'a Rehearsal,
+    pub(super) clock: RunClock,
+    pub(super) keys: StorageKeys,
+    pub(super) prober: Prober,
+    /// By context.
+    pub(super) storage_classes: Memo<Option<String>, ListResult>,
+    /// The storage servers that have timed out. Later clusters do not wait for them again.
+    pub(super) timeouts: Mutex<BTreeMap<String, RequestError>>,
+}
+
+/// A cluster that was read, with a connection to its site.
+pub(super) struct ConnectedCluster {
+    pub(super) cluster: SelectedCluster,
+    pub(super) client: KubeClient,
+}
+
+impl ConnectedCluster {
+    /// # Errors
+    /// Fails if the cluster or its Backups were not read.
+    pub(super) fn connect(mut cluster: SelectedCluster) -> Result<Self, Unchecked> {
+        if cluster.unchecked.is_empty() {
+            match KubeClient::connect(&cluster.access) {
+                Ok(client) => return Ok(Self { cluster, client }),
+                Err(error) => cluster.record(to_external_failure(&error)),
+            }
+        }
+
+        let mut obstacle = cluster.unchecked.swap_remove(0);
+        obstacle.hint.get_or_insert_with(|| {
+            SuggestedCommand::kubectl("get")
+                .operand("pxc,pxc-backup")
+                .flag("--namespace", &cluster.namespace)
+                .append(&cluster.access.to_flags())
+                .into()
+        });
+        Err(obstacle)
+    }
+
+    /// Restarts the time limit of the client, which a slow storage may have used up.
+    pub(super) fn storages(&mut self) -> ClusterStorages<'_> {
+        self.client.restart_time_limit();
+        ClusterStorages {
+            client: &self.client,
+            namespace: &self.cluster.namespace,
+            spec: &self.cluster.spec,
+        }
+    }
+}
+
+impl<'a> Checker<'a> {
+    pub(super) fn new(
+        request: &'a CheckRequest,
+        rehearsal: &'a Rehearsal,
+        clock: RunClock,
+    ) -> Self {
+        let keys = StorageKeys::from_secrets(request.reads_secrets, Hint::switch("--read-secrets"));
+        Self {
+            request,
+            rehearsal,
+            clock,
+            prober: Prober::new(keys.clone(), request.build.timeout, clock),
+            keys,
+            storage_classes: Memo::default(),
+            timeouts: Mutex::default(),
+        }
+    }
+
+    pub(super) fn check(&self, rehearsed: &RehearsedCluster) -> ClusterReadiness {
+        let cluster = &rehearsed.cluster;
+        let config = &self.rehearsal.config;
+        let mut live = self.connect(rehearsed);
+
+        let rules = resolve_operator_rules(None, config, cluster).ok();
+        let mut restore = match &mut live {
+            Ok(live) => restore::check_live(self, live, rules),
+            Err(obstacle) => restore::check_declared(&cluster.backup, rules, obstacle),
+        };
+        let live_spec = live.as_ref().ok().map(|live| &live.cluster.spec);
+        if let Some(problem) =
+            check_paused_binlogs(&cluster.backup, live_spec, &rehearsed.merged_incidents)
+        {
+            restore
+                .results
+                .retain(|result| result.check != CheckKind::Binlogs);
+            restore.results.push(problem);
+        }
+
+        let mut results = restore.results;
+        results.extend(
+            FailoverCheck {
+                checker: self,
+                rehearsed,
+                live,
+            }
+            .run(),
+        );
+
+        let mut warnings = restore.warnings;
+        let recoveries = rehearsed.outages.iter().flat_map(|outage| &outage.outcome);
+        for warning in recoveries.flat_map(ProvenRecovery::warnings) {
+            if !warnings.contains(warning) {
+                warnings.push(warning.clone());
+            }
+        }
+
+        let merged = rehearsed
+            .merged_incidents
+            .iter()
+            .map(IncidentSummary::merged);
+        let proposed = rehearsed
+            .proposed_incidents
+            .iter()
+            .map(IncidentSummary::proposed);
+        ClusterReadiness {
+            findings: warnings.iter().map(FindingReport::new).collect(),
+            history: restore.history,
+            incidents: merged.chain(proposed).collect(),
+            ..ClusterReadiness::new(self.identify(rehearsed), results)
+        }
+    }
+
+    /// Starts a leeward command about one live cluster.
+    pub(super) fn command(
+        &self,
+        subcommand: Subcommand,
+        cluster: &SelectedCluster,
+    ) -> SuggestedCommand {
+        let command = SuggestedCommand::leeward(subcommand)
+            .flag("--cluster", &cluster.selector)
+            .append(&cluster.access.to_flags())
+            .switch_if(
+                "--read-secrets",
+                self.request.reads_secrets && !self.rehearsal.config.read_secrets,
+            );
+        self.request.repository.apply_to(command)
+    }
+
+    fn connect(&self, rehearsed: &RehearsedCluster) -> Result<ConnectedCluster, Unchecked> {
+        let config = &self.rehearsal.config;
+        let Some(flags) = &self.request.access else {
+            let hint = "add `--context NAME`, or name the contexts in leeward.yaml";
+            return Err(Unchecked {
+                hint: (!config.has_contexts()).then(|| hint.into()),
+                ..Unchecked::new(ErrorReason::NotRequested, "only Git was read")
+            });
+        };
+
+        let id = &rehearsed.cluster.id;
+        let observation = &self.rehearsal.observations.clusters[id];
+        let mut cluster =
+            SelectedCluster::from_observation(id, observation, access_for(config, id, flags));
+        cluster.selector = id.to_string();
+        ConnectedCluster::connect(cluster)
+    }
+
+    fn identify(&self, rehearsed: &RehearsedCluster) -> ClusterIdentity {
+        let id = &rehearsed.cluster.id;
+        let flag = self
+            .request
+            .access
+            .as_ref()
+            .and_then(|access| access.context.as_deref());
+        ClusterIdentity {
+            cluster: id.to_string(),
+            name: rehearsed.display_name.clone(),
+            context: self
+                .rehearsal
+                .config
+                .resolve_context(id, flag)
+                .map(str::to_owned),
+        }
+    }
+}

@@ -1,0 +1,225 @@
+//! Answers whether a cluster could fail over now: judges its rehearsals, and tests their targets.
+
+use jiff::civil::Date;
+
+use super::cluster::{Checker, ConnectedCluster};
+use super::probes::ProbedStorage;
+use crate::integrity::Unchecked;
+use crate::kubernetes::ListRequest;
+use crate::model::backup::Storage;
+use crate::readiness::{
+    CheckKind, CheckResult, KeyExpiry, OutageRehearsal, ProvenRecovery, Readiness,
+    check_certificate, check_key_expiry, check_missing_target, check_storage_class, check_write,
+};
+use crate::s3::{TlsTrust, bundle_validity};
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use crate::workflow::recovery::RehearsedCluster;
+
+pub(super) struct FailoverCheck<'a> {
+    pub(super) checker: &'a Checker<'a>,
+    pub(super) rehearsed: &'a RehearsedCluster,
+    pub(super) live: Result<ConnectedCluster, Unchecked>,
+}
+
+impl FailoverCheck<'_> {
+    pub(super) fn run(mut self) -> Vec<CheckResult> {
+        let RehearsedCluster {
+            cluster,
+            outages,
+            storages_without_target,
+            ..
+        } = self.rehearsed;
+        let spec = &cluster.backup;
+
+        let mut results: Vec<CheckResult> = storages_without_target
+            .iter()
+            .map(|name| check_missing_target(spec, &spec.storages[name], !outages.is_empty()))
+            .collect();
+        for outage in outages {
+            for mut result in self.check_outage(outage) {
+                result.target = Some(outage.target.clone());
+                results.push(result);
+            }
+        }
+
+        if results.is_empty() {
+            results.push(CheckKind::Plan.not_checked("the cluster writes to no storage"));
+        }
+        results
+    }
+
+    fn check_outage(&mut self, outage: &OutageRehearsal) -> Vec<CheckResult> {
+        let cluster = &self.rehearsed.cluster;
+        let plan_command = self
+            .checker
+            .request
+            .plan_command()
+            .flag("--cluster", &cluster.id)
+            .flag("--storage", &outage.storage)
+            .flag("--to", &outage.target);
+        let spec = self
+            .live
+            .as_ref()
+            .map_or(&cluster.backup, |live| &live.cluster.spec);
+        let mut results = outage.check_plan(spec, &plan_command);
+
+        let Ok(recovery) = &outage.outcome else {
+            let message = "a target is tested once its plan passes";
+            results.extend(
+                [CheckKind::Objects, CheckKind::Access].map(|check| check.not_checked(message)),
+            );
+            return results;
+        };
+
+        let objects = self.check_objects(recovery);
+        let lacks_secret = objects
+            .iter()
+            .any(|result| result.state == Readiness::NotReady);
+        results.extend(objects);
+        for storage in recovery
+            .storages
+            .iter()
+            .filter(|storage| !storage.is_volume())
+        {
+            if lacks_secret {
+                results.push(
+                    CheckKind::Access.not_checked("a target is tested once its Secrets exist"),
+                );
+            } else {
+                results.extend(self.check_bucket(&outage.target, storage));
+            }
+        }
+        results
+    }
+
+    fn check_objects(&mut self, recovery: &ProvenRecovery) -> Vec<CheckResult> {
+        let check = CheckKind::Objects;
+        let live = match &mut self.live {
+            Ok(live) => live,
+            Err(obstacle) => return vec![check.prevented_by(obstacle)],
+        };
+        let context = live.cluster.access.context.clone();
+        let print_roles = SuggestedCommand::leeward(Subcommand::Rbac)
+            .optional_flag("--context", context.as_ref());
+
+        if let Some(buffer) = recovery.storages.iter().find(|storage| storage.is_volume()) {
+            let request = ListRequest {
+                group: "storage.k8s.io".to_owned(),
+                version: "v1".to_owned(),
+                kind: "StorageClass".to_owned(),
+                ..ListRequest::default()
+            };
+            let list = || live.storages().client.list(&request);
+            return vec![
+                match &*self.checker.storage_classes.get_or_init(context, list) {
+                    Ok(classes) => check_storage_class(buffer, classes),
+                    Err(error) => check
+                        .prevented_by(&error.clone().into())
+                        .fallback_hint(print_roles),
+                },
+            ];
+        }
+
+        recovery.check_secrets().unwrap_or_else(|| {
+            // Without `readSecrets`, the roles of `leeward rbac` grant no access to any Secret.
+            let message = "the Secrets of the target could not be read";
+            vec![if self.checker.request.reads_secrets {
+                check.cannot_tell(message).hint(print_roles)
+            } else {
+                check
+                    .not_checked(message)
+                    .hint(Hint::switch("--read-secrets"))
+            }]
+        })
+    }
+
+    fn check_bucket(&mut self, target: &str, storage: &Storage) -> Vec<CheckResult> {
+        let Checker {
+            request,
+            prober,
+            clock,
+            ..
+        } = self.checker;
+        let declared_expiry = self.declared_key_expiry(target, storage);
+        let secret = storage.credentials_secret().unwrap_or_default();
+        let check_key = |reported| {
+            check_key_expiry(target, secret, reported, declared_expiry, clock.started_at)
+        };
+
+        let probed = match &mut self.live {
+            Ok(live) => prober
+                .probe(live.storages(), storage, request.writes_test_object)
+                .map_err(Unchecked::from),
+            Err(obstacle) => Err(obstacle.clone()),
+        };
+        let access = match &probed {
+            Ok(probed) => probed.check_access(CheckKind::Access, target, storage),
+            Err(obstacle) => CheckKind::Access.prevented_by(obstacle),
+        };
+
+        let access = access.fallback_hint("run the check with `--verbose` to see each request");
+
+        let mut results = Vec::new();
+        if let Ok(probed) = &probed {
+            results.extend(check_write(target, &probed.log));
+            results.extend(self.check_certificates(target, probed));
+        }
+        match &probed {
+            Ok(probed) if access.state == Readiness::Ready => {
+                results.push(check_key(prober.key_expiry(probed)));
+            }
+            _ if declared_expiry.is_some() => results.push(check_key(KeyExpiry::Unknown)),
+            _ => {}
+        }
+
+        for check in [
+            CheckKind::Write,
+            CheckKind::KeyExpiry,
+            CheckKind::Certificate,
+        ] {
+            if !results.iter().any(|result| result.check == check) {
+                results.push(access.skip_dependent(check));
+            }
+        }
+        results.push(access);
+        results
+    }
+
+    fn check_certificates(&self, target: &str, probed: &ProbedStorage) -> Vec<CheckResult> {
+        let check = CheckKind::Certificate;
+        let now = self.checker.clock.started_at;
+        let location = &probed.location;
+        if !location.uses_tls() || location.trust == TlsTrust::Any {
+            return vec![check.ready(format!("backups to `{target}` verify no certificate"))];
+        }
+
+        let Some(validity) = probed.log.certificate else {
+            return vec![check.not_checked(format!("the certificate of `{target}` was not read"))];
+        };
+        let mut results = vec![check_certificate(
+            &format!("the certificate of `{target}`"),
+            validity,
+            now,
+        )];
+
+        // rustls ignores the dates of a trusted CA, but the clients in the pods do not.
+        if let TlsTrust::Bundle(pem) = &location.trust
+            && let Some(validity) = bundle_validity(pem)
+        {
+            results.push(check_certificate(
+                &format!("the CA of `{target}`"),
+                validity,
+                now,
+            ));
+        }
+        results
+    }
+
+    fn declared_key_expiry(&self, target: &str, storage: &Storage) -> Option<Date> {
+        let config = &self.checker.rehearsal.config;
+        match config.target(&self.rehearsed.cluster.id, target) {
+            Some(entry) => entry.key_expires,
+            None => storage.key_expiry(),
+        }
+    }
+}

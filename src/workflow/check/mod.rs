@@ -1,0 +1,56 @@
+//! Finds out before an outage whether each cluster can be restored, and could fail over.
+//!
+//! This workflow connects three others, and [`crate::readiness`] judges their results:
+//!
+//! 1. `recovery` rehearses the failure of each storage server.
+//! 2. `backups::verify` checks the backups and binlogs (`restore`).
+//! 3. The probes of `diagnose` test each target with its key (`failover`, `probes`).
+//!
+//! Nothing is written, except for a test object if the request asks for one.
+
+mod clock;
+mod cluster;
+mod failover;
+mod probes;
+mod request;
+mod restore;
+mod unmanaged;
+
+use jiff::Timestamp;
+
+use crate::git::Repository;
+use crate::report::{FindingReport, ReadinessReport};
+use crate::workflow::all_clusters::parallel;
+use crate::workflow::recovery::rehearse;
+use clock::RunClock;
+use cluster::Checker;
+pub(crate) use request::CheckRequest;
+
+pub(crate) struct CheckOutcome {
+    pub(crate) report: ReadinessReport,
+    /// Remarks for the user, such as a site whose clusters could not be listed.
+    pub(crate) notes: Vec<String>,
+}
+
+pub(crate) fn run(request: &CheckRequest, now: Timestamp) -> anyhow::Result<CheckOutcome> {
+    let clock = RunClock::start(now);
+    let repository = Repository::open(&request.repository.path)?;
+    let rehearsal = rehearse(&repository, &request.to_recovery_request()?, now)?;
+
+    let checker = Checker::new(request, &rehearsal, clock);
+    let mut clusters = parallel::map(&rehearsal.clusters, |cluster| checker.check(cluster));
+    let mut notes = Vec::new();
+    clusters.extend(unmanaged::check(&checker, &mut notes));
+
+    for result in clusters.iter_mut().flat_map(|cluster| &mut cluster.checks) {
+        result.hint = result
+            .hint
+            .take()
+            .map(|hint| request.repository.apply_to_hint(hint));
+    }
+
+    let findings = rehearsal.findings.iter().map(FindingReport::new).collect();
+    let base = rehearsal.base;
+    let report = ReadinessReport::new(clusters, findings, base.name, base.commit.id, now);
+    Ok(CheckOutcome { report, notes })
+}

@@ -1,0 +1,138 @@
+//! Probes storages with the keys in a cluster's Secrets, and asks MinIO when a key expires.
+
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+use std::time::Duration;
+
+use secrecy::ExposeSecret as _;
+use sha2::{Digest as _, Sha256};
+
+use super::clock::RunClock;
+use crate::model::backup::Storage;
+use crate::model::live::{ErrorReason, RequestError};
+use crate::model::probe::ProbeLog;
+use crate::readiness::{CheckKind, CheckResult, KeyExpiry, check_access};
+use crate::s3::{MinioAdmin, S3Credentials, S3Location, StorageProbe, TlsTrust, test_object_name};
+use crate::workflow::diagnose::ProbeCache;
+use crate::workflow::integrity::{ClusterStorages, StorageKeys};
+
+pub(super) struct Prober {
+    keys: StorageKeys,
+    timeout: Duration,
+    clock: RunClock,
+    cache: ProbeCache,
+    /// By the server's URL and a digest of the access key.
+    key_expiries: Mutex<BTreeMap<(String, Vec<u8>), KeyExpiry>>,
+}
+
+pub(super) struct ProbedStorage {
+    pub(super) location: S3Location,
+    pub(super) log: ProbeLog,
+    /// The keys that were sent, or the reason why none were.
+    credentials: Result<S3Credentials, RequestError>,
+}
+
+impl Prober {
+    pub(super) fn new(keys: StorageKeys, timeout: Duration, clock: RunClock) -> Self {
+        Self {
+            keys,
+            timeout,
+            clock,
+            cache: ProbeCache::default(),
+            key_expiries: Mutex::default(),
+        }
+    }
+
+    /// Probes a storage. Without keys, that still tests the connection and reads the certificate.
+    ///
+    /// # Errors
+    /// Fails if no request can be sent.
+    pub(super) fn probe(
+        &self,
+        cluster: ClusterStorages<'_>,
+        storage: &Storage,
+        writes: bool,
+    ) -> Result<ProbedStorage, RequestError> {
+        let to_error = |message: String| RequestError::new(ErrorReason::CannotTell, message);
+        let location = self.keys.locate(Some(cluster), storage)?;
+        let mut credentials = self.keys.credentials(Some(cluster), storage);
+        if let TlsTrust::UnreadBundle { secret, key } = &location.trust
+            && location.uses_tls()
+            && let Some(Err(error)) = self.keys.read_ca(Some(cluster), secret, key)
+        {
+            credentials = Err(error);
+        }
+
+        let test_object = writes.then(test_object_name).transpose();
+        let request = StorageProbe {
+            location,
+            keys: credentials.clone().map_err(|_| "no key".to_owned()),
+            test_object: test_object.map_err(|failure| to_error(failure.message))?,
+            is_new_target: false,
+        };
+        let log = self
+            .cache
+            .probe_one(&request, self.timeout, self.clock.now())
+            .map_err(|failure| to_error(failure.message).hint("correct the CA certificates"))?;
+
+        Ok(ProbedStorage {
+            location: request.location,
+            log,
+            credentials,
+        })
+    }
+
+    /// Asks for the expiry of a key that the server has accepted.
+    pub(super) fn key_expiry(&self, probed: &ProbedStorage) -> KeyExpiry {
+        // The server does not report the expiry of a session token.
+        let Ok(credentials @ S3Credentials { token: None, .. }) = &probed.credentials else {
+            return KeyExpiry::Unknown;
+        };
+        let digest = Sha256::digest(credentials.access_key.expose_secret());
+        let id = (probed.location.endpoint.url().to_owned(), digest.to_vec());
+
+        // Decrypting a response takes 64 MiB, so the lock also keeps the requests in sequence.
+        let mut known = self
+            .key_expiries
+            .lock()
+            .expect("no thread panics with the lock");
+        *known.entry(id).or_insert_with(|| {
+            MinioAdmin::connect(
+                &probed.location,
+                credentials,
+                self.timeout,
+                self.clock.now(),
+            )
+            .and_then(|admin| admin.own_expiry())
+            .map_or(KeyExpiry::Unknown, |time| {
+                time.map_or(KeyExpiry::Never, KeyExpiry::At)
+            })
+        })
+    }
+}
+
+impl ProbedStorage {
+    /// Checks that the storage accepts the key. Messages call the storage `name`.
+    pub(super) fn check_access(
+        &self,
+        check: CheckKind,
+        name: &str,
+        storage: &Storage,
+    ) -> CheckResult {
+        let verdict = check_access(check, name, storage, &self.log);
+        match &self.credentials {
+            Ok(_) => verdict.unwrap_or_else(|| {
+                check.cannot_tell(format!(
+                    "`{name}` gave a response that leeward does not know"
+                ))
+            }),
+            Err(error) if error.reason == ErrorReason::Absent => check
+                .not_ready("secret-missing", &error.message)
+                .hint("create it in the cluster's namespace"),
+            Err(error) if error.reason == ErrorReason::Rejected => check
+                .not_ready("secret-incomplete", &error.message)
+                .hint("correct the entries of the Secret"),
+            Err(error) => verdict.unwrap_or_else(|| check.prevented_by(&error.clone().into())),
+        }
+    }
+}

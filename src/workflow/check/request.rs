@@ -1,0 +1,88 @@
+//! The input of a check, and its translation for the planner.
+
+use std::path::{Path, PathBuf};
+
+use crate::kubernetes::KubeOptions;
+use crate::kustomize::restrict::Restrictor;
+use crate::model::incident::Stage;
+use crate::plan::StorageScope;
+use crate::render::overlay::ActivationMethod;
+use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::workflow::recovery::{
+    ConfigFile, IncidentOptions, KeyOptions, RecoveryFlags, RecoveryRequest, RepairOptions,
+    SelectionOptions, TargetOptions,
+};
+use crate::workflow::{BuildOptions, RepositoryOptions};
+
+pub(crate) struct CheckRequest {
+    pub(crate) repository: RepositoryOptions,
+    /// Replaces the `leeward.yaml` of the base.
+    pub(crate) config_file: Option<PathBuf>,
+    pub(crate) build: BuildOptions,
+    pub(crate) restrictor: Option<Restrictor>,
+    pub(crate) create_kustomization: bool,
+    /// Empty selects all clusters.
+    pub(crate) clusters: Vec<String>,
+    pub(crate) exclude: Vec<String>,
+    /// `None` selects the targets that `plan` would choose from.
+    pub(crate) target: Option<String>,
+    /// With `None`, neither sites nor storages are contacted.
+    pub(crate) access: Option<KubeOptions>,
+    pub(crate) reads_secrets: bool,
+    pub(crate) writes_test_object: bool,
+}
+
+impl CheckRequest {
+    pub(super) fn to_recovery_request(&self) -> anyhow::Result<RecoveryRequest> {
+        Ok(RecoveryRequest {
+            repository: self.repository.clone(),
+            selection: SelectionOptions {
+                clusters: self.clusters.clone(),
+                all: false,
+                exclude: self.exclude.clone(),
+                storage: None,
+                scope: StorageScope::Endpoint,
+            },
+            target: TargetOptions {
+                name: self.target.clone(),
+                ..TargetOptions::default()
+            },
+            repair: RepairOptions::default(),
+            incident: IncidentOptions {
+                id: None,
+                action: None,
+                stage: Stage::Protect,
+                reason: None,
+                confirmed_backup: None,
+            },
+            config: self
+                .config_file
+                .as_deref()
+                .map(ConfigFile::read)
+                .transpose()?,
+            build: self.build,
+            restrictor: self.restrictor,
+            create_kustomization: self.create_kustomization,
+            methods: &[ActivationMethod::Component, ActivationMethod::Append],
+            operator_version: None,
+            diagnosis: None,
+            verdicts: Vec::new(),
+            access: self.access.clone(),
+            // The probes test the keys, so the planner needs none.
+            keys: KeyOptions::default(),
+            flags: RecoveryFlags::default(),
+        })
+    }
+
+    /// Starts a `plan` command that reads the repository as this check does.
+    pub(super) fn plan_command(&self) -> SuggestedCommand {
+        let restrictor = self.restrictor.map(|restrictor| match restrictor {
+            Restrictor::None => "none",
+            Restrictor::RootOnly => "root-only",
+        });
+        SuggestedCommand::leeward(Subcommand::Plan)
+            .optional_flag("--config", self.config_file.as_deref().map(Path::display))
+            .optional_flag("--load-restrictor", restrictor)
+            .switch_if("--create-kustomization", self.create_kustomization)
+    }
+}

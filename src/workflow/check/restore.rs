@@ -1,0 +1,185 @@
+//! Answers whether a cluster can be restored now.
+
+use super::cluster::{Checker, ConnectedCluster};
+use crate::integrity::{Completeness, Unchecked};
+use crate::model::backup::{BackupSpec, Storage};
+use crate::model::finding::Finding;
+use crate::model::version::VersionRules;
+use crate::readiness::{
+    CheckKind, CheckResult, Readiness, RestoreFacts, check_backup_age, check_schedules,
+};
+use crate::report::{
+    BackupHistory, BackupSummary, ClusterVerification, VerifiedBackup, abbreviate_list,
+};
+use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::workflow::backups::verify::{suggest_full_backup, verify_connected};
+use crate::workflow::integrity::CheckOptions;
+
+pub(super) const CHECKS: [CheckKind; 3] =
+    [CheckKind::Backup, CheckKind::Schedule, CheckKind::Binlogs];
+
+pub(super) struct RestoreOutcome {
+    pub(super) results: Vec<CheckResult>,
+    pub(super) warnings: Vec<Finding>,
+    pub(super) history: Option<BackupHistory>,
+}
+
+/// Checks the settings in Git of a cluster that was not read.
+pub(super) fn check_declared(
+    spec: &BackupSpec,
+    rules: Option<VersionRules>,
+    obstacle: &Unchecked,
+) -> RestoreOutcome {
+    let mut results = check_schedules(spec, rules);
+    for check in CHECKS {
+        if !results.iter().any(|result| result.check == check) {
+            results.push(check.prevented_by(obstacle));
+        }
+    }
+
+    RestoreOutcome {
+        results,
+        warnings: Vec::new(),
+        history: None,
+    }
+}
+
+pub(super) fn check_live(
+    checker: &Checker<'_>,
+    live: &mut ConnectedCluster,
+    rules: Option<VersionRules>,
+) -> RestoreOutcome {
+    let verification = verify(checker, live);
+    let mut finished: Vec<&VerifiedBackup> = verification.backups.iter().collect();
+    finished.retain(|backup| backup.restorability.data != Completeness::Uploading);
+    finished.sort_by_key(|backup| backup.restorability.finished_at);
+    let backups = finished
+        .iter()
+        .copied()
+        .filter_map(BackupSummary::from_verified)
+        .collect();
+    let newest = finished.pop();
+
+    let mut results = check_newest(checker, live, newest);
+    let cluster = &live.cluster;
+    let schedule_problems = check_schedules(&cluster.spec, rules);
+    if schedule_problems.is_empty() {
+        let now = checker.clock.started_at;
+        results.push(check_backup_age(
+            &cluster.spec,
+            &cluster.backups,
+            cluster.is_paused,
+            now,
+        ));
+    }
+    results.extend(schedule_problems);
+
+    let diagnose = checker.command(Subcommand::Diagnose, cluster);
+    let verify_all = checker
+        .command(Subcommand::Backups, cluster)
+        .switch("--verify");
+    RestoreOutcome {
+        results: results
+            .into_iter()
+            .map(|result| result.fallback_hint(diagnose.clone()))
+            .collect(),
+        warnings: Vec::from_iter(warn_damaged(&finished, verify_all)),
+        history: Some(BackupHistory {
+            restorable_until: verification.restorable_until,
+            backups,
+            timeline: verification.timeline,
+        }),
+    }
+}
+
+fn verify(checker: &Checker<'_>, live: &mut ConnectedCluster) -> ClusterVerification {
+    let timeouts = || {
+        checker
+            .timeouts
+            .lock()
+            .expect("no thread panics with the lock")
+    };
+    let options = CheckOptions::quick(checker.clock.now());
+    let mut backup_checker = live
+        .cluster
+        .create_checker(checker.keys.clone(), options)
+        .with_unreachable(timeouts().clone());
+
+    let verification = verify_connected(&live.cluster, &mut live.client, &mut backup_checker);
+    timeouts().extend(backup_checker.into_timeouts());
+    verification
+}
+
+fn check_newest(
+    checker: &Checker<'_>,
+    live: &mut ConnectedCluster,
+    newest: Option<&VerifiedBackup>,
+) -> Vec<CheckResult> {
+    let cluster = &live.cluster;
+    let spec = &cluster.spec;
+    let facts = RestoreFacts {
+        spec,
+        newest: newest.map(|backup| (backup.name.as_str(), &backup.restorability)),
+        is_in_error: cluster.is_in_error,
+        take_backup: suggest_full_backup(cluster).into(),
+        now: checker.clock.started_at,
+    };
+    let backup_result = facts.check_backup();
+    let binlog_result = facts.check_binlogs();
+
+    let backup_storage = newest
+        .and_then(|newest| {
+            cluster
+                .backups
+                .iter()
+                .find(|backup| backup.meta.name == newest.name)
+        })
+        .map(|backup| backup.recorded_storage(spec));
+    let binlog_storage = spec
+        .active_pitr_storage()
+        .and_then(|name| spec.storages.get(name))
+        .cloned();
+    vec![
+        probe_if_unread(checker, live, backup_result, backup_storage.as_ref()),
+        probe_if_unread(checker, live, binlog_result, binlog_storage.as_ref()),
+    ]
+}
+
+/// Probes a storage that was not read. If it is down or refuses the key, a restore fails too.
+fn probe_if_unread(
+    checker: &Checker<'_>,
+    live: &mut ConnectedCluster,
+    result: CheckResult,
+    storage: Option<&Storage>,
+) -> CheckResult {
+    let is_unread = matches!(result.state, Readiness::CannotTell | Readiness::NotChecked);
+    let Some(storage) = storage.filter(|_| is_unread) else {
+        return result;
+    };
+
+    let access = match checker.prober.probe(live.storages(), storage, false) {
+        Ok(probed) => probed.check_access(result.check, &storage.name, storage),
+        Err(_) => return result,
+    };
+    match (result.state, access.state) {
+        (_, Readiness::NotReady) | (Readiness::CannotTell, Readiness::CannotTell) => access,
+        _ => result,
+    }
+}
+
+/// Warns about damage to the backups that the newest one has superseded.
+fn warn_damaged(older: &[&VerifiedBackup], verify_all: SuggestedCommand) -> Option<Finding> {
+    let names: Vec<String> = older
+        .iter()
+        .filter(|backup| backup.restorability.damage().is_some())
+        .map(|backup| format!("`{}`", backup.name))
+        .collect();
+
+    (!names.is_empty()).then(|| {
+        let message = format!(
+            "older backups cannot be restored: {}",
+            abbreviate_list(&names)
+        );
+        Finding::warn("backup-damaged", message).hint(verify_all)
+    })
+}

@@ -1,0 +1,116 @@
+//! Reports the clusters whose recovery cannot be rehearsed: those of a root that does not build,
+//! and those from Terraform and similar tools.
+
+use super::cluster::{Checker, ConnectedCluster};
+use super::restore;
+use crate::failure::FailureKind;
+use crate::readiness::{CheckKind, CheckResult};
+use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport};
+use crate::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::all_clusters::parallel;
+use crate::workflow::backups::verify::{SelectedCluster, read_undeclared};
+use crate::workflow::recovery::{UnreadReason, UnreadSource};
+
+/// Returns an entry for each unread folder or file, and for each live cluster that such a file may
+/// have created. Git does not show which file created which cluster.
+pub(super) fn check(checker: &Checker<'_>, notes: &mut Vec<String>) -> Vec<ClusterReadiness> {
+    let request = checker.request;
+    let sources = &checker.rehearsal.unread;
+    let mut entries: Vec<ClusterReadiness> = sources
+        .iter()
+        .map(|source| describe_source(checker, source))
+        .collect();
+
+    let has_unmanaged = sources
+        .iter()
+        .any(|source| matches!(source.reason, UnreadReason::Unmanaged(_)));
+    if has_unmanaged && let Some(access) = &request.access {
+        let clusters = read_undeclared(&request.repository, access, notes);
+        entries.extend(parallel::map(&clusters, |cluster| {
+            check_undeclared(checker, cluster)
+        }));
+    }
+    entries
+}
+
+fn describe_source(checker: &Checker<'_>, source: &UnreadSource) -> ClusterReadiness {
+    let check = CheckKind::Plan;
+    let path = source.path.to_string();
+    let plan = match &source.reason {
+        UnreadReason::Unbuildable(failure) => {
+            let result = match failure.kind {
+                FailureKind::External => check.cannot_tell(&failure.message),
+                FailureKind::Usage | FailureKind::Refused => {
+                    check.not_ready("root-unbuildable", &failure.message)
+                }
+            };
+            let build = SuggestedCommand::leeward(Subcommand::Build)
+                .operand(&path)
+                .flag("--base", &checker.rehearsal.base.name);
+            result
+                .optional_hint(failure.hint.as_ref())
+                .fallback_hint(checker.request.repository.apply_to(build))
+        }
+        UnreadReason::Unmanaged(description) => {
+            let flags = Arguments::new().flag("--context", placeholder("NAME"));
+            skip_plan(checker, description, &flags)
+        }
+    };
+
+    let message = "leeward cannot tell which clusters this path creates";
+    let mut results = restore::CHECKS
+        .map(|check| check.not_checked(message))
+        .to_vec();
+    results.push(plan);
+    let identity = ClusterIdentity {
+        cluster: path.clone(),
+        name: path,
+        context: None,
+    };
+    ClusterReadiness::new(identity, results)
+}
+
+fn check_undeclared(checker: &Checker<'_>, cluster: &SelectedCluster) -> ClusterReadiness {
+    let context = cluster.access.context.clone();
+    let identity = ClusterIdentity {
+        cluster: cluster.selector.clone(),
+        name: match &context {
+            Some(context) => format!("{context} {}", cluster.selector),
+            None => cluster.selector.clone(),
+        },
+        context,
+    };
+    let flags = cluster
+        .access
+        .to_flags()
+        .flag("--cluster", &cluster.selector);
+    let mut results = vec![skip_plan(checker, "a cluster that no root builds", &flags)];
+
+    match ConnectedCluster::connect(cluster.clone()) {
+        Ok(mut live) => {
+            let outcome = restore::check_live(checker, &mut live, None);
+            results.extend(outcome.results);
+            ClusterReadiness {
+                findings: outcome.warnings.iter().map(FindingReport::new).collect(),
+                history: outcome.history,
+                ..ClusterReadiness::new(identity, results)
+            }
+        }
+        Err(obstacle) => {
+            results.extend(restore::CHECKS.map(|check| check.prevented_by(&obstacle)));
+            ClusterReadiness::new(identity, results)
+        }
+    }
+}
+
+fn skip_plan(checker: &Checker<'_>, subject: &str, flags: &Arguments) -> CheckResult {
+    CheckKind::Plan
+        .not_checked(format!("leeward cannot change {subject}"))
+        .hint(
+            checker
+                .request
+                .plan_command()
+                .switch("--manual")
+                .append(flags),
+        )
+}

@@ -1,0 +1,141 @@
+//! Groups clusters by the outage that they would share, as one pull request would.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::RehearsedCluster;
+use crate::model::backup::Storage;
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::selection::clusters::SelectedCluster;
+use crate::workflow::recovery::selection::outage::storages_in_use;
+use crate::workflow::recovery::selection::target::rank_targets;
+
+/// The failure of one server, with the target for its backups.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct AssumedOutage {
+    endpoint: String,
+    pub target: String,
+    /// `None` for volumes. Clusters can define different targets under one name.
+    target_endpoint: Option<String>,
+}
+
+/// Returns the clusters of each outage, and records the storages that have no target.
+pub(super) fn group_by_outage(
+    state: &BaseState,
+    clusters: &mut BTreeMap<ClusterId, RehearsedCluster>,
+) -> BTreeMap<AssumedOutage, Vec<SelectedCluster>> {
+    let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for rehearsed in clusters.values_mut() {
+        let cluster = &rehearsed.cluster;
+        for storage in storages_at_risk(cluster) {
+            let selected = SelectedCluster {
+                id: cluster.id.clone(),
+                storage: storage.name.clone(),
+            };
+            let outages = list_outages(state, cluster, &selected, storage);
+
+            if outages.is_empty() {
+                rehearsed.storages_without_target.push(storage.name.clone());
+            }
+            for outage in outages {
+                groups.entry(outage).or_default().push(selected.clone());
+            }
+        }
+    }
+    groups
+}
+
+/// Returns one storage in use for each server.
+fn storages_at_risk(cluster: &Cluster) -> impl Iterator<Item = &Storage> {
+    storages_in_use(&[cluster])
+        .into_iter()
+        .filter(|name| cluster.backup.uses(name))
+        .map(|name| &cluster.backup.storages[&name])
+}
+
+/// Pairs the failure of `storage` with the requested target, or else with each one that `plan`
+/// would choose from.
+fn list_outages(
+    state: &BaseState,
+    cluster: &Cluster,
+    selected: &SelectedCluster,
+    storage: &Storage,
+) -> Vec<AssumedOutage> {
+    let endpoint = storage.endpoint();
+    let targets = if let Some(name) = &state.request.target.name {
+        vec![name.clone()]
+    } else {
+        let ranking = rank_targets(state, std::slice::from_ref(selected), None, &endpoint);
+        ranking
+            .preferred
+            .into_iter()
+            .map(|answer| answer.value)
+            .collect()
+    };
+
+    targets
+        .into_iter()
+        .map(|target| AssumedOutage {
+            endpoint: endpoint.clone(),
+            target_endpoint: match state.config.target(&cluster.id, &target) {
+                Some(entry) => entry.canonical_endpoint(),
+                None => cluster
+                    .backup
+                    .storages
+                    .get(&target)
+                    .and_then(server_endpoint),
+            },
+            target,
+        })
+        .filter(|outage| outage.target_endpoint != server_endpoint(storage))
+        .collect()
+}
+
+fn server_endpoint(storage: &Storage) -> Option<String> {
+    (!storage.is_volume()).then(|| storage.endpoint())
+}
+
+/// The clusters that write to each endpoint.
+pub(super) struct EndpointIndex(BTreeMap<String, Vec<ClusterId>>);
+
+impl EndpointIndex {
+    pub(super) fn new(clusters: &[Cluster]) -> Self {
+        let mut index: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for cluster in clusters {
+            for storage in storages_at_risk(cluster) {
+                index
+                    .entry(storage.endpoint())
+                    .or_default()
+                    .push(cluster.id.clone());
+            }
+        }
+        Self(index)
+    }
+
+    /// Returns the other clusters that a recovery can conflict with: those on its two servers, and
+    /// those in its roots. Comparing each outage with all clusters would take quadratic time.
+    pub(super) fn find_possible_conflicts(
+        &self,
+        state: &BaseState,
+        outage: &AssumedOutage,
+        selected: &[SelectedCluster],
+    ) -> Vec<Cluster> {
+        let endpoints = outage.target_endpoint.iter().chain([&outage.endpoint]);
+        let mut ids: BTreeSet<&ClusterId> = endpoints
+            .filter_map(|endpoint| self.0.get(endpoint))
+            .flatten()
+            .collect();
+        let roots: BTreeSet<_> = selected.iter().map(|member| &member.id.root).collect();
+        for root in roots {
+            ids.extend(state.clusters_of(root).iter().map(|cluster| &cluster.id));
+        }
+
+        for member in selected {
+            ids.remove(&member.id);
+        }
+        ids.into_iter()
+            .filter_map(|id| state.cluster(id))
+            .cloned()
+            .collect()
+    }
+}

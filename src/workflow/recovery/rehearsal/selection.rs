@@ -1,0 +1,117 @@
+//! Selects the clusters to rehearse, and reads them from their sites.
+
+use std::collections::BTreeSet;
+
+use super::UnreadSource;
+use crate::failure::{Failure, refused};
+use crate::model::cluster::ClusterId;
+use crate::model::name::closest_name;
+use crate::suggestion::{ArgumentValue, Hint, placeholder};
+use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::selection::clusters::{all_excluded_error, find_by_name};
+use crate::workflow::sites::{Observations, observe};
+
+/// Applies `--cluster`, `--exclude` and `--context`. `--exclude` also removes paths from `unread`.
+///
+/// # Errors
+/// Refuses an unknown name and an empty selection, which must not look like a passed check.
+pub(super) fn select_and_observe(
+    state: &BaseState,
+    unread: &mut Vec<UnreadSource>,
+) -> anyhow::Result<(BTreeSet<ClusterId>, Observations)> {
+    let mut ids = select_by_name(state, unread)?;
+    check_target_name(state)?;
+    let Some(access) = &state.request.access else {
+        return Ok((ids, Observations::default()));
+    };
+
+    let config = &state.config;
+    let configured = ids.iter().find_map(|id| config.context(id));
+    ids.retain(|id| {
+        config
+            .conflicting_context(id, access.context.as_deref())
+            .is_none()
+    });
+    let observations = observe(&state.fleet()?, &ids, access)?;
+    ids.retain(|id| match &observations.clusters[id].state {
+        Ok(_) => true,
+        Err(reason) => !reason.is_outside_selected_site(config, id, access),
+    });
+
+    if ids.is_empty() && unread.is_empty() {
+        let context = access.context.as_deref().unwrap_or_default().escape_debug();
+        let hint = Hint::flag("--context", ArgumentValue::known_or(configured, "NAME"));
+        let message = format!("none of the selected clusters runs in context `{context}`");
+        return Err(refused(message).hint(hint).into());
+    }
+    Ok((ids, observations))
+}
+
+fn select_by_name(
+    state: &BaseState,
+    unread: &mut Vec<UnreadSource>,
+) -> Result<BTreeSet<ClusterId>, Failure> {
+    let options = &state.request.selection;
+    let mut ids = BTreeSet::new();
+    for name in &options.clusters {
+        ids.insert(find_by_name(state, name)?.id.clone());
+    }
+    if ids.is_empty() {
+        ids.extend(state.clusters.iter().map(|cluster| cluster.id.clone()));
+    }
+    if ids.is_empty() && unread.is_empty() {
+        let message = format!(
+            "no root of `{}` has a `PerconaXtraDBCluster`",
+            state.base.name
+        );
+        return Err(refused(message).hint(Hint::flag("--base", placeholder("REV"))));
+    }
+
+    for name in &options.exclude {
+        let excluded_paths = unread.extract_if(.., |source| source.path.to_string() == *name);
+        if excluded_paths.count() == 0 {
+            let cluster = find_by_name(state, name).map_err(|failure| {
+                failure.hint(Hint::flag("--exclude", placeholder("ROOT:NAMESPACE/NAME")))
+            })?;
+            ids.remove(&cluster.id);
+        }
+    }
+    if ids.is_empty() && unread.is_empty() {
+        return Err(all_excluded_error());
+    }
+    Ok(ids)
+}
+
+/// Refuses a `--to` that no cluster knows, which is a mistake in the command and not in a cluster.
+fn check_target_name(state: &BaseState) -> Result<(), Failure> {
+    let Some(requested) = &state.request.target.name else {
+        return Ok(());
+    };
+
+    let config = &state.config;
+    let own_targets = config
+        .clusters
+        .values()
+        .flat_map(|entry| entry.targets.keys());
+    let storages = state
+        .clusters
+        .iter()
+        .flat_map(|cluster| cluster.backup.storages.keys());
+    let names: BTreeSet<&str> = config
+        .targets
+        .keys()
+        .chain(own_targets)
+        .chain(storages)
+        .map(String::as_str)
+        .collect();
+    if names.contains(requested.as_str()) {
+        return Ok(());
+    }
+
+    let message = format!(
+        "`{}` is neither a target in leeward.yaml nor a storage of a cluster",
+        requested.escape_debug()
+    );
+    let closest = ArgumentValue::known_or(closest_name(requested, names), "TARGET");
+    Err(refused(message).hint(Hint::flag("--to", closest)))
+}

@@ -1,0 +1,226 @@
+//! `check` without access to a cluster.
+
+use serde_json::Value;
+
+use crate::support::exit_code::{FOUND, REFUSED, SUCCESS, USAGE};
+use crate::support::readiness::{checks_in_state, problems, site_entry};
+use crate::support::two_sites::{
+    CLUSTER, CONTEXTS, MANIFEST, NO_CONTEXTS, SITES, TwoSites, flux_kustomization,
+};
+
+#[track_caller]
+fn check(sites: &TwoSites, flags: &[&str], exit_code: i32) -> Value {
+    let run = sites
+        .repo
+        .leeward(&[&["check", "--format", "json"], flags].concat());
+    assert_eq!(run.code, exit_code, "{run:?}");
+    run.json()
+}
+
+/// Returns sites in which only the manifest of `us` has the edit.
+fn with_edit_in_us(from: &str, to: &str) -> TwoSites {
+    let sites = TwoSites::new(NO_CONTEXTS);
+    sites.unshare_base("us");
+    sites.edit("us/db.yaml", from, to);
+    sites
+}
+
+#[test]
+fn proves_the_plans_lists_the_rest_and_changes_nothing() {
+    let sites = TwoSites::new(CONTEXTS);
+    let before = sites.repo.snapshot();
+
+    let report = check(&sites, &["--git-only"], SUCCESS);
+
+    assert_eq!(report["state"], "not-checked");
+    for site in SITES {
+        let cluster = site_entry(&report, site);
+        assert_eq!(checks_in_state(cluster, "ready"), ["target", "plan"]);
+        assert_eq!(
+            checks_in_state(cluster, "not-checked").join(" "),
+            "backup schedule binlogs objects access write key-expiry certificate"
+        );
+    }
+    assert_eq!(sites.repo.snapshot(), before);
+}
+
+#[test]
+fn a_problem_of_one_cluster_does_not_affect_the_other() {
+    let schedules = &CLUSTER[CLUSTER.find("    schedule:\n").unwrap()..];
+    for (from, to, expected) in [
+        (
+            "1:1', bucket: pxc/binlogs",
+            "1:2', bucket: pxc/binlogs",
+            "target-missing",
+        ),
+        (schedules, "", "schedule-missing"),
+        ("0 3 * * *", "every night", "cron-hazard"),
+        (
+            "storageName: old-binlogs",
+            "storageName: gone",
+            "storage-dangling",
+        ),
+        ("crVersion: 1.20.0", "crVersion: 1.2.0", "plan-failed"),
+    ] {
+        let report = check(&with_edit_in_us(from, to), &[], FOUND);
+
+        assert_eq!(report["clusters"][0]["cluster"], "us:shop/db");
+        assert_eq!(problems(site_entry(&report, "us")), [expected]);
+        assert_eq!(
+            checks_in_state(site_entry(&report, "eu"), "ready"),
+            ["target", "plan"]
+        );
+    }
+}
+
+#[test]
+fn a_failed_proof_keeps_roots_that_include_each_other_together() {
+    let sites = TwoSites::new(NO_CONTEXTS);
+    for root in ["eu", "us", "staging"] {
+        let owner = flux_kustomization(root, root);
+        sites
+            .repo
+            .write(&format!("flux/{root}.yaml"), &owner.to_string());
+    }
+    sites.repo.write(
+        "staging/kustomization.yaml",
+        "namespace: test\nresources: [../eu]\n",
+    );
+    sites.repo.append(
+        "us/kustomization.yaml",
+        "replacements:\n- source: {kind: PerconaXtraDBCluster, fieldPath: spec.backup.pitr.storageName}\n  \
+         targets:\n  - select: {kind: PerconaXtraDBCluster}\n    fieldPaths: [spec.backup.schedule.0.storageName]\n",
+    );
+    sites.repo.commit("Override the storage of the schedule");
+
+    let report = check(&sites, &[], FOUND);
+
+    let clusters = report["clusters"].as_array().unwrap();
+    assert_eq!(problems(site_entry(&report, "us")), ["plan-failed"]);
+    assert_eq!(clusters.len(), 3);
+    for cluster in &clusters[1..] {
+        assert_eq!(
+            checks_in_state(cluster, "ready"),
+            ["target", "plan"],
+            "{cluster:#}"
+        );
+    }
+}
+
+#[test]
+fn an_additional_copy_on_the_server_of_the_target_needs_no_target() {
+    let sites = TwoSites::new(NO_CONTEXTS);
+    let copy = "{type: s3, s3: {endpointUrl: 'http://127.0.0.1:2', bucket: copy, credentialsSecret: keys}}";
+    sites.repo.append(
+        MANIFEST,
+        "    - {name: weekly, schedule: 0 5 * * 0, storageName: copy}\n",
+    );
+    sites.edit(
+        MANIFEST,
+        "    storages:\n",
+        &format!("    storages:\n      copy: {copy}\n"),
+    );
+    check(&sites, &[], SUCCESS);
+
+    sites.repo.write("leeward.yaml", "version: 1\n");
+    sites.repo.commit("Remove the target");
+    assert_eq!(
+        problems(site_entry(&check(&sites, &[], FOUND), "eu")),
+        ["target-missing"]
+    );
+}
+
+#[test]
+fn rehearses_every_target_unless_one_is_named() {
+    let sites = TwoSites::new(NO_CONTEXTS);
+    sites.add_targets(&["third"]);
+    sites.edit(
+        "leeward.yaml",
+        "bucket: dr,",
+        "bucket: dr, keyExpires: 2026-12-01,",
+    );
+
+    assert_eq!(
+        problems(site_entry(&check(&sites, &[], FOUND), "eu")),
+        ["key-expires"]
+    );
+    check(&sites, &["--to", "third"], SUCCESS);
+}
+
+#[test]
+fn clusters_share_the_quota_of_a_buffer() {
+    let sites = TwoSites::new(NO_CONTEXTS);
+    let buffer = "targets:\n  nas: {type: filesystem, size: 100Gi, quota: 500Gi}\n";
+    sites.edit("leeward.yaml", "targets:\n", buffer);
+
+    let report = check(&sites, &["--to", "nas"], FOUND);
+
+    assert_eq!(problems(site_entry(&report, "us")), ["buffer-capacity"]);
+    assert_eq!(report["next_step"]["args"][1], "plan");
+}
+
+#[test]
+fn a_root_that_cannot_be_read_never_passes() {
+    for (file, from, to) in [
+        (
+            "us/kustomization.yaml",
+            "- db.yaml",
+            "- db.yaml\n  - missing.yaml",
+        ),
+        ("us/kustomization.yaml", "resources:", "resources: ["),
+        ("us/db.yaml", "spec:", "spec: ["),
+    ] {
+        let sites = with_edit_in_us("keep: 3", "keep: 4");
+        sites.edit(file, from, to);
+
+        let report = check(&sites, &[], FOUND);
+
+        assert_eq!(problems(&report["clusters"][0]), ["root-unbuildable"]);
+        check(
+            &sites,
+            &[
+                "--exclude",
+                report["clusters"][0]["cluster"].as_str().unwrap(),
+            ],
+            SUCCESS,
+        );
+    }
+}
+
+#[test]
+fn lists_proposed_and_merged_incidents() {
+    let sites = TwoSites::new(NO_CONTEXTS);
+    sites
+        .repo
+        .leeward(&["propose", "--all", "--storage", "old"])
+        .success();
+
+    let report = check(&sites, &["--cluster", "eu:db"], SUCCESS);
+    let incident = &site_entry(&report, "eu")["incidents"][0];
+    assert!(
+        incident["id"] == "old-1122" && incident["stage"].is_null(),
+        "{incident}"
+    );
+
+    sites.repo.fast_forward("leeward/old-1122/protect");
+    let report = check(&sites, &[], FOUND);
+    let cluster = site_entry(&report, "eu");
+    assert_eq!(cluster["incidents"][0]["stage"], "protect");
+    assert_eq!(problems(cluster), ["binlogs-paused", "target-missing"]);
+}
+
+#[test]
+fn refuses_a_request_that_would_check_nothing() {
+    let sites = TwoSites::new(NO_CONTEXTS);
+    for (flags, exit_code) in [
+        ("--cluster other", REFUSED),
+        ("--exclude other", REFUSED),
+        ("--exclude eu:db,us:db", REFUSED),
+        ("--to nev", REFUSED),
+        ("--write-probe", USAGE),
+        ("--git-only --context eu", USAGE),
+    ] {
+        let failure = check(&sites, &flags.split(' ').collect::<Vec<_>>(), exit_code);
+        assert!(failure["hint"].is_string(), "{failure}");
+    }
+}

@@ -1,0 +1,182 @@
+//! `check` with fake API servers and storages on two sites.
+
+use serde_json::{Value, json};
+
+use crate::support::exit_code::{EXTERNAL, FOUND, SUCCESS};
+use crate::support::readiness::{checks_in_state, problems, site_entry};
+use crate::support::s3::{is_signed, s3_error};
+use crate::support::stored_sites::StoredSites;
+use crate::support::two_sites::SITES;
+
+const CLUSTER_PATH: &str = "/apis/pxc.percona.com/v1/namespaces/shop/perconaxtradbclusters/db";
+
+fn healthy_sites() -> StoredSites {
+    let stored = StoredSites::start();
+    stored
+        .sites
+        .edit("leeward.yaml", "targets:", "readSecrets: true\ntargets:");
+    for name in SITES {
+        stored.site(name).add_backup("daily", "03:00", 100);
+        stored.site(name).add_binlog("09:00", "91-150");
+    }
+    stored
+}
+
+#[track_caller]
+fn check(stored: &StoredSites, flags: &[&str], exit_code: i32) -> Value {
+    let run = stored.leeward(&[&["check", "--format", "json"], flags].concat());
+    assert_eq!(run.code, exit_code, "{run:?}");
+    run.json()
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_healthy_setup_is_ready_and_nothing_is_written() {
+    let stored = healthy_sites();
+
+    insta::assert_snapshot!(stored.leeward(&["check"]).success().stdout);
+
+    for store in [&stored.new, stored.site("eu").old] {
+        let writes = store
+            .s3
+            .count_requests(|request| !["GET", "HEAD"].contains(&&*request.method));
+        assert_eq!(writes, 0);
+    }
+    assert!(
+        SITES
+            .iter()
+            .all(|site| stored.site(site).api.writes().is_empty())
+    );
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn without_keys_no_cluster_is_ready() {
+    let stored = healthy_sites();
+    stored.sites.edit("leeward.yaml", "readSecrets: true\n", "");
+    stored.site("us").api.deny("get", "secrets");
+
+    let report = check(&stored, &[], SUCCESS);
+
+    let passed = checks_in_state(site_entry(&report, "us"), "ready");
+    assert_eq!(passed, ["schedule", "target", "plan", "certificate"]);
+    assert_eq!(site_entry(&report, "eu")["failover"], "not-checked");
+    assert_eq!(stored.new.s3.count_requests(is_signed), 0);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_failed_read_is_not_a_missing_object() {
+    for (verb, resource) in [
+        ("get", "secrets"),
+        ("get", "perconaxtradbclusters"),
+        ("list", "perconaxtradbclusterbackups"),
+    ] {
+        let stored = healthy_sites();
+        stored.site("us").api.deny(verb, resource);
+
+        let report = check(&stored, &[], EXTERNAL);
+
+        assert!(problems(site_entry(&report, "us")).is_empty());
+        assert_eq!(site_entry(&report, "eu")["state"], "ready");
+        check(&stored, &["--context", "eu"], SUCCESS);
+    }
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_new_backup_turns_damage_into_a_warning() {
+    let stored = healthy_sites();
+    stored
+        .site("us")
+        .add_backup("broken", "05:00", 110)
+        .lose_a_chunk();
+    assert_eq!(
+        problems(site_entry(&check(&stored, &[], FOUND), "us")),
+        ["backup-damaged"]
+    );
+
+    stored.site("us").add_backup("manual", "06:00", 120);
+
+    let report = check(&stored, &[], SUCCESS);
+    assert_eq!(
+        site_entry(&report, "us")["findings"][0]["id"],
+        "backup-damaged"
+    );
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn binlogs_get_one_upload_interval_to_reach_a_new_backup() {
+    let stored = healthy_sites();
+    stored.site("us").add_backup("manual", "09:58", 200);
+    assert_eq!(
+        site_entry(&check(&stored, &[], SUCCESS), "us")["restore"],
+        "not-checked"
+    );
+
+    let later = stored.leeward_at("2026-11-22T10:10:00Z", &["check", "--format", "json"]);
+
+    assert_eq!(
+        problems(site_entry(&later.json(), "us")),
+        ["binlogs-overdue"]
+    );
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn the_live_cluster_can_put_continuous_binlogs_in_doubt() {
+    let stored = healthy_sites();
+    stored.site("eu").api.change(CLUSTER_PATH, |cluster| {
+        cluster["status"]["state"] = json!("error");
+    });
+    stored.site("us").api.change(CLUSTER_PATH, |cluster| {
+        cluster["spec"]["backup"]["pitr"]["enabled"] = json!(false);
+    });
+
+    let report = check(&stored, &[], FOUND);
+
+    assert_eq!(
+        checks_in_state(site_entry(&report, "eu"), "cannot-tell"),
+        ["binlogs"]
+    );
+    assert_eq!(problems(site_entry(&report, "us")), ["binlogs-paused"]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn problems_come_first_with_their_fixes() {
+    let stored = healthy_sites();
+    stored.site("us").add_binlog("09:30", "171-180");
+    stored
+        .new
+        .s3
+        .set_response(s3_error(403, "InvalidAccessKeyId"));
+
+    let run = stored.leeward(&["check"]);
+
+    let address = stored.new.endpoint().replace("http://", "");
+    assert_eq!(run.code, FOUND);
+    insta::assert_snapshot!(run.stdout.replace(&address, "127.0.0.1:PORT"));
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn verifies_the_backups_of_a_cluster_from_terraform() {
+    let stored = healthy_sites();
+    let release =
+        "resource \"helm_release\" \"db\" {\n  name = \"other\"\n  chart = \"pxc-db\"\n}\n";
+    stored.sites.repo.write("terraform/db.tf", release);
+    stored.sites.repo.commit("Add a cluster from Terraform");
+    let api = stored.site("us").api;
+    let mut other = api.objects("perconaxtradbclusters").remove(0);
+    other["metadata"]["name"] = json!("other");
+    api.put(other);
+
+    let report = check(&stored, &[], FOUND);
+
+    assert_eq!(report["clusters"][0]["cluster"], "shop/other");
+    assert_eq!(problems(&report["clusters"][0]), ["backup-missing"]);
+    assert_eq!(report["clusters"][1]["cluster"], "terraform/db.tf");
+    assert_eq!(report["clusters"][1]["state"], "not-checked");
+}

@@ -1,0 +1,6 @@
+//! Tests of `leeward check`. `tests/real/check` produces each problem on real servers.
+
+mod demo;
+mod formats;
+mod from_git;
+mod live;
