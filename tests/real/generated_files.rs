@@ -7,7 +7,7 @@ use crate::testbed::{Testbed, program};
 pub(crate) fn pass_their_linters(_testbed: &Testbed) {
     let [actionlint, shellcheck, check_schema] = ["actionlint", "shellcheck", "check-jsonschema"]
         .map(|name| program::path(name).unwrap().display().to_string());
-    let workflows = format!("{actionlint} -shellcheck {shellcheck} .git?*/workflows/leeward.yml");
+    let workflows = format!("{actionlint} -shellcheck {shellcheck} .git?*/workflows/leeward*.yml");
     let gitlab_jobs =
         format!("{check_schema} --builtin-schema gitlab-ci .gitlab-ci.yml .gitlab/leeward.yml");
 

@@ -1,4 +1,4 @@
-# Runs `leeward advance` inside a site. It needs the Secret `leeward-forge` with the key `token`.
+# Runs `leeward advance` and `leeward check` inside a site. Both need the Secret `leeward-forge` with the key `token`.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -12,7 +12,7 @@ spec:
   failedJobsHistoryLimit: 3
   jobTemplate:
     spec:
-      # A Job fails if a person has to decide something, so alert on failed Jobs. The next run is the retry.
+      # A Job fails if a person has to act, so alert on failed Jobs. The next run is the retry.
       backoffLimit: 0
       activeDeadlineSeconds: 1800
       template:
@@ -59,6 +59,89 @@ spec:
                   value: "https://git.example/shop/gitops.git"
                 - name: LEEWARD_BASE
                   value: "main"
+                - name: LEEWARD_FORGE
+                  value: gitea
+                - name: GITEA_TOKEN
+                  valueFrom:
+                    secretKeyRef: {name: leeward-forge, key: token}
+                - name: API_SERVER
+                  value: kubernetes.default.svc
+                - name: KUBECONFIG
+                  value: /tmp/kubeconfig
+              resources:
+                requests: {cpu: 100m, memory: 128Mi}
+                limits: {memory: 1Gi}
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities:
+                  drop: [ALL]
+              volumeMounts:
+                - {name: tmp, mountPath: /tmp}
+          volumes:
+            - name: tmp
+              emptyDir: {}
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: leeward-check
+  namespace: leeward-shop-gitops
+spec:
+  schedule: "17 6 * * *"
+  concurrencyPolicy: Forbid
+  startingDeadlineSeconds: 43200
+  successfulJobsHistoryLimit: 1
+  failedJobsHistoryLimit: 3
+  jobTemplate:
+    spec:
+      # A Job fails if a person has to act, so alert on failed Jobs. The next run is the retry.
+      backoffLimit: 0
+      activeDeadlineSeconds: 1800
+      template:
+        spec:
+          serviceAccountName: leeward-advance
+          restartPolicy: Never
+          securityContext:
+            runAsNonRoot: true
+            runAsUser: 10001
+            runAsGroup: 10001
+            seccompProfile:
+              type: RuntimeDefault
+          containers:
+            - name: check
+              image: "leeward:0.1.0"
+              command: [/bin/sh, -ec]
+              args:
+                - |
+                  # leeward.yaml names each site by a context, so the service account needs a kubeconfig.
+                  cat >"$KUBECONFIG" <<EOF
+                  clusters:
+                    - name: local
+                      cluster:
+                        server: https://$API_SERVER
+                        certificate-authority: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt
+                  users:
+                    - name: local
+                      user:
+                        tokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
+                  contexts:
+                    - name: |-
+                        $LEEWARD_CONTEXT
+                      context: {cluster: local, user: local}
+                  EOF
+
+                  git clone --quiet --no-checkout \
+                    --config 'credential.helper=!f() { echo username=x-access-token; echo "password=$GITEA_TOKEN"; }; f' \
+                    --config user.name=leeward --config user.email=leeward@localhost \
+                    -- "$REPOSITORY_URL" /tmp/clone
+                  cd /tmp/clone
+                  exec leeward check
+              env:
+                - name: REPOSITORY_URL
+                  value: "https://git.example/shop/gitops.git"
+                - name: LEEWARD_BASE
+                  value: "origin/main"
                 - name: LEEWARD_FORGE
                   value: gitea
                 - name: GITEA_TOKEN

@@ -4,19 +4,11 @@ resources:
   - ../base
   - rbac.yaml
 patches:
-  - patch: |
-      apiVersion: batch/v1
+  - target:
       kind: CronJob
-      metadata:
-        name: leeward-advance
-        namespace: leeward-shop-gitops
-      spec:
-        jobTemplate:
-          spec:
-            template:
-              spec:
-                containers:
-                  - name: advance
-                    env:
-                      - name: LEEWARD_CONTEXT
-                        value: "prod-a"
+    patch: |
+      - op: add
+        path: /spec/jobTemplate/spec/template/spec/containers/0/env/0
+        value:
+          name: LEEWARD_CONTEXT
+          value: "prod-a"

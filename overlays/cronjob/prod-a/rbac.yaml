@@ -11,7 +11,7 @@ metadata:
   name: leeward-advance
   namespace: leeward-shop-gitops
 ---
-# Shows whether Flux or Argo CD has applied a merge.
+# Shows whether Flux or Argo CD has applied a merge, and whether the StorageClass of a buffer exists.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -29,6 +29,9 @@ rules:
   - apiGroups: [argoproj.io]
     resources: [applications, appprojects]
     verbs: [get]
+  - apiGroups: [storage.k8s.io]
+    resources: [storageclasses]
+    verbs: [list]
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames: [argocd-cm]

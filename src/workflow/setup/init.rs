@@ -9,7 +9,7 @@ use anyhow::Context as _;
 use super::contexts::{ContextSearch, find_contexts};
 use super::rbac::group_by_site;
 use super::repository::SetupRepository;
-use super::steps::{CronJobSite, PinState, SetupState, WrittenPipeline};
+use super::steps::{CronJobSite, SetupState, WrittenPipeline};
 use super::work_tree::create_files;
 use crate::download;
 use crate::failure::refused;
@@ -148,19 +148,21 @@ impl Initializer<'_> {
             Some(release) => self.pin(release)?,
             None => PinnedArchive::default(),
         };
-        let pin = match (self.read_existing(&path)?, &self.request.release) {
-            (None, None) => PinState::Empty,
-            (Some(text), None) if text.contains("LEEWARD_ARCHIVE_URL: \"\"") => PinState::Empty,
-            (Some(text), Some(_)) if !text.contains(&archive.sha256) => {
-                PinState::Differs(archive.clone())
-            }
-            _ => PinState::Set,
-        };
 
         let jobs = match self.request.cronjob_image {
             Some(_) => vec![Account::Preview],
             None => Account::ALL.to_vec(),
         };
+        let check_path = system
+            .check_file(&path)
+            .filter(|_| jobs.contains(&Account::Advance));
+        let mut unpinned_files = Vec::new();
+        for file in std::iter::once(&path).chain(&check_path) {
+            if self.needs_pin(file, &archive)? {
+                unpinned_files.push(file.clone());
+            }
+        }
+
         let gitlab_entry = match system {
             CiSystem::GitLab => self.read_existing(GITLAB_ENTRY_FILE)?,
             CiSystem::GitHub | CiSystem::Gitea => None,
@@ -168,6 +170,7 @@ impl Initializer<'_> {
         self.files.extend(render_pipeline(&Pipeline {
             system,
             path: &path,
+            check_path: check_path.as_deref(),
             branch: &branch,
             archive: &archive,
             jobs: &jobs,
@@ -177,10 +180,19 @@ impl Initializer<'_> {
         Ok(WrittenPipeline {
             system,
             jobs,
-            pin,
+            unpinned_files,
+            archive: self.request.release.is_some().then_some(archive),
             lacks_include: gitlab_entry.is_some_and(|text| !text.contains(GITLAB_JOBS_FILE)),
-            path,
             branch,
+        })
+    }
+
+    /// Returns whether the user has to enter the archive in a pipeline file.
+    fn needs_pin(&self, path: &str, archive: &PinnedArchive) -> anyhow::Result<bool> {
+        Ok(match (self.read_existing(path)?, &self.request.release) {
+            (None, release) => release.is_none(),
+            (Some(text), None) => text.contains("LEEWARD_ARCHIVE_URL: \"\""),
+            (Some(text), Some(_)) => !text.contains(&archive.sha256),
         })
     }
 

@@ -6,28 +6,22 @@ use crate::forge::ForgeKind;
 use crate::model::config::Config;
 use crate::report::{FileOutcome, InitFile, Requirement, RequirementKind, SetupStep};
 use crate::setup::{
-    Account, CiSystem, ContextChoice, ContextSource, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE,
-    PinnedArchive,
+    Account, CHECK_SCHEDULE, CiSystem, ContextChoice, ContextSource, GITLAB_ENTRY_FILE,
+    GITLAB_JOBS_FILE, PinnedArchive,
 };
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::RepositoryOptions;
 
 pub(super) struct WrittenPipeline {
     pub(super) system: CiSystem,
-    pub(super) path: String,
     pub(super) branch: String,
     pub(super) jobs: Vec<Account>,
-    pub(super) pin: PinState,
+    /// The archive of the requested release.
+    pub(super) archive: Option<PinnedArchive>,
+    /// The files that install another archive, or none.
+    pub(super) unpinned_files: Vec<String>,
     /// Whether the repository has a GitLab pipeline that does not include leeward's jobs.
     pub(super) lacks_include: bool,
-}
-
-/// The archive that the pipeline's file installs.
-pub(super) enum PinState {
-    Set,
-    Empty,
-    /// The file existed, and does not have this archive of the requested release.
-    Differs(PinnedArchive),
 }
 
 pub(super) struct CronJobSite {
@@ -132,21 +126,21 @@ impl SetupState<'_> {
 
     fn pipeline_steps(&self, pipeline: &WrittenPipeline) -> Vec<SetupStep> {
         let mut steps = Vec::new();
-        let path = &pipeline.path;
-        match &pipeline.pin {
-            PinState::Set => {}
-            PinState::Empty => {
+        let paths = pipeline.unpinned_files.join(" and ");
+        match &pipeline.archive {
+            _ if paths.is_empty() => {}
+            None => {
                 let text = format!(
-                    "In {path}, set LEEWARD_ARCHIVE_URL and LEEWARD_ARCHIVE_SHA256 to a .tar.gz package that the runners can download. With `--release-url`, this command prints both."
+                    "In {paths}, set LEEWARD_ARCHIVE_URL and LEEWARD_ARCHIVE_SHA256 to a .tar.gz package that the runners can download. With `--release-url`, this command prints both."
                 );
                 steps.push(step(text, []));
             }
-            PinState::Differs(PinnedArchive { url, sha256 }) => {
+            Some(PinnedArchive { url, sha256 }) => {
                 let lines = [
                     format!("LEEWARD_ARCHIVE_URL: \"{url}\""),
                     format!("LEEWARD_ARCHIVE_SHA256: \"{sha256}\""),
                 ];
-                let text = format!("{path} does not install this release. To change that, set:");
+                let text = format!("To install this release, set in {paths}:");
                 steps.push(step(text, lines.map(Hint::Advice)));
             }
         }
@@ -264,7 +258,7 @@ fn schedule_step(pipeline: &WrittenPipeline) -> Option<SetupStep> {
     let is_needed =
         pipeline.system == CiSystem::GitLab && pipeline.jobs.contains(&Account::Advance);
     let text = format!(
-        "Under Build > Pipeline schedules, add `*/5 * * * *` for the branch {}.",
+        "Under Build > Pipeline schedules, add `*/5 * * * *` for the branch {}. Add `{CHECK_SCHEDULE}` too, with the variable LEEWARD_JOB set to `check`.",
         pipeline.branch
     );
     is_needed.then(|| step(text, []))

@@ -21,6 +21,7 @@ use crate::support::repo::{Run, isolated_command};
 #[derive(Clone, Copy, PartialEq)]
 enum Job {
     Advance,
+    Check,
     Preview,
     PreviewOfFork,
 }
@@ -90,12 +91,13 @@ impl Pipeline {
         let template = &self.definition[".leeward"];
         let definition = match job {
             Job::Advance => &self.definition["leeward-advance"],
+            Job::Check => &self.definition["leeward-check"],
             Job::Preview | Job::PreviewOfFork => &self.definition["leeward-preview"],
         };
 
         shell.envs(strings(&template["variables"]).chain(strings(&definition["variables"])));
         shell.envs([("CI_SERVER_URL", &server), ("CI_PROJECT_URL", &project)]);
-        if job != Job::Advance {
+        if matches!(job, Job::Preview | Job::PreviewOfFork) {
             let source = if job == Job::Preview { "1" } else { "2" };
             shell.envs([
                 (
@@ -126,12 +128,19 @@ impl Pipeline {
 
     fn run_on_github(&self, job: Job, home: &std::path::Path, shell: impl Fn() -> Command) -> Run {
         let server = self.world.hosted.forge.server.url();
-        let name = if job == Job::Advance {
-            "advance"
-        } else {
-            "preview"
+        let (workflow, name) = match job {
+            Job::Advance => (self.definition.clone(), "advance"),
+            Job::Preview | Job::PreviewOfFork => (self.definition.clone(), "preview"),
+            Job::Check => {
+                let text = self
+                    .world
+                    .hosted
+                    .local
+                    .read(".github/workflows/leeward-check.yml");
+                (serde_yaml::from_str(&text).unwrap(), "check")
+            }
         };
-        let definition = &self.definition["jobs"][name];
+        let definition = &workflow["jobs"][name];
         let [env_file, path_file] = ["env", "path"].map(|name| home.join(name));
 
         let mut last = None;
@@ -141,7 +150,7 @@ impl Pipeline {
             }
 
             let mut shell = shell();
-            let scopes = [&self.definition["env"], &definition["env"], &step["env"]];
+            let scopes = [&workflow["env"], &definition["env"], &step["env"]];
             for (variable, value) in scopes.into_iter().flat_map(strings) {
                 shell.env(variable, self.evaluate(value, job));
             }
@@ -156,6 +165,7 @@ impl Pipeline {
                 .env("PATH", format!("{}:/usr/bin:/bin", added_path.trim()))
                 .envs([("GITHUB_ENV", &env_file), ("GITHUB_PATH", &path_file)])
                 .env("RUNNER_TEMP", home)
+                .env("GITHUB_STEP_SUMMARY", home.join("summary"))
                 .env("GITHUB_SERVER_URL", &server)
                 .env("GITHUB_API_URL", format!("{server}/api/v3"))
                 .env("GITHUB_REPOSITORY", "o/r");
@@ -255,5 +265,16 @@ fn a_job_stops_without_its_kubeconfig_or_with_another_archive() {
         let run = pipeline.run(Job::Advance);
         assert!(run.code != 0 && run.stdout.ends_with("FAILED\n"), "{run:?}");
         assert!(pipeline.world.pulls().is_empty());
+    }
+}
+
+#[test_with::executable(curl)]
+#[test]
+fn the_daily_check_reads_the_sites_and_fails_its_job() {
+    for kind in [ForgeKind::GitHub, ForgeKind::GitLab] {
+        let run = Pipeline::in_outage(kind).run(Job::Check);
+
+        assert_eq!(run.code, 1, "{run:?}");
+        assert!(run.stdout.contains("Not ready: 2 of 2"), "{run:?}");
     }
 }

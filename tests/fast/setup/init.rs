@@ -108,11 +108,13 @@ fn existing_files_are_kept() {
     let repo = unconfigured_repo();
     repo.write("leeward.yml", &format!("{CONFIG}{CONTEXTS}"));
     repo.write(".github/workflows/leeward.yml", "# ours\n");
+    repo.write(".github/workflows/leeward-check.yml", "name: ours\n");
     let before = repo.snapshot();
 
     let report = init(&repo, &["--ci", "github"]);
 
     let expected = json!([
+        {"path": ".github/workflows/leeward-check.yml", "outcome": "kept"},
         {"path": ".github/workflows/leeward.yml", "outcome": "kept"},
         {"path": "leeward.yml", "outcome": "kept"},
     ]);
@@ -287,5 +289,8 @@ fn the_printed_git_commands_push_only_the_new_files() {
     assert!(output.status.success(), "{output:?}");
 
     let pushed = remote.git(&["diff", "--name-only", "main", "set-up-leeward"]);
-    assert_eq!(pushed, ".github/workflows/leeward.yml\nleeward.yaml");
+    assert_eq!(
+        pushed,
+        ".github/workflows/leeward-check.yml\n.github/workflows/leeward.yml\nleeward.yaml"
+    );
 }

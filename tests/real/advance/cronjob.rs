@@ -7,8 +7,9 @@ use serde_json::{Value, json};
 
 use super::MAX_ROUNDS;
 use super::environment::TwoSiteEnv;
+use crate::support::exit_code::{FOUND, SUCCESS};
+use crate::support::readiness::problems;
 use crate::testbed::kubernetes::ControlPlane;
-use crate::testbed::process::run_checked;
 use crate::testbed::sandbox::unique_number;
 
 const ACCOUNT_FOLDER: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
@@ -22,15 +23,30 @@ pub(super) fn propose_failback(env: &TwoSiteEnv<'_>) {
         "kubectl --context eu label namespace {home} pod-security.kubernetes.io/warn=restricted &&
          kubectl --context eu apply --kustomize .leeward/cronjob/eu --warnings-as-errors"
     ));
-    let name = ["cronjob", "leeward-advance", "--namespace", &home];
-    let cronjob = kubernetes.get(&name).unwrap();
-    kubernetes
-        .kubectl(&[&["delete"], &name[..]].concat())
-        .unwrap();
-    let pod = &cronjob["spec"]["jobTemplate"]["spec"]["template"]["spec"];
+    let [advance_pod, check_pod] = ["leeward-advance", "leeward-check"].map(|name| {
+        let name = ["cronjob", name, "--namespace", &home];
+        let mut cronjob = kubernetes.get(&name).unwrap();
+        kubernetes
+            .kubectl(&[&["delete"], &name[..]].concat())
+            .unwrap();
+        cronjob["spec"]["jobTemplate"]["spec"]["template"]["spec"].take()
+    });
+
+    // The backups are on the only target, so a second outage would have no recovery.
+    let report = run_pod(env, kubernetes, &check_pod, FOUND);
+    assert_eq!(
+        report["clusters"].as_array().unwrap().len(),
+        1,
+        "{report:#}"
+    );
+    assert_eq!(
+        problems(&report["clusters"][0]),
+        ["target-missing"],
+        "{report:#}"
+    );
 
     for round in 0.. {
-        let report = run_pod(env, kubernetes, pod);
+        let report = run_pod(env, kubernetes, &advance_pod, SUCCESS);
         assert!(round < MAX_ROUNDS, "{report:#}");
         let cluster = &report["clusters"][0];
         assert_eq!(report["clusters"][1]["reason"], "other-site", "{report:#}");
@@ -60,7 +76,7 @@ pub(super) fn propose_failback(env: &TwoSiteEnv<'_>) {
     }
 }
 
-fn run_pod(env: &TwoSiteEnv<'_>, kubernetes: &ControlPlane, pod: &Value) -> Value {
+fn run_pod(env: &TwoSiteEnv<'_>, kubernetes: &ControlPlane, pod: &Value, exit_code: i32) -> Value {
     let folder = env.testbed.folder(&format!("pod-{}", unique_number()));
     let account = pod["serviceAccountName"].as_str().unwrap();
     let token = kubernetes.kubectl(&[
@@ -99,5 +115,7 @@ fn run_pod(env: &TwoSiteEnv<'_>, kubernetes: &ControlPlane, pod: &Value) -> Valu
         .env("API_SERVER", format!("127.0.0.1:{}", kubernetes.api_port()))
         .env("LEEWARD_FORMAT", "json");
 
-    serde_json::from_str(&run_checked(&mut command)).unwrap()
+    let output = command.output().unwrap();
+    assert_eq!(output.status.code(), Some(exit_code), "{output:?}");
+    serde_json::from_slice(&output.stdout).unwrap()
 }

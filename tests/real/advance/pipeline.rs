@@ -15,8 +15,6 @@ use crate::testbed::runner::{ActionsRunner, FinishedJob};
 use crate::testbed::wait::wait_until;
 use crate::verify_failures::recovery::GitOpsController;
 
-const WORKFLOW: &str = ".gitea/workflows/leeward.yml";
-
 struct Pipeline<'a> {
     env: TwoSiteEnv<'a>,
     runner: ActionsRunner<'a>,
@@ -31,6 +29,7 @@ pub(crate) fn the_generated_workflow_and_cronjob_recover_from_an_outage(testbed:
     pipeline.env.run_schedules("before");
 
     pipeline.set_up(&release);
+    pipeline.run_daily_check();
     pipeline.preview_a_fork();
 
     pipeline.env.storage_a.stop();
@@ -71,6 +70,18 @@ impl Pipeline<'_> {
         env.merge_and_apply(number);
         let job = self.wait_for_job("advance", "push");
         assert!(job.log.contains("Nothing to do"), "{job:?}");
+    }
+
+    fn run_daily_check(&self) {
+        let path = "actions/workflows/leeward-check.yml/dispatches";
+        self.api("POST", path, Some(&json!({"ref": "main"})));
+
+        let job = self.wait_for_job("check", "workflow_dispatch");
+        assert!(
+            job.log
+                .contains("Ready to restore and to fail over: 2 of 2"),
+            "{job:?}"
+        );
     }
 
     fn preview_a_fork(&self) {
@@ -147,7 +158,8 @@ impl Pipeline<'_> {
     }
 
     fn run_jobs(&self) -> Vec<FinishedJob> {
-        self.runner.run_waiting_jobs(&self.env.read_file(WORKFLOW))
+        self.runner
+            .run_waiting_jobs(|name| self.env.read_file(&format!(".gitea/workflows/{name}")))
     }
 
     /// Gitea creates the jobs of an event in the background.

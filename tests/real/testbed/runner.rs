@@ -57,9 +57,14 @@ impl<'a> ActionsRunner<'a> {
 
     /// Runs jobs until none waits, and returns those that their `if` did not skip.
     ///
+    /// `read_workflow` returns the text of a workflow, given its file name.
+    ///
     /// # Panics
     /// Panics if a job fails.
-    pub(crate) fn run_waiting_jobs(&self, workflow: &str) -> Vec<FinishedJob> {
+    pub(crate) fn run_waiting_jobs(
+        &self,
+        read_workflow: impl Fn(&str) -> String,
+    ) -> Vec<FinishedJob> {
         let mut jobs = Vec::new();
         loop {
             let task = self.call("FetchTask", &json!({}))["task"].take();
@@ -67,7 +72,8 @@ impl<'a> ActionsRunner<'a> {
                 return jobs;
             }
 
-            let log = self.run_task(&task, workflow);
+            let workflow = read_workflow(text(&task["context"]["workflow"]));
+            let log = self.run_task(&task, &workflow);
             let state = json!({"id": task["id"], "result": "RESULT_SUCCESS"});
             self.call("UpdateTask", &json!({"state": state}));
             jobs.extend((!log.is_empty()).then(|| FinishedJob {

@@ -7,8 +7,8 @@ use serde_json::json;
 use super::template::render;
 use crate::model::config::{CONFIG_FILE_NAMES, ForgeName};
 use crate::setup::{
-    Account, CiSystem, ContextChoice, ContextSource, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE,
-    PinnedArchive, to_label,
+    Account, CHECK_SCHEDULE, CiSystem, ContextChoice, ContextSource, GITLAB_ENTRY_FILE,
+    GITLAB_JOBS_FILE, PinnedArchive, to_label,
 };
 
 const CRONJOB_FOLDER: &str = ".leeward/cronjob";
@@ -26,6 +26,8 @@ pub struct Pipeline<'a> {
     pub system: CiSystem,
     /// The file for the jobs.
     pub path: &'a str,
+    /// The file for the workflow of `check`, if it gets one.
+    pub check_path: Option<&'a str>,
     /// The branch that is deployed.
     pub branch: &'a str,
     pub archive: &'a PinnedArchive,
@@ -34,7 +36,7 @@ pub struct Pipeline<'a> {
     pub gitlab_stage: &'a str,
 }
 
-/// The content of a `CronJob` that runs `advance` on each site.
+/// The content of the `CronJob`s that run `advance` and `check` on each site.
 pub struct CronJob<'a> {
     pub image: &'a str,
     /// The namespace of the service account.
@@ -69,7 +71,8 @@ pub fn render_config(
 /// Renders the file with the jobs and, for GitLab, an entry file that includes it.
 pub fn render_pipeline(pipeline: &Pipeline<'_>) -> anyhow::Result<Vec<NewFile>> {
     let is_github = pipeline.system == CiSystem::GitHub;
-    let values = json!({
+    let mut values = json!({
+        "check_schedule": CHECK_SCHEDULE,
         "is_github": is_github,
         "token_variable": if is_github { "GITHUB_TOKEN" } else { "GITEA_TOKEN" },
         "branch": pipeline.branch,
@@ -81,7 +84,13 @@ pub fn render_pipeline(pipeline: &Pipeline<'_>) -> anyhow::Result<Vec<NewFile>> 
 
     Ok(match pipeline.system {
         CiSystem::GitHub | CiSystem::Gitea => {
-            vec![new_file(pipeline.path, "workflow.yaml.j2", &values)?]
+            let mut files = vec![new_file(pipeline.path, "workflow.yaml.j2", &values)?];
+            if let Some(path) = pipeline.check_path {
+                values["jobs"] = json!(["check"]);
+                values["runs_advance"] = json!(false);
+                files.push(new_file(path, "workflow.yaml.j2", &values)?);
+            }
+            files
         }
         CiSystem::GitLab => {
             let include = json!({"path": GITLAB_JOBS_FILE});
@@ -97,6 +106,7 @@ pub fn render_pipeline(pipeline: &Pipeline<'_>) -> anyhow::Result<Vec<NewFile>> 
 /// folders of the overlays, in the order of the sites.
 pub fn render_cronjob(cronjob: &CronJob<'_>) -> anyhow::Result<(Vec<NewFile>, Vec<String>)> {
     let values = json!({
+        "check_schedule": CHECK_SCHEDULE,
         "image": cronjob.image,
         "home": cronjob.namespace,
         "forge": cronjob.forge,
@@ -115,7 +125,7 @@ pub fn render_cronjob(cronjob: &CronJob<'_>) -> anyhow::Result<(Vec<NewFile>, Ve
     for (context, rbac) in cronjob.sites {
         let folder = format!("{CRONJOB_FOLDER}/{}", folder_name(context, &mut used_names));
         // Kubernetes expands `$(NAME)` in the value of a variable, and turns `$$` into `$`.
-        let values = json!({"home": cronjob.namespace, "context": context.replace('$', "$$")});
+        let values = json!({"context": context.replace('$', "$$")});
         let path = format!("{folder}/kustomization.yaml");
 
         files.push(new_file(&path, "cronjob-site.yaml.j2", &values)?);

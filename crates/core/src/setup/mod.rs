@@ -11,6 +11,7 @@ pub use access::{
 };
 pub use contexts::{ContextChoice, ContextSource, Sighting, choose_contexts};
 pub use pipeline::{
-    CiSystem, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, gitlab_stage, parse_branch, parse_image,
+    CHECK_SCHEDULE, CiSystem, GITLAB_ENTRY_FILE, GITLAB_JOBS_FILE, gitlab_stage, parse_branch,
+    parse_image,
 };
 pub use release::{PinnedArchive, ReleaseUrl};

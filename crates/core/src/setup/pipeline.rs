@@ -13,6 +13,9 @@ pub const GITLAB_ENTRY_FILE: &str = ".gitlab-ci.yml";
 /// leeward's jobs have a file of their own, which the entry file includes.
 pub const GITLAB_JOBS_FILE: &str = ".gitlab/leeward.yml";
 
+/// When `check` runs. Forges delay the schedules that start on the hour.
+pub const CHECK_SCHEDULE: &str = "17 6 * * *";
+
 /// The folders with workflows, in the order in which Forgejo and Gitea look for them.
 const GITEA_FOLDERS: [&str; 3] = [
     ".forgejo/workflows",
@@ -68,6 +71,13 @@ impl CiSystem {
                 .unwrap_or(".gitea/workflows"),
         };
         format!("{folder}/leeward.yml")
+    }
+
+    /// Returns the path of the workflow for `check`, given that of [`Self::jobs_file`]. As a separate
+    /// workflow it has its own schedule, and its failure is not buried by the runs of `advance`.
+    pub fn check_file(self, jobs_file: &str) -> Option<String> {
+        let stem = jobs_file.strip_suffix(".yml")?;
+        (self != Self::GitLab).then(|| format!("{stem}-check.yml"))
     }
 }
 
