@@ -15,6 +15,7 @@ mod advance;
 mod argocd_recovery;
 mod backup_retry;
 mod backups;
+mod check;
 mod controllers;
 mod copy_binlogs;
 mod copy_damage;
@@ -76,6 +77,7 @@ const SEAWEEDFS: Requirement = Requirement::Programs(&["weed", "mc"]);
 const GARAGE: Requirement = Requirement::Programs(&["garage", "mc"]);
 const KUSTOMIZE: Requirement = Requirement::Programs(&["kustomize"]);
 const HELM: Requirement = Requirement::Programs(&["helm"]);
+const PROMTOOL: Requirement = Requirement::Programs(&["promtool"]);
 const RCLONE: Requirement = Requirement::Programs(&["rclone"]);
 const MC: Requirement = Requirement::Programs(&["mc"]);
 const AWS_CLI: Requirement = Requirement::Programs(&["aws"]);
@@ -255,6 +257,14 @@ const TESTS: &[RealTest] = &[
     test!(
         advance::pipeline::the_generated_workflow_and_cronjob_recover_from_an_outage,
         [OPERATOR, FLUX, MINIO, OPERATOR_FILES, ACT]
+    ),
+    test!(
+        check::finds_each_problem_and_raises_no_false_alarm,
+        [KUBERNETES, MINIO, VERSITYGW, OPERATOR_FILES]
+    ),
+    test!(
+        check::metrics::pass_promtool_and_fire_the_alerts,
+        [PROMTOOL]
     ),
     test!(generated_files::pass_their_linters, [LINTERS]),
     test!(

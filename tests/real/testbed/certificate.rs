@@ -25,6 +25,7 @@ pub(crate) enum Validity {
     Current,
     Expired,
     NotYetValid,
+    Until(jiff::civil::Date),
 }
 
 /// A certificate and its key, as PEM.
@@ -120,12 +121,19 @@ fn server_params(names: &[&str], validity: Validity) -> (CertificateParams, KeyP
     params.distinguished_name = subject("a server of a test", None);
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
     let (start_year, end_year) = match validity {
-        Validity::Current => (2020, 2099),
+        Validity::Current | Validity::Until(_) => (2020, 2099),
         Validity::Expired => (2020, 2021),
         Validity::NotYetValid => (2098, 2099),
     };
     params.not_before = date_time_ymd(start_year, 1, 1);
-    params.not_after = date_time_ymd(end_year, 1, 1);
+    params.not_after = match validity {
+        Validity::Until(day) => date_time_ymd(
+            day.year().into(),
+            day.month().unsigned_abs(),
+            day.day().unsigned_abs(),
+        ),
+        _ => date_time_ymd(end_year, 1, 1),
+    };
 
     (params, generate_key())
 }

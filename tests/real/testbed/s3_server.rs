@@ -91,6 +91,15 @@ impl S3Server {
         Ok(())
     }
 
+    /// Restarts the server with another TLS certificate.
+    pub(crate) fn replace_certificate(
+        &mut self,
+        certificate: CertificateAndKey,
+    ) -> Result<(), String> {
+        self.options.certificate = Some(certificate);
+        self.restart()
+    }
+
     fn check_ready(&self) -> Result<(), String> {
         let is_minio = self.options.software == S3Software::Minio;
         if is_minio && self.options.drives == Drives::Missing {

@@ -16,9 +16,10 @@ if [ "${1-}" = --find ]; then
 fi
 name=${1:?usage: install.sh [--find] NAME}
 
-# These two are neither on conda-forge nor written in Go.
+# These come neither from conda-forge nor from a Go module. `mbstream` is MariaDB's build of Percona's `xbstream`.
 case $name in
-    mbstream) exec "$tools/unpack-mbstream.sh" "$find_only" ;;
+    mbstream) exec "$tools/unpack-debian.sh" mbstream mariadb-backup "$find_only" ;;
+    promtool) exec "$tools/unpack-debian.sh" promtool prometheus "$find_only" ;;
     binlog_utils_udf.so) exec "$tools/mysql-plugin/build.sh" "$find_only" ;;
 esac
 
