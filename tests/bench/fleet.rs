@@ -88,7 +88,7 @@ pub(super) enum Layout {
     OneRoot,
 }
 
-fn root_folder(number: usize) -> String {
+pub(super) fn root_folder(number: usize) -> String {
     format!("clusters/region{:02}/shop{number:04}/pxc", number % 20)
 }
 

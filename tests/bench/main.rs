@@ -5,6 +5,7 @@
 //!
 //! - `one`: `plan` for one cluster, in a repository with 1,000 kustomizations and 20,000 files.
 //! - `plans` and `incidents`: many clusters at once, see [`fleet`].
+//! - `check`: `check` from Git alone, see [`check`].
 //! - `helm`: many clusters that Helm installs, see [`helm`].
 //! - `merged`: one merged incident with many clusters, see [`merged_incident`].
 //! - `advance`: `advance` with many clusters, see [`advance`].
@@ -17,6 +18,7 @@
 )]
 
 mod advance;
+mod check;
 mod fleet;
 #[path = "../support/git.rs"]
 #[allow(
@@ -86,6 +88,7 @@ fn main() {
     for (part, run) in [
         ("one", bench_one_cluster as fn(&str)),
         ("plans", fleet::bench_plan_all),
+        ("check", check::bench_check),
         ("helm", helm::bench_plan_all),
         ("incidents", fleet::bench_status),
         ("merged", merged_incident::bench_commands),
