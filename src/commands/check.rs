@@ -4,10 +4,11 @@ use jiff::Timestamp;
 
 use super::CommandOutput;
 use crate::cli::{CheckArgs, Format};
-use crate::failure::{Failure, usage};
+use crate::failure::usage;
 use crate::suggestion::{Hint, placeholder};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::check::{self, CheckOutcome, CheckRequest};
+use crate::workflow::recovery::ConfigFile;
 
 pub(super) fn run(
     args: &CheckArgs,
@@ -28,20 +29,31 @@ pub(super) fn run(
     })
 }
 
-fn to_request(args: &CheckArgs) -> Result<CheckRequest, Failure> {
+fn to_request(args: &CheckArgs) -> anyhow::Result<CheckRequest> {
     let CheckArgs {
         repository, live, ..
     } = args;
     let build = repository.builder.to_options();
-    let uses_sites = !live.git_only && (args.has_contexts || args.api_server.is_explicit());
+    let config = repository
+        .config
+        .as_deref()
+        .map(ConfigFile::read)
+        .transpose()?;
+    let has_contexts = args.has_contexts
+        || config
+            .as_ref()
+            .is_some_and(|file| file.config.has_own_contexts());
+    let uses_sites = !live.git_only && (has_contexts || args.api_server.is_explicit());
 
     if live.write_probe && !uses_sites {
         let message = "`--write-probe` needs the cluster that has the target's Secret";
-        return Err(usage(message).hint(Hint::flag("--context", placeholder("NAME"))));
+        return Err(usage(message)
+            .hint(Hint::flag("--context", placeholder("NAME")))
+            .into());
     }
     if live.write_probe && !live.read_secrets {
         let message = "`--write-probe` needs the key in the target's Secret";
-        return Err(usage(message).hint(Hint::switch("--read-secrets")));
+        return Err(usage(message).hint(Hint::switch("--read-secrets")).into());
     }
 
     Ok(CheckRequest {
@@ -49,7 +61,7 @@ fn to_request(args: &CheckArgs) -> Result<CheckRequest, Failure> {
             path: repository.repo.clone(),
             base: repository.base.clone(),
         },
-        config_file: repository.config.clone(),
+        config,
         build,
         restrictor: repository.load_restrictor.map(Into::into),
         create_kustomization: repository.create_kustomization,

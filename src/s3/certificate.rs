@@ -2,6 +2,7 @@
 //!
 //! The request carries no credentials. Nothing here decides whether a server is trusted.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Instant;
 
@@ -58,15 +59,6 @@ pub(super) fn insecure_client() -> Option<Client> {
         .tls_info(true)
         .build()
         .ok()
-}
-
-/// Returns the validity of the certificate in a CA bundle that expires last. The bundle is useless
-/// after that, whereas one expired certificate may only be left over from a rotation.
-pub fn bundle_validity(pem: &[u8]) -> Option<ValidityPeriod> {
-    CertificateDer::pem_slice_iter(pem)
-        .filter_map(|der| CertificateInfo::from_der(&der.ok()?))
-        .map(|certificate| certificate.validity())
-        .max_by_key(|validity| validity.until)
 }
 
 impl CertificateInfo {
@@ -147,6 +139,30 @@ impl CertificateInfo {
             from: self.valid_from,
             until: self.valid_until,
         }
+    }
+
+    /// Follows the issuers through a CA bundle, and returns the validity of the one that expires
+    /// first. Returns `None` if the bundle has several CAs and none is the direct issuer.
+    pub(super) fn issuer_validity(&self, bundle: &[u8]) -> Option<ValidityPeriod> {
+        let mut authorities: Vec<Self> = CertificateDer::pem_slice_iter(bundle)
+            .filter_map(|der| Self::from_der(&der.ok()?))
+            .collect();
+        // A renewed CA replaces an older one with the same name.
+        authorities.sort_by_key(|authority| authority.valid_until);
+        let mut by_subject: BTreeMap<&str, &Self> = authorities
+            .iter()
+            .map(|authority| (authority.subject.as_str(), authority))
+            .collect();
+        if by_subject.len() == 1 {
+            return authorities.last().map(Self::validity);
+        }
+
+        std::iter::successors(Some(self), |issued| {
+            by_subject.remove(issued.issuer.as_str())
+        })
+        .skip(1)
+        .map(Self::validity)
+        .min_by_key(|validity| validity.until)
     }
 
     pub(super) fn expiry_date(&self) -> String {
@@ -244,6 +260,34 @@ mod tests {
 
         assert_eq!(line, expected);
         assert_eq!(CertificateInfo::from_der(b"no certificate"), None);
+    }
+
+    #[test]
+    fn only_the_issuer_in_a_bundle_counts() {
+        let expiry_year = |authorities: &[(&str, i32)]| {
+            let to_pem = |&(name, year): &(&str, i32)| {
+                let mut params = rcgen::CertificateParams::default();
+                params
+                    .distinguished_name
+                    .push(rcgen::DnType::CommonName, name);
+                params.not_after = rcgen::date_time_ymd(year, 1, 1);
+                params
+                    .self_signed(&rcgen::KeyPair::generate().unwrap())
+                    .unwrap()
+                    .pem()
+            };
+            let bundle: String = authorities.iter().map(to_pem).collect();
+            let validity = certificate().issuer_validity(bundle.as_bytes())?;
+            Some(validity.until.to_zoned(jiff::tz::TimeZone::UTC).year())
+        };
+
+        assert_eq!(expiry_year(&[("ours", 2020), ("other", 2040)]), Some(2020));
+        assert_eq!(
+            expiry_year(&[("ours", 2030), ("ours", 2020), ("other", 2021)]),
+            Some(2030)
+        );
+        assert_eq!(expiry_year(&[("root", 2020)]), Some(2020));
+        assert_eq!(expiry_year(&[("root", 2020), ("other", 2040)]), None);
     }
 
     #[test]

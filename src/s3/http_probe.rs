@@ -150,6 +150,9 @@ fn record_certificate(
     }
 
     recorder.log.certificate = Some(certificate.validity());
+    if let TlsTrust::Bundle(pem) = &location.trust {
+        recorder.log.ca_certificate = certificate.issuer_validity(pem);
+    }
     recorder.add_summary(format!("certificate until {}", certificate.expiry_date()));
 }
 

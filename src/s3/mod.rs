@@ -37,7 +37,6 @@ use crate::failure::{Failure, external};
 use crate::model::probe::{ProbeFinding, ProbeLog};
 pub use admin::{Account, MinioAdmin, is_access_key_rejected};
 pub use bucket::{Bucket, TimeLimits};
-pub use certificate::bundle_validity;
 pub use credentials::S3Credentials;
 pub use download::{ObjectSink, object_too_large};
 use exchange::Exchange;

@@ -79,7 +79,9 @@ impl RequestSigner {
             .flat_map(S3Credentials::exposed_values)
             .any(|value| !is_header_safe(value))
         {
-            return Err(refused("the keys hold a character that no key has"));
+            return Err(refused(
+                "the keys hold a character that no key has, such as a line break",
+            ));
         }
 
         let mut bucket_url = server_url.clone();

@@ -6,11 +6,11 @@ use std::sync::Mutex;
 use super::clock::RunClock;
 use super::failover::FailoverCheck;
 use super::probes::Prober;
-use super::{CheckRequest, restore};
+use super::{CheckRequest, restore, warnings};
 use crate::integrity::Unchecked;
 use crate::kubernetes::{KubeClient, ListResult};
 use crate::model::live::{ErrorReason, RequestError};
-use crate::readiness::{CheckKind, ProvenRecovery, check_paused_binlogs};
+use crate::readiness::{CheckKind, check_paused_binlogs};
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 use crate::workflow::backups::verify::SelectedCluster;
@@ -98,7 +98,9 @@ impl<'a> Checker<'a> {
         let rules = resolve_operator_rules(None, config, cluster).ok();
         let mut restore = match &mut live {
             Ok(live) => restore::check_live(self, live, rules),
-            Err(obstacle) => restore::check_declared(&cluster.backup, rules, obstacle),
+            Err(obstacle) => {
+                restore::check_declared(&cluster.backup, rules, obstacle, self.clock.started_at)
+            }
         };
         let live_spec = live.as_ref().ok().map(|live| &live.cluster.spec);
         if let Some(problem) =
@@ -110,6 +112,13 @@ impl<'a> Checker<'a> {
             restore.results.push(problem);
         }
 
+        let mut warnings = restore.warnings;
+        warnings.extend(warnings::collect(
+            self,
+            rehearsed,
+            live.as_ref().ok().map(|live| &live.cluster),
+        ));
+
         let mut results = restore.results;
         results.extend(
             FailoverCheck {
@@ -119,14 +128,6 @@ impl<'a> Checker<'a> {
             }
             .run(),
         );
-
-        let mut warnings = restore.warnings;
-        let recoveries = rehearsed.outages.iter().flat_map(|outage| &outage.outcome);
-        for warning in recoveries.flat_map(ProvenRecovery::warnings) {
-            if !warnings.contains(warning) {
-                warnings.push(warning.clone());
-            }
-        }
 
         let merged = rehearsed
             .merged_incidents
@@ -175,7 +176,18 @@ impl<'a> Checker<'a> {
         let mut cluster =
             SelectedCluster::from_observation(id, observation, access_for(config, id, flags));
         cluster.selector = id.to_string();
-        ConnectedCluster::connect(cluster)
+
+        let is_absent = observation
+            .state
+            .as_ref()
+            .is_err_and(|reason| reason.is_absent);
+        ConnectedCluster::connect(cluster).map_err(|mut obstacle| {
+            if is_absent && config.own_context(id).is_some() {
+                obstacle.hint =
+                    Some("deploy the cluster, or correct its context in leeward.yaml".into());
+            }
+            obstacle
+        })
     }
 
     fn identify(&self, rehearsed: &RehearsedCluster) -> ClusterIdentity {

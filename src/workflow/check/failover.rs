@@ -3,7 +3,7 @@
 use jiff::civil::Date;
 
 use super::cluster::{Checker, ConnectedCluster};
-use super::probes::ProbedStorage;
+use super::probes::{ProbedStorage, SECRET_ACCESS_HINT, report_unsent_probe};
 use crate::integrity::Unchecked;
 use crate::kubernetes::ListRequest;
 use crate::model::backup::Storage;
@@ -11,8 +11,8 @@ use crate::readiness::{
     CheckKind, CheckResult, KeyExpiry, OutageRehearsal, ProvenRecovery, Readiness,
     check_certificate, check_key_expiry, check_missing_target, check_storage_class, check_write,
 };
-use crate::s3::{TlsTrust, bundle_validity};
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use crate::s3::TlsTrust;
+use crate::suggestion::Hint;
 use crate::workflow::recovery::RehearsedCluster;
 
 pub(super) struct FailoverCheck<'a> {
@@ -34,6 +34,7 @@ impl FailoverCheck<'_> {
         let mut results: Vec<CheckResult> = storages_without_target
             .iter()
             .map(|name| check_missing_target(spec, &spec.storages[name], !outages.is_empty()))
+            .map(|result| self.explain_missing_target(result))
             .collect();
         for outage in outages {
             for mut result in self.check_outage(outage) {
@@ -46,6 +47,26 @@ impl FailoverCheck<'_> {
             results.push(CheckKind::Plan.not_checked("the cluster writes to no storage"));
         }
         results
+    }
+
+    /// Replaces the advice to add a target if the cause is `--to` or an incident.
+    fn explain_missing_target(&self, result: CheckResult) -> CheckResult {
+        if !result.state.is_problem() {
+            return result;
+        }
+        if self.checker.request.target.is_some() {
+            return result.hint("name another target with `--to`");
+        }
+
+        let mut incidents = self.rehearsed.merged_incidents.iter();
+        match incidents.find(|incident| incident.action.is_outage() && incident.writes_to_target())
+        {
+            Some(incident) => result.hint(format!(
+                "incident `{}` has moved the backups there: fail back, or add another target",
+                incident.id
+            )),
+            None => result,
+        }
     }
 
     fn check_outage(&mut self, outage: &OutageRehearsal) -> Vec<CheckResult> {
@@ -99,8 +120,6 @@ impl FailoverCheck<'_> {
             Err(obstacle) => return vec![check.prevented_by(obstacle)],
         };
         let context = live.cluster.access.context.clone();
-        let print_roles = SuggestedCommand::leeward(Subcommand::Rbac)
-            .optional_flag("--context", context.as_ref());
 
         if let Some(buffer) = recovery.storages.iter().find(|storage| storage.is_volume()) {
             let request = ListRequest {
@@ -115,7 +134,7 @@ impl FailoverCheck<'_> {
                     Ok(classes) => check_storage_class(buffer, classes),
                     Err(error) => check
                         .prevented_by(&error.clone().into())
-                        .fallback_hint(print_roles),
+                        .fallback_hint("grant `list` on StorageClasses"),
                 },
             ];
         }
@@ -124,7 +143,7 @@ impl FailoverCheck<'_> {
             // Without `readSecrets`, the roles of `leeward rbac` grant no access to any Secret.
             let message = "the Secrets of the target could not be read";
             vec![if self.checker.request.reads_secrets {
-                check.cannot_tell(message).hint(print_roles)
+                check.cannot_tell(message).hint(SECRET_ACCESS_HINT)
             } else {
                 check
                     .not_checked(message)
@@ -149,12 +168,12 @@ impl FailoverCheck<'_> {
         let probed = match &mut self.live {
             Ok(live) => prober
                 .probe(live.storages(), storage, request.writes_test_object)
-                .map_err(Unchecked::from),
-            Err(obstacle) => Err(obstacle.clone()),
+                .map_err(|error| report_unsent_probe(CheckKind::Access, target, error)),
+            Err(obstacle) => Err(CheckKind::Access.prevented_by(obstacle)),
         };
         let access = match &probed {
             Ok(probed) => probed.check_access(CheckKind::Access, target, storage),
-            Err(obstacle) => CheckKind::Access.prevented_by(obstacle),
+            Err(result) => result.clone(),
         };
 
         let access = access.fallback_hint("run the check with `--verbose` to see each request");
@@ -162,6 +181,12 @@ impl FailoverCheck<'_> {
         let mut results = Vec::new();
         if let Ok(probed) = &probed {
             results.extend(check_write(target, &probed.log));
+            if request.writes_test_object && results.is_empty() {
+                results.push(CheckResult {
+                    check: CheckKind::Write,
+                    ..access.clone()
+                });
+            }
             results.extend(self.check_certificates(target, probed));
         }
         match &probed {
@@ -203,9 +228,7 @@ impl FailoverCheck<'_> {
         )];
 
         // rustls ignores the dates of a trusted CA, but the clients in the pods do not.
-        if let TlsTrust::Bundle(pem) = &location.trust
-            && let Some(validity) = bundle_validity(pem)
-        {
+        if let Some(validity) = probed.log.ca_certificate {
             results.push(check_certificate(
                 &format!("the CA of `{target}`"),
                 validity,

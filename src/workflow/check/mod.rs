@@ -15,6 +15,7 @@ mod probes;
 mod request;
 mod restore;
 mod unmanaged;
+mod warnings;
 
 use jiff::Timestamp;
 
@@ -35,7 +36,7 @@ pub(crate) struct CheckOutcome {
 pub(crate) fn run(request: &CheckRequest, now: Timestamp) -> anyhow::Result<CheckOutcome> {
     let clock = RunClock::start(now);
     let repository = Repository::open(&request.repository.path)?;
-    let rehearsal = rehearse(&repository, &request.to_recovery_request()?, now)?;
+    let rehearsal = rehearse(&repository, &request.to_recovery_request(), now)?;
 
     let checker = Checker::new(request, &rehearsal, clock);
     let mut clusters = parallel::map(&rehearsal.clusters, |cluster| checker.check(cluster));

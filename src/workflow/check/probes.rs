@@ -8,6 +8,7 @@ use secrecy::ExposeSecret as _;
 use sha2::{Digest as _, Sha256};
 
 use super::clock::RunClock;
+use crate::failure::{Failure, FailureKind};
 use crate::model::backup::Storage;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::probe::ProbeLog;
@@ -15,6 +16,8 @@ use crate::readiness::{CheckKind, CheckResult, KeyExpiry, check_access};
 use crate::s3::{MinioAdmin, S3Credentials, S3Location, StorageProbe, TlsTrust, test_object_name};
 use crate::workflow::diagnose::ProbeCache;
 use crate::workflow::integrity::{ClusterStorages, StorageKeys};
+
+pub(super) const SECRET_ACCESS_HINT: &str = "grant `get` on the Secrets of the storages and targets by name, or generate and apply the roles again";
 
 pub(super) struct Prober {
     keys: StorageKeys,
@@ -53,7 +56,13 @@ impl Prober {
         storage: &Storage,
         writes: bool,
     ) -> Result<ProbedStorage, RequestError> {
-        let to_error = |message: String| RequestError::new(ErrorReason::CannotTell, message);
+        let to_error = |failure: Failure| {
+            let reason = match failure.kind {
+                FailureKind::External => ErrorReason::CannotTell,
+                FailureKind::Usage | FailureKind::Refused => ErrorReason::Rejected,
+            };
+            RequestError::new(reason, failure.message)
+        };
         let location = self.keys.locate(Some(cluster), storage)?;
         let mut credentials = self.keys.credentials(Some(cluster), storage);
         if let TlsTrust::UnreadBundle { secret, key } = &location.trust
@@ -67,13 +76,13 @@ impl Prober {
         let request = StorageProbe {
             location,
             keys: credentials.clone().map_err(|_| "no key".to_owned()),
-            test_object: test_object.map_err(|failure| to_error(failure.message))?,
+            test_object: test_object.map_err(to_error)?,
             is_new_target: false,
         };
         let log = self
             .cache
             .probe_one(&request, self.timeout, self.clock.now())
-            .map_err(|failure| to_error(failure.message).hint("correct the CA certificates"))?;
+            .map_err(to_error)?;
 
         Ok(ProbedStorage {
             location: request.location,
@@ -132,7 +141,23 @@ impl ProbedStorage {
             Err(error) if error.reason == ErrorReason::Rejected => check
                 .not_ready("secret-incomplete", &error.message)
                 .hint("correct the entries of the Secret"),
+            Err(error) if error.reason == ErrorReason::Forbidden => verdict
+                .unwrap_or_else(|| check.cannot_tell(&error.message).hint(SECRET_ACCESS_HINT)),
             Err(error) => verdict.unwrap_or_else(|| check.prevented_by(&error.clone().into())),
         }
     }
+}
+
+/// Reports an error of [`Prober::probe`].
+pub(super) fn report_unsent_probe(
+    check: CheckKind,
+    name: &str,
+    error: RequestError,
+) -> CheckResult {
+    if error.reason != ErrorReason::Rejected {
+        return check.prevented_by(&error.into());
+    }
+    check
+        .not_ready("settings-invalid", format!("`{name}`: {}", error.message))
+        .hint("correct its address, or the Secret with its key or CA")
 }

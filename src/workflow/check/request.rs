@@ -1,7 +1,5 @@
 //! The input of a check, and its translation for the planner.
 
-use std::path::{Path, PathBuf};
-
 use crate::kubernetes::KubeOptions;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::incident::Stage;
@@ -17,7 +15,7 @@ use crate::workflow::{BuildOptions, RepositoryOptions};
 pub(crate) struct CheckRequest {
     pub(crate) repository: RepositoryOptions,
     /// Replaces the `leeward.yaml` of the base.
-    pub(crate) config_file: Option<PathBuf>,
+    pub(crate) config: Option<ConfigFile>,
     pub(crate) build: BuildOptions,
     pub(crate) restrictor: Option<Restrictor>,
     pub(crate) create_kustomization: bool,
@@ -33,8 +31,8 @@ pub(crate) struct CheckRequest {
 }
 
 impl CheckRequest {
-    pub(super) fn to_recovery_request(&self) -> anyhow::Result<RecoveryRequest> {
-        Ok(RecoveryRequest {
+    pub(super) fn to_recovery_request(&self) -> RecoveryRequest {
+        RecoveryRequest {
             repository: self.repository.clone(),
             selection: SelectionOptions {
                 clusters: self.clusters.clone(),
@@ -55,11 +53,7 @@ impl CheckRequest {
                 reason: None,
                 confirmed_backup: None,
             },
-            config: self
-                .config_file
-                .as_deref()
-                .map(ConfigFile::read)
-                .transpose()?,
+            config: self.config.clone(),
             build: self.build,
             restrictor: self.restrictor,
             create_kustomization: self.create_kustomization,
@@ -71,7 +65,7 @@ impl CheckRequest {
             // The probes test the keys, so the planner needs none.
             keys: KeyOptions::default(),
             flags: RecoveryFlags::default(),
-        })
+        }
     }
 
     /// Starts a `plan` command that reads the repository as this check does.
@@ -81,7 +75,10 @@ impl CheckRequest {
             Restrictor::RootOnly => "root-only",
         });
         SuggestedCommand::leeward(Subcommand::Plan)
-            .optional_flag("--config", self.config_file.as_deref().map(Path::display))
+            .optional_flag(
+                "--config",
+                self.config.as_ref().map(|file| file.path.display()),
+            )
             .optional_flag("--load-restrictor", restrictor)
             .switch_if("--create-kustomization", self.create_kustomization)
     }

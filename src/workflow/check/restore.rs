@@ -1,6 +1,11 @@
 //! Answers whether a cluster can be restored now.
 
+use std::time::{Duration, Instant};
+
+use jiff::Timestamp;
+
 use super::cluster::{Checker, ConnectedCluster};
+use super::probes::report_unsent_probe;
 use crate::integrity::{Completeness, Unchecked};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::Finding;
@@ -11,12 +16,20 @@ use crate::readiness::{
 use crate::report::{
     BackupHistory, BackupSummary, ClusterVerification, VerifiedBackup, abbreviate_list,
 };
+use crate::s3::TimeLimits;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 use crate::workflow::backups::verify::{suggest_full_backup, verify_connected};
 use crate::workflow::integrity::CheckOptions;
 
-pub(super) const CHECKS: [CheckKind; 3] =
-    [CheckKind::Backup, CheckKind::Schedule, CheckKind::Binlogs];
+pub(super) const CHECKS: [CheckKind; 4] = [
+    CheckKind::Backup,
+    CheckKind::Schedule,
+    CheckKind::Binlogs,
+    CheckKind::Storage,
+];
+
+/// The time for all backups of one cluster.
+const VERIFICATION_LIMIT: Duration = Duration::from_mins(30);
 
 pub(super) struct RestoreOutcome {
     pub(super) results: Vec<CheckResult>,
@@ -29,8 +42,9 @@ pub(super) fn check_declared(
     spec: &BackupSpec,
     rules: Option<VersionRules>,
     obstacle: &Unchecked,
+    now: Timestamp,
 ) -> RestoreOutcome {
-    let mut results = check_schedules(spec, rules);
+    let mut results = check_schedules(spec, rules, now);
     for check in CHECKS {
         if !results.iter().any(|result| result.check == check) {
             results.push(check.prevented_by(obstacle));
@@ -61,10 +75,11 @@ pub(super) fn check_live(
     let newest = finished.pop();
 
     let mut results = check_newest(checker, live, newest);
+    results.extend(check_scheduled_storages(checker, live));
     let cluster = &live.cluster;
-    let schedule_problems = check_schedules(&cluster.spec, rules);
+    let now = checker.clock.started_at;
+    let schedule_problems = check_schedules(&cluster.spec, rules, now);
     if schedule_problems.is_empty() {
-        let now = checker.clock.started_at;
         results.push(check_backup_age(
             &cluster.spec,
             &cluster.backups,
@@ -103,6 +118,10 @@ fn verify(checker: &Checker<'_>, live: &mut ConnectedCluster) -> ClusterVerifica
     let mut backup_checker = live
         .cluster
         .create_checker(checker.keys.clone(), options)
+        .with_time_limits(TimeLimits {
+            response: checker.request.build.timeout,
+            deadline: Instant::now() + VERIFICATION_LIMIT,
+        })
         .with_unreachable(timeouts().clone());
 
     let verification = verify_connected(&live.cluster, &mut live.client, &mut backup_checker);
@@ -145,6 +164,41 @@ fn check_newest(
     ]
 }
 
+/// Probes the storages of the next backups. A Backup records its own settings, so it can stay
+/// readable after those of the cluster have changed.
+fn check_scheduled_storages(
+    checker: &Checker<'_>,
+    live: &mut ConnectedCluster,
+) -> Vec<CheckResult> {
+    let spec = &live.cluster.spec;
+    let is_scheduled = |storage: &&Storage| {
+        storage.kind() == "s3" && spec.schedules_on(&storage.name).next().is_some()
+    };
+    let storages: Vec<Storage> = spec
+        .storages
+        .values()
+        .filter(is_scheduled)
+        .cloned()
+        .collect();
+
+    storages
+        .iter()
+        .map(|storage| probe(checker, live, CheckKind::Storage, storage))
+        .collect()
+}
+
+fn probe(
+    checker: &Checker<'_>,
+    live: &mut ConnectedCluster,
+    check: CheckKind,
+    storage: &Storage,
+) -> CheckResult {
+    match checker.prober.probe(live.storages(), storage, false) {
+        Ok(probed) => probed.check_access(check, &storage.name, storage),
+        Err(error) => report_unsent_probe(check, &storage.name, error),
+    }
+}
+
 /// Probes a storage that was not read. If it is down or refuses the key, a restore fails too.
 fn probe_if_unread(
     checker: &Checker<'_>,
@@ -157,10 +211,7 @@ fn probe_if_unread(
         return result;
     };
 
-    let access = match checker.prober.probe(live.storages(), storage, false) {
-        Ok(probed) => probed.check_access(result.check, &storage.name, storage),
-        Err(_) => return result,
-    };
+    let access = probe(checker, live, result.check, storage);
     match (result.state, access.state) {
         (_, Readiness::NotReady) | (Readiness::CannotTell, Readiness::CannotTell) => access,
         _ => result,

@@ -4,9 +4,9 @@
 use super::cluster::{Checker, ConnectedCluster};
 use super::restore;
 use crate::failure::FailureKind;
-use crate::readiness::{CheckKind, CheckResult};
+use crate::readiness::{CheckKind, CheckResult, missing_schedule};
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport};
-use crate::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::all_clusters::parallel;
 use crate::workflow::backups::verify::{SelectedCluster, read_undeclared};
 use crate::workflow::recovery::{UnreadReason, UnreadSource};
@@ -21,9 +21,12 @@ pub(super) fn check(checker: &Checker<'_>, notes: &mut Vec<String>) -> Vec<Clust
         .map(|source| describe_source(checker, source))
         .collect();
 
-    let has_unmanaged = sources
-        .iter()
-        .any(|source| matches!(source.reason, UnreadReason::Unmanaged(_)));
+    let has_unmanaged = sources.iter().any(|source| {
+        matches!(
+            source.reason,
+            UnreadReason::Unmanaged(_) | UnreadReason::HelmCharts
+        )
+    });
     if has_unmanaged && let Some(access) = &request.access {
         let clusters = read_undeclared(&request.repository, access, notes);
         entries.extend(parallel::map(&clusters, |cluster| {
@@ -35,7 +38,8 @@ pub(super) fn check(checker: &Checker<'_>, notes: &mut Vec<String>) -> Vec<Clust
 
 fn describe_source(checker: &Checker<'_>, source: &UnreadSource) -> ClusterReadiness {
     let check = CheckKind::Plan;
-    let path = source.path.to_string();
+    let path = source.name.clone();
+    let any_site = Arguments::new().flag("--context", placeholder("NAME"));
     let plan = match &source.reason {
         UnreadReason::Unbuildable(failure) => {
             let result = match failure.kind {
@@ -51,16 +55,29 @@ fn describe_source(checker: &Checker<'_>, source: &UnreadSource) -> ClusterReadi
                 .optional_hint(failure.hint.as_ref())
                 .fallback_hint(checker.request.repository.apply_to(build))
         }
-        UnreadReason::Unmanaged(description) => {
-            let flags = Arguments::new().flag("--context", placeholder("NAME"));
-            skip_plan(checker, description, &flags)
-        }
+        UnreadReason::HelmCharts => skip_plan(checker, "a cluster from `helmCharts`", &any_site),
+        UnreadReason::Unmanaged(cluster) => skip_plan(checker, &cluster.to_string(), &any_site),
+        UnreadReason::Unowned => check
+            .not_checked("no Flux or Argo CD object of this repository deploys the folder")
+            .hint(Hint::flag("--cluster", placeholder(format!("{path}:NAME")))),
+        UnreadReason::Missing => check
+            .not_ready(
+                "cluster-missing",
+                "leeward.yaml names a cluster that no folder builds",
+            )
+            .hint("repair its kustomization, or correct the key under `clusters`"),
     };
 
-    let message = "leeward cannot tell which clusters this path creates";
+    let message = "leeward builds no cluster from this source";
     let mut results = restore::CHECKS
         .map(|check| check.not_checked(message))
         .to_vec();
+    if let UnreadReason::Unmanaged(cluster) = &source.reason
+        && cluster.has_disabled_backups()
+    {
+        results.retain(|result| result.check != CheckKind::Schedule);
+        results.push(missing_schedule());
+    }
     results.push(plan);
     let identity = ClusterIdentity {
         cluster: path.clone(),

@@ -17,6 +17,7 @@ use crate::suggestion::{Hint, placeholder};
 use crate::workflow::files;
 
 /// A configuration file that replaces the `leeward.yaml` of the base branch.
+#[derive(Clone)]
 pub struct ConfigFile {
     pub path: PathBuf,
     pub config: Config,

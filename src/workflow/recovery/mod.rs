@@ -82,6 +82,7 @@ pub use config::{
 };
 pub use direct::DirectOptions;
 pub use evidence::bounds::{BackupBounds, find_backup_bounds};
+pub(crate) use evidence::live_backups::has_storages_of_git;
 pub use inputs::resolve_operator_rules;
 pub use manual::{ManualOptions, plan_by_hand};
 pub use plain_folder::build_manifests;

@@ -38,7 +38,7 @@ fn proves_the_plans_lists_the_rest_and_changes_nothing() {
         assert_eq!(checks_in_state(cluster, "ready"), ["target", "plan"]);
         assert_eq!(
             checks_in_state(cluster, "not-checked").join(" "),
-            "backup schedule binlogs objects access write key-expiry certificate"
+            "backup schedule binlogs storage objects access write key-expiry certificate"
         );
     }
     assert_eq!(sites.repo.snapshot(), before);
@@ -54,6 +54,7 @@ fn a_problem_of_one_cluster_does_not_affect_the_other() {
             "target-missing",
         ),
         (schedules, "", "schedule-missing"),
+        ("0 3 * * *", "0 3 30 2 *", "schedule-missing"),
         ("0 3 * * *", "every night", "cron-hazard"),
         (
             "storageName: old-binlogs",
@@ -144,6 +145,10 @@ fn rehearses_every_target_unless_one_is_named() {
         problems(site_entry(&check(&sites, &[], FOUND), "eu")),
         ["key-expires"]
     );
+    assert_eq!(
+        check(&sites, &[], FOUND)["clusters"][0]["findings"][0]["id"],
+        "target-ambiguous"
+    );
     check(&sites, &["--to", "third"], SUCCESS);
 }
 
@@ -156,7 +161,6 @@ fn clusters_share_the_quota_of_a_buffer() {
     let report = check(&sites, &["--to", "nas"], FOUND);
 
     assert_eq!(problems(site_entry(&report, "us")), ["buffer-capacity"]);
-    assert_eq!(report["next_step"]["args"][1], "plan");
 }
 
 #[test]
@@ -223,4 +227,63 @@ fn refuses_a_request_that_would_check_nothing() {
         let failure = check(&sites, &flags.split(' ').collect::<Vec<_>>(), exit_code);
         assert!(failure["hint"].is_string(), "{failure}");
     }
+}
+
+#[test]
+fn a_cluster_does_not_disappear_with_a_mistyped_base() {
+    let patch = "patches: [{target: {kind: PerconaXtraDBCluster}, patch: '[]'}]";
+    for (contexts, rest, expected) in [
+        (CONTEXTS, "", "cluster-missing"),
+        (NO_CONTEXTS, patch, "root-unbuildable"),
+    ] {
+        let sites = TwoSites::new(contexts);
+        for site in SITES {
+            sites.repo.write(
+                &format!("flux/{site}.yaml"),
+                &flux_kustomization(site, site).to_string(),
+            );
+        }
+        sites.edit(
+            "us/kustomization.yaml",
+            "../base",
+            &format!("../bsae\n{rest}"),
+        );
+
+        let report = check(&sites, &["--git-only"], FOUND);
+
+        assert_eq!(problems(&report["clusters"][0]), [expected]);
+    }
+}
+
+#[test]
+fn an_undeployed_folder_and_an_ansible_task_get_a_row() {
+    let sites = TwoSites::new(NO_CONTEXTS);
+    sites
+        .repo
+        .write("flux.yaml", &flux_kustomization("eu", "eu").to_string());
+    sites.repo.write(
+        "tasks.yml",
+        "- k8s:\n    definition:\n      kind: PerconaXtraDBCluster\n",
+    );
+    sites.repo.commit("Deploy only one site");
+
+    let report = check(&sites, &[], SUCCESS);
+
+    let clusters = report["clusters"].as_array().unwrap();
+    let names: Vec<&Value> = clusters.iter().map(|cluster| &cluster["cluster"]).collect();
+    assert_eq!(names, ["eu:shop/db", "us", "tasks.yml"]);
+}
+
+#[test]
+fn a_helm_release_with_disabled_backups_is_not_ready() {
+    let sites = TwoSites::new(NO_CONTEXTS);
+    let release = "apiVersion: helm.toolkit.fluxcd.io/v2\nkind: HelmRelease\nmetadata: {name: db}\n\
+                   spec:\n  chart: {spec: {chart: pxc-db}}\n  values:\n    backup: {enabled: false}\n";
+    sites.repo.write("helm/release.yaml", release);
+    sites.repo.commit("Add a release");
+
+    assert_eq!(
+        problems(&check(&sites, &[], FOUND)["clusters"][0]),
+        ["schedule-missing"]
+    );
 }

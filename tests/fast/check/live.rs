@@ -180,3 +180,31 @@ fn verifies_the_backups_of_a_cluster_from_terraform() {
     assert_eq!(report["clusters"][1]["cluster"], "terraform/db.tf");
     assert_eq!(report["clusters"][1]["state"], "not-checked");
 }
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_readable_backup_does_not_hide_that_the_next_one_would_fail() {
+    let stored = healthy_sites();
+    stored.site("us").api.change(CLUSTER_PATH, |cluster| {
+        cluster["spec"]["backup"]["storages"]["old"]["s3"]["bucket"] = json!("typo");
+    });
+    stored.site("eu").add_backup("manual", "06:00", 120);
+    stored
+        .site("eu")
+        .set_backup_status("manual", "state", "Failed");
+
+    let report = check(&stored, &[], FOUND);
+
+    assert_eq!(
+        checks_in_state(site_entry(&report, "us"), "not-ready"),
+        ["storage"]
+    );
+    assert_eq!(
+        site_entry(&report, "us")["findings"][0]["id"],
+        "live-differs"
+    );
+    assert_eq!(
+        site_entry(&report, "eu")["findings"][0]["id"],
+        "backups-failing"
+    );
+}

@@ -72,9 +72,9 @@ fn the_page_of_findings_lists_each_one_once_and_in_order() {
     );
     assert_eq!(listed.len(), unique.len(), "a finding is listed twice");
 
-    // The page has four sorted tables, so the alphabetical order starts over three times.
+    // The page has five sorted tables, so the alphabetical order starts over four times.
     let table_count = listed.windows(2).filter(|pair| pair[0] > pair[1]).count() + 1;
-    assert_eq!(table_count, 4, "the rows of a table are not in order");
+    assert_eq!(table_count, 5, "the rows of a table are not in order");
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::support::repo::{Run, TestRepo};
-use crate::support::two_sites::{MANIFEST, TwoSites};
+use crate::support::two_sites::TwoSites;
 use crate::testbed::{Testbed, program};
 
 const RULES: &str = concat!(
@@ -35,7 +35,7 @@ pub(crate) fn pass_promtool_and_fire_the_alerts(_testbed: &Testbed) {
     expect_alerts(repo, "", "2h", &[("LeewardCheckMissing", 1)]);
     expect_alerts(repo, &metrics(&[]), "5m", &[("LeewardCannotTell", 2)]);
 
-    sites.edit(MANIFEST, "storageName: old-binlogs", "storageName: gone");
+    sites.edit("leeward.yaml", "127.0.0.1:2", "127.0.0.1:1");
     expect_alerts(
         repo,
         &metrics(&["--git-only"]),

@@ -5,7 +5,7 @@ mod environment;
 pub(crate) mod metrics;
 
 use jiff::tz::TimeZone;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::support::exit_code::EXTERNAL;
 use crate::support::readiness::{checks_in_state, site_entry};
@@ -25,6 +25,7 @@ pub(crate) fn finds_each_problem_and_raises_no_false_alarm(testbed: &Testbed) {
     missing_and_late_backups(&env);
     healthy_setup(&env);
     broken_backups(&env);
+    live_edits(&env);
     unusable_storage(&mut env);
     wrong_secrets(&env);
     expiring_and_limited_keys(&env);
@@ -89,6 +90,40 @@ fn broken_backups(env: &CheckEnv<'_>) {
     }
 }
 
+fn live_edits(env: &CheckEnv<'_>) {
+    let patch = |backup: &Value| {
+        let patch = json!({"spec": {"backup": backup}}).to_string();
+        env.us
+            .kubectl(&[
+                "patch",
+                "pxc/db",
+                "-n",
+                "shop",
+                "--type=merge",
+                "-p",
+                &patch,
+            ])
+            .unwrap();
+    };
+    let original = env.us.get(&["pxc/db", "-n", "shop"]).unwrap();
+    let schedule = |cron, storage| json!({"schedule": [{"name": "daily", "schedule": cron, "storageName": storage}]});
+
+    for (edit, problem) in [
+        (json!({"schedule": []}), "schedule-missing"),
+        (schedule("nightly", "old"), "cron-hazard"),
+        (schedule("0 3 * * *", "typo"), "storage-dangling"),
+        (json!({"pitr": {"enabled": false}}), "binlogs-paused"),
+        (
+            json!({"storages": {"old": {"s3": {"bucket": "typo"}}}}),
+            "BucketMissing",
+        ),
+    ] {
+        patch(&edit);
+        env.expect_in_us("", problem);
+        patch(&original["spec"]["backup"]);
+    }
+}
+
 fn unusable_storage(env: &mut CheckEnv<'_>) {
     env.set_key("us", "keys", ROOT_USER, SECRET_KEY);
     env.expect_in_us("", "SecretKeyWrong");
@@ -113,6 +148,8 @@ fn wrong_secrets(env: &CheckEnv<'_>) {
     env.expect_in_us("", "secret-missing");
     env.set_secret("us", "new-keys", &json!({"AWS_ACCESS_KEY_ID": ROOT_USER}));
     env.expect_in_us("", "secret-incomplete");
+    env.set_key("us", "new-keys", "sesame-key\n", SECRET_KEY);
+    env.expect_in_us("", "settings-invalid");
     env.set_key("us", "new-keys", "sesame-unknown", SECRET_KEY);
     env.expect_in_us("", "AccessKeyUnknown");
 }

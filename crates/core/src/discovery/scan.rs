@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use memchr::memmem;
+use serde_json::Value;
 
 use super::kustomization::KUSTOMIZATION_FILE_NAMES as KUSTOMIZATION_NAMES;
 use super::resolve::{PathKind, resolve};
@@ -73,6 +74,25 @@ impl TextFile {
     }
 }
 
+/// Returns whether a file passes a cluster to Ansible's module `k8s`.
+fn has_ansible_task(text: &str) -> bool {
+    let parsed = documents::parse_matching(text, |document| document.contains("definition:"));
+    parsed.values.iter().any(has_cluster_definition)
+}
+
+fn has_cluster_definition(value: &Value) -> bool {
+    match value {
+        Value::Array(items) => items.iter().any(has_cluster_definition),
+        Value::Object(fields) => {
+            ["definition", "resource_definition"]
+                .iter()
+                .any(|name| value[name]["kind"] == PXC_KIND)
+                || fields.values().any(has_cluster_definition)
+        }
+        _ => false,
+    }
+}
+
 /// A file that defines a database cluster, or that mentions the kind but cannot be read.
 pub(super) struct ClusterFile {
     pub(super) path: RepoPath,
@@ -86,6 +106,8 @@ pub(super) struct TreeScan<'a> {
     /// All entries of the tree, by path.
     pub(super) entries: BTreeMap<&'a str, &'a Entry>,
     pub(super) clusters: Vec<ClusterFile>,
+    /// Files in which an Ansible task applies a cluster.
+    pub(super) ansible_tasks: Vec<RepoPath>,
     /// Kustomization files. A symbolic link has its own path and the content of its target.
     pub(super) kustomizations: Vec<TextFile>,
     /// Kustomization files that are invalid symbolic links, each with its error.
@@ -112,6 +134,7 @@ impl<'a> TreeScan<'a> {
                 .map(|(path, entry)| (path.as_str(), entry))
                 .collect(),
             clusters: Vec::new(),
+            ansible_tasks: Vec::new(),
             kustomizations: Vec::new(),
             invalid_links: Vec::new(),
             controller_candidates: Vec::new(),
@@ -145,6 +168,9 @@ impl<'a> TreeScan<'a> {
                         path: path.clone(),
                         error: None,
                     }),
+                    Ok(false) if has_ansible_task(&content) => {
+                        scan.ansible_tasks.push(path.clone())
+                    }
                     Ok(false) => {}
                     Err(error) => scan.clusters.push(ClusterFile {
                         path: path.clone(),

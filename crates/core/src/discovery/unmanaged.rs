@@ -68,6 +68,16 @@ pub struct UnmanagedCluster {
 }
 
 impl UnmanagedCluster {
+    /// Returns whether the values of a release are known to configure no backups.
+    pub fn has_disabled_backups(&self) -> bool {
+        matches!(self.origin, ClusterOrigin::Chart(_))
+            && self.unread_inputs.is_empty()
+            && self
+                .backup
+                .as_ref()
+                .is_some_and(|spec| spec.value.is_null())
+    }
+
     /// Returns a cluster whose name and settings are unknown.
     pub(super) fn new(origin: ClusterOrigin, file: &RepoPath) -> Self {
         Self {
@@ -162,6 +172,7 @@ impl IndexedTree<'_> {
             .collect();
         let mut clusters = self.component_clusters()?;
         let mut possible_templates = self.non_yaml_sources();
+        possible_templates.extend(self.scan.ansible_tasks.iter().cloned());
 
         for ClusterFile { path: file, error } in &self.scan.clusters {
             if files_in_roots.contains(file)

@@ -126,6 +126,8 @@ pub struct ProbeLog {
     pub region: Option<String>,
     /// The validity of the server's certificate. It is not saved.
     pub certificate: Option<ValidityPeriod>,
+    /// The validity of its issuers in the storage's CA bundle. It is not saved.
+    pub ca_certificate: Option<ValidityPeriod>,
 }
 
 impl ProbeLog {
@@ -156,6 +158,7 @@ impl ProbeLog {
         self.lines.extend(other.lines);
         self.region = other.region.or(self.region);
         self.certificate = other.certificate.or(self.certificate);
+        self.ca_certificate = other.ca_certificate.or(self.ca_certificate);
         self
     }
 

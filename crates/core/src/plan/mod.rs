@@ -47,6 +47,7 @@ pub(crate) use failover::POD_FIELDS;
 pub use failover::target_from_patch;
 pub(crate) use guard::schedule::check_cron;
 pub use guard::shared_root::{ClusterInstance, check_instances, describe_instances};
+pub(crate) use guard::storage::check_storage_references;
 pub use hints::{new_incident_command, protect_command, repair_command, revoke_command};
 pub use incident_id::{find_open_incident, generate_incident_id};
 pub use live_records::LiveRecords;

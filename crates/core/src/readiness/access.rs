@@ -17,8 +17,14 @@ pub fn check_access(
 ) -> Option<CheckResult> {
     let suspect = diagnose_probe(log);
     if suspect.cause.side() != Side::None {
+        let operations = match suspect.operations.join(", ") {
+            names if suspect.cause == Cause::AccessDenied && !names.is_empty() => {
+                format!(" ({names})")
+            }
+            _ => String::new(),
+        };
         let message = format!(
-            "`{name}` ({}/{}): {}",
+            "`{name}` ({}/{}): {}{operations}",
             storage.endpoint(),
             storage.bucket().unwrap_or_default(),
             suspect.cause.description_for("the server")
@@ -46,7 +52,11 @@ pub fn check_write(name: &str, log: &ProbeLog) -> Option<CheckResult> {
     if log.contains(ProbeFinding::Leftover) {
         let warnings = scan_probe(PROBE_LOG_NAME, log).leftover_warnings;
         let message = format!("`{name}`: {}", warnings.join("; "));
-        return Some(check.cannot_tell(message).hint("delete the test object"));
+        return Some(
+            check
+                .not_ready("test-object-left", message)
+                .hint("delete the test object"),
+        );
     }
     if log.contains(ProbeFinding::WritesWork) {
         return Some(check.ready(format!("`{name}` stored and deleted a test object")));
@@ -70,7 +80,7 @@ fn suggest_fix(suspect: &Suspect, storage: &Storage) -> String {
         (Cause::StorageFull, _) => "free space on the server",
         (Cause::QuorumLost, _) => "bring the server's drives back",
         (Cause::TlsUnknownCa, _) => {
-            "name the Secret with the CA: `ca` of a target in leeward.yaml, or `s3.caBundle` of a storage"
+            "put the server's CA into the Secret that `ca` of the target, or `s3.caBundle` of the storage, names"
         }
         (_, Remedy::Failover) => {
             "start the server or correct its address; if only pods reach it, run the check inside the site"

@@ -12,7 +12,8 @@ use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 const SECRET_PROBLEMS: [&str; 2] = ["secret-missing", "secret-not-applied"];
 /// These warnings can be resolved before an outage. The others describe the effects of the merge,
 /// which matter only to the person who approves it.
-const ACTIONABLE_WARNINGS: [&str; 6] = [
+const ACTIONABLE_WARNINGS: [&str; 7] = [
+    "cluster-paused",
     "controller-suspended",
     "helm-live-differs",
     "neighbour-unbuildable",
@@ -107,21 +108,24 @@ impl OutageRehearsal {
         let recovery = format!("the recovery from `{}` to `{}`", self.storage, self.target);
         let to_problem = |id: &str, reason: &str, hint: Option<&Hint>| {
             check
-                .not_ready(id, format!("{recovery} is refused: {reason}"))
-                .hint(adapt_hint(hint, plan_command))
+                .not_ready(
+                    id,
+                    format!("a recovery to `{}` is refused: {reason}", self.target),
+                )
+                .hint(adapt_hint(id, hint, plan_command))
         };
 
         match &self.outcome {
             Ok(proven) => vec![
                 self.check_location(spec, proven),
-                check.ready(format!("{recovery} passes its proof")),
+                check.ready(format!("{recovery} builds as planned")),
             ],
             Err(RehearsalError::Refused(findings)) => findings
                 .iter()
                 .map(|finding| to_problem(finding.id, &finding.message, finding.hint.as_ref()))
                 .collect(),
             Err(RehearsalError::Failed(failure)) if failure.kind == FailureKind::External => {
-                let hint = adapt_hint(failure.hint.as_ref(), plan_command);
+                let hint = adapt_hint("plan-failed", failure.hint.as_ref(), plan_command);
                 vec![check.cannot_tell(&failure.message).hint(hint)]
             }
             Err(RehearsalError::Failed(failure)) => {
@@ -188,6 +192,13 @@ pub fn check_missing_target(
 }
 
 fn missing_target(storage: &Storage) -> CheckResult {
+    if storage.is_volume() {
+        let message = format!("the volumes of `{}` have no S3 target", storage.name);
+        return CheckKind::Target
+            .not_ready("target-missing", message)
+            .hint("add a bucket to `targets` in leeward.yaml");
+    }
+
     let message = format!(
         "there is no target on another server than `{}`",
         storage.name
@@ -199,9 +210,13 @@ fn missing_target(storage: &Storage) -> CheckResult {
 
 /// The planner's hints are for `plan` and `propose`. `check` lacks their flags, and must not suggest
 /// opening an incident.
-fn adapt_hint(hint: Option<&Hint>, plan_command: &SuggestedCommand) -> Hint {
+fn adapt_hint(id: &str, hint: Option<&Hint>, plan_command: &SuggestedCommand) -> Hint {
     let plan = plan_command.clone();
     match hint {
+        _ if id == "buffer-capacity" => "raise `quota` of the target, or lower its `size`".into(),
+        Some(Hint::Flags(flags)) if flags.has_flag("--create-kustomization") => {
+            "commit a kustomization, or pass `--create-kustomization` here and in an outage".into()
+        }
         Some(Hint::Flags(flags)) => {
             let names: Vec<&str> = flags.flag_names().collect();
             plan.without(&names).append(flags).into()

@@ -18,5 +18,5 @@ pub use expiry::{KeyExpiry, check_certificate, check_key_expiry, describe_key_ex
 pub use failover::{OutageRehearsal, ProvenRecovery, RehearsalError, check_missing_target};
 pub use restore::{RestoreFacts, check_paused_binlogs};
 pub use result::{CheckKind, CheckResult, Question, Readiness};
-pub use schedule::{check_backup_age, check_schedules};
+pub use schedule::{check_backup_age, check_schedules, missing_schedule};
 pub use storage_class::check_storage_class;

@@ -61,10 +61,7 @@ impl RestoreFacts<'_> {
             return check.prevented_by(obstacle);
         }
         let Some(binlogs) = backup.active_binlogs() else {
-            let message = "point-in-time recovery is on, but names no storage of the cluster";
-            return check
-                .not_ready("storage-dangling", message)
-                .hint("correct `spec.backup.pitr.storageName`");
+            return check.cannot_tell("point-in-time recovery names no storage of the cluster");
         };
         if let Some(message) = binlogs.describe_stopped_collector() {
             return check.not_ready("collector-stopped", message);

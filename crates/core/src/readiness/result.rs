@@ -18,7 +18,7 @@ pub enum Readiness {
     Ready,
     /// The check was not requested, or leeward has none for this setup.
     NotChecked,
-    /// A read that the check needs has failed.
+    /// A read has failed, or its result is inconclusive.
     CannotTell,
     /// The check found a problem.
     NotReady,
@@ -85,6 +85,8 @@ pub enum CheckKind {
     Schedule,
     /// The binlogs continue the newest backup.
     Binlogs,
+    /// The storages that the schedules write to accept their keys.
+    Storage,
     /// There is a target on another server.
     Target,
     /// The recovery passes its guards and its proof.
@@ -102,7 +104,8 @@ pub enum CheckKind {
 }
 
 impl_as_str! { CheckKind:
-    Backup "backup", Schedule "schedule", Binlogs "binlogs", Target "target", Plan "plan",
+    Backup "backup", Schedule "schedule", Binlogs "binlogs", Storage "storage",
+    Target "target", Plan "plan",
     Objects "objects", Access "access", Write "write", KeyExpiry "key-expiry",
     Certificate "certificate"
 }
@@ -110,7 +113,7 @@ impl_as_str! { CheckKind:
 impl CheckKind {
     pub fn question(self) -> Question {
         match self {
-            Self::Backup | Self::Schedule | Self::Binlogs => Question::Restore,
+            Self::Backup | Self::Schedule | Self::Binlogs | Self::Storage => Question::Restore,
             Self::Target
             | Self::Plan
             | Self::Objects

@@ -5,27 +5,49 @@ use jiff::Timestamp;
 use super::{CheckKind, CheckResult};
 use crate::advance::is_stuck;
 use crate::diagnose::clock::BACKUP_CREATION_GRACE;
-use crate::model::backup::BackupSpec;
+use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::cron::Cron;
 use crate::model::duration::format_time;
 use crate::model::observed::BackupObject;
 use crate::model::version::VersionRules;
-use crate::plan::check_cron;
+use crate::plan::{check_cron, check_storage_references};
 
 const CHECK: CheckKind = CheckKind::Schedule;
 
 /// Returns the problems that the settings alone show. `rules` is `None` for an unknown operator.
-pub fn check_schedules(spec: &BackupSpec, rules: Option<VersionRules>) -> Vec<CheckResult> {
+pub fn check_schedules(
+    spec: &BackupSpec,
+    rules: Option<VersionRules>,
+    now: Timestamp,
+) -> Vec<CheckResult> {
     if spec.schedules.is_empty() {
-        let result = CHECK.not_ready("schedule-missing", "the cluster has no backup schedule");
-        return vec![result.hint("add one to `spec.backup.schedule`")];
+        return vec![missing_schedule()];
     }
 
-    spec.schedules
+    let hazards = spec
+        .schedules
         .iter()
-        .filter_map(|schedule| check_cron(schedule, rules?))
+        .filter_map(|schedule| check_cron(schedule, rules?));
+    let mut results: Vec<CheckResult> = hazards
+        .chain(check_storage_references(spec))
         .map(|finding| CHECK.failed_by(&finding))
-        .collect()
+        .collect();
+
+    // A date such as February 30 is a common way to turn one schedule off.
+    let is_never_due = |schedule: &Schedule| {
+        Cron::parse(&schedule.cron).is_some_and(|cron| cron.runs_after(now).next().is_none())
+    };
+    if spec.schedules.iter().all(is_never_due) {
+        let result = CHECK.not_ready("schedule-missing", "no schedule is ever due");
+        results.push(result.hint("give a schedule a date that exists"));
+    }
+    results
+}
+
+pub fn missing_schedule() -> CheckResult {
+    CHECK
+        .not_ready("schedule-missing", "the cluster has no backup schedule")
+        .hint("add one to `backup.schedule`; Helm values also need `backup.enabled: true`")
 }
 
 /// Checks that no scheduled run has been missed since the last successful backup ended.

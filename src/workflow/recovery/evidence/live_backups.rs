@@ -219,7 +219,7 @@ impl<'a> LiveBackups<'a> {
 /// behind Git, and may still write to the old storage, or it is a cluster from another repository.
 ///
 /// If Git has no storage in use, the live cluster has to define all of them instead.
-fn has_storages_of_git(live: &BackupSpec, git: &BackupSpec) -> bool {
+pub(crate) fn has_storages_of_git(live: &BackupSpec, git: &BackupSpec) -> bool {
     let is_git_idle = !git.storages.keys().any(|name| git.uses(name));
     let is_compared =
         |spec: &BackupSpec, storage: &Storage| is_git_idle || spec.uses(&storage.name);

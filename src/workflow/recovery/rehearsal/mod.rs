@@ -102,10 +102,9 @@ pub(crate) fn rehearse(
         }
     }
 
-    // `unread` has the unreadable kustomizations.
-    state
-        .findings
-        .retain(|finding| finding.level != Level::Note && finding.id != "kustomization-unreadable");
+    state.findings.retain(|finding| {
+        finding.level != Level::Note && !unread::REPLACED_FINDINGS.contains(&finding.id)
+    });
     Ok(Rehearsal {
         config: state.config,
         findings: state.findings,

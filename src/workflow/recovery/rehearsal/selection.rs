@@ -68,7 +68,7 @@ fn select_by_name(
     }
 
     for name in &options.exclude {
-        let excluded_paths = unread.extract_if(.., |source| source.path.to_string() == *name);
+        let excluded_paths = unread.extract_if(.., |source| source.name == *name);
         if excluded_paths.count() == 0 {
             let cluster = find_by_name(state, name).map_err(|failure| {
                 failure.hint(Hint::flag("--exclude", placeholder("ROOT:NAMESPACE/NAME")))

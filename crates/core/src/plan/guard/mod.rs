@@ -19,7 +19,7 @@ mod shared_backup_name;
 mod shared_location;
 mod shared_quota;
 pub(super) mod shared_root;
-mod storage;
+pub(super) mod storage;
 mod volume;
 
 pub(super) use pitr::{check_failback, find_different_setting};

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::GuardContext;
-use crate::model::backup::Storage;
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::Action;
 use crate::model::location::{Endpoint, mask_user_info, region_from_url};
@@ -42,7 +42,7 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     findings.extend(check_copied_options(context));
     findings.extend(check_copied_secrets(context));
     findings.extend(check_failed_before(context));
-    findings.extend(check_storage_references(context));
+    findings.extend(check_storage_references(&context.desired.backup));
     findings
 }
 
@@ -291,7 +291,7 @@ fn check_failed_before(context: &GuardContext) -> Option<Finding> {
         return check_failed_endpoint(context);
     };
 
-    let location = storage.location().unwrap_or_default();
+    let location = storage.location().unwrap_or_else(|| storage.name.clone());
     let incident = &failure.incident;
     Some(match &failure.recovery {
         StorageRecovery::Unproven => {
@@ -338,15 +338,14 @@ fn check_failed_endpoint(context: &GuardContext) -> Option<Finding> {
 
 /// Refuses a reference to a storage that does not exist, which makes the operator reject the whole
 /// cluster object.
-fn check_storage_references(context: &GuardContext) -> Vec<Finding> {
-    let backup = &context.desired.backup;
+pub(crate) fn check_storage_references(backup: &BackupSpec) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut require_storage = |writer: &str, name: &str| {
         if !backup.storages.contains_key(name) {
             let message =
                 format!("{writer} uses storage `{name}`, which the cluster does not have");
             findings.push(
-                Finding::refuse("storage-dangling", message).hint(format!("storages.{name}")),
+                Finding::refuse("storage-dangling", message).hint("correct its `storageName`"),
             );
         }
     };

@@ -243,7 +243,7 @@ fn refuses_a_reference_to_a_missing_storage() {
     PlanCase::failover().patch_manifest(&base).assert_findings(
         "storage-dangling",
         "refuse: schedule `lost` uses storage `gone`, which the cluster does not have\n  \
-         hint: storages.gone",
+         hint: correct its `storageName`",
     );
     let case = PlanCase::failover().patch_manifest("pitr: {storageName: gone}");
 
@@ -251,7 +251,7 @@ fn refuses_a_reference_to_a_missing_storage() {
         "storage-dangling",
         "refuse: point-in-time recovery uses storage `gone`, which the cluster does not \
          have\n  \
-         hint: storages.gone",
+         hint: correct its `storageName`",
     );
 }
 

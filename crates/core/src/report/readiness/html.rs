@@ -118,7 +118,7 @@ fn index_problems(report: &ReadinessReport) -> Vec<ProblemIndex<'_>> {
         .into_iter()
         .filter(|group| group.first.state.is_problem());
     let by_kind = problems.map(|group| {
-        let title = group.first.problem.as_deref().unwrap_or("a read failed");
+        let title = group.first.problem.as_deref().unwrap_or("cannot tell");
         ((group.first.state, title), group.clusters)
     });
 

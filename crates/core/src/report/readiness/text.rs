@@ -33,6 +33,16 @@ pub(super) fn render(report: &ReadinessReport, with_details: bool) -> StyledText
     write_groups(&mut writer, report, &groups, Readiness::NotReady);
     write_groups(&mut writer, report, &groups, Readiness::CannotTell);
     write_warnings(&mut writer, report);
+    let incidents = report
+        .clusters
+        .iter()
+        .flat_map(|cluster| &cluster.incidents);
+    writer.rows(
+        "incident",
+        incidents
+            .map(IncidentSummary::describe)
+            .collect::<BTreeSet<_>>(),
+    );
 
     writer.line("");
     let rows = report
@@ -93,7 +103,7 @@ fn name_clusters(report: &ReadinessReport, indices: &BTreeSet<usize>) -> String 
         .collect();
     match report.clusters.len() {
         1 => String::new(),
-        total if total == names.len() => " (all)".to_owned(),
+        total if total == names.len() => " (all clusters)".to_owned(),
         _ => format!(" ({})", abbreviate_list(&names)),
     }
 }
@@ -103,7 +113,7 @@ fn write_group(writer: &mut TextWriter, group: &ResultGroup<'_>, suffix: &str) {
     let label = match result.state {
         Readiness::Ready => "ok",
         Readiness::NotChecked => "unchecked",
-        Readiness::CannotTell => "unread",
+        Readiness::CannotTell => "unknown",
         Readiness::NotReady => "problem",
     };
     let subject = result
