@@ -106,10 +106,9 @@ pub(super) fn run(args: &DemoArgs, now: Timestamp) -> anyhow::Result<CommandOutp
     ));
     screens.push(format!(
         "7. A daily check finds problems before the next outage (recorded here, on another day):\n\n{}\
-         Open {} in a browser for the timelines.\n\
+         Open that file in a browser for the timelines.\n\
          Everything is in that folder. `git log -p` shows each change.\n",
-        replay_check()?,
-        dir.join("readiness.html").display()
+        replay_check()?
     ));
 
     Ok(CommandOutput::success(

@@ -15,6 +15,13 @@ use crate::s3::TlsTrust;
 use crate::suggestion::Hint;
 use crate::workflow::recovery::RehearsedCluster;
 
+const BUCKET_CHECKS: [CheckKind; 4] = [
+    CheckKind::Access,
+    CheckKind::Write,
+    CheckKind::KeyExpiry,
+    CheckKind::Certificate,
+];
+
 pub(super) struct FailoverCheck<'a> {
     pub(super) checker: &'a Checker<'a>,
     pub(super) rehearsed: &'a RehearsedCluster,
@@ -86,9 +93,8 @@ impl FailoverCheck<'_> {
 
         let Ok(recovery) = &outage.outcome else {
             let message = "a target is tested once its plan passes";
-            results.extend(
-                [CheckKind::Objects, CheckKind::Access].map(|check| check.not_checked(message)),
-            );
+            results.push(CheckKind::Objects.not_checked(message));
+            results.extend(BUCKET_CHECKS.map(|check| check.not_checked(message)));
             return results;
         };
 
@@ -103,9 +109,8 @@ impl FailoverCheck<'_> {
             .filter(|storage| !storage.is_volume())
         {
             if lacks_secret {
-                results.push(
-                    CheckKind::Access.not_checked("a target is tested once its Secrets exist"),
-                );
+                let message = "a target is tested once its Secrets exist";
+                results.extend(BUCKET_CHECKS.map(|check| check.not_checked(message)));
             } else {
                 results.extend(self.check_bucket(&outage.target, storage));
             }
@@ -197,16 +202,12 @@ impl FailoverCheck<'_> {
             _ => {}
         }
 
-        for check in [
-            CheckKind::Write,
-            CheckKind::KeyExpiry,
-            CheckKind::Certificate,
-        ] {
+        results.push(access.clone());
+        for check in BUCKET_CHECKS {
             if !results.iter().any(|result| result.check == check) {
                 results.push(access.skip_dependent(check));
             }
         }
-        results.push(access);
         results
     }
 

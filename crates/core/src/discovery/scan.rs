@@ -169,7 +169,7 @@ impl<'a> TreeScan<'a> {
                         error: None,
                     }),
                     Ok(false) if has_ansible_task(&content) => {
-                        scan.ansible_tasks.push(path.clone())
+                        scan.ansible_tasks.push(path.clone());
                     }
                     Ok(false) => {}
                     Err(error) => scan.clusters.push(ClusterFile {

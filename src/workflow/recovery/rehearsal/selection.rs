@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::UnreadSource;
+use super::{UnreadReason, UnreadSource};
 use crate::failure::{Failure, refused};
 use crate::model::cluster::ClusterId;
 use crate::model::name::closest_name;
@@ -38,7 +38,10 @@ pub(super) fn select_and_observe(
         Err(reason) => !reason.is_outside_selected_site(config, id, access),
     });
 
-    if ids.is_empty() && unread.is_empty() {
+    let may_have_others = unread
+        .iter()
+        .any(|source| !matches!(source.reason, UnreadReason::Unowned));
+    if ids.is_empty() && access.context.is_some() && !may_have_others {
         let context = access.context.as_deref().unwrap_or_default().escape_debug();
         let hint = Hint::flag("--context", ArgumentValue::known_or(configured, "NAME"));
         let message = format!("none of the selected clusters runs in context `{context}`");

@@ -36,10 +36,11 @@ struct Badge {
     text: String,
 }
 
-/// The clusters that have one kind of problem.
+/// The clusters that have one kind of problem or warning.
 #[derive(Serialize)]
 struct ProblemIndex<'a> {
-    state: Readiness,
+    /// The CSS class.
+    class: &'static str,
     title: &'a str,
     /// Indices into [`Page::clusters`].
     clusters: BTreeSet<usize>,
@@ -119,13 +120,21 @@ fn index_problems(report: &ReadinessReport) -> Vec<ProblemIndex<'_>> {
         .filter(|group| group.first.state.is_problem());
     let by_kind = problems.map(|group| {
         let title = group.first.problem.as_deref().unwrap_or("cannot tell");
-        ((group.first.state, title), group.clusters)
+        ((group.first.state.as_str(), title), group.clusters)
     });
+    let warnings = report
+        .clusters
+        .iter()
+        .enumerate()
+        .flat_map(|(index, cluster)| {
+            let ids = cluster.findings.iter().map(|finding| finding.id.as_str());
+            ids.map(move |id| (("warning", id), BTreeSet::from([index])))
+        });
 
-    group_by_ordered_key(by_kind)
+    group_by_ordered_key(by_kind.chain(warnings))
         .into_iter()
-        .map(|((state, title), clusters)| ProblemIndex {
-            state,
+        .map(|((class, title), clusters)| ProblemIndex {
+            class,
             title,
             clusters: clusters.into_iter().flatten().collect(),
         })
