@@ -12,7 +12,7 @@ use reqwest::{Client, Method, Url};
 use secrecy::ExposeSecret as _;
 use serde_json::Value;
 use tokio::runtime::Runtime;
-use tokio::time::{sleep, timeout_at};
+use tokio::time::{sleep, timeout};
 
 use super::detect::{Project, is_loopback};
 use super::error::{self, ApiError, ApiErrorKind, Retry};
@@ -38,7 +38,8 @@ pub(super) struct HttpClient {
     api_url: Url,
     host: String,
     redactor: Redactor,
-    deadline: Instant,
+    /// What is left of the time for all requests and waits. The caller's other work does not count.
+    time_left: Cell<Duration>,
     /// The time limit for one request, from connecting to the end of the response.
     request_timeout: Duration,
     /// Whether any request has succeeded.
@@ -94,7 +95,6 @@ impl HttpClient {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build();
-        let started = Instant::now();
 
         Ok(Self {
             runtime: Some(
@@ -104,9 +104,7 @@ impl HttpClient {
             host: project.host().to_owned(),
             api_url: api,
             redactor: Redactor::new([token.secret.expose_secret()]),
-            deadline: started
-                .checked_add(request_timeout.saturating_mul(TOTAL_TIMEOUT_FACTOR))
-                .unwrap_or(started),
+            time_left: Cell::new(request_timeout.saturating_mul(TOTAL_TIMEOUT_FACTOR)),
             request_timeout,
             has_succeeded: Cell::new(false),
             page_size: project.kind.profile().page_size,
@@ -185,7 +183,7 @@ impl HttpClient {
         ))
     }
 
-    /// Sends a request, and retries it while that is safe and the deadline allows.
+    /// Sends a request, and retries it while that is safe and there is time left.
     fn send_with_retries(&self, request: &Request<'_>) -> Result<ForgeResponse, ApiError> {
         self.runtime
             .as_ref()
@@ -206,17 +204,13 @@ impl HttpClient {
                     }
 
                     let delay = retry::retry_delay(&outcome, request.idempotence, retries);
-                    let is_in_time = |delay: &Duration| {
-                        Instant::now()
-                            .checked_add(*delay)
-                            .is_some_and(|then| then < self.deadline)
-                    };
-                    let Some(delay) = delay.filter(is_in_time) else {
+                    let Some(delay) = delay.filter(|delay| *delay < self.time_left.get()) else {
                         break outcome;
                     };
 
                     let _timer = tracing::info_span!("wait before the forge is asked again");
                     sleep(delay).await;
+                    self.spend(delay);
                     retries += 1;
                 }
             })
@@ -225,9 +219,6 @@ impl HttpClient {
     async fn send_once(&self, request: &Request<'_>) -> Result<ForgeResponse, ApiError> {
         let description = self.describe_request(&request.method, &request.url);
         let _timer = tracing::info_span!("forge", call = %description);
-        let deadline = Instant::now()
-            .checked_add(self.request_timeout)
-            .map_or(self.deadline, |deadline| deadline.min(self.deadline));
         let exchange = async {
             let mut builder = self
                 .client
@@ -247,9 +238,15 @@ impl HttpClient {
             .await
         };
 
-        timeout_at(deadline.into(), exchange)
-            .await
-            .unwrap_or_else(|_| Err(self.timeout_error(request)))
+        let started = Instant::now();
+        let outcome = timeout(self.request_timeout.min(self.time_left.get()), exchange).await;
+        self.spend(started.elapsed());
+        outcome.unwrap_or_else(|_| Err(self.timeout_error(request)))
+    }
+
+    fn spend(&self, duration: Duration) {
+        self.time_left
+            .set(self.time_left.get().saturating_sub(duration));
     }
 
     async fn read_response(
@@ -306,9 +303,9 @@ impl HttpClient {
         })
     }
 
-    /// Returns the error for reaching the request timeout or the overall deadline.
+    /// Returns the error for reaching the request timeout or the overall time limit.
     fn timeout_error(&self, request: &Request<'_>) -> ApiError {
-        let message = if Instant::now() >= self.deadline {
+        let message = if self.time_left.get().is_zero() {
             let seconds = self
                 .request_timeout
                 .saturating_mul(TOTAL_TIMEOUT_FACTOR)
