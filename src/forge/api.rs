@@ -31,7 +31,18 @@ impl ProjectClient {
     }
 
     pub(super) fn list(&self, path: &str, query: &[(&str, &str)]) -> Result<Vec<Value>, ApiError> {
-        self.http.list(&self.resolve_path(path), query)
+        self.list_until(path, query, |_| false)
+    }
+
+    /// Like [`Self::list`], but reads no further page once `is_last` holds for an item.
+    pub(super) fn list_until(
+        &self,
+        path: &str,
+        query: &[(&str, &str)],
+        is_last: impl Fn(&Value) -> bool,
+    ) -> Result<Vec<Value>, ApiError> {
+        self.http
+            .list_until(&self.resolve_path(path), query, is_last)
     }
 
     /// Sends a `POST` that is not idempotent, so it is not retried if it may have arrived.
@@ -66,6 +77,14 @@ impl ProjectClient {
     }
 }
 
+/// The closed or merged pull request that a caller is looking for.
+#[derive(Clone, Copy)]
+pub(super) struct ClosedSearch<'a> {
+    /// The target branch.
+    pub(super) base: &'a str,
+    pub(super) is_match: &'a dyn Fn(&PullRequest) -> bool,
+}
+
 pub(super) trait Api: Sync {
     /// Returns the path of a project, relative to the API root.
     fn project_path(&self, name: &str) -> String {
@@ -79,13 +98,13 @@ pub(super) trait Api: Sync {
 
     /// Lists the pull requests from branch `head`, newest first, without those from forks.
     ///
-    /// All open ones are returned. A forge may leave out closed and merged ones unless their target
-    /// branch is given as `base`.
+    /// All open ones are returned. A forge may leave out closed and merged ones, except for the
+    /// newest that matches `closed`.
     fn list_pulls(
         &self,
         client: &ProjectClient,
         head: &str,
-        base: Option<&str>,
+        closed: Option<ClosedSearch<'_>>,
     ) -> Result<Vec<PullRequest>, ApiError>;
 
     /// Opens a pull request. Fails with a conflict if the branch already has one.

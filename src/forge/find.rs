@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 
 use super::Forge;
-use super::api::parse_author;
+use super::api::{ClosedSearch, parse_author};
 use super::body::{has_marker, has_other_plan};
 use super::error::{ApiError, ApiErrorKind};
 use super::kind::ForgeKind;
@@ -60,7 +60,6 @@ impl Forge {
 
     /// Returns the open pull request of a branch, whoever opened it.
     pub fn find_open_pull(&self, head: &str) -> anyhow::Result<Option<PullRequest>> {
-        // Only the search for closed pull requests needs a base.
         let pulls = self
             .api()
             .list_pulls(&self.client, head, None)
@@ -102,7 +101,11 @@ impl Forge {
         marker: &Marker,
     ) -> Result<Vec<PullRequest>, ApiError> {
         let token_user = self.token_user()?;
-        let mut pulls = self.api().list_pulls(&self.client, head, Some(base))?;
+        let closed = ClosedSearch {
+            base,
+            is_match: &|pull| is_for_proposal(pull, marker),
+        };
+        let mut pulls = self.api().list_pulls(&self.client, head, Some(closed))?;
         for pull in &mut pulls {
             pull.is_ours = has_marker(&pull.body, marker) && token_user.is_author(&pull.author);
         }
@@ -110,7 +113,7 @@ impl Forge {
     }
 
     /// Prefers leeward's oldest open pull request, then the oldest other open one, then the newest
-    /// with `marker`. One that was closed for another plan does not count.
+    /// with `marker`.
     pub(super) fn find_current(
         &self,
         head: &str,
@@ -129,10 +132,7 @@ impl Forge {
 
         Ok(closed_or_merged
             .into_iter()
-            .filter(|pull| has_marker(&pull.body, marker))
-            .filter(|pull| {
-                pull.state != PullRequestState::Closed || !has_other_plan(&pull.body, marker)
-            })
+            .filter(|pull| is_for_proposal(pull, marker))
             .max_by_key(|pull| pull.number))
     }
 
@@ -180,6 +180,12 @@ impl Forge {
 
         Ok(pull)
     }
+}
+
+/// Returns whether a pull request has `marker`, and was not closed for another plan.
+fn is_for_proposal(pull: &PullRequest, marker: &Marker) -> bool {
+    has_marker(&pull.body, marker)
+        && (pull.state != PullRequestState::Closed || !has_other_plan(&pull.body, marker))
 }
 
 /// Returns the names in `wanted` that are not in `existing`, ignoring case.

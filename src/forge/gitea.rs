@@ -8,7 +8,8 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::api::{
-    Api, LABEL_COLOR, LABEL_DESCRIPTION, ProjectClient, number_field, parse_pull, string_field,
+    Api, ClosedSearch, LABEL_COLOR, LABEL_DESCRIPTION, ProjectClient, number_field, parse_pull,
+    string_field,
 };
 use super::error::{ApiError, ApiErrorKind};
 use super::kind::ForgeKind;
@@ -27,17 +28,17 @@ impl Api for Gitea {
         &self,
         client: &ProjectClient,
         head: &str,
-        base: Option<&str>,
+        closed: Option<ClosedSearch<'_>>,
     ) -> Result<Vec<PullRequest>, ApiError> {
-        let open = list_in_state(client, head, "open")?;
+        let open = list_in_state(client, head, "open", &|_| false)?;
 
         // There can be thousands of closed pull requests, so list them only if the branch has had
-        // one. Without `base`, that cannot be looked up.
+        // one.
         if open.is_empty()
-            && let Some(base) = base
-            && has_any_pull(client, head, base)?
+            && let Some(closed) = closed
+            && has_any_pull(client, head, closed.base)?
         {
-            return list_in_state(client, head, "closed");
+            return list_in_state(client, head, "closed", closed.is_match);
         }
         Ok(open)
     }
@@ -85,27 +86,30 @@ fn parse_gitea_pull(item: &Value) -> Result<PullRequest, ApiError> {
     parse_pull(item, ForgeKind::Gitea.profile().draft_prefixes)
 }
 
-/// Returns the pull requests of a branch in a state, the newest first.
+/// Returns the pull requests of a branch in a state, the newest first. That is also Gitea's
+/// default order, so the pages after a match of `is_last` are not read.
 fn list_in_state(
     client: &ProjectClient,
     head: &str,
     state: &str,
+    is_last: &dyn Fn(&PullRequest) -> bool,
 ) -> Result<Vec<PullRequest>, ApiError> {
-    let items = client.list("pulls", &[("state", state)])?;
-
     // When a branch is deleted, `ref` changes, but `label` keeps the branch name.
     let is_from_branch = |item: &&Value| {
         let is_head = item["head"]["label"] == head || item["head"]["ref"] == head;
         let is_from_fork = item["head"]["repo_id"] != item["base"]["repo_id"];
         is_head && !is_from_fork
     };
-    let parse = |item| {
+    let parse = |item: &Value| {
         Ok(PullRequest {
             head: head.to_owned(),
             ..parse_gitea_pull(item)?
         })
     };
 
+    let items = client.list_until("pulls", &[("state", state)], |item| {
+        is_from_branch(&item) && parse(item).is_ok_and(|pull| is_last(&pull))
+    })?;
     let mut pulls: Vec<PullRequest> = items
         .iter()
         .filter(is_from_branch)

@@ -2,7 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::api::{Api, LABEL_COLOR, LABEL_DESCRIPTION, ProjectClient, parse_pull, string_field};
+use super::api::{
+    Api, ClosedSearch, LABEL_COLOR, LABEL_DESCRIPTION, ProjectClient, parse_pull, string_field,
+};
 use super::error::{ApiError, ApiErrorKind};
 use super::types::{PullRequest, PullRequestSpec};
 use crate::model::percent;
@@ -17,7 +19,7 @@ impl Api for GitHub {
         &self,
         client: &ProjectClient,
         head: &str,
-        _base: Option<&str>,
+        _closed: Option<ClosedSearch<'_>>,
     ) -> Result<Vec<PullRequest>, ApiError> {
         let qualified_head = format!("{}:{head}", client.owner());
         let query = [

@@ -7,8 +7,8 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::api::{
-    Api, ProjectClient, json_object, number_field, parse_author, string_field, string_fields,
-    strip_draft_prefix,
+    Api, ClosedSearch, ProjectClient, json_object, number_field, parse_author, string_field,
+    string_fields, strip_draft_prefix,
 };
 use super::error::{ApiError, ApiErrorKind};
 use super::kind::ForgeKind;
@@ -30,7 +30,7 @@ impl Api for GitLab {
         &self,
         client: &ProjectClient,
         head: &str,
-        _base: Option<&str>,
+        _closed: Option<ClosedSearch<'_>>,
     ) -> Result<Vec<PullRequest>, ApiError> {
         let query = [
             ("source_branch", head),

@@ -133,8 +133,13 @@ impl HttpClient {
         )
     }
 
-    /// Reads every page of a list.
-    pub(super) fn list(&self, path: &str, query: &[(&str, &str)]) -> Result<Vec<Value>, ApiError> {
+    /// Reads the pages of a list, up to the first that has an item for which `is_last` holds.
+    pub(super) fn list_until(
+        &self,
+        path: &str,
+        query: &[(&str, &str)],
+        is_last: impl Fn(&Value) -> bool,
+    ) -> Result<Vec<Value>, ApiError> {
         let mut all_items = Vec::new();
         let description = self.describe_request(&Method::GET, &self.url(path));
         for page in 1..=MAX_PAGES {
@@ -164,6 +169,7 @@ impl HttpClient {
             };
 
             let is_page_empty = items.is_empty();
+            let has_last_item = items.iter().any(&is_last);
             all_items.extend(items);
 
             // Gitea's label lists have no `Link` header, only a total count.
@@ -172,7 +178,7 @@ impl HttpClient {
                     .total_items
                     .is_some_and(|total| all_items.len() < total);
             let has_more = response.has_next_page || is_below_total;
-            if !has_more {
+            if has_last_item || !has_more {
                 return Ok(all_items);
             }
         }
