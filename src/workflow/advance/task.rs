@@ -127,10 +127,7 @@ pub(super) fn report_failure(failure: &Failure, command: &SuggestedCommand) -> P
 /// `advance`.
 pub(super) fn complete_hint(hint: Option<&Hint>, command: &SuggestedCommand) -> Hint {
     match hint {
-        Some(Hint::Flags(flags)) => {
-            let replaced: Vec<&str> = flags.flag_names().collect();
-            command.clone().without(&replaced).append(flags).into()
-        }
+        Some(Hint::Flags(flags)) => command.clone().replace_flags(flags).into(),
         Some(hint) => hint.clone(),
         None => command.clone().into(),
     }

@@ -185,6 +185,11 @@ impl Poll<'_> {
         if let Some(release) = &release {
             applied = release.check_applied(&controller, applied);
             applied_at = applied_at.max(release.applied_at());
+        } else if let Some(remote) =
+            verify::RemoteRollout::new(&controller, &self.git.expected_change(), &reader.cache)
+        {
+            applied = remote.applied;
+            applied_at = remote.applied_at;
         }
 
         let is_applied = applied.outcome == Outcome::Passed;

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::sites::{BUCKET, OperatorSite, PlainSite};
 use crate::support::two_sites::{SITES, merge_kubeconfigs};
-use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy};
+use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy, application};
 use crate::testbed::gitea::{FileTree, GiteaRepo};
 use crate::testbed::kubernetes::ControlPlane;
 use crate::testbed::operator::CLUSTER;
@@ -31,7 +31,7 @@ pub(super) struct TwoSiteEnv<'a> {
     kubeconfig: PathBuf,
     clone_count: Cell<usize>,
     pub(super) storage_a: S3Server,
-    storage_b: S3Server,
+    pub(super) storage_b: S3Server,
     pub(super) eu: OperatorSite<'a>,
     pub(super) us: PlainSite<'a>,
 }
@@ -69,7 +69,15 @@ impl<'a> TwoSiteEnv<'a> {
         }
 
         let repository = testbed.gitea().create_repository(storage_names[0]).unwrap();
-        let files = repository_files(&pxc, &storage_a, &storage_b);
+        let mut files = repository_files(&pxc, &storage_a, &storage_b);
+        if matches!(controller, GitOpsController::Argo) {
+            for (site, object) in SITES.iter().zip(applications(&repository)) {
+                files.insert(
+                    format!("argocd/{site}.yaml"),
+                    serde_yaml::to_string(&object).unwrap(),
+                );
+            }
+        }
         let env = Self {
             testbed,
             controller,
@@ -101,11 +109,10 @@ impl<'a> TwoSiteEnv<'a> {
                 }
             }
             GitOpsController::Argo => {
-                for (argo, site) in [testbed.operator_argo(), testbed.argo()].iter().zip(SITES) {
-                    let (mode, policy) = (ArgoApplyMode::ClientSide, ArgoSyncPolicy::Automated);
-                    argo.deploy_folders(repository, &[site], mode, policy)
-                        .unwrap();
-                }
+                let argo = testbed.argo();
+                argo.add_cluster("eu", &self.eu.pxc.operator.kubernetes)
+                    .unwrap();
+                argo.deploy(&applications(repository)).unwrap();
             }
         }
     }
@@ -120,8 +127,10 @@ impl<'a> TwoSiteEnv<'a> {
         let results = match self.controller {
             GitOpsController::Flux => [testbed.operator_flux(), testbed.flux()]
                 .map(|flux| flux.reconcile(repository, revision)),
-            GitOpsController::Argo => [testbed.operator_argo(), testbed.argo()]
-                .map(|argo| argo.sync(repository, revision)),
+            GitOpsController::Argo => {
+                let result = testbed.argo().sync(repository, revision);
+                [result.clone(), result]
+            }
         };
         for (result, site) in results.into_iter().zip(SITES) {
             assert_eq!(result.unwrap()[site], Ok(()));
@@ -274,6 +283,20 @@ impl<'a> TwoSiteEnv<'a> {
         command.env("KUBECONFIG", &self.kubeconfig);
         command
     }
+}
+
+/// Returns the `Applications` of the Argo CD on site `us`, which also deploys to `eu`.
+fn applications(repository: &GiteaRepo<'_>) -> [Value; 2] {
+    let [mut eu, us] = SITES.map(|site| {
+        application(
+            repository,
+            site,
+            ArgoApplyMode::ClientSide,
+            ArgoSyncPolicy::Automated,
+        )
+    });
+    eu["spec"]["destination"] = json!({"name": "eu", "namespace": "default"});
+    [eu, us]
 }
 
 fn create_secret(kubernetes: &ControlPlane, namespace: &str) {

@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use crate::testbed::argocd_processes::{ArgoCd, NAMESPACE, argocd_search_path};
 use crate::testbed::flux::{ApplyResults, deployer_name};
 use crate::testbed::gitea::GiteaRepo;
+use crate::testbed::kubernetes::ControlPlane;
 use crate::testbed::process::program_command;
 use crate::testbed::sandbox::unique_number;
 use crate::testbed::wait::wait_until;
@@ -57,6 +58,31 @@ impl ArgoCd {
             .map(|folder| application(repository, folder, mode, policy))
             .collect();
         self.deploy(&applications)
+    }
+
+    /// Registers another API server, which an `Application` can then name as its destination.
+    pub(crate) fn add_cluster(&self, name: &str, server: &ControlPlane) -> Result<(), String> {
+        let text = server.kubectl(&["config", "view", "--flatten", "-o", "json"])?;
+        let kubeconfig: Value = serde_json::from_str(&text).map_err(|error| error.to_string())?;
+        let cluster = &kubeconfig["clusters"][0]["cluster"];
+        let user = &kubeconfig["users"][0]["user"];
+
+        let config = json!({"tlsClientConfig": {
+            "caData": cluster["certificate-authority-data"],
+            "certData": user["client-certificate-data"],
+            "keyData": user["client-key-data"],
+        }});
+        let secret = json!({
+            "apiVersion": "v1",
+            "kind": "Secret",
+            "metadata": {
+                "name": name,
+                "namespace": NAMESPACE,
+                "labels": {"argocd.argoproj.io/secret-type": "cluster"},
+            },
+            "stringData": {"name": name, "server": cluster["server"], "config": config.to_string()},
+        });
+        self.kubernetes.apply(&secret.to_string()).map(drop)
     }
 
     pub(crate) fn deploy(&self, applications: &[Value]) -> Result<(), String> {

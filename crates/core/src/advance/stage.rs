@@ -123,7 +123,7 @@ impl MergedStage<'_> {
     /// Describes a check that has not passed.
     fn explain(&self, check: &Check, now: Timestamp) -> Progress {
         let hint = match &check.hint {
-            Some(Hint::Flags(flags)) => self.verify.clone().append(flags).into(),
+            Some(Hint::Flags(flags)) => self.verify.clone().replace_flags(flags).into(),
             Some(hint) => hint.clone(),
             None => self.verify.clone().into(),
         };

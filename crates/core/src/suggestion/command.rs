@@ -147,6 +147,13 @@ impl SuggestedCommand {
         self
     }
 
+    /// Appends `flags`, and removes the earlier ones with the same names.
+    #[doc(hidden)]
+    pub fn replace_flags(self, flags: &Arguments) -> Self {
+        let names: Vec<&str> = flags.flag_names().collect();
+        self.without(&names).append(flags)
+    }
+
     pub fn append(mut self, arguments: &Arguments) -> Self {
         self.arguments = self.arguments.append(arguments);
         self

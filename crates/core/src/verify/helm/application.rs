@@ -7,8 +7,8 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::installer::DesiredInstaller;
-use super::live_cluster::LiveSettings;
 use crate::suggestion::Hint;
+use crate::verify::live_settings::LiveSettings;
 use crate::verify::object_status::{condition, quote_message, text_at, time_at, time_suffix};
 use crate::verify::{ArgoApplication, Check, CheckName};
 

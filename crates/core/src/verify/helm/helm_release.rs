@@ -6,9 +6,9 @@
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::live_cluster::LiveSettings;
 use crate::suggestion::{Hint, SuggestedCommand};
 use crate::verify::flux::describe_condition;
+use crate::verify::live_settings::LiveSettings;
 use crate::verify::object_status::{Condition, condition, text_at, time_suffix};
 use crate::verify::{Check, CheckName};
 

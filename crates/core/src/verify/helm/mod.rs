@@ -7,7 +7,6 @@
 mod application;
 mod helm_release;
 mod installer;
-mod live_cluster;
 mod prediction;
 #[cfg(test)]
 mod tests;
@@ -16,16 +15,16 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::applied::ControllerState;
+use super::live_settings::LiveSettings;
+use super::remote_controller::remote_controller;
 use super::verdict::{Check, CheckName, Outcome};
 use super::{DesiredCluster, ExpectedChange};
-use crate::discovery::Owner;
 use crate::model::live::{LiveData, ReadResult};
 use crate::preview::is_different_owner;
 use crate::suggestion::{Hint, placeholder};
 use application::ChartApplication;
 use helm_release::HelmRelease;
 use installer::DesiredInstaller;
-use live_cluster::LiveSettings;
 pub(super) use prediction::compare_prediction;
 
 /// The advice for a release that no controller upgrades.
@@ -130,11 +129,9 @@ impl<'a> ReleaseRollout<'a> {
         let root = &self.desired.root;
         match owner {
             ControllerState::Unknown => true,
-            ControllerState::Absent { .. } if root.owner.is_some() => {
-                root.owners().all(Owner::deploys_remotely)
-            }
+            _ if root.owner.is_some() => remote_controller(owner, root).is_some(),
             // An owner that Git does not declare may follow another repository.
-            _ => root.owner.is_none() && has_values && check.outcome != Outcome::Passed,
+            _ => has_values && check.outcome != Outcome::Passed,
         }
     }
 
@@ -156,7 +153,8 @@ impl<'a> ReleaseRollout<'a> {
 
     fn check_without_installer(&self) -> Check {
         let rollback = self.cluster.find_rollback();
-        let check = rollback.unwrap_or_else(|| self.cluster.check());
+        let check =
+            rollback.unwrap_or_else(|| self.cluster.check("its Helm release is deployed again"));
         if matches!(check.outcome, Outcome::Waiting | Outcome::Failed) && check.hint.is_none() {
             check.hint(self.deployment_advice())
         } else {

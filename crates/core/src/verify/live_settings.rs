@@ -1,4 +1,4 @@
-//! The evidence in the live cluster object: whether it has the change, and when Helm last wrote it.
+//! The evidence in the live cluster object: whether it has the change, and when it was last written.
 
 use std::collections::BTreeSet;
 
@@ -41,11 +41,16 @@ impl<'a> LiveSettings<'a> {
 
     /// Returns when the `helm` program last changed the cluster.
     pub(super) fn written_at(&self) -> Option<Timestamp> {
+        self.written_by(&[HELM_MANAGER])
+    }
+
+    /// Returns when one of these field managers last changed the cluster.
+    pub(super) fn written_by(&self, names: &[&str]) -> Option<Timestamp> {
         let object = self.read_result?.found()?;
         let managers = object.pointer("/metadata/managedFields")?.as_array()?;
 
-        let is_helm = |entry: &&Value| entry["manager"] == HELM_MANAGER;
-        let entries = managers.iter().filter(is_helm);
+        let is_named = |entry: &&Value| names.iter().any(|name| entry["manager"] == *name);
+        let entries = managers.iter().filter(is_named);
         entries.filter_map(|entry| time_at(entry, "/time")).max()
     }
 
@@ -81,8 +86,9 @@ impl<'a> LiveSettings<'a> {
         format!("backups go to the old storage `{names}` again")
     }
 
-    /// Returns the `applied` check for a release whose installer is unavailable.
-    pub(super) fn check(&self) -> Check {
+    /// Returns the `applied` check if no controller can be asked. `awaited` is the event that brings
+    /// the change.
+    pub(super) fn check(&self, awaited: &str) -> Check {
         match self.read_result {
             Some(ReadResult::Found(_)) if self.has_change => {
                 let time = time_suffix(self.written_at());
@@ -93,7 +99,7 @@ impl<'a> LiveSettings<'a> {
             }
             Some(ReadResult::Found(_)) => Check::waiting(
                 CheckName::Applied,
-                "the cluster does not have the change until its Helm release is deployed again",
+                format!("the cluster does not have the change until {awaited}"),
             ),
             Some(ReadResult::Unread(error)) => {
                 Check::unread(CheckName::Applied, "the cluster's object", error)
