@@ -61,6 +61,20 @@ struct Request<'a> {
     /// `Null` sends no body.
     body: &'a Value,
     idempotence: Idempotence,
+    /// Replaces the API's token header with HTTP basic authentication.
+    password: Option<&'a Token>,
+}
+
+impl Request<'_> {
+    fn get(url: Url) -> Self {
+        Self {
+            method: Method::GET,
+            url,
+            body: &Value::Null,
+            idempotence: Idempotence::Idempotent,
+            password: None,
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -76,6 +90,8 @@ pub(super) struct ForgeResponse {
     pub(super) has_next_page: bool,
     /// The number of items on all pages, if the forge reports it.
     pub(super) total_items: Option<usize>,
+    /// The comma-separated scopes of a classic GitHub token.
+    pub(super) token_scopes: Option<String>,
     pub(super) body: Vec<u8>,
 }
 
@@ -124,6 +140,7 @@ impl HttpClient {
             url: self.url(path),
             body,
             idempotence,
+            password: None,
         };
 
         error::parse_response(
@@ -131,6 +148,42 @@ impl HttpClient {
             &self.describe_request(&request.method, &request.url),
             &self.redactor,
         )
+    }
+
+    /// Returns the JSON response to a `GET`, and the token's scopes if a header reports them.
+    pub(super) fn get_with_scopes(&self, path: &str) -> Result<(Value, Option<String>), ApiError> {
+        let request = Request::get(self.url(path));
+        let response = self.send_with_retries(&request)?;
+        let description = self.describe_request(&request.method, &request.url);
+        let value = error::parse_response(&response, &description, &self.redactor)?;
+        Ok((value, response.token_scopes))
+    }
+
+    /// Returns whether the token may use a service of Git's HTTP protocol, such as
+    /// `git-receive-pack`. The request only lists references. `repository` is relative to the API root.
+    pub(super) fn allows_git_service(
+        &self,
+        repository: &str,
+        service: &str,
+        token: &Token,
+    ) -> Result<bool, ApiError> {
+        let request = Request {
+            password: Some(token),
+            ..Request::get(self.url(&format!("{repository}/info/refs?service={service}")))
+        };
+        let response = self.send_with_retries(&request)?;
+        let is_advertisement =
+            response.media_type == format!("application/x-{service}-advertisement");
+
+        match response.code {
+            200 if is_advertisement => Ok(true),
+            300..=404 if !response.is_rate_limited => Ok(false),
+            code => {
+                let description = self.describe_request(&request.method, &request.url);
+                let message = format!("{description} returned {code} without Git references");
+                Err(ApiError::new(ApiErrorKind::InvalidResponse, message))
+            }
+        }
     }
 
     /// Reads the pages of a list, up to the first that has an item for which `is_last` holds.
@@ -151,14 +204,8 @@ impl HttpClient {
                 .extend_pairs(query)
                 .append_pair(self.page_size.name, self.page_size.value)
                 .append_pair("page", &page.to_string());
-            let request = Request {
-                method: Method::GET,
-                url,
-                body: &Value::Null,
-                idempotence: Idempotence::Idempotent,
-            };
 
-            let response = self.send_with_retries(&request)?;
+            let response = self.send_with_retries(&Request::get(url))?;
             let Value::Array(items) =
                 error::parse_response(&response, &description, &self.redactor)?
             else {
@@ -229,6 +276,9 @@ impl HttpClient {
             let mut builder = self
                 .client
                 .request(request.method.clone(), request.url.clone());
+            if let Some(token) = request.password {
+                builder = builder.basic_auth("x-access-token", Some(token.secret.expose_secret()));
+            }
             if !request.body.is_null() {
                 builder = builder
                     .header("content-type", "application/json")
@@ -271,6 +321,7 @@ impl HttpClient {
             .trim();
         let has_next_page = header("link").is_some_and(|link| link.contains("rel=\"next\""));
         let total_items = header("x-total-count").and_then(|count| count.parse().ok());
+        let token_scopes = header("x-oauth-scopes").map(str::to_owned);
         let code = response.status().as_u16();
         let media_type = media_type.to_ascii_lowercase();
         let wait = retry::requested_wait(header);
@@ -305,6 +356,7 @@ impl HttpClient {
             token_worked_before,
             has_next_page,
             total_items,
+            token_scopes,
             body,
         })
     }

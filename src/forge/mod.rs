@@ -18,6 +18,7 @@ mod gitlab;
 mod http;
 mod kind;
 mod open_or_update;
+mod permission;
 mod retry;
 mod token;
 mod transport;
@@ -35,6 +36,7 @@ use error::{ApiError, default_hint};
 use find::TokenUser;
 use http::HttpClient;
 pub use kind::ForgeKind;
+pub(crate) use permission::PullRequestPermission;
 pub use token::Token;
 pub use types::{
     Author, CommentCounts, Marker, PullRequest, PullRequestAction, PullRequestOutcome,

@@ -100,6 +100,7 @@ async fn connect(
                     .log
                     .push_line(format!("connection: {url} ({}) is taken", address.ip()));
                 recorder.add_summary("connection ok");
+                recorder.log.has_reached_host = true;
                 return true;
             }
             Err(errors) => errors,
@@ -116,6 +117,7 @@ async fn connect(
         attempt_count += 1;
     };
 
+    recorder.log.has_reached_host = errors.iter().any(is_refused);
     for (address, error) in &errors {
         recorder
             .log

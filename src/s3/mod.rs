@@ -25,6 +25,7 @@ mod request_kind;
 mod response;
 mod send;
 mod sign;
+mod stalled;
 mod write_test;
 mod xml;
 
@@ -44,6 +45,7 @@ pub use list::FolderListing;
 pub use location::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
 pub use permissions::{OperationTest, PermissionReport, test_permissions};
 pub use policy::backup_policy;
+pub(crate) use stalled::StalledServers;
 
 /// The settings for probing one location.
 #[derive(Debug, Clone)]

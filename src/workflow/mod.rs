@@ -24,6 +24,7 @@ mod options;
 mod output_files;
 pub mod plan;
 pub mod preview;
+mod probes;
 pub mod propose;
 pub mod recovery;
 pub(crate) mod reverted;

@@ -33,8 +33,8 @@ pub(super) enum EarlierRescue {
     None,
     /// A person has declined a rescue from this outage.
     Declined(Box<Declined>),
-    /// A closed proposal for an earlier outage still has its branch, so the rescue needs this new id.
-    Outdated(IncidentId),
+    /// A closed proposal for an earlier outage still has its branch, so the rescue needs a new id.
+    Outdated,
 }
 
 /// An outage that is about to get a rescue.
@@ -145,11 +145,7 @@ impl Snapshot<'_> {
         }
 
         // Without its branch, a proposal is known only to the forge, by the id of its day.
-        let branches = self.repository.leeward_branches()?;
-        let branch_ids = branches.iter().filter_map(|(name, _)| incident_id_of(name));
-        let open_ids = (self.incidents.values().flatten()).map(|open| open.incident.id.as_str());
-        let taken: BTreeSet<String> = branch_ids.chain(open_ids).map(str::to_owned).collect();
-
+        let taken = self.taken_incident_ids()?;
         for day in days_since(outage.last_good_backup, self.now) {
             if let Some((id, pull)) = self.find_closed_rescue(outage.storage, day, taken.clone())? {
                 let propose = propose.clone().flag("--incident", &id);
@@ -159,10 +155,18 @@ impl Snapshot<'_> {
         }
 
         Ok(if has_outdated_branch {
-            EarlierRescue::Outdated(generate_incident_id(outage.storage, self.now, &taken)?)
+            EarlierRescue::Outdated
         } else {
             EarlierRescue::None
         })
+    }
+
+    /// Returns the ids of the incidents that are open or have a branch.
+    pub(super) fn taken_incident_ids(&self) -> anyhow::Result<BTreeSet<String>> {
+        let branches = self.repository.leeward_branches()?;
+        let branch_ids = branches.iter().filter_map(|(name, _)| incident_id_of(name));
+        let open_ids = (self.incidents.values().flatten()).map(|open| open.incident.id.as_str());
+        Ok(branch_ids.chain(open_ids).map(str::to_owned).collect())
     }
 
     /// Returns a person's decision against an incident that Git still shows.

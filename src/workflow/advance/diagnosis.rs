@@ -1,14 +1,13 @@
-//! Runs `diagnose` for one cluster, and reads from its report what a rescue depends on.
+//! Runs `diagnose` for clusters, and reads from each report what a rescue depends on.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use jiff::Timestamp;
 
+use super::connections::ConnectionPool;
 use super::snapshot::Snapshot;
 use crate::advance::{Outage, Progress, Reason, Rescue, RescueEvidence, SiteLocation};
 use crate::diagnose::{Cause, ProbeSummary};
-use crate::kubernetes::KubeClient;
 use crate::model::cluster::Cluster;
 use crate::model::duration::format_time;
 use crate::model::observed::BackupObject;
@@ -18,68 +17,98 @@ use crate::workflow::diagnose::{
     self, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope, SharedReads,
 };
 use crate::workflow::live_cluster::LiveCluster;
+use crate::workflow::probes::{ProbeCache, RunClock, map_by_server};
 
-/// Diagnoses clusters one after the other. They share the reads of Git, the probes of storages and
-/// one connection to each site.
+/// Diagnoses clusters in parallel. They share the reads of Git, the probes of storages and the
+/// connections to the sites.
 pub(super) struct Diagnoser<'a> {
     snapshot: &'a Snapshot<'a>,
-    /// `None` until the first diagnosis, so that an idle run does not build the roots again.
-    shared: Option<SharedReads<'a>>,
-    /// By kubeconfig context.
-    clients: BTreeMap<Option<String>, KubeClient>,
+    /// Empty until the first diagnosis, so that an idle run does not build the roots again.
+    shared: OnceLock<SharedReads<'a>>,
+    pub(super) probes: Arc<ProbeCache>,
+    pub(super) connections: ConnectionPool,
+    pub(super) clock: RunClock,
+}
+
+/// A cluster to diagnose. The snapshot must have read it.
+pub(super) struct DiagnosisJob<'a> {
+    pub(super) cluster: &'a Cluster,
+    /// `None` selects the storage that fails.
+    pub(super) storage: Option<String>,
+    pub(super) writes_test_object: bool,
 }
 
 impl<'a> Diagnoser<'a> {
     pub(super) fn new(snapshot: &'a Snapshot<'a>) -> Self {
         Self {
             snapshot,
-            shared: None,
-            clients: BTreeMap::new(),
+            shared: OnceLock::new(),
+            probes: Arc::default(),
+            connections: ConnectionPool::default(),
+            clock: RunClock::start(snapshot.now),
         }
     }
 
-    /// Diagnoses a cluster that the snapshot has read, from its objects, its logs and probes of its
-    /// storages.
+    /// Returns a report for each job, from the cluster's objects, its logs and probes of its storages.
     pub(super) fn diagnose(
-        &mut self,
-        cluster: &Cluster,
-        storage: Option<&str>,
-        writes_test_object: bool,
-    ) -> anyhow::Result<DiagnosisReport> {
-        let snapshot = self.snapshot;
-        let access = snapshot.access(cluster);
-        let client = self.clients.remove(&access.context);
-        let mut live = LiveCluster {
-            client: client.map_or_else(|| KubeClient::connect(&access), Ok)?,
-            // Only clusters with a known namespace are read.
-            namespace: cluster.id.namespace.clone().unwrap_or_default(),
-            name: cluster.id.name.clone(),
-            fleet: Arc::clone(&snapshot.fleet),
-            id: Some(cluster.id.clone()),
-            identity_note: None,
-        };
-        live.client.restart_time_limit();
+        &self,
+        jobs: &[DiagnosisJob<'_>],
+    ) -> Vec<anyhow::Result<DiagnosisReport>> {
+        let Self {
+            snapshot,
+            shared,
+            probes,
+            connections,
+            ..
+        } = self;
+        let Snapshot {
+            fetched,
+            fleet,
+            now,
+            ..
+        } = *snapshot;
+        let requests: Vec<_> = jobs
+            .iter()
+            .map(|job| {
+                (
+                    job.cluster,
+                    snapshot.access(job.cluster),
+                    build_request(snapshot, job),
+                )
+            })
+            .collect();
 
-        let request = build_request(snapshot, cluster, storage, writes_test_object);
-        let shared =
-            (self.shared).get_or_insert_with(|| SharedReads::for_several(&snapshot.fetched));
-        let outcome = diagnose::run_connected(&request, shared, &mut live, snapshot.now);
-        self.clients.insert(access.context, live.client);
-        Ok(outcome?.report)
+        map_by_server(
+            &requests,
+            |(cluster, ..)| cluster.backup.storages.values(),
+            |(cluster, access, request)| {
+                let shared =
+                    shared.get_or_init(|| SharedReads::for_several(fetched, Arc::clone(probes)));
+                let mut live = LiveCluster {
+                    client: connections.acquire(access)?,
+                    // Only clusters with a known namespace are read.
+                    namespace: cluster.id.namespace.clone().unwrap_or_default(),
+                    name: cluster.id.name.clone(),
+                    fleet: Arc::clone(fleet),
+                    id: Some(cluster.id.clone()),
+                    identity_note: None,
+                };
+
+                let outcome = diagnose::run_connected(request, shared, &mut live, *now);
+                connections.release(access, live.client);
+                Ok(outcome?.report)
+            },
+        )
     }
 }
 
-fn build_request(
-    snapshot: &Snapshot<'_>,
-    cluster: &Cluster,
-    storage: Option<&str>,
-    writes_test_object: bool,
-) -> DiagnoseRequest {
+fn build_request(snapshot: &Snapshot<'_>, job: &DiagnosisJob<'_>) -> DiagnoseRequest {
+    let cluster = job.cluster;
     let access = snapshot.access(cluster);
     DiagnoseRequest {
         subject: DiagnosisSubject {
             clusters: vec![cluster.id.to_string()],
-            storage: storage.map(str::to_owned),
+            storage: job.storage.clone(),
             target: None,
         },
         logs: Vec::new(),
@@ -89,7 +118,7 @@ fn build_request(
         reads_secrets: snapshot.reads_secrets(),
         probe: ProbeOptions {
             scope: ProbeScope::Storages,
-            writes: writes_test_object,
+            writes: job.writes_test_object,
             timeout: snapshot.request.build.timeout,
             ..ProbeOptions::default()
         },

@@ -20,32 +20,35 @@ use crate::workflow::status::OpenIncident;
 /// Returns at least one task for each cluster. Only failed probes are written here.
 pub(super) fn list_tasks<'a>(
     snapshot: &'a Snapshot<'a>,
-    diagnoser: &mut Diagnoser<'a>,
+    diagnoser: &Diagnoser<'a>,
 ) -> Vec<Task<'a>> {
     let verdicts = Verdicts::read(snapshot);
-    let mut originals = OriginalStorages::new(snapshot, diagnoser);
-    let mut tasks = Vec::new();
+    let verified: Vec<Vec<VerifiedIncident<'a>>> = snapshot
+        .clusters
+        .iter()
+        .map(|cluster| verify_incidents(snapshot, cluster, &verdicts))
+        .collect();
+    let watching: Vec<ClusterIncident<'a>> = verified
+        .iter()
+        .flatten()
+        .filter(|incident| incident.watches_original_storage())
+        .map(|incident| incident.subject)
+        .collect();
+    let originals = OriginalStorages::probe(snapshot, diagnoser, &watching);
 
-    for cluster in &snapshot.clusters {
-        let live = match snapshot.live(cluster) {
-            Ok(live) => live,
-            Err(reason) => {
-                tasks.push(report_unread(snapshot, cluster, &reason));
-                continue;
-            }
-        };
+    let mut tasks = Vec::new();
+    for (cluster, incidents) in snapshot.clusters.iter().zip(verified) {
+        if let Err(reason) = snapshot.live(cluster) {
+            tasks.push(report_unread(snapshot, cluster, &reason));
+            continue;
+        }
 
         let count = tasks.len();
-        let incidents = snapshot.incidents.get(&cluster.id).into_iter().flatten();
-        tasks.extend(incidents.filter_map(|open| {
-            let subject = ClusterIncident {
-                snapshot,
-                cluster,
-                live,
-                open,
-            };
-            subject.to_task(&verdicts, &mut originals)
-        }));
+        tasks.extend(
+            incidents
+                .into_iter()
+                .filter_map(|incident| incident.into_task(&originals)),
+        );
         if tasks.len() == count {
             let progress = Progress::new(Reason::NoFailure, "no failed backup");
             tasks.push(Task::new(cluster, progress));
@@ -54,6 +57,38 @@ pub(super) fn list_tasks<'a>(
 
     suggest_staying(snapshot, &mut tasks);
     tasks
+}
+
+/// Returns nothing for a cluster that was not read.
+fn verify_incidents<'a>(
+    snapshot: &'a Snapshot<'a>,
+    cluster: &'a Cluster,
+    verdicts: &Verdicts<'_>,
+) -> Vec<VerifiedIncident<'a>> {
+    let Ok(live) = snapshot.live(cluster) else {
+        return Vec::new();
+    };
+
+    let mut verified = Vec::new();
+    for open in snapshot.incidents.get(&cluster.id).into_iter().flatten() {
+        let subject = ClusterIncident {
+            snapshot,
+            cluster,
+            live,
+            open,
+        };
+        let mut merged_at = None;
+        let verification = matches!(open.rollout, Rollout::Merged(_)).then(|| {
+            merged_at = subject.find_merge_time()?;
+            verification::check(&subject, verdicts, merged_at)
+        });
+        verified.push(VerifiedIncident {
+            subject,
+            merged_at,
+            verification,
+        });
+    }
+    verified
 }
 
 fn report_unread<'a>(
@@ -89,40 +124,63 @@ pub(super) struct ClusterIncident<'a> {
     pub(super) open: &'a OpenIncident,
 }
 
-impl<'a> ClusterIncident<'a> {
+struct VerifiedIncident<'a> {
+    subject: ClusterIncident<'a>,
+    merged_at: Option<Timestamp>,
+    /// `None` unless a stage is merged and in effect.
+    verification: Option<anyhow::Result<Verification>>,
+}
+
+impl<'a> VerifiedIncident<'a> {
+    /// Returns whether the next step depends on a probe of the storage that the incident has left.
+    fn watches_original_storage(&self) -> bool {
+        let Some(Ok(verification)) = &self.verification else {
+            return false;
+        };
+        self.subject.has_failback_under_review()
+            || matches!(
+                verification.step,
+                StageStep::Proven {
+                    next: NextStep::AwaitOriginalStorage,
+                    ..
+                }
+            )
+    }
+
     /// Returns `None` if the incident needs no attention of its own.
-    fn to_task(
-        self,
-        verdicts: &Verdicts<'_>,
-        originals: &mut OriginalStorages<'_, '_>,
-    ) -> Option<Task<'a>> {
-        let mut merged_at = None;
-        let step = match self.open.rollout {
-            Rollout::Proposed => Step::Report(self.await_first_merge()?),
-            Rollout::Merged(_) => {
-                let step = self.find_merge_time().and_then(|time| {
-                    merged_at = time;
-                    self.continue_merged(time, verdicts, originals)
-                });
-                let verify = self.snapshot.verify_command(self.cluster, self.id());
-                step.unwrap_or_else(|error| Step::Report(report_error(&error, &verify)))
-            }
-            Rollout::Drifted | Rollout::Unbuildable => Step::Report(self.report_overlay()),
+    fn into_task(self, originals: &OriginalStorages<'_>) -> Option<Task<'a>> {
+        let subject = self.subject;
+        let step = match subject.open.rollout {
+            Rollout::Proposed => Step::Report(subject.await_first_merge()?),
+            Rollout::Merged(_) => match self.verification.expect("each merged stage is verified") {
+                Ok(verification) => subject.continue_merged(verification, originals),
+                Err(error) => {
+                    let verify = subject
+                        .snapshot
+                        .verify_command(subject.cluster, subject.id());
+                    Step::Report(report_error(&error, &verify))
+                }
+            },
+            Rollout::Drifted | Rollout::Unbuildable => Step::Report(subject.report_overlay()),
             // A revert matters only if backups fail, which `rescue` finds out.
             Rollout::Superseded | Rollout::Reverted | Rollout::Removed => return None,
         };
 
         Some(Task {
-            cluster: self.cluster,
+            cluster: subject.cluster,
             is_read: true,
-            incident: Some(self.open),
-            merged_at,
+            incident: Some(subject.open),
+            merged_at: self.merged_at,
             step,
             new_incident: None,
-            pull_request: self.unmerged_pull_request().map(|(_, pull)| pull.clone()),
+            pull_request: subject
+                .unmerged_pull_request()
+                .map(|(_, pull)| pull.clone()),
         })
     }
+}
 
+impl<'a> ClusterIncident<'a> {
     pub(super) fn id(&self) -> &'a str {
         &self.open.incident.id
     }
@@ -173,21 +231,24 @@ impl<'a> ClusterIncident<'a> {
         }
     }
 
+    fn has_failback_under_review(&self) -> bool {
+        self.open.incident.writes_to_target()
+            && self
+                .unmerged_pull_request()
+                .is_some_and(|(proposal, pull)| proposal.stage == Stage::Failback && pull.is_open())
+    }
+
     fn continue_merged(
         &self,
-        merged_at: Option<Timestamp>,
-        verdicts: &Verdicts<'_>,
-        originals: &mut OriginalStorages<'_, '_>,
-    ) -> anyhow::Result<Step> {
-        let verification = verification::check(self, verdicts, merged_at)?;
-        let proposal = self.unmerged_pull_request();
-
-        if let Some((proposal, pull)) = proposal
+        verification: Verification,
+        originals: &OriginalStorages<'_>,
+    ) -> Step {
+        if let Some((_, pull)) = self.unmerged_pull_request()
             && pull.is_open()
         {
-            let is_return =
-                proposal.stage == Stage::Failback && self.open.incident.writes_to_target();
-            let warning = is_return.then(|| originals.recheck(self, &verification, pull));
+            let warning = self
+                .has_failback_under_review()
+                .then(|| originals.recheck(self, &verification, pull));
             let summary = match verification.step {
                 StageStep::Proven { summary, .. } => summary,
                 StageStep::Stay(progress) => progress.message,
@@ -196,10 +257,10 @@ impl<'a> ClusterIncident<'a> {
             let progress = warning
                 .flatten()
                 .unwrap_or_else(|| await_approval(summary, pull));
-            return Ok(Step::Report(progress));
+            return Step::Report(progress);
         }
 
-        Ok(match &verification.step {
+        match &verification.step {
             StageStep::Stay(progress) => Step::Report(progress.clone()),
             StageStep::TakeTestBackup => Step::TakeTestBackup(None),
             StageStep::Proven { .. } if self.open.is_stage_reverted => {
@@ -209,7 +270,7 @@ impl<'a> ClusterIncident<'a> {
             StageStep::Proven { next, summary } => {
                 self.continue_proven(*next, summary, &verification, originals)
             }
-        })
+        }
     }
 
     fn continue_proven(
@@ -217,7 +278,7 @@ impl<'a> ClusterIncident<'a> {
         next: NextStep,
         summary: &str,
         verification: &Verification,
-        originals: &mut OriginalStorages<'_, '_>,
+        originals: &OriginalStorages<'_>,
     ) -> Step {
         match next {
             NextStep::Propose(stage) => Step::Propose(NextStage {

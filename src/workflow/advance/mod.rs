@@ -4,15 +4,19 @@
 //!
 //! 1. fetches, and reads Git, the forge and the sites (`snapshot`);
 //! 2. finds the next step of each open incident (`incidents`, `original_storage`);
-//! 3. diagnoses the clusters that show a failure, and opens incidents (`diagnosis`, `rescue`);
+//! 3. diagnoses the clusters that show a failure, and opens incidents (`diagnosis`, `rescue`), after
+//!    rehearsing each failover and probing its target (`failover`, `targets`);
 //! 4. starts test backups (`verification`), opens pull requests (`proposals`), and warns on those
 //!    that must not be merged now (`holds`).
 //!
 //! An error that concerns one cluster becomes its entry in the report, and does not stop the others.
 
+mod connections;
 mod declined;
 mod diagnosis;
+mod failover;
 mod holds;
+mod incident_ids;
 mod incidents;
 mod original_storage;
 mod proposal_spec;
@@ -22,6 +26,7 @@ mod rescue;
 mod settings;
 mod snapshot;
 mod suggestions;
+mod targets;
 mod task;
 mod verification;
 
@@ -88,9 +93,9 @@ fn run_once(request: &AdvanceRequest, now: Timestamp) -> anyhow::Result<AdvanceR
     let mut log = RunLog::default();
     let snapshot = Snapshot::read(&repository, request, now, &mut log)?;
 
-    let mut diagnoser = Diagnoser::new(&snapshot);
-    let mut tasks = incidents::list_tasks(&snapshot, &mut diagnoser);
-    rescue::rescue_failing_clusters(&snapshot, &mut diagnoser, &mut tasks, &mut log);
+    let diagnoser = Diagnoser::new(&snapshot);
+    let mut tasks = incidents::list_tasks(&snapshot, &diagnoser);
+    rescue::rescue_failing_clusters(&snapshot, &diagnoser, &mut tasks, &mut log);
     verification::start_test_backups(&snapshot, &mut tasks, &mut log);
     proposals::propose_all(&snapshot, &mut tasks, &mut log);
     holds::update_comments(&snapshot, &tasks, &mut log);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::SignedDuration;
 
-use super::diagnosis::Diagnoser;
+use super::diagnosis::{Diagnoser, DiagnosisJob};
 use super::incidents::ClusterIncident;
 use super::snapshot::Snapshot;
 use super::task::{NextStage, Step, Task, report_error, report_failure};
@@ -13,13 +13,15 @@ use crate::advance::{DEFAULT_STABLE_PERIOD, FailbackStep, OriginalStorage, Progr
 use crate::diagnose::{Cause, ProbeSummary};
 use crate::failure::external;
 use crate::kubernetes::KubeClient;
+use crate::model::cluster::ClusterId;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
 use crate::model::observed::{BackupObject, STORAGE_FAILED_ANNOTATION};
-use crate::report::PullRequestStatus;
+use crate::report::{DiagnosisReport, PullRequestStatus};
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
 /// The result of probing an original storage.
+#[derive(Clone)]
 enum ProbeResult {
     Works,
     /// The probe's cause, for people.
@@ -28,27 +30,40 @@ enum ProbeResult {
     Unknown(Progress),
 }
 
-/// Probes the original storages of each cluster with its own bucket and key.
-pub(super) struct OriginalStorages<'a, 'd> {
+/// The state of the storages that the open incidents have left.
+pub(super) struct OriginalStorages<'a> {
     snapshot: &'a Snapshot<'a>,
-    diagnoser: &'d mut Diagnoser<'a>,
-    /// The cause for each server that did not respond, by kubeconfig context and endpoint. It holds
-    /// for every cluster of that site.
-    silent_servers: BTreeMap<(Option<String>, String), String>,
+    /// By incident id and cluster.
+    results: BTreeMap<(String, ClusterId), ProbeResult>,
 }
 
-impl<'a, 'd> OriginalStorages<'a, 'd> {
-    pub(super) fn new(snapshot: &'a Snapshot<'a>, diagnoser: &'d mut Diagnoser<'a>) -> Self {
-        Self {
-            snapshot,
-            diagnoser,
-            silent_servers: BTreeMap::new(),
+impl<'a> OriginalStorages<'a> {
+    /// Probes the original storages of all `subjects` at once, each with its own bucket and key.
+    pub(super) fn probe(
+        snapshot: &'a Snapshot<'a>,
+        diagnoser: &Diagnoser<'_>,
+        subjects: &[ClusterIncident<'_>],
+    ) -> Self {
+        let jobs: Vec<DiagnosisJob<'_>> = subjects.iter().map(to_job).collect();
+        let reports = diagnoser.diagnose(&jobs);
+
+        let mut results = BTreeMap::new();
+        for ((subject, job), report) in subjects.iter().zip(&jobs).zip(reports) {
+            let command = snapshot
+                .diagnose_command(job.cluster)
+                .optional_flag("--storage", job.storage.as_ref());
+            let result = match report {
+                Ok(report) => interpret_probes(&subject.open.first_in_chain, &report, &command),
+                Err(error) => ProbeResult::Unknown(report_error(&error, &command)),
+            };
+            results.insert((subject.id().to_owned(), job.cluster.id.clone()), result);
         }
+        Self { snapshot, results }
     }
 
     /// Returns the step of a cluster whose backups work on the target. `summary` says so.
     pub(super) fn next_step(
-        &mut self,
+        &self,
         subject: &ClusterIncident<'_>,
         verification: &Verification,
         summary: &str,
@@ -59,7 +74,7 @@ impl<'a, 'd> OriginalStorages<'a, 'd> {
         let original = self.describe(subject, verification, &storages, &test_backup);
         let name = original.name();
 
-        match self.probe_and_record(subject, &original) {
+        match self.record_result(subject, &original) {
             ProbeResult::Unknown(progress) => Step::Report(progress),
             ProbeResult::Fails(cause) => {
                 let incident = &subject.open.incident;
@@ -88,7 +103,7 @@ impl<'a, 'd> OriginalStorages<'a, 'd> {
     /// Keeps watching while the failback is under review. Returns a warning if it should not be
     /// merged now.
     pub(super) fn recheck(
-        &mut self,
+        &self,
         subject: &ClusterIncident<'_>,
         verification: &Verification,
         pull: &PullRequestStatus,
@@ -101,7 +116,7 @@ impl<'a, 'd> OriginalStorages<'a, 'd> {
 
         let has_recorded_failure =
             (original.first_good_backup()).is_some_and(|backup| backup.storage_failed_at.is_some());
-        let problem = match self.probe_and_record(subject, &original) {
+        let problem = match self.record_result(subject, &original) {
             ProbeResult::Unknown(progress) => return Some(progress),
             ProbeResult::Fails(cause) => format!("{name} fails again ({cause})"),
             ProbeResult::Works => match original.decide(self.snapshot.now) {
@@ -148,14 +163,15 @@ impl<'a, 'd> OriginalStorages<'a, 'd> {
         }
     }
 
-    /// Probes the storage. A failure after its first good backup restarts the stable period.
-    fn probe_and_record(
-        &mut self,
+    /// Returns the result of the probe. A failure after the storage's first good backup is recorded,
+    /// which restarts the stable period.
+    fn record_result(
+        &self,
         subject: &ClusterIncident<'_>,
         original: &OriginalStorage<'_>,
     ) -> ProbeResult {
         let snapshot = self.snapshot;
-        let result = self.probe(subject, original.name());
+        let result = self.results[&(subject.id().to_owned(), subject.cluster.id.clone())].clone();
 
         if let ProbeResult::Fails(_) = &result
             && !snapshot.request.is_dry_run
@@ -169,47 +185,44 @@ impl<'a, 'd> OriginalStorages<'a, 'd> {
         }
         result
     }
+}
 
-    fn probe(&mut self, subject: &ClusterIncident<'_>, storage: &str) -> ProbeResult {
-        let (snapshot, cluster) = (self.snapshot, subject.cluster);
-        let incident = &subject.open.first_in_chain;
-        let server = (
-            snapshot.access(cluster).context,
-            incident.affected.endpoint.clone(),
-        );
-        if let Some(cause) = self.silent_servers.get(&server) {
-            return ProbeResult::Fails(cause.clone());
-        }
+fn to_job<'a>(subject: &ClusterIncident<'a>) -> DiagnosisJob<'a> {
+    let snapshot = subject.snapshot;
+    let incident = &subject.open.first_in_chain;
+    // A storage that is full, or has lost its write quorum, can still be read.
+    let needs_write = [Cause::StorageFull, Cause::QuorumLost]
+        .iter()
+        .any(|cause| cause.name() == incident.cause.name);
 
-        // A storage that is full, or has lost its write quorum, can still be read.
-        let needs_write = [Cause::StorageFull, Cause::QuorumLost]
-            .iter()
-            .any(|cause| cause.name() == incident.cause.name);
-        let writes = needs_write && snapshot.reads_secrets() && !snapshot.request.is_dry_run;
-
-        let command = (snapshot.diagnose_command(cluster)).flag("--storage", storage);
-        let report = match self.diagnoser.diagnose(cluster, Some(storage), writes) {
-            Ok(report) => report,
-            Err(error) => return ProbeResult::Unknown(report_error(&error, &command)),
-        };
-
-        let is_affected = |probe: &&ProbeSummary| {
-            (probe.storage.as_ref()).is_some_and(|name| incident.affected.storages.contains(name))
-        };
-        let probes: Vec<&ProbeSummary> = report.probes.iter().filter(is_affected).collect();
-        if probes.is_empty() {
-            let failure = external(format!("`{storage}` was not probed"));
-            return ProbeResult::Unknown(report_failure(&failure, &command));
-        }
-
-        let Some(cause) = probes.iter().copied().find_map(describe_fault) else {
-            return ProbeResult::Works;
-        };
-        if !probes.iter().any(|probe| probe.server_responded) {
-            self.silent_servers.insert(server, cause.clone());
-        }
-        ProbeResult::Fails(cause)
+    DiagnosisJob {
+        cluster: subject.cluster,
+        storage: incident.original_storages().into_iter().next(),
+        writes_test_object: needs_write && snapshot.reads_secrets() && !snapshot.request.is_dry_run,
     }
+}
+
+/// `command` repeats the diagnosis.
+fn interpret_probes(
+    incident: &Incident,
+    report: &DiagnosisReport,
+    command: &SuggestedCommand,
+) -> ProbeResult {
+    let affected = &incident.affected.storages;
+    let is_affected = |probe: &&ProbeSummary| {
+        probe
+            .storage
+            .as_ref()
+            .is_some_and(|name| affected.contains(name))
+    };
+    let probes: Vec<&ProbeSummary> = report.probes.iter().filter(is_affected).collect();
+    if probes.is_empty() {
+        let failure = external(format!("`{}` was not probed", affected.join("`, `")));
+        return ProbeResult::Unknown(report_failure(&failure, command));
+    }
+
+    let fault = probes.into_iter().find_map(describe_fault);
+    fault.map_or(ProbeResult::Works, ProbeResult::Fails)
 }
 
 /// A buffer cannot become permanent.

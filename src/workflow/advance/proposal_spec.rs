@@ -7,12 +7,11 @@ use crate::plan::StorageScope;
 use crate::render::overlay::ActivationMethod;
 use crate::report::{DiagnosisReport, Report as _};
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
-use crate::workflow::propose::{
-    self as propose_workflow, ProposeRequest, PullRequestOptions, PushOptions,
-};
+use crate::workflow::propose::{PullRequestOptions, PushOptions, publish};
 use crate::workflow::recovery::{
-    IncidentOptions, KeyOptions, RecoveryFlags, RecoveryOutcome, RecoveryRequest, RepairOptions,
-    SavedDiagnosis, SelectionOptions, TargetOptions, build_report, failure_if_refused, recover,
+    ClusterFindings, IncidentOptions, KeyOptions, RecoveryFlags, RecoveryOutcome, RecoveryRequest,
+    RepairOptions, SavedDiagnosis, SelectionOptions, TargetOptions, build_report,
+    failure_if_refused, recover,
 };
 
 /// The change to propose, apart from its clusters.
@@ -20,8 +19,27 @@ pub(super) struct ProposalSpec<'a> {
     /// `None` lets `propose` find or name the incident.
     pub(super) incident: Option<String>,
     pub(super) stage: Stage,
-    /// For stage protect: the action, the failed storage and the diagnosis.
-    pub(super) rescue: Option<(Action, &'a str, &'a DiagnosisReport)>,
+    /// Set for stage protect.
+    pub(super) rescue: Option<RescueSpec<'a>>,
+}
+
+/// The first stage of an incident.
+#[derive(Clone, Copy)]
+pub(super) struct RescueSpec<'a> {
+    pub(super) action: Action,
+    /// The name of the failed storage.
+    pub(super) storage: &'a str,
+    pub(super) diagnosis: &'a DiagnosisReport,
+    /// `None` for a repair, and until the target is chosen.
+    pub(super) target: Option<&'a ProbedTarget>,
+}
+
+pub(super) struct ProbedTarget {
+    pub(super) name: String,
+    /// The warnings and notes of its probes.
+    pub(super) findings: ClusterFindings,
+    /// Whether a probe has timed out. The plan would wait again if it read the target.
+    pub(super) has_timed_out: bool,
 }
 
 impl ProposalSpec<'_> {
@@ -45,10 +63,17 @@ impl ProposalSpec<'_> {
         clusters: impl IntoIterator<Item = &'a Cluster>,
     ) -> RecoveryFlags {
         let mut settings = Arguments::new().optional_flag("--incident", self.incident.as_ref());
-        if let Some((action, storage, diagnosis)) = self.rescue {
+        if let Some(RescueSpec {
+            action,
+            storage,
+            diagnosis,
+            target,
+        }) = self.rescue
+        {
             settings = settings
                 .flag("--action", action.as_str())
-                .flag("--storage", storage);
+                .flag("--storage", storage)
+                .optional_flag("--to", target.map(|target| &target.name));
             if let Some(repair) = diagnosis
                 .repair
                 .as_ref()
@@ -71,28 +96,39 @@ impl ProposalSpec<'_> {
         }
     }
 
+    fn target(&self) -> Option<&ProbedTarget> {
+        self.rescue?.target
+    }
+
+    /// Plans the change, and writes nothing.
+    pub(super) fn plan(
+        &self,
+        snapshot: &Snapshot<'_>,
+        clusters: &[&Cluster],
+    ) -> anyhow::Result<RecoveryOutcome> {
+        let mut request = self.to_request(snapshot, clusters)?;
+        request.repository = snapshot.fetched.clone();
+        let mut planned = recover(snapshot.repository, &request, snapshot.now)?;
+        if let Some(target) = self.target() {
+            planned.add_findings(&target.findings);
+        }
+
+        let failure = failure_if_refused(&planned, &request);
+        Ok(RecoveryOutcome::new(
+            build_report(&planned, &request),
+            failure,
+        ))
+    }
+
     /// Plans the change and, unless this is a dry run, pushes it and opens its pull request.
     pub(super) fn run(
         &self,
         snapshot: &Snapshot<'_>,
         clusters: &[&Cluster],
     ) -> anyhow::Result<RecoveryOutcome> {
-        let Snapshot {
-            request,
-            repository,
-            now,
-            ..
-        } = *snapshot;
-        let mut recovery = self.to_request(snapshot, clusters)?;
-
+        let request = snapshot.request;
         if request.is_dry_run {
-            recovery.repository = snapshot.fetched.clone();
-            let planned = recover(repository, &recovery, now)?;
-            let failure = failure_if_refused(&planned, &recovery);
-            return Ok(RecoveryOutcome::new(
-                build_report(&planned, &recovery),
-                failure,
-            ));
+            return self.plan(snapshot, clusters);
         }
 
         let reviewers = if request.reviewers.is_empty() {
@@ -113,22 +149,31 @@ impl ProposalSpec<'_> {
             }),
             live_files: Vec::new(),
         };
-        let proposal = ProposeRequest {
-            recovery,
-            signing: request.signing,
-            push: Some(push),
-        };
-        propose_workflow::run(repository, proposal, now)
+        let no_findings = ClusterFindings::new();
+        publish(
+            snapshot.repository,
+            self.to_request(snapshot, clusters)?,
+            &push,
+            request.signing,
+            self.target()
+                .map_or(&no_findings, |target| &target.findings),
+            snapshot.now,
+        )
     }
 
-    fn to_request(
+    pub(super) fn to_request(
         &self,
         snapshot: &Snapshot<'_>,
         clusters: &[&Cluster],
     ) -> anyhow::Result<RecoveryRequest> {
         let mut repair = RepairOptions::default();
         let mut diagnosis = None;
-        if let Some((action, _, report)) = self.rescue {
+        if let Some(RescueSpec {
+            action,
+            diagnosis: report,
+            ..
+        }) = self.rescue
+        {
             diagnosis = Some(SavedDiagnosis::parse(&report.json())?);
             if let Some(setting) = report.repair.as_ref().filter(|_| action == Action::Repair)
                 && let Some(value) = &setting.value
@@ -151,11 +196,14 @@ impl ProposalSpec<'_> {
                 storage: None,
                 scope: StorageScope::Endpoint,
             },
-            target: TargetOptions::default(),
+            target: TargetOptions {
+                name: self.target().map(|target| target.name.clone()),
+                ..TargetOptions::default()
+            },
             repair,
             incident: IncidentOptions {
                 id: self.incident.clone(),
-                action: self.rescue.map(|(action, ..)| action),
+                action: self.rescue.map(|rescue| rescue.action),
                 stage: self.stage,
                 reason: None,
                 confirmed_backup: None,
@@ -170,7 +218,8 @@ impl ProposalSpec<'_> {
             verdicts: Vec::new(),
             access: Some(snapshot.request.access.clone()),
             keys: KeyOptions {
-                reads_secrets: snapshot.reads_secrets(),
+                reads_secrets: snapshot.reads_secrets()
+                    && self.target().is_none_or(|target| !target.has_timed_out),
                 credentials: None,
                 ca_file: None,
             },

@@ -1,5 +1,5 @@
-//! Opens the pull requests that are due, with `propose`. A cluster whose plan is refused is left
-//! out, so that it does not hold up the others.
+//! Opens the pull requests that are due, with `propose`. A cluster whose plan fails or is refused
+//! is left out, so that it does not hold up the others.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ use super::snapshot::Snapshot;
 use super::task::{Step, Task, await_approval, complete_hint, report_error, report_failure};
 use crate::advance::{Progress, Reason, should_wait_for_others};
 use crate::model::cluster::Cluster;
-use crate::model::finding::Level;
+use crate::model::finding::{Finding, Level};
 use crate::model::incident::Stage;
 use crate::report::{AdvanceStep, ClusterReport, PullRequestStatus, StepKind};
 use crate::suggestion::SuggestedCommand;
@@ -159,7 +159,17 @@ pub(super) fn propose(
     let command = spec.command(snapshot, clusters.iter().copied());
     let outcome = match spec.run(snapshot, &clusters) {
         Ok(outcome) => outcome,
-        Err(error) => return finish_all(tasks, members, &report_error(&error, &command), None),
+        Err(error) => {
+            let progress = report_error(&error, &command);
+            // A remote or a site that is down would only be waited for again.
+            if progress.reason == Reason::Refused && members.len() > 1 {
+                let plannable = leave_out_failing_plans(snapshot, spec, tasks, members);
+                if (1..members.len()).contains(&plannable.len()) {
+                    return propose(snapshot, spec, tasks, &plannable, log);
+                }
+            }
+            return finish_all(tasks, members, &progress, None);
+        }
     };
 
     let refused: Vec<&ClusterReport> = (outcome.report.clusters.iter())
@@ -171,7 +181,7 @@ pub(super) fn propose(
         match (refused.iter()).find(|report| cluster.id.matches_selector(&report.cluster)) {
             Some(report) => {
                 let command = spec.command(snapshot, [cluster]);
-                tasks[index].finish(report_refusal(report, &command), None);
+                tasks[index].finish(report_refusal(&report.findings, &command), None);
             }
             None => accepted.push(index),
         }
@@ -184,8 +194,34 @@ pub(super) fn propose(
     }
 }
 
-fn report_refusal(report: &ClusterReport, command: &SuggestedCommand) -> Progress {
-    let refusals = || (report.findings.iter()).filter(|finding| finding.level == Level::Refuse);
+/// Plans each cluster alone, because an error does not say which of them it concerns. Returns those
+/// without an error.
+fn leave_out_failing_plans(
+    snapshot: &Snapshot<'_>,
+    spec: &ProposalSpec<'_>,
+    tasks: &mut [Task<'_>],
+    members: &[usize],
+) -> Vec<usize> {
+    let mut plannable = Vec::new();
+    for &index in members {
+        let cluster = tasks[index].cluster;
+        match spec.plan(snapshot, &[cluster]) {
+            Ok(_) => plannable.push(index),
+            Err(error) => {
+                let command = spec.command(snapshot, [cluster]);
+                tasks[index].finish(report_error(&error, &command), None);
+            }
+        }
+    }
+    plannable
+}
+
+pub(super) fn report_refusal(findings: &[Finding], command: &SuggestedCommand) -> Progress {
+    let refusals = || {
+        findings
+            .iter()
+            .filter(|finding| finding.level == Level::Refuse)
+    };
     let messages: Vec<&str> = refusals().map(|finding| finding.message.as_str()).collect();
     Progress::new(Reason::Refused, messages.join("; "))
         .hints(refusals().map(|finding| complete_hint(finding.hint.as_ref(), command)))

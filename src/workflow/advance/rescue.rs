@@ -1,43 +1,71 @@
 //! Diagnoses the clusters that show a failure, and proposes the first stage of an incident where the
-//! diagnosis justifies it. Clusters with the same failure share one pull request.
+//! diagnosis justifies it. Clusters with the same failure form a group.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
 
 use super::RunLog;
 use super::declined::{EarlierRescue, OutageHistory};
-use super::diagnosis::{ClusterFailure, Diagnoser};
-use super::proposal_spec::ProposalSpec;
+use super::diagnosis::{ClusterFailure, Diagnoser, DiagnosisJob};
+use super::failover;
+use super::proposal_spec::{ProposalSpec, RescueSpec};
 use super::proposals::{self, finish_all};
 use super::snapshot::Snapshot;
 use super::task::{Step, Task, await_approval, report_error};
 use crate::advance::{AdvanceState, Progress, Reason, Rescue, has_symptoms};
 use crate::lifecycle::Rollout;
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::incident::{Action, Stage};
-use crate::report::PullRequestStatus;
+use crate::model::incident::{Action, Incident, Stage};
+use crate::plan::generate_incident_id;
+use crate::report::{DiagnosisReport, PullRequestStatus};
+use crate::suggestion::SuggestedCommand;
+use crate::workflow::probes::partition_by_server;
 
-/// One pull request to open or extend.
-struct RescueGroup<'a> {
+/// The clusters that need the same rescue.
+pub(super) struct RescueGroup<'a> {
     /// The first diagnosis that called for it.
-    failure: ClusterFailure<'a>,
-    action: Action,
-    storage: String,
-    endpoint: String,
-    /// The indices of its tasks, one for each cluster.
-    members: Vec<usize>,
+    pub(super) failure: ClusterFailure<'a>,
+    pub(super) action: Action,
+    pub(super) storage: String,
+    pub(super) endpoint: String,
+    /// The indices of its tasks, one for each cluster. Some may be in an open pull request already.
+    pub(super) members: Vec<usize>,
+    /// Whether the closed proposal for an earlier failure still has its branch.
+    pub(super) has_outdated_branch: bool,
 }
 
 /// Replaces the step of each cluster that needs a rescue.
 pub(super) fn rescue_failing_clusters<'a>(
     snapshot: &'a Snapshot<'a>,
-    diagnoser: &mut Diagnoser<'_>,
+    diagnoser: &Diagnoser<'_>,
     tasks: &mut [Task<'a>],
     log: &mut RunLog,
 ) {
     pause_earlier_incidents(snapshot, tasks);
-    for group in find_groups(snapshot, diagnoser, tasks) {
+
+    let mut outages = Vec::new();
+    for mut group in find_groups(snapshot, diagnoser, tasks) {
         log.steps.push(group.failure.to_step());
-        group.propose(tasks, log);
+        let result = match group.apply_earlier_decision(tasks) {
+            Ok(ControlFlow::Break(())) => continue,
+            Ok(ControlFlow::Continue(())) if group.action.is_outage() => {
+                outages.push(group);
+                continue;
+            }
+            Ok(ControlFlow::Continue(())) => group.propose_repair(tasks, log),
+            Err(error) => Err(error),
+        };
+        if let Err(error) = result {
+            group.report_error(&error, tasks);
+        }
+    }
+
+    if !outages.is_empty()
+        && let Err(error) = failover::propose_all(snapshot, diagnoser, &outages, tasks, log)
+    {
+        for group in &outages {
+            group.report_error(&error, tasks);
+        }
     }
 }
 
@@ -65,35 +93,54 @@ fn pause_earlier_incidents(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>]) {
 /// Diagnoses the failing clusters. One that gets no pull request has its result in its task.
 fn find_groups<'a>(
     snapshot: &'a Snapshot<'a>,
-    diagnoser: &mut Diagnoser<'_>,
+    diagnoser: &Diagnoser<'_>,
     tasks: &mut [Task<'a>],
 ) -> Vec<RescueGroup<'a>> {
     // A cluster can have several tasks, and one diagnosis can cover many clusters.
-    let mut skipped: BTreeSet<&ClusterId> = (tasks.iter())
+    let rescued: BTreeSet<&ClusterId> = (tasks.iter())
         .filter(|task| is_being_rescued(task))
         .map(|task| &task.cluster.id)
         .collect();
+    let mut skipped = rescued.clone();
     let mut grouped: BTreeSet<&ClusterId> = BTreeSet::new();
     let mut groups: Vec<RescueGroup<'a>> = Vec::new();
 
-    for index in 0..tasks.len() {
-        let id = &tasks[index].cluster.id;
-        if grouped.contains(id) || !shows_failure(snapshot, &tasks[index]) || !skipped.insert(id) {
-            continue;
-        }
-        let Some(mut group) = diagnose_task(snapshot, diagnoser, &mut tasks[index]) else {
-            continue;
-        };
+    let failing = (0..tasks.len()).filter(|&index| {
+        shows_failure(snapshot, &tasks[index]) && skipped.insert(&tasks[index].cluster.id)
+    });
+    let (first, rest) = partition_by_server(failing, |&index| {
+        tasks[index].cluster.backup.storages.values()
+    });
 
-        let others = (0..tasks.len()).filter(|other| group.also_covers(&tasks[*other]));
-        let members: Vec<usize> = (std::iter::once(index).chain(others))
-            .filter(|member| grouped.insert(&tasks[*member].cluster.id))
-            .collect();
-        if let Some(same) = groups.iter_mut().find(|other| other.is_same_change(&group)) {
-            same.members.extend(members);
-        } else {
-            group.members = members;
-            groups.push(group);
+    for mut round in [first, rest] {
+        round.retain(|&index| !grouped.contains(&tasks[index].cluster.id));
+        let to_job = |&index: &usize| DiagnosisJob {
+            cluster: tasks[index].cluster,
+            storage: None,
+            writes_test_object: false,
+        };
+        let jobs: Vec<DiagnosisJob<'_>> = round.iter().map(to_job).collect();
+
+        for (index, report) in round.into_iter().zip(diagnoser.diagnose(&jobs)) {
+            if grouped.contains(&tasks[index].cluster.id) {
+                continue;
+            }
+            let Some(mut group) = interpret_diagnosis(snapshot, report, &mut tasks[index]) else {
+                continue;
+            };
+
+            grouped.insert(&tasks[index].cluster.id);
+            group.members.push(index);
+            for (other, task) in tasks.iter().enumerate() {
+                if !grouped.contains(&task.cluster.id) && group.also_covers(task, &rescued) {
+                    grouped.insert(&task.cluster.id);
+                    group.members.push(other);
+                }
+            }
+            match groups.iter_mut().find(|other| other.is_same_change(&group)) {
+                Some(same) => same.members.extend(group.members),
+                None => groups.push(group),
+            }
         }
     }
 
@@ -122,13 +169,13 @@ fn shows_failure(snapshot: &Snapshot<'_>, task: &Task<'_>) -> bool {
 }
 
 /// Returns a group without members if the diagnosis calls for a pull request.
-fn diagnose_task<'a>(
+fn interpret_diagnosis<'a>(
     snapshot: &'a Snapshot<'a>,
-    diagnoser: &mut Diagnoser<'_>,
+    report: anyhow::Result<DiagnosisReport>,
     task: &mut Task<'a>,
 ) -> Option<RescueGroup<'a>> {
     let cluster = task.cluster;
-    let failure = match diagnoser.diagnose(cluster, None, false) {
+    let failure = match report {
         Ok(report) => ClusterFailure {
             snapshot,
             cluster,
@@ -163,6 +210,7 @@ fn diagnose_task<'a>(
                 storage,
                 endpoint,
                 members: Vec::new(),
+                has_outdated_branch: false,
             });
         }
         (Rescue::Wait, _) => Progress::new(Reason::TemporaryFault, failure.describe_cause())
@@ -192,29 +240,68 @@ impl RescueGroup<'_> {
             && self.failure.report.repair == other.failure.report.repair
     }
 
-    /// Returns whether a task belongs to the pull request without a diagnosis of its own.
-    fn also_covers(&self, task: &Task<'_>) -> bool {
-        let is_in_open_proposal = task.incident.is_some_and(|open| {
-            open.rollout == Rollout::Proposed
-                && open.incident.action == self.action
-                && open.incident.affected.endpoint == self.endpoint
-        });
-        is_in_open_proposal
+    /// Returns whether a task belongs to the group without a diagnosis of its own. `rescued` are the
+    /// clusters whose rescue is under way.
+    fn also_covers(&self, task: &Task<'_>, rescued: &BTreeSet<&ClusterId>) -> bool {
+        self.proposed_incident(task).is_some()
             || (self.action.is_outage()
-                && !is_being_rescued(task)
+                && !rescued.contains(&task.cluster.id)
                 && self.failure.also_affects(&self.endpoint, task.cluster))
     }
 
-    fn propose(&self, tasks: &mut [Task<'_>], log: &mut RunLog) {
-        let snapshot = self.failure.snapshot;
-        let members = &self.members;
-        let clusters: Vec<&Cluster> = members.iter().map(|index| tasks[*index].cluster).collect();
-        let mut spec = ProposalSpec {
+    /// Returns the task's incident if it is an unmerged response to this failure.
+    pub(super) fn proposed_incident<'t>(&self, task: &Task<'t>) -> Option<&'t Incident> {
+        let incident = &task
+            .incident
+            .filter(|open| open.rollout == Rollout::Proposed)?
+            .incident;
+        let is_same_kind = incident.action == self.action
+            || (incident.action.is_outage() && self.action.is_outage());
+        (is_same_kind && incident.affected.endpoint == self.endpoint).then_some(incident)
+    }
+
+    /// Returns the members that are in no pull request yet.
+    fn new_members(&self, tasks: &[Task<'_>]) -> Vec<usize> {
+        let mut members = self.members.clone();
+        members.retain(|&index| self.proposed_incident(&tasks[index]).is_none());
+        members
+    }
+
+    fn to_spec(&self) -> ProposalSpec<'_> {
+        ProposalSpec {
             incident: None,
             stage: Stage::Protect,
-            rescue: Some((self.action, &self.storage, &self.failure.report)),
-        };
-        let command = spec.command(snapshot, clusters.iter().copied());
+            rescue: Some(RescueSpec {
+                action: self.action,
+                storage: &self.storage,
+                diagnosis: &self.failure.report,
+                target: None,
+            }),
+        }
+    }
+
+    /// Returns the command that proposes the rescue for some of the members.
+    pub(super) fn command(&self, tasks: &[Task<'_>], members: &[usize]) -> SuggestedCommand {
+        let clusters = members.iter().map(|&index| tasks[index].cluster);
+        self.to_spec().command(self.failure.snapshot, clusters)
+    }
+
+    fn report_error(&self, error: &anyhow::Error, tasks: &mut [Task<'_>]) {
+        let progress = report_error(error, &self.command(tasks, &self.members));
+        finish_all(tasks, &self.new_members(tasks), &progress, None);
+    }
+
+    /// Ends the rescue if a person has declined it.
+    fn apply_earlier_decision(
+        &mut self,
+        tasks: &mut [Task<'_>],
+    ) -> anyhow::Result<ControlFlow<()>> {
+        // The proposal of a cluster that was not read may be the closed one.
+        let mut members = self.members.clone();
+        members.retain(|&index| {
+            !tasks[index].is_read || self.proposed_incident(&tasks[index]).is_none()
+        });
+        let clusters: Vec<&Cluster> = members.iter().map(|index| tasks[*index].cluster).collect();
         let outage = OutageHistory {
             clusters: &clusters,
             storage: &self.storage,
@@ -222,15 +309,36 @@ impl RescueGroup<'_> {
             last_good_backup: self.failure.last_good_backup(),
         };
 
-        match snapshot.find_earlier_rescue(&outage, &command) {
-            Ok(EarlierRescue::None) => {}
-            Ok(EarlierRescue::Outdated(id)) => spec.incident = Some(id.to_string()),
-            Ok(EarlierRescue::Declined(declined)) => {
-                let pull = declined.pull_request.as_ref();
-                return finish_all(tasks, members, &declined.progress, pull);
+        let command = self.command(tasks, &members);
+        match self
+            .failure
+            .snapshot
+            .find_earlier_rescue(&outage, &command)?
+        {
+            EarlierRescue::None => {}
+            EarlierRescue::Outdated => self.has_outdated_branch = true,
+            EarlierRescue::Declined(declined) => {
+                finish_all(
+                    tasks,
+                    &members,
+                    &declined.progress,
+                    declined.pull_request.as_ref(),
+                );
+                return Ok(ControlFlow::Break(()));
             }
-            Err(error) => return finish_all(tasks, members, &report_error(&error, &command), None),
         }
-        proposals::propose(snapshot, &spec, tasks, members, log);
+        Ok(ControlFlow::Continue(()))
+    }
+
+    fn propose_repair(&self, tasks: &mut [Task<'_>], log: &mut RunLog) -> anyhow::Result<()> {
+        let snapshot = self.failure.snapshot;
+        let mut spec = self.to_spec();
+        if self.has_outdated_branch {
+            let id =
+                generate_incident_id(&self.storage, snapshot.now, &snapshot.taken_incident_ids()?)?;
+            spec.incident = Some(id.to_string());
+        }
+        proposals::propose(snapshot, &spec, tasks, &self.members, log);
+        Ok(())
     }
 }

@@ -8,6 +8,15 @@ const MAX_THREADS: usize = 16;
 
 /// Returns the results in the order of `items`.
 pub(crate) fn map<T: Sync, R: Send>(items: &[T], task: impl Fn(&T) -> R + Sync) -> Vec<R> {
+    map_on_threads(MAX_THREADS, items, task)
+}
+
+/// Like [`map`], with another limit for the number of threads.
+pub(crate) fn map_on_threads<T: Sync, R: Send>(
+    max_threads: usize,
+    items: &[T],
+    task: impl Fn(&T) -> R + Sync,
+) -> Vec<R> {
     let next_index = AtomicUsize::new(0);
     let work = || {
         let mut results = Vec::new();
@@ -21,7 +30,7 @@ pub(crate) fn map<T: Sync, R: Send>(items: &[T], task: impl Fn(&T) -> R + Sync) 
     };
 
     let mut results: Vec<(usize, R)> = thread::scope(|scope| {
-        let threads: Vec<_> = (0..items.len().min(MAX_THREADS))
+        let threads: Vec<_> = (0..items.len().min(max_threads))
             .map(|_| scope.spawn(work))
             .collect();
         (threads.into_iter())

@@ -1,22 +1,21 @@
 //! Connects to the site of one cluster, and combines both answers into its entry of the report.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 
-use super::clock::RunClock;
 use super::failover::FailoverCheck;
-use super::probes::Prober;
 use super::{CheckRequest, restore, warnings};
 use crate::integrity::Unchecked;
 use crate::kubernetes::{KubeClient, ListResult};
 use crate::model::live::{ErrorReason, RequestError};
-use crate::readiness::{CheckKind, check_paused_binlogs};
+use crate::readiness::{CheckKind, CheckResult, check_paused_binlogs};
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 use crate::workflow::backups::verify::SelectedCluster;
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::integrity::{ClusterStorages, StorageKeys};
 use crate::workflow::memo::Memo;
+use crate::workflow::probes::{Prober, RunClock};
 use crate::workflow::recovery::{Rehearsal, RehearsedCluster, resolve_operator_rules};
 use crate::workflow::sites::access_for;
 
@@ -27,6 +26,8 @@ pub(super) struct Checker<'a> {
     pub(super) clock: RunClock,
     pub(super) keys: StorageKeys,
     pub(super) prober: Prober,
+    /// `None` if only Git is read.
+    pub(super) forge: Option<CheckResult>,
     /// By context.
     pub(super) storage_classes: Memo<Option<String>, ListResult>,
     /// The storage servers that have timed out. Later clusters do not wait for them again.
@@ -76,6 +77,7 @@ impl<'a> Checker<'a> {
     pub(super) fn new(
         request: &'a CheckRequest,
         rehearsal: &'a Rehearsal,
+        forge: Option<CheckResult>,
         clock: RunClock,
     ) -> Self {
         let keys = StorageKeys::from_secrets(request.reads_secrets, Hint::switch("--read-secrets"));
@@ -83,7 +85,8 @@ impl<'a> Checker<'a> {
             request,
             rehearsal,
             clock,
-            prober: Prober::new(keys.clone(), request.build.timeout, clock),
+            prober: Prober::new(keys.clone(), request.build.timeout, clock, Arc::default()),
+            forge,
             keys,
             storage_classes: Memo::default(),
             timeouts: Mutex::default(),

@@ -3,16 +3,17 @@
 use jiff::civil::Date;
 
 use super::cluster::{Checker, ConnectedCluster};
-use super::probes::{ProbedStorage, SECRET_ACCESS_HINT, report_unsent_probe};
 use crate::integrity::Unchecked;
 use crate::kubernetes::ListRequest;
 use crate::model::backup::Storage;
 use crate::readiness::{
     CheckKind, CheckResult, KeyExpiry, OutageRehearsal, ProvenRecovery, Readiness,
-    check_certificate, check_key_expiry, check_missing_target, check_storage_class, check_write,
+    check_certificate, check_key_expiry, check_missing_target, check_storage_class,
+    check_target_choice, check_write,
 };
 use crate::s3::TlsTrust;
 use crate::suggestion::Hint;
+use crate::workflow::probes::{ProbedStorage, SECRET_ACCESS_HINT, report_unsent_probe};
 use crate::workflow::recovery::RehearsedCluster;
 
 const BUCKET_CHECKS: [CheckKind; 4] = [
@@ -43,6 +44,7 @@ impl FailoverCheck<'_> {
             .map(|name| check_missing_target(spec, &spec.storages[name], !outages.is_empty()))
             .map(|result| self.explain_missing_target(result))
             .collect();
+        results.extend(check_target_choice(outages));
         for outage in outages {
             for mut result in self.check_outage(outage) {
                 result.target = Some(outage.target.clone());
@@ -52,6 +54,10 @@ impl FailoverCheck<'_> {
 
         if results.is_empty() {
             results.push(CheckKind::Plan.not_checked("the cluster writes to no storage"));
+        } else if let Some(forge) = &self.checker.forge {
+            results.push(forge.clone());
+        } else if let Err(obstacle) = &self.live {
+            results.push(CheckKind::Forge.prevented_by(obstacle));
         }
         results
     }

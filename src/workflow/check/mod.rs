@@ -4,14 +4,15 @@
 //!
 //! 1. `recovery` rehearses the failure of each storage server.
 //! 2. `backups::verify` checks the backups and binlogs (`restore`).
-//! 3. The probes of `diagnose` test each target with its key (`failover`, `probes`).
+//! 3. `probes` tests each target with its key (`failover`).
+//!
+//! `advance` runs steps 1 and 3 before it proposes a failover. `forge` checks its token.
 //!
 //! Nothing is written, except for a test object if the request asks for one.
 
-mod clock;
 mod cluster;
 mod failover;
-mod probes;
+mod forge;
 mod request;
 mod restore;
 mod unmanaged;
@@ -21,9 +22,8 @@ use jiff::Timestamp;
 
 use crate::git::Repository;
 use crate::report::{FindingReport, ReadinessReport};
-use crate::workflow::all_clusters::parallel;
-use crate::workflow::recovery::rehearse;
-use clock::RunClock;
+use crate::workflow::probes::{RunClock, map_by_server};
+use crate::workflow::recovery::{RehearsedCluster, rehearse};
 use cluster::Checker;
 pub(crate) use request::CheckRequest;
 
@@ -38,8 +38,14 @@ pub(crate) fn run(request: &CheckRequest, now: Timestamp) -> anyhow::Result<Chec
     let repository = Repository::open(&request.repository.path)?;
     let rehearsal = rehearse(&repository, &request.to_recovery_request(), now)?;
 
-    let checker = Checker::new(request, &rehearsal, clock);
-    let mut clusters = parallel::map(&rehearsal.clusters, |cluster| checker.check(cluster));
+    let forge = request
+        .access
+        .is_some()
+        .then(|| forge::check(&repository, request));
+    let checker = Checker::new(request, &rehearsal, forge, clock);
+    let mut clusters = map_by_server(&rehearsal.clusters, RehearsedCluster::storages, |cluster| {
+        checker.check(cluster)
+    });
     let mut notes = Vec::new();
     clusters.extend(unmanaged::check(&checker, &mut notes));
 

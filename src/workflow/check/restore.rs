@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 
 use super::cluster::{Checker, ConnectedCluster};
-use super::probes::report_unsent_probe;
 use crate::integrity::{Completeness, Unchecked};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::Finding;
@@ -20,6 +19,7 @@ use crate::s3::TimeLimits;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 use crate::workflow::backups::verify::{suggest_full_backup, verify_connected};
 use crate::workflow::integrity::CheckOptions;
+use crate::workflow::probes::report_unsent_probe;
 
 pub(super) const CHECKS: [CheckKind; 4] = [
     CheckKind::Backup,

@@ -1,12 +1,10 @@
 //! The warnings about a cluster that change neither answer.
 
-use std::collections::BTreeSet;
-
 use super::cluster::Checker;
 use crate::advance::has_symptoms;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
-use crate::readiness::{OutageRehearsal, ProvenRecovery};
+use crate::readiness::ProvenRecovery;
 use crate::suggestion::Subcommand;
 use crate::workflow::backups::verify::SelectedCluster;
 use crate::workflow::recovery::{RehearsedCluster, has_storages_of_git};
@@ -24,27 +22,11 @@ pub(super) fn collect(
         }
     }
 
-    warnings.extend(warn_several_targets(&rehearsed.outages));
     if let Some(live) = live {
         warnings.extend(warn_drift(&rehearsed.cluster, live));
         warnings.extend(warn_failing_backups(checker, &rehearsed.cluster, live));
     }
     warnings
-}
-
-fn warn_several_targets(outages: &[OutageRehearsal]) -> Option<Finding> {
-    let mut seen = BTreeSet::new();
-    let outage = outages
-        .iter()
-        .find(|outage| !seen.insert(&outage.storage))?;
-    let message = format!(
-        "several targets suit `{}`, so `advance` would ask a person to choose",
-        outage.storage
-    );
-    Some(
-        Finding::warn("target-ambiguous", message)
-            .hint("keep one in leeward.yaml, or name your choice with `--to`"),
-    )
 }
 
 fn warn_drift(declared: &Cluster, live: &SelectedCluster) -> Option<Finding> {

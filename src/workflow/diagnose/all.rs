@@ -1,6 +1,7 @@
 //! Diagnoses every live cluster, and combines their recoveries.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use jiff::Timestamp;
 
@@ -48,7 +49,7 @@ pub(crate) fn run_all(
         keep_clusters_with(&mut clusters, storage)?;
     }
 
-    let shared = SharedReads::for_several(&request.repository);
+    let shared = SharedReads::for_several(&request.repository, Arc::default());
     let results = clusters.visit(|live, selector, access| {
         let mut request = DiagnoseRequest {
             access_flags: access.to_flags(),

@@ -43,7 +43,6 @@ pub(crate) use all::{AllOutcome, run_all};
 use defaults::TargetAdvice;
 use evidence::CollectedEvidence;
 use next_command::FollowUps;
-pub(crate) use probe::ProbeCache;
 pub(crate) use request::{
     CredentialsFile, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope, key_file_flags,
 };

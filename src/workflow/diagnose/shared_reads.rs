@@ -1,18 +1,20 @@
 //! The reads of Git and of storages that the diagnoses of one run have in common.
 
+use std::sync::Arc;
+
 use super::DiagnoseRequest;
 use super::git_history::HistoryCache;
-use super::probe::ProbeCache;
 use crate::git::Repository;
 use crate::workflow::RepositoryOptions;
 use crate::workflow::declared_clusters::LazyRepository;
 use crate::workflow::forges::is_on_forge;
+use crate::workflow::probes::ProbeCache;
 
 pub(crate) struct SharedReads<'a> {
     pub(super) git: LazyRepository<'a>,
     pub(super) history: HistoryCache,
     /// `None` for a single cluster, whose probe logs may be saved and must all be its own.
-    pub(super) probes: Option<ProbeCache>,
+    pub(super) probes: Option<Arc<ProbeCache>>,
     /// Whether a pull request can be opened. Only a live run asks.
     pub(super) is_on_forge: bool,
 }
@@ -23,11 +25,11 @@ impl<'a> SharedReads<'a> {
     }
 
     /// Reads Git for the diagnoses of several live clusters.
-    pub(crate) fn for_several(options: &'a RepositoryOptions) -> Self {
+    pub(crate) fn for_several(options: &'a RepositoryOptions, probes: Arc<ProbeCache>) -> Self {
         let shared = Self::new(options, true);
         Self {
             git: shared.git.preload(),
-            probes: Some(ProbeCache::default()),
+            probes: Some(probes),
             ..shared
         }
     }

@@ -22,8 +22,8 @@ use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::recovery::pull_request_follow_up;
 use crate::workflow::recovery::{
-    RecoveryOutcome, RecoveryRequest, build_report, command_after_merge, failure_if_refused,
-    recover,
+    ClusterFindings, RecoveryOutcome, RecoveryRequest, build_report, command_after_merge,
+    failure_if_refused, recover,
 };
 use commit::{CommitMode, commit_recovery, proposal_branch};
 use preview::preview_merge;
@@ -38,7 +38,14 @@ pub fn run(
     now: Timestamp,
 ) -> anyhow::Result<RecoveryOutcome> {
     match &request.push {
-        Some(push) => publish(repository, request.recovery, push, request.signing, now),
+        Some(push) => publish(
+            repository,
+            request.recovery,
+            push,
+            request.signing,
+            &ClusterFindings::new(),
+            now,
+        ),
         None => commit_locally(repository, &request.recovery, request.signing, now),
     }
 }
@@ -109,12 +116,14 @@ fn commit_locally(
     ))
 }
 
-/// Commits and pushes, then opens or updates the pull request if one is requested.
-fn publish(
+/// Commits and pushes, then opens or updates the pull request if one is requested. The report and
+/// the pull request also show `findings`.
+pub(crate) fn publish(
     repository: &Repository,
     mut request: RecoveryRequest,
     push: &PushOptions,
     signing: Signing,
+    findings: &ClusterFindings,
     now: Timestamp,
 ) -> anyhow::Result<RecoveryOutcome> {
     let remote = repository.open_remote(push.remote.as_deref(), push.timeout)?;
@@ -131,7 +140,7 @@ fn publish(
         push,
     )?);
     let PushResult {
-        recovery,
+        mut recovery,
         mut proposal,
         has_moved_branch,
         mut failure,
@@ -139,6 +148,7 @@ fn publish(
     // Restore the user's `--base`, because the suggested commands in the report repeat it.
     request.repository.base = requested_base;
 
+    recovery.add_findings(findings);
     let mut report = build_report(&recovery, &request);
 
     let mut notes = Vec::new();

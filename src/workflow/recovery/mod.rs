@@ -87,6 +87,7 @@ pub use inputs::resolve_operator_rules;
 pub use manual::{ManualOptions, plan_by_hand};
 pub use plain_folder::build_manifests;
 pub(crate) use rehearsal::{Rehearsal, RehearsedCluster, UnreadReason, UnreadSource, rehearse};
+pub(crate) use rehearsal::{ServerFailure, ServerFailures, rehearse_failures};
 pub use report::{RecoveryOutcome, build_report, failure_if_refused};
 pub use request::{
     IncidentOptions, KeyOptions, RecoveryRequest, RepairOptions, SavedVerdict, SelectionOptions,
@@ -133,7 +134,20 @@ pub struct Recovery {
     pub proven: Option<ProvenChanges>,
 }
 
+/// Findings about clusters that a caller has made outside of the plan.
+pub(crate) type ClusterFindings = BTreeMap<ClusterId, Vec<Finding>>;
+
 impl Recovery {
+    /// Adds warnings and notes to the plans of their clusters.
+    pub(crate) fn add_findings(&mut self, findings: &ClusterFindings) {
+        for plan in &mut self.plan.clusters {
+            if let Some(added) = findings.get(&plan.cluster.id) {
+                plan.findings.splice(..0, added.iter().cloned());
+                plan.findings.sort_by_key(|finding| finding.level);
+            }
+        }
+    }
+
     /// Returns the settings that a repair changes in any of the clusters.
     pub(crate) fn repaired_settings(&self) -> Vec<RepairedSetting> {
         let incidents = (self.plan.clusters.iter()).filter_map(|plan| plan.incident.as_ref());

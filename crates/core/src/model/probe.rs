@@ -128,6 +128,10 @@ pub struct ProbeLog {
     pub certificate: Option<ValidityPeriod>,
     /// The validity of its issuers in the storage's CA bundle. It is not saved.
     pub ca_certificate: Option<ValidityPeriod>,
+    /// Whether the host accepted or refused the connection, which shows that this machine has a route
+    /// to it. It is not saved.
+    #[doc(hidden)]
+    pub has_reached_host: bool,
 }
 
 impl ProbeLog {
@@ -159,6 +163,7 @@ impl ProbeLog {
         self.region = other.region.or(self.region);
         self.certificate = other.certificate.or(self.certificate);
         self.ca_certificate = other.ca_certificate.or(self.ca_certificate);
+        self.has_reached_host |= other.has_reached_host;
         self
     }
 

@@ -164,6 +164,28 @@ impl OutageRehearsal {
     }
 }
 
+/// Reports a storage with several targets, among which `advance` does not choose.
+#[doc(hidden)]
+pub fn check_target_choice(outages: &[OutageRehearsal]) -> Option<CheckResult> {
+    outages.iter().find_map(|outage| {
+        let targets: Vec<&str> = outages
+            .iter()
+            .filter(|other| other.storage == outage.storage)
+            .map(|other| other.target.as_str())
+            .collect();
+        (targets.len() > 1).then(|| {
+            let message = format!(
+                "`{}` has the targets `{}`, so a person has to choose one",
+                outage.storage,
+                targets.join("`, `")
+            );
+            CheckKind::Target
+                .not_ready("target-ambiguous", message)
+                .hint("keep one in leeward.yaml, or name your choice with `--to`")
+        })
+    })
+}
+
 /// Judges a storage that has no target. That is acceptable for an additional copy, such as a weekly
 /// backup on the target's server, if the cluster `has_other_recovery`.
 pub fn check_missing_target(
@@ -217,10 +239,7 @@ fn adapt_hint(id: &str, hint: Option<&Hint>, plan_command: &SuggestedCommand) ->
         Some(Hint::Flags(flags)) if flags.has_flag("--create-kustomization") => {
             "commit a kustomization, or pass `--create-kustomization` here and in an outage".into()
         }
-        Some(Hint::Flags(flags)) => {
-            let names: Vec<&str> = flags.flag_names().collect();
-            plan.without(&names).append(flags).into()
-        }
+        Some(Hint::Flags(flags)) => plan.replace_flags(flags).into(),
         Some(Hint::Command(command)) if command.is_leeward(Subcommand::Propose) => plan.into(),
         Some(hint) => hint.clone(),
         None => plan.into(),

@@ -15,7 +15,9 @@ mod storage_class;
 
 pub use access::{check_access, check_write};
 pub use expiry::{KeyExpiry, check_certificate, check_key_expiry, describe_key_expiry};
-pub use failover::{OutageRehearsal, ProvenRecovery, RehearsalError, check_missing_target};
+pub use failover::{
+    OutageRehearsal, ProvenRecovery, RehearsalError, check_missing_target, check_target_choice,
+};
 pub use restore::{RestoreFacts, check_paused_binlogs};
 pub use result::{CheckKind, CheckResult, Question, Readiness};
 pub use schedule::{check_backup_age, check_schedules, missing_schedule};

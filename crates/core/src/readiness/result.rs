@@ -101,13 +101,15 @@ pub enum CheckKind {
     KeyExpiry,
     /// The target's certificate does not expire soon.
     Certificate,
+    /// The token may open a pull request.
+    Forge,
 }
 
 impl_as_str! { CheckKind:
     Backup "backup", Schedule "schedule", Binlogs "binlogs", Storage "storage",
     Target "target", Plan "plan",
     Objects "objects", Access "access", Write "write", KeyExpiry "key-expiry",
-    Certificate "certificate"
+    Certificate "certificate", Forge "forge"
 }
 
 impl CheckKind {
@@ -120,14 +122,15 @@ impl CheckKind {
             | Self::Access
             | Self::Write
             | Self::KeyExpiry
-            | Self::Certificate => Question::Failover,
+            | Self::Certificate
+            | Self::Forge => Question::Failover,
         }
     }
 
     /// Returns whether a cluster can be ready without this check. A write needs the user's consent,
-    /// and most servers do not report when a key expires.
+    /// most servers do not report when a key expires, and forges hide the rights of some tokens.
     fn is_optional(self) -> bool {
-        matches!(self, Self::Write | Self::KeyExpiry)
+        matches!(self, Self::Write | Self::KeyExpiry | Self::Forge)
     }
 
     pub fn ready(self, message: impl Into<String>) -> CheckResult {

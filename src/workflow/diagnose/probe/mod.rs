@@ -4,7 +4,6 @@
 //! Pods may reach a storage differently than this machine does, so the report lists probes and pod
 //! logs separately.
 
-mod cache;
 mod credentials;
 mod failing_storage;
 mod storages;
@@ -18,7 +17,6 @@ use crate::diagnose::{self, Log, Observed, PROBE_LOG_NAME};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::s3::{self, S3Credentials, S3Location, StorageProbe, TlsTrust, probe};
 use crate::workflow::files::read_ca_file;
-pub(crate) use cache::ProbeCache;
 pub(super) use credentials::StorageSecrets;
 use credentials::{DefaultKeys, KeyChoice, KeySources, NO_KEY};
 use storages::probe_storages;

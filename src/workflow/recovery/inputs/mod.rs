@@ -68,14 +68,25 @@ pub(crate) fn collect_subjects(
         subjects.push(subject);
     }
 
-    attach_repair_facts(&mut subjects, state, live, this_incident, now)?;
-    attach_backup_proofs(&mut subjects, state, live, this_incident, now)?;
-    live.count_by_storage(&mut subjects, this_incident.stage)?;
-    attach_storage_evidence(&mut subjects, state, live, this_incident.stage, now)?;
+    attach_evidence(&mut subjects, state, live, this_incident, now)?;
     Ok(subjects)
 }
 
-fn build_subject(
+/// Adds what the stage needs to know from sites and storages.
+pub(super) fn attach_evidence(
+    subjects: &mut [PlanSubject],
+    state: &BaseState,
+    live: &LiveBackups,
+    this_incident: &ResolvedIncident,
+    now: Timestamp,
+) -> anyhow::Result<()> {
+    attach_repair_facts(subjects, state, live, this_incident, now)?;
+    attach_backup_proofs(subjects, state, live, this_incident, now)?;
+    live.count_by_storage(subjects, this_incident.stage)?;
+    attach_storage_evidence(subjects, state, live, this_incident.stage, now)
+}
+
+pub(super) fn build_subject(
     state: &BaseState,
     live: &LiveBackups,
     without_incident: &BaseWithoutIncident,
@@ -142,7 +153,7 @@ fn build_subject(
             .prerequisites(&selected_cluster.id)
             .map(|overlay| overlay.incident.clone())
             .collect(),
-        // `collect_subjects` fills in the next eight fields.
+        // `attach_evidence` fills in the next eight fields.
         repair: RepairFacts::default(),
         proof: BackupProof::Unchecked,
         binlogs: BinlogEvidence::default(),

@@ -1,4 +1,4 @@
-//! Rehearses the failure of every storage server, for `leeward check`.
+//! Rehearses failovers: from every storage server for `check`, and from the failed ones for `advance`.
 //!
 //! The steps are those of [`recover`](super::recover), with two differences: the base is read once
 //! for all outages, and a cluster that cannot recover does not stop the others.
@@ -15,13 +15,14 @@ use jiff::Timestamp;
 
 use super::base::{BaseState, named_roots};
 use super::request::RecoveryRequest;
-use crate::git::{Base, Repository};
+use crate::git::{Base, Repository, Tree};
+use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::Incident;
 use crate::readiness::OutageRehearsal;
-use crate::workflow::sites::Observations;
+use crate::workflow::sites::{Observations, observe};
 use outages::{EndpointIndex, group_by_outage};
 use runner::OutageRunner;
 pub(crate) use unread::{UnreadReason, UnreadSource};
@@ -48,6 +49,28 @@ pub(crate) struct RehearsedCluster {
     pub storages_without_target: Vec<String>,
 }
 
+impl RehearsedCluster {
+    /// Returns the cluster's storages, and those that its recoveries would add.
+    pub(crate) fn storages(&self) -> impl Iterator<Item = &Storage> {
+        let recoveries = self.outages.iter().flat_map(|outage| &outage.outcome);
+        let targets = recoveries.flat_map(|recovery| &recovery.storages);
+        self.cluster.backup.storages.values().chain(targets)
+    }
+}
+
+/// The failure of a server that a cluster writes to.
+pub(crate) struct ServerFailure {
+    pub endpoint: String,
+    /// The target of an open incident for this failure. It is used if the cluster has it too.
+    pub chosen_target: Option<String>,
+    /// Whether the diagnosis has ruled out the S3 targets.
+    pub prefers_buffer: bool,
+    /// False for a cluster whose site is down, or is not part of the run.
+    pub reads_site: bool,
+}
+
+pub(crate) type ServerFailures = BTreeMap<ClusterId, ServerFailure>;
+
 /// Plans and proves stage protect for each selected cluster, each server that it uses, and each
 /// target. Sites are read only if the request has `access`.
 pub(crate) fn rehearse(
@@ -71,19 +94,80 @@ pub(crate) fn rehearse(
     let mut unread = unread::find(&state);
     let (ids, observations) = selection::select_and_observe(&state, &mut unread)?;
     let observations = Arc::new(observations);
-    let mut clusters = describe_clusters(&state, &ids);
+    let clusters = rehearse_clusters(
+        &mut state,
+        &tree,
+        &ids,
+        &ServerFailures::new(),
+        &observations,
+        now,
+    );
+
+    state.findings.retain(|finding| {
+        finding.level != Level::Note && !unread::REPLACED_FINDINGS.contains(&finding.id)
+    });
+    Ok(Rehearsal {
+        config: state.config,
+        findings: state.findings,
+        clusters: clusters.into_values().collect(),
+        observations,
+        unread,
+        base,
+    })
+}
+
+/// Like [`rehearse`], for servers that have failed. A cluster that the base does not build has no
+/// entry.
+pub(crate) fn rehearse_failures(
+    repository: &Repository,
+    request: &RecoveryRequest,
+    failures: &ServerFailures,
+    now: Timestamp,
+) -> anyhow::Result<BTreeMap<ClusterId, RehearsedCluster>> {
+    let base = repository.base(request.repository.base.as_deref())?;
+    let tree = repository.tree(&base.commit)?;
+    let builder = request.build.create_builder();
+    let mut state = BaseState::read_roots(repository, &base, &tree, request, &builder, None)?;
+
+    let ids: BTreeSet<ClusterId> = failures.keys().cloned().collect();
+    let mut readable = ids.clone();
+    readable.retain(|id| failures[id].reads_site && state.cluster(id).is_some());
+    let observations = match &request.access {
+        Some(access) => observe(&state.fleet()?, &readable, access)?,
+        None => Observations::default(),
+    };
+    Ok(rehearse_clusters(
+        &mut state,
+        &tree,
+        &ids,
+        failures,
+        &Arc::new(observations),
+        now,
+    ))
+}
+
+/// For a cluster that is not in `failures`, each of its servers is assumed to fail in turn.
+fn rehearse_clusters(
+    state: &mut BaseState,
+    tree: &Tree<'_>,
+    ids: &BTreeSet<ClusterId>,
+    failures: &ServerFailures,
+    observations: &Arc<Observations>,
+    now: Timestamp,
+) -> BTreeMap<ClusterId, RehearsedCluster> {
+    let mut clusters = describe_clusters(state, ids);
     // A rehearsal starts from the base alone. Otherwise it would have to keep the clusters of an
     // open pull request together.
     state.branches.open.clear();
 
     let endpoints = EndpointIndex::new(&state.clusters);
-    for (outage, selected) in group_by_outage(&state, &mut clusters) {
+    for (outage, selected) in group_by_outage(state, &endpoints, failures, &mut clusters) {
         state.target = Some(outage.target.clone());
         let runner = OutageRunner {
-            state: &state,
-            tree: &tree,
-            observations: &observations,
-            others: endpoints.find_possible_conflicts(&state, &outage, &selected),
+            state,
+            tree,
+            observations,
+            others: endpoints.find_possible_conflicts(state, &outage, &selected),
             now,
         };
 
@@ -102,17 +186,7 @@ pub(crate) fn rehearse(
         }
     }
 
-    state.findings.retain(|finding| {
-        finding.level != Level::Note && !unread::REPLACED_FINDINGS.contains(&finding.id)
-    });
-    Ok(Rehearsal {
-        config: state.config,
-        findings: state.findings,
-        clusters: clusters.into_values().collect(),
-        observations,
-        unread,
-        base,
-    })
+    clusters
 }
 
 fn describe_clusters(

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::RehearsedCluster;
+use super::{RehearsedCluster, ServerFailure, ServerFailures};
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::incident::Action;
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::selection::clusters::SelectedCluster;
 use crate::workflow::recovery::selection::outage::storages_in_use;
@@ -22,17 +23,33 @@ pub(super) struct AssumedOutage {
 /// Returns the clusters of each outage, and records the storages that have no target.
 pub(super) fn group_by_outage(
     state: &BaseState,
+    endpoints: &EndpointIndex,
+    failures: &ServerFailures,
     clusters: &mut BTreeMap<ClusterId, RehearsedCluster>,
 ) -> BTreeMap<AssumedOutage, Vec<SelectedCluster>> {
     let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    let mut targets = TargetFinder {
+        state,
+        endpoints,
+        common: BTreeMap::new(),
+    };
     for rehearsed in clusters.values_mut() {
         let cluster = &rehearsed.cluster;
-        for storage in storages_at_risk(cluster) {
+        let failure = failures.get(&cluster.id);
+        let fails = |storage: &&Storage| {
+            failure.is_none_or(|failure| failure.endpoint == storage.endpoint())
+        };
+        for storage in storages_at_risk(cluster).filter(fails) {
             let selected = SelectedCluster {
                 id: cluster.id.clone(),
                 storage: storage.name.clone(),
             };
-            let outages = list_outages(state, cluster, &selected, storage);
+            let outages = list_outages(
+                state,
+                cluster,
+                storage,
+                targets.find(cluster, storage, failure),
+            );
 
             if outages.is_empty() {
                 rehearsed.storages_without_target.push(storage.name.clone());
@@ -53,26 +70,75 @@ fn storages_at_risk(cluster: &Cluster) -> impl Iterator<Item = &Storage> {
         .map(|name| &cluster.backup.storages[&name])
 }
 
-/// Pairs the failure of `storage` with the requested target, or else with each one that `plan`
-/// would choose from.
+/// Decides which targets a cluster would fail over to.
+struct TargetFinder<'a> {
+    state: &'a BaseState<'a>,
+    endpoints: &'a EndpointIndex,
+    /// The targets that all clusters on a server have, by its endpoint.
+    common: BTreeMap<String, Vec<String>>,
+}
+
+impl TargetFinder<'_> {
+    /// Returns several targets only if a person has to choose among them.
+    fn find(
+        &mut self,
+        cluster: &Cluster,
+        storage: &Storage,
+        failure: Option<&ServerFailure>,
+    ) -> Vec<String> {
+        let state = self.state;
+        let is_defined = |name: &&String| {
+            state.config.target(&cluster.id, name).is_some()
+                || cluster.backup.storages.contains_key(*name)
+        };
+        let chosen = failure.and_then(|failure| failure.chosen_target.as_ref());
+        if let Some(name) = state
+            .request
+            .target
+            .name
+            .as_ref()
+            .or(chosen.filter(is_defined))
+        {
+            return vec![name.clone()];
+        }
+
+        let endpoint = storage.endpoint();
+        let rank = |ids: &[ClusterId], action| -> Vec<String> {
+            let ranking = rank_targets(state, ids, action, &endpoint);
+            ranking
+                .preferred
+                .into_iter()
+                .map(|answer| answer.value)
+                .collect()
+        };
+        let own_id = std::slice::from_ref(&cluster.id);
+        if failure.is_some_and(|failure| failure.prefers_buffer) {
+            let buffers = rank(own_id, Some(Action::Buffer));
+            if !buffers.is_empty() {
+                return buffers;
+            }
+        }
+
+        let own = rank(own_id, None);
+        let common = self
+            .common
+            .entry(endpoint.clone())
+            .or_insert_with(|| rank(&self.endpoints.0[&endpoint], None));
+        match common.as_slice() {
+            [only] if own.contains(only) => common.clone(),
+            _ => own,
+        }
+    }
+}
+
+/// Pairs the failure of `storage` with each of the `targets` that is on another server.
 fn list_outages(
     state: &BaseState,
     cluster: &Cluster,
-    selected: &SelectedCluster,
     storage: &Storage,
+    targets: Vec<String>,
 ) -> Vec<AssumedOutage> {
     let endpoint = storage.endpoint();
-    let targets = if let Some(name) = &state.request.target.name {
-        vec![name.clone()]
-    } else {
-        let ranking = rank_targets(state, std::slice::from_ref(selected), None, &endpoint);
-        ranking
-            .preferred
-            .into_iter()
-            .map(|answer| answer.value)
-            .collect()
-    };
-
     targets
         .into_iter()
         .map(|target| AssumedOutage {

@@ -16,11 +16,10 @@ use crate::workflow::errors::to_failure;
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::base::without_incident::BaseWithoutIncident;
 use crate::workflow::recovery::checks::installations::add_installation_findings;
+use crate::workflow::recovery::evidence::failed_storages::find_failed_storages;
 use crate::workflow::recovery::evidence::live_backups::LiveBackups;
 use crate::workflow::recovery::evidence::site::check_sites;
-use crate::workflow::recovery::inputs::{
-    collect_subjects, planner_request, resolve_operator_rules,
-};
+use crate::workflow::recovery::inputs::{attach_evidence, build_subject, planner_request};
 use crate::workflow::recovery::prove_plan;
 use crate::workflow::recovery::selection::clusters::SelectedCluster;
 use crate::workflow::recovery::selection::incident::resolve_incident;
@@ -63,18 +62,30 @@ impl OutageRunner<'_> {
         let without_incident = state.without_incident(&incident.id, incident.stage, &ids)?;
         let live = LiveBackups::from_observations(state, &ids, Arc::clone(self.observations));
 
-        let mut plannable = Vec::new();
+        let failed_storages = find_failed_storages(state, &incident);
+        let mut subjects = Vec::new();
         for member in selected {
-            match self.check_plannable(&member.id) {
-                Ok(()) => plannable.push(member.clone()),
+            let collected = match state.missing_kustomization_error(&member.id.root) {
+                Some(failure) => Err(failure),
+                None => build_subject(
+                    state,
+                    &live,
+                    &without_incident,
+                    member,
+                    &incident,
+                    &failed_storages,
+                )
+                .map_err(|error| to_failure(&error)),
+            };
+            match collected {
+                Ok(subject) => subjects.push(subject),
                 Err(failure) => {
                     outcomes.insert(member.id.clone(), Err(RehearsalError::Failed(failure)));
                 }
             }
         }
 
-        let subjects =
-            collect_subjects(state, &live, &without_incident, &plannable, &incident, now)?;
+        attach_evidence(&mut subjects, state, &live, &incident, now)?;
         let mut plan = plan::plan(
             &planner_request(state.request, &incident)?,
             subjects,
@@ -97,17 +108,6 @@ impl OutageRunner<'_> {
             }
         }
         Ok(())
-    }
-
-    /// Returns the errors of one cluster that would end the planning for all of them.
-    fn check_plannable(&self, id: &ClusterId) -> Result<(), Failure> {
-        let state = self.state;
-        if let Some(cluster) = state.cluster(id) {
-            resolve_operator_rules(state.request.operator_version, &state.config, cluster)?;
-        }
-        state
-            .missing_kustomization_error(&id.root)
-            .map_or(Ok(()), Err)
     }
 
     /// Moves the clusters of `plan` to `outcomes` if the proof passes.

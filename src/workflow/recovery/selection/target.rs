@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use super::clusters::SelectedCluster;
 use super::incident::{find_failed_endpoint, known_action};
 use super::undecided::{MissingOption, PossibleAnswer, Question, Undecided};
-use crate::model::cluster::Cluster;
+use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::target_entry::{TargetEntry, TargetType};
 use crate::suggestion::{Arguments, placeholder};
@@ -34,8 +34,8 @@ fn infer_target_name(
         return Ok(Some(name));
     }
 
-    let TargetRanking { preferred, others } =
-        rank_targets(state, selected, action, &failed_endpoint);
+    let ids: Vec<ClusterId> = selected.iter().map(|cluster| cluster.id.clone()).collect();
+    let TargetRanking { preferred, others } = rank_targets(state, &ids, action, &failed_endpoint);
     match preferred.as_slice() {
         [only] => Ok(Some(only.value.clone())),
         [] => Err(missing_target_question(action)),
@@ -64,12 +64,12 @@ pub(crate) struct TargetRanking {
 /// Prefers volumes only on request (action buffer), or if there is no S3 target.
 pub(crate) fn rank_targets(
     state: &BaseState,
-    selected: &[SelectedCluster],
+    ids: &[ClusterId],
     action: Option<Action>,
     failed_endpoint: &str,
 ) -> TargetRanking {
-    let s3 = suitable_targets(state, selected, TargetType::S3, failed_endpoint);
-    let volumes = suitable_targets(state, selected, TargetType::Filesystem, failed_endpoint);
+    let s3 = suitable_targets(state, ids, TargetType::S3, failed_endpoint);
+    let volumes = suitable_targets(state, ids, TargetType::Filesystem, failed_endpoint);
     let (preferred, others) = match action {
         Some(Action::Buffer) => (volumes, Vec::new()),
         Some(_) => (s3, Vec::new()),
@@ -142,14 +142,11 @@ fn target_of_open_incident(
 /// endpoint.
 fn suitable_targets(
     state: &BaseState,
-    selected: &[SelectedCluster],
+    ids: &[ClusterId],
     target_type: TargetType,
     failed_endpoint: &str,
 ) -> Vec<PossibleAnswer> {
-    let clusters: Vec<&Cluster> = selected
-        .iter()
-        .filter_map(|selected_cluster| state.cluster(&selected_cluster.id))
-        .collect();
+    let clusters: Vec<&Cluster> = ids.iter().filter_map(|id| state.cluster(id)).collect();
     let cluster_targets = |cluster: &&Cluster| {
         state
             .config

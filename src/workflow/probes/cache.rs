@@ -1,10 +1,10 @@
-//! Shares probes between the diagnoses of several clusters.
+//! Shares probes between the clusters of a run.
 //!
 //! A server that does not respond is probed once. One that responds is probed once for each bucket,
 //! prefix and key, because its policies can differ for each.
 
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 use secrecy::ExposeSecret as _;
@@ -12,21 +12,26 @@ use sha2::{Digest as _, Sha256};
 
 use crate::failure::Failure;
 use crate::model::probe::ProbeLog;
-use crate::s3::{AddressingStyle, StorageProbe, probe};
+use crate::s3::{AddressingStyle, StalledServers, StorageProbe, probe};
 use crate::workflow::memo::Memo;
 
 type ProbeResult = Result<ProbeLog, Failure>;
+
+/// The time limit for further probes of a server on which one has timed out. Such a server may answer
+/// its health checks, and hang on every bucket.
+const TIMEOUT_AFTER_STALL: Duration = Duration::from_secs(2);
 
 #[derive(Default)]
 pub(crate) struct ProbeCache {
     /// The first probe of each server.
     by_server: Memo<String, ProbeResult>,
     by_request: Memo<Vec<u8>, ProbeResult>,
+    pub(crate) stalled: StalledServers,
 }
 
 impl ProbeCache {
     /// Like [`probe`], but reuses earlier results.
-    pub(super) fn probe(
+    pub(crate) fn probe(
         &self,
         requests: &[StorageProbe],
         timeout: Duration,
@@ -49,9 +54,9 @@ impl ProbeCache {
         now: Timestamp,
     ) -> ProbeResult {
         let send = || {
-            let result = self.by_request.get_or_init(request_key(request), || {
-                probe(std::slice::from_ref(request), timeout, now).remove(0)
-            });
+            let result = self
+                .by_request
+                .get_or_init(request_key(request), || self.send(request, timeout, now));
             ProbeResult::clone(&result)
         };
 
@@ -59,6 +64,19 @@ impl ProbeCache {
             Ok(log) if !log.has_response() => Ok(log.clone()),
             _ => send(),
         }
+    }
+
+    fn send(&self, request: &StorageProbe, mut timeout: Duration, now: Timestamp) -> ProbeResult {
+        if self.stalled.contains(&request.location) {
+            timeout = timeout.min(TIMEOUT_AFTER_STALL);
+        }
+
+        let started = Instant::now();
+        let result = probe(std::slice::from_ref(request), timeout, now).remove(0);
+        if started.elapsed() >= timeout {
+            self.stalled.insert(&request.location);
+        }
+        result
     }
 }
 

@@ -1,47 +1,51 @@
 //! Probes storages with the keys in a cluster's Secrets, and asks MinIO when a key expires.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use secrecy::ExposeSecret as _;
 use sha2::{Digest as _, Sha256};
 
-use super::clock::RunClock;
+use super::{ProbeCache, RunClock};
 use crate::failure::{Failure, FailureKind};
 use crate::model::backup::Storage;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::probe::ProbeLog;
 use crate::readiness::{CheckKind, CheckResult, KeyExpiry, check_access};
 use crate::s3::{MinioAdmin, S3Credentials, S3Location, StorageProbe, TlsTrust, test_object_name};
-use crate::workflow::diagnose::ProbeCache;
 use crate::workflow::integrity::{ClusterStorages, StorageKeys};
 
-pub(super) const SECRET_ACCESS_HINT: &str = "grant `get` on the Secrets of the storages and targets by name, or generate and apply the roles again";
+pub(crate) const SECRET_ACCESS_HINT: &str = "grant `get` on the Secrets of the storages and targets by name, or generate and apply the roles again";
 
-pub(super) struct Prober {
+pub(crate) struct Prober {
     keys: StorageKeys,
     timeout: Duration,
     clock: RunClock,
-    cache: ProbeCache,
+    cache: Arc<ProbeCache>,
     /// By the server's URL and a digest of the access key.
     key_expiries: Mutex<BTreeMap<(String, Vec<u8>), KeyExpiry>>,
 }
 
-pub(super) struct ProbedStorage {
-    pub(super) location: S3Location,
-    pub(super) log: ProbeLog,
+pub(crate) struct ProbedStorage {
+    pub(crate) location: S3Location,
+    pub(crate) log: ProbeLog,
     /// The keys that were sent, or the reason why none were.
     credentials: Result<S3Credentials, RequestError>,
 }
 
 impl Prober {
-    pub(super) fn new(keys: StorageKeys, timeout: Duration, clock: RunClock) -> Self {
+    pub(crate) fn new(
+        keys: StorageKeys,
+        timeout: Duration,
+        clock: RunClock,
+        cache: Arc<ProbeCache>,
+    ) -> Self {
         Self {
             keys,
             timeout,
             clock,
-            cache: ProbeCache::default(),
+            cache,
             key_expiries: Mutex::default(),
         }
     }
@@ -50,7 +54,7 @@ impl Prober {
     ///
     /// # Errors
     /// Fails if no request can be sent.
-    pub(super) fn probe(
+    pub(crate) fn probe(
         &self,
         cluster: ClusterStorages<'_>,
         storage: &Storage,
@@ -92,7 +96,7 @@ impl Prober {
     }
 
     /// Asks for the expiry of a key that the server has accepted.
-    pub(super) fn key_expiry(&self, probed: &ProbedStorage) -> KeyExpiry {
+    pub(crate) fn key_expiry(&self, probed: &ProbedStorage) -> KeyExpiry {
         // The server does not report the expiry of a session token.
         let Ok(credentials @ S3Credentials { token: None, .. }) = &probed.credentials else {
             return KeyExpiry::Unknown;
@@ -122,7 +126,7 @@ impl Prober {
 
 impl ProbedStorage {
     /// Checks that the storage accepts the key. Messages call the storage `name`.
-    pub(super) fn check_access(
+    pub(crate) fn check_access(
         &self,
         check: CheckKind,
         name: &str,
@@ -149,7 +153,7 @@ impl ProbedStorage {
 }
 
 /// Reports an error of [`Prober::probe`].
-pub(super) fn report_unsent_probe(
+pub(crate) fn report_unsent_probe(
     check: CheckKind,
     name: &str,
     error: RequestError,

@@ -5,21 +5,21 @@ use std::time::Instant;
 use jiff::Timestamp;
 
 #[derive(Clone, Copy)]
-pub(super) struct RunClock {
+pub(crate) struct RunClock {
     /// The time that the report is about.
-    pub(super) started_at: Timestamp,
+    pub(crate) started_at: Timestamp,
     started: Instant,
 }
 
 impl RunClock {
-    pub(super) fn start(now: Timestamp) -> Self {
+    pub(crate) fn start(now: Timestamp) -> Self {
         Self {
             started_at: now,
             started: Instant::now(),
         }
     }
 
-    pub(super) fn now(self) -> Timestamp {
+    pub(crate) fn now(self) -> Timestamp {
         self.started_at
             .checked_add(self.started.elapsed())
             .unwrap_or(self.started_at)

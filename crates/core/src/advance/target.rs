@@ -1,0 +1,88 @@
+//! Decides whether the probe of a target rules out a failover.
+//!
+//! The probe runs on this machine, and the backups run in pods. So a fault counts only if the pods
+//! would have it too.
+
+use crate::diagnose::{Cause, diagnose_probe};
+use crate::model::backup::Storage;
+use crate::model::finding::Finding;
+use crate::model::probe::ProbeLog;
+use crate::readiness::{CheckKind, Readiness, check_access};
+
+/// These can be due to this machine's address, clock or trusted CAs, or pass before the merge.
+const INCONCLUSIVE_CAUSES: [Cause; 6] = [
+    Cause::AccessDenied,
+    Cause::CannotTell,
+    Cause::ClockSkew,
+    Cause::RequestRefused,
+    Cause::Throttled,
+    Cause::TlsUnknownCa,
+];
+
+/// Returns a refusal if backups to `storage` would fail, a warning if this machine cannot tell, and
+/// a note if only the key was not tested.
+#[doc(hidden)]
+pub fn judge_target(target: &str, storage: &Storage, log: &ProbeLog) -> Option<Finding> {
+    let Some(access) = check_access(CheckKind::Access, target, storage, log) else {
+        let message = format!("target `{target}` responds, but its key was not tested");
+        return Some(Finding::note("target-not-checked", message));
+    };
+    if access.state == Readiness::Ready {
+        return None;
+    }
+
+    // Private DNS and a firewall that drops packets look like a host that is down.
+    if !log.has_reached_host {
+        let reason = format!("leeward's machine cannot reach {}", storage.endpoint());
+        return Some(unchecked_target(target, &reason));
+    }
+    let cause = diagnose_probe(log).cause;
+    if INCONCLUSIVE_CAUSES.contains(&cause) {
+        let reason = format!("from leeward's machine, {}", cause.description());
+        return Some(unchecked_target(target, &reason));
+    }
+
+    let message = format!("no failover was proposed to {}", access.message);
+    Some(Finding::refuse("target-unusable", message).optional_hint(access.hint))
+}
+
+/// Returns the warning for a target that may or may not work.
+#[doc(hidden)]
+pub fn unchecked_target(target: &str, reason: &str) -> Finding {
+    let message = format!("it is not known whether target `{target}` works: {reason}");
+    Finding::warn("target-not-checked", message).hint(format!(
+        "before you merge, make sure that the pods can write to `{target}`"
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::model::finding::Level;
+
+    #[test]
+    fn only_a_host_that_was_reached_can_be_dead() {
+        let storage = Storage {
+            name: "dr".to_owned(),
+            value: json!({"type": "s3", "s3": {"endpointUrl": "http://dr.example", "bucket": "b"}}),
+        };
+        for (error, has_reached_host, expected) in [
+            ("Connection refused (os error 111)", true, Level::Refuse),
+            ("connection timed out", false, Level::Warn),
+            ("no such host", false, Level::Warn),
+        ] {
+            let mut log = ProbeLog::default();
+            log.push_line(format!(
+                "connection: http://dr.example (192.0.2.1): {error}"
+            ));
+            log.has_reached_host = has_reached_host;
+            assert_eq!(
+                judge_target("dr", &storage, &log).unwrap().level,
+                expected,
+                "{error}"
+            );
+        }
+    }
+}

@@ -1,0 +1,169 @@
+//! Finds out whether the token may open a pull request, with read-only requests.
+//!
+//! That takes a project that accepts pull requests, a user with write access, and a token whose
+//! scopes include it. Each forge reveals the scopes in its own way, and not for every kind of token.
+
+use serde_json::Value;
+
+use super::Forge;
+use super::api::number_field;
+use super::error::{ApiError, ApiErrorKind};
+use super::find::TokenUser;
+use super::kind::ForgeKind;
+use crate::failure::Failure;
+
+/// The lowest access level on GitLab that may push a branch.
+const GITLAB_DEVELOPER: u64 = 30;
+/// The users to which Gitea and Forgejo attribute the token of a job.
+const GITEA_JOB_USERS: [&str; 2] = ["gitea-actions", "forgejo-actions"];
+/// The branch name with which the search for pull requests is tested.
+const SAMPLE_BRANCH: &str = "leeward/check";
+
+pub(crate) enum PullRequestPermission {
+    Granted,
+    Denied(Failure),
+    /// Only a write would show it, for this reason.
+    Unknown(&'static str),
+}
+
+impl Forge {
+    /// # Errors
+    /// Fails if a request gets no usable response.
+    pub(crate) fn pull_request_permission(&self) -> Result<PullRequestPermission, Failure> {
+        self.read_permission().or_else(|error| match error.kind {
+            ApiErrorKind::Unauthorized | ApiErrorKind::Forbidden | ApiErrorKind::NotFound => {
+                Ok(PullRequestPermission::Denied(self.to_failure(error)))
+            }
+            _ => Err(self.to_failure(error)),
+        })
+    }
+
+    fn read_permission(&self) -> Result<PullRequestPermission, ApiError> {
+        if self.has_job_token()? {
+            return Ok(PullRequestPermission::Unknown(
+                "the token of a job or an app does not show which rights `advance` has",
+            ));
+        }
+
+        let (project, scopes) = self.client.http.get_with_scopes(&self.client.api_path)?;
+        // Any other JSON would look like a project without restrictions.
+        number_field(&project, "id")?;
+        self.require_writable(&project)?;
+        self.api().list_pulls(&self.client, SAMPLE_BRANCH, None)?;
+
+        match self.project.kind {
+            ForgeKind::GitHub => check_github_scopes(&project, scopes.as_deref()),
+            ForgeKind::GitLab => self.check_gitlab_scopes(&project),
+            ForgeKind::Gitea => self.check_gitea_scopes(),
+        }
+    }
+
+    fn has_job_token(&self) -> Result<bool, ApiError> {
+        Ok(match self.token_user()? {
+            TokenUser::Bot => true,
+            TokenUser::Named(name) => GITEA_JOB_USERS.contains(&name.as_str()),
+            TokenUser::Unknown => false,
+        })
+    }
+
+    /// Checks the project's settings, and the role of the token's user.
+    fn require_writable(&self, project: &Value) -> Result<(), ApiError> {
+        let path = &self.project.path;
+        if project["archived"] == true {
+            return Err(denied(format!("`{path}` is archived")).hint("unarchive the repository"));
+        }
+        if project["has_pull_requests"] == false
+            || project["merge_requests_access_level"] == "disabled"
+        {
+            return Err(denied(format!("`{path}` has pull requests turned off"))
+                .hint("turn them on in the repository's settings"));
+        }
+
+        let is_read_only = project["permissions"]["push"] == false
+            || gitlab_access_level(project).is_some_and(|level| level < GITLAB_DEVELOPER);
+        if is_read_only {
+            return Err(denied(format!(
+                "the token's user may not write to `{path}`"
+            )));
+        }
+        Ok(())
+    }
+
+    fn check_gitlab_scopes(&self, project: &Value) -> Result<PullRequestPermission, ApiError> {
+        let unknown =
+            PullRequestPermission::Unknown("GitLab does not show the rights of this token");
+        let token = match self.client.get("/personal_access_tokens/self") {
+            // The endpoint rejects OAuth tokens, and old versions lack it.
+            Err(error) if !error.is_uncertain() && error.kind != ApiErrorKind::RateLimited => {
+                return Ok(unknown);
+            }
+            response => response?,
+        };
+
+        let Some(scopes) = token["scopes"].as_array() else {
+            return Ok(unknown);
+        };
+        let has_scope = |name: &str| scopes.iter().any(|scope| scope == name);
+        if has_scope("read_api") && !has_scope("api") {
+            return Err(denied("the token lacks the scope `api`"));
+        }
+
+        // An administrator can have access without a role in the project.
+        if has_scope("api") && gitlab_access_level(project).is_some() {
+            return Ok(PullRequestPermission::Granted);
+        }
+        Ok(unknown)
+    }
+
+    /// Gitea's API does not list the scopes, but a push needs the same one as a pull request.
+    fn check_gitea_scopes(&self) -> Result<PullRequestPermission, ApiError> {
+        // The API root is `api/v1/` below the server's URL.
+        let repository = format!("../../{}.git", self.project.path);
+        let allows = |service| {
+            self.client
+                .http
+                .allows_git_service(&repository, service, &self.token)
+        };
+
+        if allows("git-receive-pack")? {
+            Ok(PullRequestPermission::Granted)
+        } else if allows("git-upload-pack")? {
+            Err(denied(
+                "the token may read the repository, but not write to it",
+            ))
+        } else {
+            Ok(PullRequestPermission::Unknown(
+                "Gitea shows the scopes of a token only if it serves Git over HTTP",
+            ))
+        }
+    }
+}
+
+fn check_github_scopes(
+    project: &Value,
+    scopes: Option<&str>,
+) -> Result<PullRequestPermission, ApiError> {
+    let Some(scopes) = scopes.filter(|scopes| !scopes.is_empty()) else {
+        return Ok(PullRequestPermission::Unknown(
+            "GitHub does not show whether a fine-grained token may write",
+        ));
+    };
+
+    let is_sufficient =
+        |scope| scope == "repo" || (scope == "public_repo" && project["private"] == false);
+    if scopes.split(',').map(str::trim).any(is_sufficient) {
+        return Ok(PullRequestPermission::Granted);
+    }
+    Err(denied("the token lacks the scope `repo`").hint("add that scope to the token"))
+}
+
+fn gitlab_access_level(project: &Value) -> Option<u64> {
+    ["project_access", "group_access"]
+        .iter()
+        .filter_map(|source| project["permissions"][source]["access_level"].as_u64())
+        .max()
+}
+
+fn denied(message: impl Into<String>) -> ApiError {
+    ApiError::new(ApiErrorKind::Forbidden, message)
+}

@@ -1,0 +1,294 @@
+//! Proposes the failovers and buffers of a run, with one pull request for each failed server and
+//! target.
+//!
+//! Each cluster first goes through the rehearsal of `check`, and its target is probed. One that does
+//! not pass is left out and needs a person.
+
+use std::collections::BTreeMap;
+
+use super::diagnosis::Diagnoser;
+use super::incident_ids::IncidentIds;
+use super::proposal_spec::{ProbedTarget, ProposalSpec, RescueSpec};
+use super::proposals::{self, finish_all, report_refusal};
+use super::rescue::RescueGroup;
+use super::snapshot::Snapshot;
+use super::task::{Task, report_failure};
+use super::{RunLog, targets};
+use crate::failure::{Failure, refused};
+use crate::model::backup::Storage;
+use crate::model::cluster::ClusterId;
+use crate::model::finding::{Finding, Level};
+use crate::model::incident::{Action, Stage};
+use crate::readiness::{RehearsalError, check_target_choice};
+use crate::report::DiagnosisReport;
+use crate::s3::{S3Location, StalledServers};
+use crate::suggestion::{Arguments, Hint, placeholder};
+use crate::workflow::recovery::{
+    ClusterFindings, KeyOptions, RehearsedCluster, ServerFailure, ServerFailures, rehearse_failures,
+};
+
+/// # Errors
+/// Fails before any proposal if the base cannot be read.
+pub(super) fn propose_all(
+    snapshot: &Snapshot<'_>,
+    diagnoser: &Diagnoser<'_>,
+    groups: &[RescueGroup<'_>],
+    tasks: &mut [Task<'_>],
+    log: &mut RunLog,
+) -> anyhow::Result<()> {
+    let mut ids = IncidentIds::new(snapshot)?;
+    let clusters = rehearse(snapshot, groups, tasks)?;
+    let rehearsal = Rehearsal {
+        findings: targets::probe_all(snapshot, diagnoser, clusters.values()),
+        clusters,
+        stalled: &diagnoser.probes.stalled,
+    };
+
+    for group in groups {
+        for batch in rehearsal.split_into_batches(group, tasks) {
+            batch.propose(group, &mut ids, tasks, log);
+        }
+    }
+    Ok(())
+}
+
+fn rehearse(
+    snapshot: &Snapshot<'_>,
+    groups: &[RescueGroup<'_>],
+    tasks: &[Task<'_>],
+) -> anyhow::Result<BTreeMap<ClusterId, RehearsedCluster>> {
+    let mut failures = ServerFailures::new();
+    for group in groups {
+        let chosen_target = snapshot.chosen_target(group);
+        for task in group.members.iter().map(|&index| &tasks[index]) {
+            let own_target = group
+                .proposed_incident(task)
+                .map(|incident| &incident.destination.target);
+            let failure = ServerFailure {
+                endpoint: group.endpoint.clone(),
+                chosen_target: own_target.or(chosen_target).cloned(),
+                prefers_buffer: group.action == Action::Buffer,
+                reads_site: task.is_read,
+            };
+            failures.insert(task.cluster.id.clone(), failure);
+        }
+    }
+
+    let spec = ProposalSpec {
+        incident: None,
+        stage: Stage::Protect,
+        rescue: None,
+    };
+    let mut request = spec.to_request(snapshot, &[])?;
+    request.repository = snapshot.fetched.clone();
+    // The probes test the keys, so the planner needs none.
+    request.keys = KeyOptions::default();
+    rehearse_failures(snapshot.repository, &request, &failures, snapshot.now)
+}
+
+/// The plans of all failing clusters, and the results of probing their targets.
+struct Rehearsal<'a> {
+    clusters: BTreeMap<ClusterId, RehearsedCluster>,
+    findings: ClusterFindings,
+    stalled: &'a StalledServers,
+}
+
+/// The reason why a cluster gets no pull request.
+#[derive(PartialEq)]
+enum Obstacle {
+    PlanFailed(Failure),
+    PlanRefused(Vec<Finding>),
+    TargetUnusable(Vec<Finding>),
+}
+
+/// The clusters of one pull request.
+struct Batch {
+    action: Action,
+    /// The first cluster's name for the failed storage.
+    storage: String,
+    target: ProbedTarget,
+    /// The indices of the tasks.
+    members: Vec<usize>,
+}
+
+impl Rehearsal<'_> {
+    /// Groups the members by target, and reports those that are left out.
+    fn split_into_batches(&self, group: &RescueGroup<'_>, tasks: &mut [Task<'_>]) -> Vec<Batch> {
+        let mut batches: Vec<Batch> = Vec::new();
+        let mut left_out: Vec<(Obstacle, Vec<usize>)> = Vec::new();
+        for &index in &group.members {
+            match self.to_batch(index, &tasks[index].cluster.id) {
+                Ok(single) => match batches
+                    .iter_mut()
+                    .find(|batch| batch.has_same_target(&single))
+                {
+                    Some(batch) => batch.absorb(single),
+                    None => batches.push(single),
+                },
+                // Its open pull request stays as it is.
+                Err(_) if group.proposed_incident(&tasks[index]).is_some() => {}
+                Err(obstacle) => match left_out.iter_mut().find(|(other, _)| *other == obstacle) {
+                    Some((_, members)) => members.push(index),
+                    None => left_out.push((obstacle, vec![index])),
+                },
+            }
+        }
+
+        for (obstacle, members) in left_out {
+            // The action follows from the target that the person chooses.
+            let command = group.command(tasks, &members).without(&["--action"]);
+            let progress = match obstacle {
+                Obstacle::PlanFailed(failure) => report_failure(&failure, &command),
+                Obstacle::PlanRefused(findings) => report_refusal(&findings, &command),
+                Obstacle::TargetUnusable(findings) => {
+                    let buffer = command.clone().append(&buffer_flags());
+                    report_refusal(&findings, &command).hint(buffer)
+                }
+            };
+            finish_all(tasks, &members, &progress, None);
+        }
+        batches
+    }
+
+    /// Returns a batch with only the task at `index`.
+    fn to_batch(&self, index: usize, id: &ClusterId) -> Result<Batch, Obstacle> {
+        let Some(RehearsedCluster { outages, .. }) = self.clusters.get(id) else {
+            let message = format!("`{}` cannot be built for a recovery", id.root);
+            return Err(Obstacle::PlanFailed(refused(message)));
+        };
+        let Some(outage) = outages.first() else {
+            let failure = refused("`leeward.yaml` has no target on another server");
+            return Err(Obstacle::PlanFailed(failure.hint(buffer_flags())));
+        };
+        if let Some(choice) = check_target_choice(outages) {
+            let hint = Hint::flag("--to", &outage.target);
+            return Err(Obstacle::PlanFailed(refused(choice.message).hint(hint)));
+        }
+
+        let storages = match &outage.outcome {
+            Ok(recovery) => &recovery.storages,
+            Err(RehearsalError::Failed(failure)) => {
+                return Err(Obstacle::PlanFailed(failure.clone()));
+            }
+            Err(RehearsalError::Refused(findings)) => {
+                return Err(Obstacle::PlanRefused(findings.clone()));
+            }
+        };
+        let findings: Vec<Finding> = self
+            .findings
+            .get(id)
+            .into_iter()
+            .flatten()
+            .cloned()
+            .collect();
+        if findings
+            .iter()
+            .any(|finding| finding.level == Level::Refuse)
+        {
+            return Err(Obstacle::TargetUnusable(findings));
+        }
+
+        let is_buffer = storages.iter().any(Storage::is_volume);
+        Ok(Batch {
+            action: if is_buffer {
+                Action::Buffer
+            } else {
+                Action::Failover
+            },
+            storage: outage.storage.clone(),
+            target: ProbedTarget {
+                name: outage.target.clone(),
+                findings: [(id.clone(), findings)].into(),
+                has_timed_out: storages
+                    .iter()
+                    .flat_map(S3Location::from_storage)
+                    .any(|location| self.stalled.contains(&location)),
+            },
+            members: vec![index],
+        })
+    }
+}
+
+/// Returns the flags for the one rescue that needs no second server.
+fn buffer_flags() -> Arguments {
+    Arguments::new()
+        .flag("--action", Action::Buffer.as_str())
+        .flag("--size", placeholder("QUANTITY"))
+}
+
+impl Batch {
+    fn has_same_target(&self, other: &Self) -> bool {
+        self.action == other.action && self.target.name == other.target.name
+    }
+
+    fn absorb(&mut self, other: Self) {
+        self.members.extend(other.members);
+        self.target.findings.extend(other.target.findings);
+        self.target.has_timed_out |= other.target.has_timed_out;
+    }
+
+    fn propose(
+        mut self,
+        group: &RescueGroup<'_>,
+        ids: &mut IncidentIds<'_>,
+        tasks: &mut [Task<'_>],
+        log: &mut RunLog,
+    ) {
+        let proposed_in = |index: usize| Some(&group.proposed_incident(&tasks[index])?.id);
+        if self
+            .members
+            .iter()
+            .all(|&index| proposed_in(index).is_some())
+        {
+            return;
+        }
+
+        let clusters = self
+            .members
+            .iter()
+            .map(|&index| &tasks[index].cluster.id)
+            .collect();
+        let incident = match ids.choose(group, self.action, &self.target.name, &clusters) {
+            Ok(incident) => incident,
+            Err(failure) => {
+                let progress = report_failure(&failure, &group.command(tasks, &self.members));
+                return finish_all(tasks, &self.members, &progress, None);
+            }
+        };
+        // No cluster may be in two pull requests.
+        self.members
+            .retain(|&index| proposed_in(index).is_none_or(|id| Some(id) == incident.as_ref()));
+
+        let diagnosis = self.diagnosis(group, tasks);
+        let spec = ProposalSpec {
+            incident,
+            stage: Stage::Protect,
+            rescue: Some(RescueSpec {
+                action: self.action,
+                storage: &self.storage,
+                diagnosis: &diagnosis,
+                target: Some(&self.target),
+            }),
+        };
+        proposals::propose(group.failure.snapshot, &spec, tasks, &self.members, log);
+
+        let used_id = self
+            .members
+            .iter()
+            .find_map(|&index| tasks[index].new_incident.clone());
+        ids.record(group, used_id.or(spec.incident));
+    }
+
+    /// Returns the diagnosis of the group. If its cluster is not in this batch, only what it says about
+    /// the server applies.
+    fn diagnosis(&self, group: &RescueGroup<'_>, tasks: &[Task<'_>]) -> DiagnosisReport {
+        let mut report = group.failure.report.clone();
+        let is_diagnosed = |&index: &usize| tasks[index].cluster.id == group.failure.cluster.id;
+        if !self.members.iter().any(is_diagnosed) {
+            report.subject.clusters.clear();
+            report.subject.storages = vec![self.storage.clone()];
+            report.clock.clear();
+        }
+        report
+    }
+}

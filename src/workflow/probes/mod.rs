@@ -1,0 +1,11 @@
+//! Probes the storages of many clusters, and waits for each server that hangs only once.
+
+mod cache;
+mod clock;
+mod prober;
+mod schedule;
+
+pub(crate) use cache::ProbeCache;
+pub(crate) use clock::RunClock;
+pub(crate) use prober::{ProbedStorage, Prober, SECRET_ACCESS_HINT, report_unsent_probe};
+pub(crate) use schedule::{map_by_server, partition_by_server};
