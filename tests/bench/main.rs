@@ -9,6 +9,7 @@
 //! - `helm`: many clusters that Helm installs, see [`helm`].
 //! - `merged`: one merged incident with many clusters, see [`merged_incident`].
 //! - `advance`: `advance` with many clusters, see [`advance`].
+//! - `outage`: `advance` while storage servers hang, see [`outage`].
 
 #![expect(
     clippy::print_stdout,
@@ -27,11 +28,15 @@ mod fleet;
     reason = "the benchmark may use only a part of this module"
 )]
 mod git;
+#[path = "../support/git_http.rs"]
+#[expect(dead_code, reason = "the benchmark uses only a part of this module")]
+mod git_http;
 mod helm;
 #[path = "../support/http.rs"]
 #[expect(dead_code, reason = "the benchmark uses only a part of this module")]
 mod http;
 mod merged_incident;
+mod outage;
 #[path = "../support/programs.rs"]
 mod programs;
 
@@ -93,6 +98,7 @@ fn main() {
         ("incidents", fleet::bench_status),
         ("merged", merged_incident::bench_commands),
         ("advance", advance::bench_advance),
+        ("outage", outage::bench_hanging_servers),
     ] {
         if selected.is_empty() || selected.iter().any(|arg| arg == part) {
             run(program);

@@ -3,8 +3,8 @@
 
 use std::path::Path;
 
-use crate::support::git;
-use crate::support::http::{Request, Response};
+use super::git;
+use super::http::{Request, Response};
 
 /// Returns whether this is the first request of a push, which asks for the server's current refs.
 pub(crate) fn is_push_handshake(request: &Request) -> bool {
