@@ -1,14 +1,18 @@
 //! Tests of `leeward advance` on two sites with same-named clusters. `kustomize` decides what each
 //! merge deploys. The forge, the API servers, the operator and the storages are fakes.
 
+mod central_controller;
 mod failback;
 mod generated;
+mod hanging;
 mod helm;
 mod helm_commands;
 mod incident;
 mod input;
 mod pipelines;
+mod readiness;
 mod rescue;
 mod site;
+mod targets;
 mod test_backups;
 mod world;

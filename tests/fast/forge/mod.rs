@@ -15,6 +15,7 @@ mod github;
 mod gitlab;
 pub(crate) mod hosted_repo;
 mod known_pitfalls;
+mod limits;
 mod propose;
 mod pull_requests;
 mod races;

@@ -5,7 +5,7 @@
 //! Gitea, both MinIO servers, both API servers and their Flux or Argo CD are real. Site `eu` has the
 //! real operator with simulated pods. Only one operator can run on a machine, so the test writes the
 //! status of the cluster and the Backups on site `us`, whose cluster has the same namespace and name
-//! but no point-in-time recovery.
+//! but no point-in-time recovery. Each site has its own Flux, but one Argo CD on `us` deploys both.
 
 mod cronjob;
 mod environment;
@@ -39,6 +39,15 @@ fn drive(mut env: TwoSiteEnv<'_>) {
     // Only `eu` tries a backup during the outage.
     env.storage_a.stop();
     env.eu.fail_backup("during", &env.storage_a);
+
+    env.storage_b.stop();
+    let report = env.advance();
+    assert_eq!(report["state"], "needs-person", "{report:#}");
+    assert!(
+        report["clusters"][0]["pull_request"].is_null(),
+        "{report:#}"
+    );
+    env.storage_b.restart().unwrap();
 
     let mut merged_stages = Vec::new();
     let mut is_a_down = true;

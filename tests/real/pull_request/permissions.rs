@@ -1,6 +1,6 @@
 //! Gitea denies a push or an API request. leeward must show the reason and a matching hint.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{
     BRANCH, FAILOVER, ForgeRun, create_repository, leeward, list_pulls, parse_output, propose,
@@ -82,6 +82,19 @@ pub(crate) fn distinguishes_read_only_foreign_and_invalid_tokens(testbed: &Testb
     let invalid = "0123456789012345678901234567890123456789";
     let args = [&FAILOVER[..], &["--format=json"]].concat();
 
+    let writable = forge
+        .create_token("bot", "writes", &["write:repository"])
+        .unwrap();
+    for (token, state) in [
+        (writable.as_str(), "ready"),
+        (&read_only, "not-ready"),
+        (&foreign, "not-ready"),
+        (invalid, "not-ready"),
+    ] {
+        let result = check_forge(testbed, repository.folder(), token);
+        assert_eq!(result["state"], state, "{result}");
+    }
+
     // The push works in each case, because the remote's URL has its own credentials.
     for (token, status) in [
         (read_only.as_str(), "403"),
@@ -127,4 +140,32 @@ pub(crate) fn distinguishes_read_only_foreign_and_invalid_tokens(testbed: &Testb
     }
 
     assert_eq!(list_pulls(testbed, &repository).len(), 0);
+}
+
+/// Returns the result of the check `forge`. The site refuses connections.
+fn check_forge(testbed: &Testbed, folder: &std::path::Path, token: &str) -> Value {
+    let kubeconfig = testbed.folder("pull-rights-site").join("kubeconfig");
+    let config = json!({
+        "current-context": "down",
+        "clusters": [{"name": "down", "cluster": {"server": "http://127.0.0.1:1"}}],
+        "contexts": [{"name": "down", "context": {"cluster": "down"}}],
+    });
+    std::fs::write(&kubeconfig, config.to_string()).unwrap();
+
+    let mut command = leeward(
+        testbed,
+        folder,
+        token,
+        &["check", "--format=json", "--kubeconfig"],
+    );
+    command
+        .arg(kubeconfig)
+        .env("GITEA_SERVER_URL", testbed.gitea().origin());
+    let run = parse_output(&command.output().unwrap());
+    let mut results = run.report["clusters"][0]["checks"]
+        .as_array()
+        .into_iter()
+        .flatten();
+    let result = results.find(|result| result["check"] == "forge");
+    result.unwrap_or_else(|| panic!("{run:?}")).clone()
 }

@@ -30,6 +30,9 @@ pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
             // The owner `o` is not an organization, so it has no labels of its own.
             error_response(404, "user redirect does not exist [name: o]")
         }
+        ("GET", ["repos", "o", "r"]) => {
+            json_response(200, &json!({"id": REPO_ID, "permissions": {"push": true}}))
+        }
         ("GET", ["repos", "o", "r", "pulls"]) => list_pulls(state, request),
         ("GET", ["repos", "o", "r", "pulls", "main", head]) => {
             // Gitea returns an arbitrary match. The fake picks the oldest.

@@ -20,6 +20,10 @@ pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
             &json!({"message": "Resource not accessible by integration", "status": "403"}),
         ),
         ("GET", ["user"]) => json_response(200, &user_json("bot")),
+        ("GET", ["repos", "o", "r"]) => {
+            json_response(200, &json!({"id": 3, "permissions": {"push": true}}))
+                .with_header("x-oauth-scopes", "gist, repo")
+        }
         ("GET", ["repos", "o", "r", "pulls"]) => list_pulls(state, request),
         ("POST", ["repos", "o", "r", "pulls"]) => create_pull(state, request),
         ("PATCH", ["repos", "o", "r", "pulls", number]) => update_pull(state, request, number),

@@ -34,6 +34,13 @@ pub(super) fn respond(state: &mut ForgeState, request: &Request) -> Response {
                 },
             )
         }
+        ("GET", ["personal_access_tokens", "self"]) => {
+            json_response(200, &json!({"scopes": ["api"]}))
+        }
+        ("GET", ["projects", "g%2Fs%2Fr"]) => {
+            let permissions = json!({"project_access": null, "group_access": {"access_level": 30}});
+            json_response(200, &json!({"id": PROJECT_ID, "permissions": permissions}))
+        }
         ("GET", ["projects", "g%2Fs%2Fr", "merge_requests"]) => list_pulls(state, request),
         ("POST", ["projects", "g%2Fs%2Fr", "merge_requests"]) => create_pull(state, request),
         ("PUT", ["projects", "g%2Fs%2Fr", "merge_requests", number]) => {
