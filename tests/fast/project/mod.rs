@@ -14,3 +14,4 @@ mod layers;
 mod pages;
 mod readme;
 mod sources;
+mod top_level;
