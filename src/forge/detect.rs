@@ -218,11 +218,7 @@ fn detect_kind(host: &str, environment: &ForgeEnvironment) -> Option<ForgeKind> 
         return Some(kind);
     }
 
-    let names_this_host = |name: &str| {
-        environment
-            .url(name)
-            .is_some_and(|url| url.host_str() == Some(host))
-    };
+    let names_this_host = |name: &str| environment.names_host(name, host);
     if names_this_host("GITHUB_SERVER_URL") {
         // Gitea and Forgejo runners set GitHub's variables, but their API path ends in `/v1`.
         let is_gitea = environment

@@ -111,11 +111,17 @@ impl ForgeEnvironment {
         Some(url)
     }
 
+    /// Returns whether a variable has a URL on `host`.
+    pub(super) fn names_host(&self, name: &str, host: &str) -> bool {
+        self.url(name)
+            .is_some_and(|url| url.host_str() == Some(host))
+    }
+
     pub(super) fn token(&self, name: &str) -> Option<&SecretString> {
         self.tokens.get(name)
     }
 
-    fn plain(&self, name: &str) -> Option<&str> {
+    pub(super) fn plain(&self, name: &str) -> Option<&str> {
         self.plain_variables.get(name).map(String::as_str)
     }
 }

@@ -12,6 +12,9 @@ use super::environment::ForgeEnvironment;
 use super::kind::ForgeKind;
 use crate::failure::{Failure, external};
 
+const GITHUB_TOKENS: [&str; 2] = ["GH_TOKEN", "GITHUB_TOKEN"];
+const ENTERPRISE_TOKENS: [&str; 2] = ["GH_ENTERPRISE_TOKEN", "GITHUB_ENTERPRISE_TOKEN"];
+
 /// A token, and the variable that it came from.
 #[derive(Clone)]
 pub struct Token {
@@ -22,16 +25,25 @@ pub struct Token {
 impl Token {
     /// Returns the first token that is set among those allowed for the project's host.
     pub fn choose(project: &Project, environment: &ForgeEnvironment) -> Result<Self, Failure> {
-        let names = token_variables(project, environment);
-        let found = names
-            .iter()
-            .find_map(|name| Some((*name, environment.token(name)?)));
-        match found {
-            Some((name, secret)) => Ok(Self {
-                secret: secret.clone(),
-                variable: name.to_owned(),
-            }),
-            None => Err(missing_token_error(project, &names, environment)),
+        let host = project.web_host();
+        let mut has_foreign_token = false;
+        for name in token_variables(project, environment) {
+            let Some(secret) = environment.token(name) else {
+                continue;
+            };
+            if is_meant_for(name, &host, environment) {
+                return Ok(Self {
+                    secret: secret.clone(),
+                    variable: name.to_owned(),
+                });
+            }
+            has_foreign_token = true;
+        }
+
+        if has_foreign_token {
+            Err(foreign_token_error(project))
+        } else {
+            Err(missing_token_error(project, environment))
         }
     }
 }
@@ -52,64 +64,74 @@ impl fmt::Debug for Token {
 /// Returns the variables that can hold a token for the project's host, in order of precedence.
 fn token_variables(project: &Project, environment: &ForgeEnvironment) -> Vec<&'static str> {
     let host = project.web_host();
-    let names_this_host = |name: &&str| {
-        environment
-            .url(name)
-            .is_some_and(|url| url.host_str() == Some(&*host))
-    };
-    // Whether some of these URL variables are set, but none to this host. The token in the
-    // environment is then meant for that other host.
-    let point_to_other_host = |names: &[&str]| {
-        names.iter().any(|name| environment.url(name).is_some())
-            && !names.iter().any(names_this_host)
-    };
-    let is_ci_host = names_this_host(&"GITHUB_SERVER_URL");
+    let is_ci_host = environment.names_host("GITHUB_SERVER_URL", &host);
 
     match project.kind {
-        ForgeKind::GitHub if is_github_cloud(&host) => vec!["GH_TOKEN", "GITHUB_TOKEN"],
+        ForgeKind::GitHub if is_github_cloud(&host) => GITHUB_TOKENS.to_vec(),
         // The general variables may hold a token for github.com, so a self-hosted server gets them
         // only if the environment names that server.
-        ForgeKind::GitHub if is_ci_host || names_this_host(&"GH_HOST") => {
-            vec![
-                "GH_ENTERPRISE_TOKEN",
-                "GITHUB_ENTERPRISE_TOKEN",
-                "GH_TOKEN",
-                "GITHUB_TOKEN",
-            ]
+        ForgeKind::GitHub if is_ci_host || environment.names_host("GH_HOST", &host) => {
+            [ENTERPRISE_TOKENS, GITHUB_TOKENS].concat()
         }
-        ForgeKind::GitHub => vec!["GH_ENTERPRISE_TOKEN", "GITHUB_ENTERPRISE_TOKEN"],
-        ForgeKind::GitLab
-            if point_to_other_host(&["GITLAB_HOST", "CI_SERVER_URL", "CI_API_V4_URL"]) =>
-        {
-            vec![]
-        }
+        ForgeKind::GitHub => ENTERPRISE_TOKENS.to_vec(),
         ForgeKind::GitLab => vec!["GITLAB_TOKEN"],
-        ForgeKind::Gitea if point_to_other_host(&["GITEA_SERVER_URL"]) => vec![],
         // Gitea's runners put their job token in GitHub's variable.
         ForgeKind::Gitea if is_ci_host => vec!["GITEA_TOKEN", "FORGEJO_TOKEN", "GITHUB_TOKEN"],
         ForgeKind::Gitea => vec!["GITEA_TOKEN", "FORGEJO_TOKEN"],
     }
 }
 
-/// `names` are the variables that were tried. It is empty if the environment is for another host.
-fn missing_token_error(
-    project: &Project,
-    names: &[&str],
-    environment: &ForgeEnvironment,
-) -> Failure {
-    let host = project.web_host();
-    let Some(first) = names.first() else {
-        let name = project.kind.profile().name;
-        let variable = if project.kind == ForgeKind::GitLab {
-            "GITLAB_HOST"
-        } else {
-            "GITEA_SERVER_URL"
-        };
-        return external(format!(
-            "the token in the environment is for another {name} than `{host}`, so it is not sent there"
-        ))
-        .hint(format!("export {variable}=https://{host}"));
+/// Returns whether the token in `variable` may go to `host`. The first variable that is set among
+/// those that describe its server decides. If none is, nothing speaks against the host.
+fn is_meant_for(variable: &str, host: &str, environment: &ForgeEnvironment) -> bool {
+    let server_variables: &[&str] = match variable {
+        "GITLAB_TOKEN" => &["GITLAB_HOST", "CI_SERVER_URL", "CI_API_V4_URL"],
+        "GITEA_TOKEN" | "FORGEJO_TOKEN" => &["GITEA_SERVER_URL", "GITHUB_SERVER_URL"],
+        "GH_TOKEN" | "GITHUB_TOKEN" if has_enterprise_login(environment) => &["GITHUB_SERVER_URL"],
+        // A job's own token belongs to the server that runs the job.
+        "GITHUB_TOKEN" => &["GITHUB_SERVER_URL", "GH_HOST"],
+        _ => &["GH_HOST", "GITHUB_SERVER_URL"],
     };
+
+    server_variables
+        .iter()
+        .find(|name| environment.plain(name).is_some())
+        .is_none_or(|name| environment.names_host(name, host))
+}
+
+/// Returns whether `GH_HOST` names a self-hosted server that has a token of its own. As for `gh`, it
+/// then says nothing about the general variables.
+fn has_enterprise_login(environment: &ForgeEnvironment) -> bool {
+    let is_self_hosted = environment
+        .url("GH_HOST")
+        .is_some_and(|url| !url.host_str().is_some_and(is_github_cloud));
+    is_self_hosted
+        && ENTERPRISE_TOKENS
+            .iter()
+            .any(|name| environment.token(name).is_some())
+}
+
+/// The hint sets a token too. Naming the host alone would send it the other server's token.
+fn foreign_token_error(project: &Project) -> Failure {
+    let host = project.web_host();
+    let server = match project.kind {
+        ForgeKind::GitHub => format!("GH_HOST={host}"),
+        ForgeKind::GitLab => format!("GITLAB_HOST={}", project.web_url),
+        ForgeKind::Gitea => format!("GITEA_SERVER_URL={}", project.web_url),
+    };
+
+    external(format!(
+        "the token in the environment is for another server than `{host}`, so it is not sent there"
+    ))
+    .hint(format!(
+        "export {server} {}=TOKEN",
+        project.token_variable()
+    ))
+}
+
+fn missing_token_error(project: &Project, environment: &ForgeEnvironment) -> Failure {
+    let host = project.web_host();
+    let names = token_variables(project, environment);
 
     let message =
         if project.kind == ForgeKind::GitLab && environment.token("CI_JOB_TOKEN").is_some() {
@@ -118,7 +140,7 @@ fn missing_token_error(
             format!("no token for `{host}`: `{}` not set", names.join("`, `"))
         };
 
-    external(message).hint(project.export_token_command(first))
+    external(message).hint(project.export_token_command(names[0]))
 }
 
 #[cfg(test)]

@@ -121,7 +121,7 @@ fn token_for_a_configured_host_is_not_used_for_another() {
         );
         assert_eq!(
             chosen_variable("git@gitlab.evil.example:o/r", None, &variables),
-            "! the token in the environment is for another GitLab than `gitlab.evil.example`, so it is not sent there > export GITLAB_HOST=https://gitlab.evil.example",
+            "! the token in the environment is for another server than `gitlab.evil.example`, so it is not sent there > export GITLAB_HOST=https://gitlab.evil.example GITLAB_TOKEN=TOKEN",
             "{name}"
         );
     }
@@ -136,8 +136,82 @@ fn token_for_a_configured_host_is_not_used_for_another() {
     );
     assert!(
         chosen_variable("git@gitea.evil.example:o/r", None, &variables)
-            .starts_with("! the token in the environment is for another Gitea")
+            .starts_with("! the token in the environment is for another server")
     );
+}
+
+const HOSTS: [&str; 7] = [
+    "github.com",
+    "acme.ghe.com",
+    "other.ghe.com",
+    "github.acme.example",
+    "github.other.example",
+    "gitea.acme.example",
+    "codeberg.org",
+];
+
+/// Returns those of [`HOSTS`] that get the token in `variable`.
+fn recipients(variable: &str, others: &[(&str, &str)]) -> Vec<&'static str> {
+    let variables = [&[(variable, "a")], others].concat();
+    HOSTS
+        .into_iter()
+        .filter(|host| {
+            let kind = host.starts_with("gitea").then_some(ForgeKind::Gitea);
+            chosen_variable(&format!("git@{host}:o/r"), kind, &variables) == variable
+        })
+        .collect()
+}
+
+#[test]
+fn no_token_leaves_the_server_that_runs_the_job() {
+    for server in HOSTS {
+        let job = [("GITHUB_SERVER_URL", server)];
+        assert_eq!(recipients("GITHUB_TOKEN", &job), [server]);
+
+        for (variable, _) in ALL_TOKENS {
+            let hosts = recipients(variable, &job);
+            assert!(
+                hosts.iter().all(|host| *host == server),
+                "{variable} of {server}: {hosts:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn naming_a_server_redirects_its_token_but_not_that_of_the_job() {
+    for (variable, server) in [
+        ("GH_TOKEN", ("GH_HOST", "github.com")),
+        ("GH_TOKEN", ("GH_HOST", "acme.ghe.com")),
+        ("GH_TOKEN", ("GH_HOST", "github.acme.example")),
+        ("GH_ENTERPRISE_TOKEN", ("GH_HOST", "github.acme.example")),
+        ("GITEA_TOKEN", ("GITEA_SERVER_URL", "gitea.acme.example")),
+    ] {
+        let (_, host) = server;
+        let in_job = [server, ("GITHUB_SERVER_URL", "other.ghe.com")];
+
+        assert_eq!(recipients(variable, &[server]), [host]);
+        assert_eq!(recipients(variable, &in_job), [host]);
+        assert_eq!(recipients("GITHUB_TOKEN", &in_job), ["other.ghe.com"]);
+    }
+}
+
+#[test]
+fn an_enterprise_login_leaves_the_general_token_to_the_cloud() {
+    let login = [
+        ("GH_HOST", "github.acme.example"),
+        ("GH_ENTERPRISE_TOKEN", "b"),
+    ];
+
+    assert_eq!(
+        recipients("GH_TOKEN", &login),
+        ["github.com", "acme.ghe.com", "other.ghe.com"]
+    );
+}
+
+#[test]
+fn a_malformed_server_matches_no_host() {
+    assert!(recipients("GH_TOKEN", &[("GH_HOST", "not a host")]).is_empty());
 }
 
 #[test]
@@ -159,7 +233,7 @@ fn debug_output_hides_tokens() {
         ("GH_TOKEN", "c4nary-c4nary".to_owned()),
         ("GH_HOST", "h".to_owned()),
     ]);
-    let project = Project::detect("git@github.com:o/r", None, &environment).unwrap();
+    let project = Project::detect("git@h:o/r", Some(ForgeKind::GitHub), &environment).unwrap();
     let token = Token::choose(&project, &environment).unwrap();
 
     assert_eq!(format!("{token:?}"), "Token(GH_TOKEN)");
