@@ -6,6 +6,7 @@ use secrecy::{ExposeSecret as _, SecretString};
 use serde_json::Value;
 
 use super::credentials_file;
+use super::sign::{is_header_safe, is_valid_secret_key};
 use crate::failure::Failure;
 
 // The environment variables. The entries of the operator's Secrets have the same names.
@@ -91,6 +92,13 @@ impl S3Credentials {
 
         Ok(Self::from_variables(entry, format!("of {description}"))
             .expect("the Secret has both keys"))
+    }
+
+    /// Returns whether the keys have only characters with which a request can be signed.
+    pub(super) fn can_sign(&self) -> bool {
+        let mut sent = self.token.iter().chain([&self.access_key]);
+        sent.all(|value| is_header_safe(value.expose_secret()))
+            && is_valid_secret_key(self.secret_key.expose_secret())
     }
 
     /// Returns the secret key, the session token if there is one, and the access key.

@@ -7,7 +7,7 @@ use reqwest::header::HeaderMap;
 use reqwest::{Method, Url};
 
 use super::request_kind::RequestKind;
-use super::sign::{canonical_query, encode_key, is_header_safe, sign_request};
+use super::sign::{canonical_query, encode_key, sign_request};
 use super::{AddressingStyle, S3Credentials, S3Location};
 use crate::failure::{Failure, refused};
 use crate::redact::Redactor;
@@ -74,11 +74,7 @@ impl RequestSigner {
             ))
         };
         let server_url = Url::parse(location.endpoint.url()).map_err(|_| invalid_endpoint())?;
-        if credentials
-            .into_iter()
-            .flat_map(S3Credentials::exposed_values)
-            .any(|value| !is_header_safe(value))
-        {
+        if credentials.is_some_and(|keys| !keys.can_sign()) {
             return Err(refused(
                 "the keys hold a character that no key has, such as a line break",
             ));

@@ -113,6 +113,11 @@ pub(super) fn is_header_safe(text: &str) -> bool {
     text.bytes().all(|byte| byte.is_ascii_graphic())
 }
 
+/// A secret key is never sent, so it can have spaces between its words.
+pub(super) fn is_valid_secret_key(text: &str) -> bool {
+    text.trim() == text && text.split(' ').all(is_header_safe)
+}
+
 /// Returns a header value that `Debug` output hides.
 fn sensitive_header(text: &str) -> HeaderValue {
     let mut value =

@@ -1,4 +1,4 @@
-//! Reads the accounts of a credentials file in JSON, YAML or CSV. Text in another format gives no
+//! Reads the accounts of a credentials file in JSON or YAML. Text in another format gives no
 //! profile with keys.
 
 use serde_json::Value;
@@ -37,10 +37,12 @@ fn collect_profiles(name: &str, value: &Value, profiles: &mut Vec<Profile>) {
                 collect_profiles(declared_name.unwrap_or(key), value, profiles);
                 match value {
                     // The values of a SealedSecret are encrypted.
-                    Value::String(_) if name == "encryptedData" => profile.add(key, NOT_LITERAL),
-                    Value::String(text) => profile.add(key, text),
+                    Value::String(_) if name == "encryptedData" => {
+                        profile.add(key, NOT_LITERAL, None)
+                    }
+                    Value::String(text) => profile.add(key, text, None),
                     // The YAML parser loses the original spelling: `1e3` becomes 1000.
-                    Value::Number(_) | Value::Bool(_) => profile.add(key, NOT_LITERAL),
+                    Value::Number(_) | Value::Bool(_) => profile.add(key, NOT_LITERAL, None),
                     _ => {}
                 }
             }
@@ -49,27 +51,4 @@ fn collect_profiles(name: &str, value: &Value, profiles: &mut Vec<Profile>) {
         }
         _ => {}
     }
-}
-
-/// Returns one profile per row after the header.
-pub(super) fn parse_csv(text: &str) -> Vec<Profile> {
-    let cells = |line: &str| {
-        line.split([',', ';', '\t'])
-            .map(|cell| cell.trim_matches(['"', ' ']).to_owned())
-            .collect()
-    };
-    let mut rows = text.lines().map(cells);
-    let header: Vec<String> = rows.next().unwrap_or_default();
-    let mut profiles = Vec::new();
-
-    // The header is line 1.
-    for (line_number, row) in (2..).zip(rows) {
-        let mut profile = Profile::new(&format!("line {line_number}"));
-        for (name, value) in header.iter().zip(row) {
-            profile.add(name, value);
-        }
-        profiles.push(profile);
-    }
-
-    profiles
 }

@@ -4,19 +4,25 @@
 //! account. Commands and variables are rejected instead of evaluated, and errors never contain a
 //! key.
 
+mod alias_list;
+mod assignments;
 mod documents;
+mod ini;
 mod profile;
 mod shell;
-
-use std::sync::LazyLock;
-
-use regex::Regex;
+mod table;
+mod validation;
 
 use super::credentials::decode_base64;
 use crate::failure::{Failure, refused};
-use documents::{parse_csv, parse_json_or_yaml};
-use shell::parse_shell_or_ini;
+use alias_list::parse_alias_list;
+use assignments::parse_assignments;
+use documents::parse_json_or_yaml;
+use profile::{Profile, Setting, key_names, lines_naming};
+use table::parse_csv;
+use validation::{describe_position, validate};
 
+const FORMAT_HINT: &str = "write AWS_ACCESS_KEY_ID=… and AWS_SECRET_ACCESS_KEY=… on a line each";
 /// The number of account names that an error lists.
 const MAX_LISTED_ACCOUNTS: usize = 9;
 /// Settings with which the aws CLI obtains keys from elsewhere.
@@ -27,17 +33,17 @@ const INDIRECT_KEY_SETTINGS: [&str; 4] = [
     "sso_start_url",
 ];
 
-pub(super) struct Keys {
-    pub(super) access_key: String,
-    pub(super) secret_key: String,
+pub(super) struct Keys<T = String> {
+    pub(super) access_key: T,
+    pub(super) secret_key: T,
     /// The session token.
-    pub(super) token: Option<String>,
+    pub(super) token: Option<T>,
 }
 
 /// A profile that has keys.
 struct Account {
     name: String,
-    keys: Keys,
+    keys: Keys<Setting>,
 }
 
 /// Returns the keys in a file. If it has several accounts, `wanted_name` selects one. That defaults
@@ -47,42 +53,89 @@ struct Account {
 /// Fails if the file has no keys, if no single account is selected, or if a key is not a literal
 /// value.
 pub(super) fn parse(text: &str, wanted_name: Option<&str>) -> Result<Keys, Failure> {
-    let mut accounts = find_accounts(text);
-    let account = match accounts.len() {
-        0 => return Err(no_keys_error(text)),
-        1 => accounts.remove(0),
-        _ => select_account(accounts, wanted_name.unwrap_or("default"))?,
-    };
+    let text = &text.replace("\r\n", "\n").replace('\r', "\n");
+    let wanted_name = wanted_name.unwrap_or("default");
+    let profiles = find_profiles(text);
 
-    require_literals(&account.keys)?;
-    Ok(decode_if_base64(account.keys))
-}
-
-/// Returns the accounts of the first format in which the file has any.
-fn find_accounts(text: &str) -> Vec<Account> {
     let mut accounts = Vec::new();
-    for parser in [parse_json_or_yaml, parse_csv, parse_shell_or_ini] {
-        for profile in parser(text) {
-            if let Some(keys) = profile.keys() {
-                let name = profile.name().to_owned();
-                accounts.push(Account { name, keys });
-            }
-        }
-        if !accounts.is_empty() {
-            break;
+    for profile in &profiles {
+        if let Some(keys) = profile.keys() {
+            let name = profile.name().to_owned();
+            accounts.push(Account { name, keys });
         }
     }
 
-    accounts
+    // No other account may stand in for one that is incomplete.
+    let has_wanted = accounts.iter().any(|account| account.name == wanted_name);
+    let unpaired = profiles
+        .iter()
+        .filter(|profile| accounts.is_empty() || profile.name() == wanted_name)
+        .find_map(Profile::unpaired_key);
+    if !has_wanted && let Some(key) = unpaired {
+        let position = describe_position(key, text);
+        let message = format!("it has only one of an access key and a secret key{position}");
+        return Err(refused(message).hint(FORMAT_HINT));
+    }
+
+    let account = match accounts.len() {
+        0 => return Err(no_keys_error(text)),
+        1 => accounts.remove(0),
+        _ => select_account(accounts, wanted_name, text)?,
+    };
+    let keys = decode_if_base64(account.keys);
+    validate(&keys, text)?;
+
+    Ok(Keys {
+        access_key: keys.access_key.value,
+        secret_key: keys.secret_key.value,
+        token: keys.token.map(|token| token.value),
+    })
+}
+
+/// Returns the profiles of the first format in which the file has an account, or else those of all
+/// formats.
+fn find_profiles(text: &str) -> Vec<Profile> {
+    let mut incomplete = Vec::new();
+    for parser in [
+        parse_json_or_yaml,
+        parse_assignments,
+        parse_csv,
+        parse_alias_list,
+    ] {
+        let profiles = parser(text);
+        if profiles.iter().any(|profile| profile.keys().is_some()) {
+            return profiles;
+        }
+        incomplete.extend(profiles);
+    }
+
+    incomplete
 }
 
 /// Returns the only account that is called `wanted_name`.
-fn select_account(mut accounts: Vec<Account>, wanted_name: &str) -> Result<Account, Failure> {
+fn select_account(
+    mut accounts: Vec<Account>,
+    wanted_name: &str,
+    text: &str,
+) -> Result<Account, Failure> {
     let matching_indices: Vec<usize> = (0..accounts.len())
         .filter(|index| accounts[*index].name == wanted_name)
         .collect();
     if let [index] = matching_indices[..] {
         return Ok(accounts.remove(index));
+    }
+
+    if !matching_indices.is_empty() {
+        let positions: Vec<String> = matching_indices
+            .iter()
+            .take(2)
+            .map(|index| describe_position(&accounts[*index].keys.access_key, text))
+            .collect();
+        let message = format!(
+            "it has several accounts `{wanted_name}`, with keys{}",
+            positions.join(" and")
+        );
+        return Err(refused(message).hint("keep one of them"));
     }
 
     let names: Vec<_> = accounts
@@ -100,15 +153,20 @@ fn select_account(mut accounts: Vec<Account>, wanted_name: &str) -> Result<Accou
 
 /// Values copied from a Secret's `data` are base64, and the file may give no other sign of that. So
 /// the keys count as encoded if both decode to printable text.
-fn decode_if_base64(keys: Keys) -> Keys {
-    let decode = |value: &str| {
-        decode_base64(value).filter(|text| !text.contains(|c: char| c.is_control() && c != '\n'))
+fn decode_if_base64(keys: Keys<Setting>) -> Keys<Setting> {
+    let decode = |setting: &Setting| {
+        let value = decode_base64(&setting.value)
+            .filter(|text| !text.contains(|c: char| c.is_control() && c != '\n'))?;
+        Some(Setting {
+            value,
+            ..setting.clone()
+        })
     };
     match (decode(&keys.access_key), decode(&keys.secret_key)) {
         (Some(access_key), Some(secret_key)) => Keys {
             access_key,
             secret_key,
-            token: keys.token.as_deref().and_then(decode),
+            token: keys.token.as_ref().and_then(decode),
         },
         _ => keys,
     }
@@ -123,41 +181,16 @@ fn no_keys_error(text: &str) -> Failure {
         return refused("it says how the aws CLI gets keys, but has none").hint(hint);
     }
 
-    let hint = "write AWS_ACCESS_KEY_ID=… and AWS_SECRET_ACCESS_KEY=… on a line each";
-    refused("it has no access key with a secret key").hint(hint)
-}
-
-/// Rejects commands, variables, placeholders and encrypted values.
-fn require_literals(keys: &Keys) -> Result<(), Failure> {
-    static NON_LITERAL: LazyLock<Regex> = LazyLock::new(|| {
-        let patterns = [
-            r"\x00",        // contains `profile::NOT_LITERAL`
-            r"^\$[({]",     // $(command) or ${variable}
-            r"^\$[A-Z_]+$", // $VARIABLE
-            r"^\(",         // (command) in fish
-            r"^`",          // a command in backticks
-            r"^%\w+%$",     // %VARIABLE% on Windows
-            r"^\{\{",       // {{ template }}
-            r"^<.*>$",      // <placeholder>
-            r"^ENC\[",      // encrypted by SOPS
-            r"^\d+ bytes$", // printed by `kubectl describe secret`
-        ];
-        Regex::new(&patterns.join("|")).expect("the pattern is valid")
-    });
-    for (part, value) in [
-        ("access key", Some(&keys.access_key)),
-        ("secret key", Some(&keys.secret_key)),
-        ("session token", keys.token.as_ref()),
-    ] {
-        if value.is_some_and(|value| NON_LITERAL.is_match(value)) {
-            let message = format!(
-                "its {part} is not written out: it is a command, a variable, encrypted, or a number"
-            );
-            return Err(refused(message).hint("write the key itself, in single quotes"));
-        }
-    }
-
-    Ok(())
+    let first_mention = key_names()
+        .filter_map(|name| lines_naming(text, name).next())
+        .min();
+    let message = match first_mention {
+        Some(number) => format!(
+            "line {number} names a key, but its value is missing or the file's syntax is not understood"
+        ),
+        None => "it has no access key with a secret key".to_owned(),
+    };
+    refused(message).hint(FORMAT_HINT)
 }
 
 #[cfg(test)]

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use super::Keys;
 
 /// Replaces text whose real value is unknown, such as a shell expansion or an encrypted value.
-pub(super) const NOT_LITERAL: char = '\0';
+pub(super) const NOT_LITERAL: &str = "\0";
+/// Replaces text that can be read in more than one way.
+pub(super) const UNCLEAR: &str = "\u{1}";
 
 /// The names that one family of tools uses, in lower case and without punctuation.
 struct KeyNames {
@@ -15,7 +17,7 @@ struct KeyNames {
 }
 
 /// If a profile matches several entries, the first one wins.
-const KEY_NAMES: [KeyNames; 6] = [
+const KEY_NAMES: [KeyNames; 7] = [
     // Shells, the files of the aws CLI, the operator's Secrets.
     KeyNames {
         access_key: "awsaccesskeyid",
@@ -50,12 +52,27 @@ const KEY_NAMES: [KeyNames; 6] = [
         secret_key: "miniosecretkey",
         token: None,
     },
+    // The `rootkey.csv` of older AWS accounts.
+    KeyNames {
+        access_key: "awsaccesskeyid",
+        secret_key: "awssecretkey",
+        token: Some("awssessiontoken"),
+    },
 ];
+
+/// A value, and where the file has it.
+#[derive(Clone)]
+pub(super) struct Setting {
+    /// The normalized name.
+    pub(super) name: String,
+    pub(super) value: String,
+    pub(super) line: Option<usize>,
+}
 
 /// The settings of one account: an INI section, a CSV row, or a JSON or YAML object.
 pub(super) struct Profile {
     name: String,
-    values: BTreeMap<String, String>,
+    values: BTreeMap<String, Setting>,
 }
 
 impl Profile {
@@ -66,13 +83,14 @@ impl Profile {
         }
     }
 
+    /// Creates a profile that is known only by the line at which it starts.
+    pub(super) fn unnamed(line: usize) -> Self {
+        Self::new(&format!("line {line}"))
+    }
+
     /// Sets a value under its normalized name. As in a shell, the last assignment wins.
-    pub(super) fn add(&mut self, name: &str, value: impl Into<String>) {
-        let name: String = name
-            .chars()
-            .filter(char::is_ascii_alphanumeric)
-            .collect::<String>()
-            .to_ascii_lowercase();
+    pub(super) fn add(&mut self, name: &str, value: &str, line: Option<usize>) {
+        let name = normalize(name);
         let name = match name.as_str() {
             // s3cmd.
             "accesstoken" => "sessiontoken",
@@ -80,7 +98,12 @@ impl Profile {
             name => name.strip_prefix("env").unwrap_or(name),
         };
 
-        self.values.insert(name.to_owned(), value.into());
+        let setting = Setting {
+            name: name.to_owned(),
+            value: value.to_owned(),
+            line,
+        };
+        self.values.insert(name.to_owned(), setting);
     }
 
     /// Returns the name that selects the profile: an `mc` alias or an IAM user name among its
@@ -88,24 +111,56 @@ impl Profile {
     pub(super) fn name(&self) -> &str {
         let declared_name = ["alias", "username"]
             .iter()
-            .find_map(|name| self.values.get(*name));
-        declared_name.map_or(&self.name, String::as_str)
+            .find_map(|name| self.non_empty(name))
+            .filter(|setting| setting.value != UNCLEAR);
+        declared_name.map_or(&self.name, |setting| &setting.value)
     }
 
     /// Returns `None` unless the profile has both an access key and a secret key.
-    pub(super) fn keys(&self) -> Option<Keys> {
-        let non_empty = |name: &str| {
-            self.values
-                .get(name)
-                .filter(|value| !value.is_empty())
-                .cloned()
-        };
+    pub(super) fn keys(&self) -> Option<Keys<Setting>> {
         KEY_NAMES.iter().find_map(|names| {
             Some(Keys {
-                access_key: non_empty(names.access_key)?,
-                secret_key: non_empty(names.secret_key)?,
-                token: names.token.and_then(non_empty),
+                access_key: self.non_empty(names.access_key)?.clone(),
+                secret_key: self.non_empty(names.secret_key)?.clone(),
+                token: names.token.and_then(|name| self.non_empty(name)).cloned(),
             })
         })
     }
+
+    /// Returns an access key or a secret key, if the profile lacks its counterpart.
+    pub(super) fn unpaired_key(&self) -> Option<&Setting> {
+        if self.keys().is_some() {
+            return None;
+        }
+        key_names().find_map(|name| self.non_empty(name))
+    }
+
+    fn non_empty(&self, name: &str) -> Option<&Setting> {
+        self.values
+            .get(name)
+            .filter(|setting| !setting.value.is_empty())
+    }
+}
+
+/// Returns the normalized names of access keys and secret keys.
+pub(super) fn key_names() -> impl Iterator<Item = &'static str> {
+    KEY_NAMES
+        .iter()
+        .flat_map(|names| [names.access_key, names.secret_key])
+}
+
+/// Returns the numbers of the lines that contain a normalized name, except for comments.
+pub(super) fn lines_naming(text: &str, name: &str) -> impl Iterator<Item = usize> {
+    (1..)
+        .zip(text.lines())
+        .filter(|(_, line)| !line.trim_start().starts_with(['#', ';']))
+        .filter(move |(_, line)| normalize(line).contains(name))
+        .map(|(number, _)| number)
+}
+
+fn normalize(name: &str) -> String {
+    name.chars()
+        .filter(char::is_ascii_alphanumeric)
+        .map(|c| c.to_ascii_lowercase())
+        .collect()
 }

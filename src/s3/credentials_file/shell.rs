@@ -1,139 +1,101 @@
-//! Reads the accounts of a credentials file that is a shell script, an env file or an INI file.
+//! Reads one line of an env file or a shell script.
 //!
 //! Nothing is evaluated. Text that a shell would expand is replaced with [`NOT_LITERAL`].
 
-use super::profile::{NOT_LITERAL, Profile};
+use std::sync::LazyLock;
+
+use regex::{Captures, Regex};
+
+use super::profile::{NOT_LITERAL, Profile, UNCLEAR};
 
 /// Shell commands whose arguments are variable assignments.
-const ASSIGNMENT_COMMANDS: [&str; 5] = ["declare", "env", "export", "set", "typeset"];
+const ASSIGNMENT_COMMANDS: [&str; 7] = [
+    "@set", "declare", "env", "export", "readonly", "set", "typeset",
+];
 
-/// Returns one profile per INI section. Assignments before the first section form the profile
-/// `default`.
-pub(super) fn parse_shell_or_ini(text: &str) -> Vec<Profile> {
-    let mut profiles = vec![Profile::new("default")];
-    for line in text
-        .lines()
-        .map(str::trim)
-        .filter(|line| !line.starts_with(['#', ';']))
-    {
-        if let Some(name) = line
-            .strip_prefix('[')
-            .and_then(|rest| rest.strip_suffix(']'))
-        {
-            profiles.push(Profile::new(
-                name.strip_prefix("profile ").unwrap_or(name).trim(),
-            ));
-            continue;
-        }
-
-        let is_in_section = profiles.len() > 1;
-        let profile = profiles.last_mut().expect("the list starts with one entry");
-
-        // A shell allows no spaces around `=`. So a line is INI if it has them, or is in a section.
-        if let Some((name, value)) = line.split_once('=')
-            && (is_in_section || name.ends_with(' ') || value.starts_with(' '))
-        {
-            profile.add(name, ini_value(value.trim()));
-            continue;
-        }
-
-        for words in split_shell_commands(line) {
-            add_command(&words, profile);
-        }
-    }
-
-    profiles
+/// Returns whether `line` starts with a command that sets variables.
+pub(super) fn is_assignment_command(line: &str) -> bool {
+    let command = line.split_whitespace().next().unwrap_or_default();
+    ASSIGNMENT_COMMANDS.contains(&command.to_ascii_lowercase().as_str())
 }
 
-/// Adds the variables that a shell command sets, if any.
-fn add_command(words: &[String], profile: &mut Profile) {
-    match &words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
+/// Adds the variables that the commands in a line set.
+pub(super) fn add_line(line: &str, number: usize, profile: &mut Profile) {
+    for command in separate_commands(line).lines() {
+        // After an open quote, the names still count, so that no earlier value is used instead.
+        let words = shlex::split(command).unwrap_or_else(|| {
+            let marked = command.replace(['"', '\''], UNCLEAR);
+            marked.split_whitespace().map(str::to_owned).collect()
+        });
+        let words: Vec<&str> = words.iter().map(String::as_str).collect();
+
+        for (name, value) in find_assignments(&words) {
+            profile.add(name, value, Some(number));
+        }
+    }
+}
+
+/// Puts each command on a line of its own, and marks expansions. `shlex` knows neither.
+fn separate_commands(line: &str) -> String {
+    static SYNTAX: LazyLock<Regex> = LazyLock::new(|| {
+        let patterns = [
+            r"(?<literal>'[^']*')",
+            r#"(?<quoted>"[^"]*")"#,
+            r"(?<end>(?:^|[;&]*\s)#.*|&&|[;&](?:\s|$))",
+            // In `a;b` the user may have meant one value, so it is as unknown as an expansion.
+            r"[$`\\;&]",
+        ];
+        Regex::new(&patterns.join("|")).expect("the pattern is valid")
+    });
+
+    let replace = |found: &Captures| {
+        if found.name("literal").is_some() {
+            found[0].to_owned()
+        } else if found.name("quoted").is_some() {
+            found[0].replace(['$', '`', '\\'], NOT_LITERAL)
+        } else if found.name("end").is_some() {
+            "\n".to_owned()
+        } else {
+            NOT_LITERAL.to_owned()
+        }
+    };
+    SYNTAX.replace_all(line, replace).into_owned()
+}
+
+/// Returns the names and values that a command sets.
+fn find_assignments<'a>(words: &[&'a str]) -> Vec<(&'a str, &'a str)> {
+    match *words {
+        [command, name, "=", value] if is_assignment_command(command) => vec![(name, value)],
+        [command, name, "=", ..] if is_assignment_command(command) => vec![(name, UNCLEAR)],
         // `set -gx NAME VALUE` in fish, and `setenv NAME VALUE` in csh.
         ["set", _, name, value] | ["setenv", name, value] if !name.contains('=') => {
-            profile.add(name, *value);
+            vec![(name, value)]
         }
-        [first, ..]
-            if first.contains('=')
-                || ASSIGNMENT_COMMANDS.contains(&first.to_ascii_lowercase().as_str()) =>
+        [command, name, value]
+        | [command, "/M" | "/m", name, value]
+        | [command, name, value, "/M" | "/m"]
+            if command.eq_ignore_ascii_case("setx") =>
         {
-            add_assignments(words, profile);
+            vec![(name, value)]
         }
-        _ => {}
+        [first, ..] if first.contains('=') || is_assignment_command(first) => {
+            split_assignments(words)
+        }
+        _ => Vec::new(),
     }
 }
 
-/// Adds the `NAME=value` words of a command. `NAME=a b` is ambiguous without quotes, so it is
-/// marked as not literal.
-fn add_assignments(words: &[String], profile: &mut Profile) {
-    let mut last_name = None;
+/// Splits the `NAME=value` words of a command. `NAME=a b` is ambiguous without quotes.
+fn split_assignments<'a>(words: &[&'a str]) -> Vec<(&'a str, &'a str)> {
+    let mut assignments = Vec::new();
     for word in words {
-        if let Some((name, value)) = word.split_once('=') {
-            profile.add(name, value);
-            last_name = Some(name);
-        } else if let Some(name) = last_name {
-            profile.add(name, NOT_LITERAL);
+        if let Some(assignment) = word.split_once('=') {
+            assignments.push(assignment);
+        } else if let Some((_, value)) = assignments.last_mut()
+            && !value.contains(NOT_LITERAL)
+        {
+            *value = UNCLEAR;
         }
     }
-}
-
-/// Removes the quotes or the trailing comment from an INI value.
-fn ini_value(value: &str) -> &str {
-    let quoted = ['"', '\'']
-        .iter()
-        .find_map(|quote| value.strip_prefix(*quote)?.strip_suffix(*quote));
-    if let Some(quoted) = quoted {
-        return quoted;
-    }
-    if value.starts_with(['#', ';']) {
-        return "";
-    }
-
-    let comment_start = [" #", " ;"]
-        .iter()
-        .filter_map(|mark| value.find(mark))
-        .min();
-    value[..comment_start.unwrap_or(value.len())].trim_end()
-}
-
-/// Splits a shell line into commands and their words. Expansions and escapes become
-/// [`NOT_LITERAL`].
-fn split_shell_commands(line: &str) -> Vec<Vec<String>> {
-    let mut commands = vec![Vec::new()];
-    // The current word, or `None` between words.
-    let mut word = None::<String>;
-    let mut open_quote = None;
-    let mut rest = line.chars().peekable();
-    while let Some(c) = rest.next() {
-        let command = commands.last_mut().expect("the list starts with one entry");
-        match (open_quote, c) {
-            (Some(open), _) if c == open => open_quote = None,
-            (None, '\'' | '"') => {
-                open_quote = Some(c);
-                // Even empty quotes make a word.
-                word.get_or_insert_default();
-            }
-            (None, '#') if word.is_none() => break,
-            (None, ' ' | '\t') => command.extend(word.take()),
-            // A clear end of a command, as in `a; b` or `a && b`.
-            (None, ';' | '&')
-                if rest
-                    .peek()
-                    .is_none_or(|next| [' ', '\t', '&'].contains(next)) =>
-            {
-                command.extend(word.take());
-                commands.push(Vec::new());
-            }
-            // In `a;b` the user may have meant one value, so it is as unknown as an expansion.
-            (None, ';' | '&') | (None | Some('"'), '$' | '`' | '\\') => {
-                word.get_or_insert_default().push(NOT_LITERAL);
-            }
-            _ => word.get_or_insert_default().push(c),
-        }
-    }
-
-    commands
-        .last_mut()
-        .expect("the list starts with one entry")
-        .extend(word);
-    commands
+    assignments
 }

@@ -91,7 +91,10 @@ fn rejects_non_literal_keys_without_showing_them() {
         for file in files {
             assert_eq!(
                 read(&file),
-                "its secret key is not written out: it is a command, a variable, encrypted, or a number",
+                format!(
+                    "its secret key in line {} is not written out: it is a command, a variable, encrypted, or a number",
+                    file.lines().count()
+                ),
                 "{file}"
             );
         }
@@ -125,7 +128,7 @@ fn rejects_numbers_encrypted_values_and_ambiguous_words() {
         ),
     ] {
         assert!(
-            read(file).starts_with(&format!("its {part} key is not written out")),
+            read(file).starts_with(&format!("its {part} key in line ")),
             "{file}"
         );
     }
@@ -135,12 +138,7 @@ fn rejects_numbers_encrypted_values_and_ambiguous_words() {
 fn rejects_a_file_without_both_keys() {
     let sso = "[profile a]\nsso_start_url = https://a.example\n";
     assert_eq!(read(sso), "it says how the aws CLI gets keys, but has none");
-    for file in [
-        "AWS_ACCESS_KEY_ID=sesame\nAWS_SECRET_ACCESS_KEY= # ask Ann\n",
-        "AWS_ACCESS_KEY_ID=sesame\n#AWS_SECRET_ACCESS_KEY=b",
-        "",
-        "sesame",
-    ] {
+    for file in ["", "sesame"] {
         assert_eq!(
             read(file),
             "it has no access key with a secret key",
@@ -173,4 +171,100 @@ fn a_variable_named_env_is_not_a_session_token() {
         read("ENV=prod\nMINIO_ROOT_USER=a\nMINIO_ROOT_PASSWORD=b\n"),
         "a b"
     );
+}
+
+#[test]
+fn punctuation_around_a_key_is_not_part_of_it() {
+    for file in [
+        "access_key = \"a1\" # \"ours\"\nsecret_key = 'b2'\t; ours",
+        "access_key\t=\ta1\t# ours\rsecret_key\t=\tb2",
+        "$env:ACCESS_KEY = \"a1\";\n$env:SECRET_KEY = 'b2'; # ours",
+        "export ACCESS_KEY = a1\nexport SECRET_KEY = 'b2' # Ann's",
+        "export ACCESS_KEY=a1 \\\n  SECRET_KEY=b\\\n2",
+        "DIR=C:\\keys\\\nACCESS_KEY=a1\n[ -f x ] && echo it's\nSECRET_KEY=b2",
+        "# ACCESS_KEY, SECRET_KEY\nZONES=a,b\nACCESS_KEY=a1\nSECRET_KEY=b2",
+        "setx ACCESS_KEY a1\nSETX SECRET_KEY \"b2\" /M",
+        "AWSAccessKeyId=a1\r\nAWSSecretKey=b2",
+        "[default]\naccess_key: a1\nsecret_key: b2",
+        "store\n  URL       : https://s3.example\n  AccessKey : a1\n  SecretKey : b2\n\nlocal\n  AccessKey :\n",
+        "Password,Access key ID,Secret access key\n\"x,\"\"y\nz\",a1,b2",
+        "Password,Access key ID,Secret access key\nx;y, \"a1\", \"b2\",",
+        "sep=;\n\nAccess key ID;Secret access key\n;\na1;b2",
+    ] {
+        assert_eq!(read(file), "a1 b2", "{file}");
+    }
+}
+
+#[test]
+fn any_header_ends_the_previous_account() {
+    for header in [
+        "[b] # [old]",
+        "[b];old",
+        "[b] old",
+        "[b",
+        "b]",
+        "\u{feff}[b]",
+    ] {
+        let file = format!(
+            "[default] # ours\naccess_key=a1\nsecret_key=b2\n{header}\naccess_key=x\nsecret_key=y"
+        );
+        assert_eq!(read(&file), "a1 b2", "{header}");
+    }
+}
+
+#[test]
+fn a_secret_keeps_every_printable_character() {
+    for character in ' '..='~' {
+        let secret = format!("b{character}2");
+        let quote = if character == '\'' { '"' } else { '\'' };
+        let cell = secret.replace('"', "\"\"");
+
+        for file in [
+            format!("ACCESS_KEY=a1\nSECRET_KEY={quote}{secret}{quote} # ours"),
+            format!("ACCESS_KEY = a1\nSECRET_KEY = {quote}{secret}{quote} # ours"),
+            format!("[default]\naccess_key = a1\nsecret_key = {secret}"),
+            format!("Access key,Secret key\na1,\"{cell}\""),
+            format!("store\n  AccessKey : a1\n  SecretKey : {secret}"),
+        ] {
+            assert_eq!(read(&file), format!("a1 {secret}"), "{file}");
+            let credentials = crate::s3::S3Credentials::from_file(&file, None, "").unwrap();
+            assert!(credentials.can_sign(), "{file}");
+        }
+    }
+}
+
+#[test]
+fn a_refusal_names_the_line_but_not_its_content() {
+    for (line, file) in [
+        (1, "AWSAccessKeyId=sesame,Remarks\nAWSSecretKey=sesame,"),
+        (1, "ACCESS_KEY=sesame\nSECRET_KEY= # ask Ann"),
+        (1, "ACCESS_KEY=sesame\n#SECRET_KEY=sesame"),
+        (1, "ACCESS_KEY = sesame;\nSECRET_KEY = sesame;"),
+        (2, "ACCESS_KEY=sesame\nSECRET_KEY=sesame$PATH"),
+        (2, "ACCESS_KEY=sesame\nSECRET_KEY=“sesame”"),
+        (2, "ACCESS_KEY=sesame\nSECRET_KEY = \"sesame"),
+        (2, "ACCESS_KEY=sesame\n$env:SECRET_KEY = Get-Secret sesame"),
+        (2, "ACCESS_KEY=sesame\n$env:SECRET_KEY = $sesame"),
+        (3, "ACCESS_KEY=sesame\nSECRET_KEY=old\nSECRET_KEY=sesame's"),
+        (
+            2,
+            "# ACCESS_KEY\nput ACCESS_KEY sesame\nput SECRET_KEY sesame",
+        ),
+        (
+            2,
+            "[default]\naccess_key=sesame\n[b]\naccess_key=x\nsecret_key=y",
+        ),
+        (
+            4,
+            "access_key=sesame\nsecret_key=b\n[default]\naccess_key=x\nsecret_key=y",
+        ),
+        (3, "Password,Access key,Secret key\r\n\r\nopen,sesame,a1,b2"),
+    ] {
+        let message = read(file);
+        assert!(
+            message.contains(&format!("line {line}")),
+            "{file}: {message}"
+        );
+        assert!(!message.contains("sesame"), "{message}");
+    }
 }
