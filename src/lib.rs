@@ -10,6 +10,7 @@
 //! - [`cli`] parses the command line, [`commands`] calls the workflows, and [`console`] prints the
 //!   results.
 
+mod atomic_file;
 pub mod builder;
 pub mod cli;
 pub mod commands;

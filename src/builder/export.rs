@@ -12,6 +12,7 @@ use anyhow::Context as _;
 use serde_json::Value;
 use tempfile::TempDir;
 
+use crate::atomic_file::{self, WriteMode};
 use crate::discovery::kustomization::{self, Kustomization};
 use crate::discovery::{list_build_inputs, read_build_input, resolve};
 use crate::failure::{external, refused};
@@ -90,9 +91,8 @@ impl ExportedRoot {
             .join(self.kustomization_file.as_str());
         let text = change(&self.kustomization).to_string();
 
-        // Remove the file first: it may be a link to another kustomization, which must not change.
-        let removed = fs::remove_file(&path);
-        with_write_context(removed.and_then(|()| fs::write(&path, text)))
+        // If the file is a link to another kustomization, that one stays unchanged.
+        with_write_context(atomic_file::write(&path, text, WriteMode::Scratch))
     }
 
     /// Makes the paths in a message from the program relative to the repository.
@@ -121,7 +121,7 @@ impl ExportedRoot {
             yaml::check_aliases(&text)?;
         }
 
-        with_write_context(fs::write(destination, bytes))
+        with_write_context(atomic_file::write(&destination, bytes, WriteMode::Scratch))
     }
 }
 

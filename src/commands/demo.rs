@@ -11,6 +11,7 @@ use jiff::Timestamp;
 
 use super::recovery::to_recovery_request;
 use super::{CommandOutput, SCREEN_END, run as run_command};
+use crate::atomic_file::{self, WriteMode};
 use crate::cli::{Cli, CliCommand, DemoArgs, Format};
 use crate::git::Repository;
 use crate::model::incident::Stage;
@@ -198,7 +199,8 @@ fn open_repository() -> anyhow::Result<Repository> {
 }
 
 fn write_file(name: &str, text: &str) -> anyhow::Result<()> {
-    std::fs::write(name, text).with_context(|| format!("failed to write `{name}`"))
+    atomic_file::write(Path::new(name), text, WriteMode::Scratch)
+        .with_context(|| format!("failed to write `{name}`"))
 }
 
 /// Creates the requested folder, or else a temporary one that is kept after the run.

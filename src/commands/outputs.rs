@@ -5,12 +5,12 @@
 //! variables and commands.
 
 use std::collections::BTreeSet;
-use std::io::Write as _;
 use std::path::Path;
 
 use anyhow::Context as _;
 
 use super::CommandOutput;
+use crate::atomic_file;
 use crate::cli::PipelineArgs;
 use crate::failure::{hint_of, kind_of};
 use crate::model::finding::{Finding, Level};
@@ -192,13 +192,8 @@ fn random_delimiter() -> anyhow::Result<String> {
 }
 
 fn append(path: &Path, text: &str) -> anyhow::Result<()> {
-    let context = || format!("failed to write to `{}`", path.display());
-    let mut file = std::fs::OpenOptions::new()
-        .append(true)
-        .create(true)
-        .open(path)
-        .with_context(context)?;
-    file.write_all(text.as_bytes()).with_context(context)
+    atomic_file::append(path, text)
+        .with_context(|| format!("failed to write to `{}`", path.display()))
 }
 
 #[cfg(test)]

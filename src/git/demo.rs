@@ -8,6 +8,7 @@ use anyhow::Context as _;
 use git2::{RepositoryInitOptions, Signature, Time};
 
 use super::open::Repository;
+use crate::atomic_file::{self, WriteMode};
 
 impl Repository {
     /// Creates a repository with one commit of `files` on `main`, by the author `name`. `dir` must
@@ -34,7 +35,7 @@ impl Repository {
         for (path, text) in files {
             let file = dir.join(path);
             std::fs::create_dir_all(file.parent().unwrap_or(dir)).with_context(context)?;
-            std::fs::write(&file, text).with_context(context)?;
+            atomic_file::write(&file, text, WriteMode::Scratch).with_context(context)?;
             index.add_path(Path::new(path)).with_context(context)?;
         }
 

@@ -1,15 +1,14 @@
 //! Writes verdicts and restore manifests to files, atomically.
 //! Only an empty file or the output of an earlier run is replaced, and never a symbolic link.
 
-use std::fs::{self, File, Permissions};
+use std::fs::{self, File};
 use std::io::{ErrorKind, Read as _, Write as _};
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use anyhow::Context as _;
 use serde_json::Value;
-use tempfile::NamedTempFile;
 
+use crate::atomic_file::{PendingFile, WriteMode};
 use crate::failure::{external, refused};
 use crate::report::{Report as _, VerdictListReport, VerdictReport};
 use crate::suggestion::{Hint, placeholder};
@@ -85,34 +84,19 @@ pub(super) fn write(
 ) -> anyhow::Result<()> {
     let context = || kind.error_context(file);
 
-    let mut replacement = create_replacement(file, kind).with_context(context)?;
+    let replacement = create_replacement(file, kind).with_context(context)?;
     replacement
+        .as_file()
         .write_all(content.as_ref())
         .with_context(context)?;
-    replacement
-        .persist(file)
-        .map_err(|error| error.error)
-        .with_context(context)?;
-    Ok(())
+    replacement.commit().with_context(context)
 }
 
 /// Creates a temporary file next to `file`, to be renamed once it is complete.
-fn create_replacement(file: &Path, kind: OutputKind) -> anyhow::Result<NamedTempFile> {
+fn create_replacement(file: &Path, kind: OutputKind) -> anyhow::Result<PendingFile> {
     ensure_replaceable(file, kind)?;
 
-    let folder = file
-        .parent()
-        .filter(|folder| !folder.as_os_str().is_empty())
-        .unwrap_or(Path::new("."));
-    // Temporary files are private by default. With this mode the umask decides, as for any other
-    // file.
-    let permissions = Permissions::from_mode(0o666);
-    let created = tempfile::Builder::new()
-        .prefix(".leeward-")
-        .permissions(permissions)
-        .tempfile_in(folder);
-
-    created.map_err(|error| match error.kind() {
+    PendingFile::create(file, WriteMode::Replace).map_err(|error| match error.kind() {
         ErrorKind::NotFound | ErrorKind::NotADirectory => {
             refused("no such folder").hint(kind.hint()).into()
         }

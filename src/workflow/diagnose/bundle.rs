@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::DiagnosisSubject;
 use super::input::LogInput;
+use crate::atomic_file::{self, PendingFile, WriteMode};
 use crate::diagnose::{ClusterSnapshot, ContainerLogId, SettingsEvidence};
 use crate::failure::{Failure, refused};
 use crate::model::path::RepoPath;
@@ -56,6 +57,8 @@ struct BundledLog {
 pub(super) struct BundleWriter {
     folder: PathBuf,
     logs: Vec<BundledLog>,
+    /// The files of `logs`, which get their names when the bundle is finished.
+    pending_logs: Vec<PendingFile>,
     /// The files and folders to remove if the bundle is not finished.
     created_paths: Vec<PathBuf>,
 }
@@ -78,6 +81,7 @@ impl BundleWriter {
         Ok(Self {
             folder: folder.to_owned(),
             logs: Vec::new(),
+            pending_logs: Vec::new(),
             created_paths,
         })
     }
@@ -90,7 +94,11 @@ impl BundleWriter {
     ) -> anyhow::Result<File> {
         let file = format!("logs/{:02}.log", self.logs.len() + 1);
         let path = self.folder.join(&file);
-        let log_file = File::create(&path).with_context(|| save_error_context(&self.folder))?;
+        let context = || save_error_context(&self.folder);
+        let pending = PendingFile::create(&path, WriteMode::Create).with_context(context)?;
+        let log_file = pending.as_file().try_clone().with_context(context)?;
+
+        self.pending_logs.push(pending);
         self.created_paths.push(path);
         self.logs.push(BundledLog {
             name: name.to_owned(),
@@ -108,9 +116,13 @@ impl BundleWriter {
         settings: &SettingsEvidence,
     ) -> anyhow::Result<()> {
         let folder = self.folder.clone();
+        for log in self.pending_logs.drain(..) {
+            log.commit().with_context(|| save_error_context(&folder))?;
+        }
+
         let mut write = |file: &str, text: String| {
             self.created_paths.push(folder.join(file));
-            std::fs::write(folder.join(file), text + "\n")
+            atomic_file::write(&folder.join(file), text + "\n", WriteMode::Create)
                 .with_context(|| save_error_context(&folder))
         };
         if let Some(snapshot) = snapshot {
@@ -141,6 +153,7 @@ impl BundleWriter {
 impl Drop for BundleWriter {
     /// Removes an unfinished bundle, which is unusable and would block the next run.
     fn drop(&mut self) {
+        self.pending_logs.clear();
         for path in self.created_paths.iter().rev() {
             // `remove_dir` keeps a folder to which another program has added files.
             drop(if path.is_dir() {

@@ -3,9 +3,6 @@
 //!
 //! The file is created with mode 0600, and never in a location where Git could commit it.
 
-use std::fs::OpenOptions;
-use std::io::Write as _;
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 use anyhow::Context as _;
@@ -14,6 +11,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jiff::civil::Date;
 use secrecy::{ExposeSecret as _, SecretString};
 
+use crate::atomic_file::{self, WriteMode};
 use crate::failure::{external, refused};
 use crate::git::Repository;
 use crate::s3::S3Credentials;
@@ -31,7 +29,7 @@ const ACCESS_KEY_RANDOM_BYTES: usize = 8;
 /// Gives 40 characters of Base64, the longest secret key that MinIO accepts.
 const SECRET_KEY_RANDOM_BYTES: usize = 30;
 
-/// Reads the new key. Returns `None` if the file is missing, or empty as after an interrupted run.
+/// Reads the new key. Returns `None` if the file is missing or empty.
 ///
 /// # Errors
 /// Refuses a file without a key.
@@ -58,9 +56,7 @@ pub(super) fn append_old_keys(path: &Path, old_keys: &[&SecretString]) -> std::i
         .map(|key| format!("{OLD_KEY_VARIABLE}={}\n", key.expose_secret()))
         .collect();
 
-    let mut file = OpenOptions::new().append(true).open(path)?;
-    file.write_all(format!("{separator}{}", lines.concat()).as_bytes())?;
-    file.sync_all()
+    atomic_file::append(path, &format!("{separator}{}", lines.concat()))
 }
 
 /// Like [`read_old_keys`], but returns an empty list instead of an error. Skips a pipe, which
@@ -185,8 +181,7 @@ pub(super) fn generate(
         .map_err(Into::into)
 }
 
-/// Creates a file that only its owner can read. Replaces only an empty file, and leaves no partial
-/// one after an error.
+/// Creates a file that only its owner can read. Replaces only an empty file.
 fn create_private_file(path: &Path, text: &str) -> std::io::Result<()> {
     if path
         .symlink_metadata()
@@ -195,12 +190,5 @@ fn create_private_file(path: &Path, text: &str) -> std::io::Result<()> {
         std::fs::remove_file(path)?;
     }
 
-    let mut file = OpenOptions::new()
-        .write(true)
-        .create_new(true)
-        .mode(0o600)
-        .open(path)?;
-    file.write_all(text.as_bytes())
-        .and_then(|()| file.sync_all())
-        .inspect_err(|_| drop(std::fs::remove_file(path)))
+    atomic_file::write(path, text, WriteMode::CreatePrivate)
 }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use jiff::Timestamp;
 
+use crate::atomic_file::{self, WriteMode};
 use crate::failure::{FailureKind, kind_of};
 use crate::git::Repository;
 use crate::model::finding::Finding;
@@ -136,7 +137,7 @@ fn write_files(folder: &Path, proven: &ProvenChanges) -> anyhow::Result<()> {
         if let Some(parent) = file.parent() {
             std::fs::create_dir_all(parent)?;
         }
-        std::fs::write(&file, content)?;
+        atomic_file::write(&file, content, WriteMode::Create)?;
     }
     Ok(())
 }

@@ -1,11 +1,11 @@
 //! Creates new files in the work tree. Nothing that exists is changed.
 
-use std::fs::{self, OpenOptions};
-use std::io::Write as _;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 
+use crate::atomic_file::{self, WriteMode};
 use crate::failure::{external, refused};
 use crate::render::setup::NewFile;
 use crate::report::{FileOutcome, InitFile};
@@ -58,10 +58,9 @@ fn create_file(
     }
 
     let path = top.join(&file.path);
-    match OpenOptions::new().write(true).create_new(true).open(&path) {
-        Ok(mut handle) => {
+    match atomic_file::write(&path, &file.content, WriteMode::Create) {
+        Ok(()) => {
             created.push(path);
-            handle.write_all(&file.content).map_err(io_failure)?;
             Ok(FileOutcome::Written)
         }
         Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => Ok(FileOutcome::Kept),

@@ -5,6 +5,7 @@ mod completion;
 mod default_output;
 mod hints;
 mod inferred_flags;
+mod interrupted_writes;
 mod output;
 mod overview;
 mod scripting;

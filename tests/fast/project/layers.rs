@@ -16,7 +16,8 @@ fn may_import(importer: &str, imported: &str) -> bool {
     let allowed: &[&str] = match importer {
         "lib" | "main" | "commands" | "kustomize" => return true,
         "workflow" => return !["cli", "commands", "console"].contains(&imported),
-        "process" | "http_client" | "verbose" | "setup" | "backups" | "integrity" => &[],
+        "atomic_file" | "process" | "http_client" | "verbose" | "setup" | "backups"
+        | "integrity" => &[],
         "advance" => &["diagnose", "integrity", "verify"],
         "readiness" => &["advance", "diagnose", "integrity", "plan"],
         "diagnose" => &["integrity"],
@@ -40,9 +41,9 @@ fn may_import(importer: &str, imported: &str) -> bool {
             "setup",
             "verify",
         ],
-        "git" => &["kustomize", "process"],
+        "git" => &["atomic_file", "kustomize", "process"],
         "download" | "kubernetes" | "forge" | "s3" => &["http_client"],
-        "builder" => &["discovery", "kustomize", "process"],
+        "builder" => &["atomic_file", "discovery", "kustomize", "process"],
         "cli" => &[
             "builder",
             "forge",
@@ -120,6 +121,14 @@ fn the_library_crates_do_no_io() {
     assert_absent(r"std::io\b", |file| {
         file.path.starts_with("crates") && !file.path.ends_with("integrity/compression.rs")
     });
+}
+
+#[test]
+fn only_one_module_writes_files() {
+    assert_absent(
+        r"\bfs::(write|copy|rename|hard_link)\b|\bFile::(create|options)|\bOpenOptions\b|NamedTempFile|\.persist(_noclobber)?\(",
+        outside_of(&["atomic_file"]),
+    );
 }
 
 #[test]
