@@ -11,6 +11,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::helm::{Installer, Release, ValuesLocation};
 use super::json_pointer;
+use super::location_template::WrittenStorages;
 use super::object::{Object, ObjectId};
 use crate::failure::Failure;
 
@@ -27,6 +28,8 @@ pub struct BackupSource {
     pub json_pointer: String,
     #[serde(skip)]
     form: Form,
+    #[serde(skip)]
+    written_storages: Arc<WrittenStorages>,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -51,6 +54,7 @@ impl BackupSource {
             object,
             json_pointer: BACKUP_POINTER.to_owned(),
             form: Form::Manifest,
+            written_storages: Arc::default(),
         }
     }
 
@@ -85,8 +89,20 @@ impl BackupSource {
                 predicted: Object::new(prediction.manifest),
                 storages_with_keys: prediction.storages_with_keys,
             })),
+            written_storages: Arc::default(),
         };
         Ok((backup_source, prediction.backup_settings))
+    }
+
+    /// Tells the planner which variables the locations have in Git. Without this, it sees only those
+    /// that have no value.
+    #[doc(hidden)]
+    pub fn set_written_storages(&mut self, storages: WrittenStorages) {
+        self.written_storages = Arc::new(storages);
+    }
+
+    pub(crate) fn written_storages(&self) -> &WrittenStorages {
+        &self.written_storages
     }
 
     fn values(&self) -> Option<&HelmValues> {

@@ -18,6 +18,8 @@ pub mod json_merge;
 pub mod json_pointer;
 pub mod live;
 pub mod location;
+#[doc(hidden)]
+pub mod location_template;
 pub mod name;
 pub mod object;
 pub mod observed;

@@ -7,6 +7,7 @@ mod entry;
 mod recorded_target;
 
 pub(crate) use entry::POD_FIELDS;
+pub(super) use entry::join_path;
 pub use recorded_target::target_from_patch;
 use serde_json::{Value, json};
 
@@ -34,7 +35,7 @@ pub(super) fn move_to_target(
         let hint = Hint::flag("--to", placeholder("TARGET"));
         return Err(Finding::refuse("target-missing", "the target is missing").hint(hint));
     };
-    let cluster_target = entry::ClusterTarget::new(subject, target)?;
+    let cluster_target = entry::ClusterTarget::new(subject, target, &affected.storages)?;
     refuse_same_endpoint(request.action, affected, target.name(), &cluster_target)?;
     target.name().clone_into(&mut draft.destination.target);
 

@@ -26,6 +26,7 @@ mod retention;
 mod rotate;
 mod schedule_name;
 mod site_check;
+mod site_folder;
 mod stage;
 #[cfg(test)]
 mod tests;

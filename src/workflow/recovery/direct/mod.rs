@@ -211,6 +211,13 @@ fn json_patch(plan: &ClusterPlan, current: &Cluster, deployed: &Cluster) -> anyh
         .incident
         .as_ref()
         .ok_or_else(|| refused("the plan was refused"))?;
+    if let Some(location) = plan.find_site_dependent_location() {
+        let message = format!(
+            "the new location `{location}` of `{name}` depends on the site, and kubectl fills in no variables"
+        );
+        return Err(refused(message).hint("leave out --direct").into());
+    }
+
     let rendered = render_backup_patch(incident, &plan.changes_on_merge, deployed, &name)?;
     let mut steps = yaml::parse_documents(&String::from_utf8_lossy(&rendered))?
         .pop()

@@ -12,9 +12,10 @@ use super::binlog_location::LocationReader;
 use super::live_backups::{BackupLookup, LiveBackups};
 use crate::integrity::{CheckedBackup, Restorability};
 use crate::kubernetes::KubeClient;
-use crate::model::backup::Storage;
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::incident::Stage;
-use crate::model::observed::{BackupObject, BackupState};
+use crate::model::location_template::fill_from_live;
+use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::plan::{BackupProof, PlanSubject, find_next_binlog_storage};
 use crate::suggestion::Hint;
 use crate::workflow::integrity::{BackupChecker, CheckOptions, ClusterStorages, StorageKeys};
@@ -66,7 +67,7 @@ pub(crate) fn attach_storage_evidence(
         };
         // Backups are found only on an API server that is known to run this cluster.
         let BackupLookup::Found(backups) = lookup else {
-            reader.attach(subject, None, &[]);
+            reader.attach(subject, None, None, &[]);
             continue;
         };
 
@@ -75,7 +76,11 @@ pub(crate) fn attach_storage_evidence(
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => entry.insert(KubeClient::connect(&access)?),
         };
-        reader.attach(subject, Some(client), backups);
+        let live_cluster = live
+            .observation(id)?
+            .and_then(|observation| observation.state.as_ref().ok());
+        let live_spec = live_cluster.map(ClusterState::backup).transpose()?;
+        reader.attach(subject, Some(client), live_spec.as_ref(), backups);
     }
 
     Ok(())
@@ -95,10 +100,14 @@ impl StorageReader<'_> {
         &self,
         subject: &mut PlanSubject,
         mut client: Option<&mut KubeClient>,
+        live_spec: Option<&BackupSpec>,
         backups: &[BackupObject],
     ) {
         let keys = self.keys_for(subject);
-        let spec = subject.current.backup.clone();
+        let spec = match live_spec {
+            Some(live_spec) => fill_from_live(&subject.current.backup, live_spec),
+            None => subject.current.backup.clone(),
+        };
         let namespace = subject.current.id.namespace.clone().unwrap_or_default();
 
         // Reading a bucket can outlast the API server's time limit, so each step gets a new one.
@@ -115,6 +124,13 @@ impl StorageReader<'_> {
                 secret_keys: &self.keys,
                 keys: &keys,
                 now: self.now,
+            };
+            // A failback can restore other settings than the cluster has now.
+            let is_unchanged = subject.current.backup.storages.get(&storage.name) == Some(storage);
+            let storage = if is_unchanged {
+                &spec.storages[&storage.name]
+            } else {
+                storage
             };
             subject.binlogs = reader.read(self.stage, subject, storage);
         }

@@ -3,6 +3,7 @@
 
 mod secrets;
 mod target;
+mod written_storages;
 
 use std::path::PathBuf;
 
@@ -36,6 +37,7 @@ use crate::plan::{
 use crate::render::proof::produced_secrets;
 use secrets::{find_renamed_secrets, secrets_in_other_namespaces};
 use target::resolve_target;
+use written_storages::read_written_storages;
 
 /// Returns a subject for each selected cluster, in the same order.
 pub(crate) fn collect_subjects(
@@ -100,12 +102,14 @@ pub(super) fn build_subject(
         .cluster(&selected_cluster.id)
         .cloned()
         .context("the cluster is gone from the base")?;
-    let without_overlay = without_incident
+    let mut without_overlay = without_incident
         .clusters_of(&current.id.root)
         .iter()
         .find(|cluster| cluster.id == selected_cluster.id)
         .cloned()
         .context("the cluster is gone without the overlay")?;
+    let written = read_written_storages(state, &this_incident.id, &current)?;
+    without_overlay.backup_source.set_written_storages(written);
 
     let BuiltRoot { root, built, .. } = state.root(&selected_cluster.id.root)?;
     let objects: Vec<&Object> = built.objects.iter().map(|built| &built.object).collect();

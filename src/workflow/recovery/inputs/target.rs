@@ -3,10 +3,11 @@
 //! The target has to suit the action: a failover or a move needs S3, and a buffer needs volumes.
 
 use anyhow::Context as _;
+use serde_json::Value;
 
 use crate::failure::usage;
 use crate::model::cluster::Cluster;
-use crate::model::incident::{Action, Incident, Stage};
+use crate::model::incident::{Action, FoundIncident, Incident, Stage};
 use crate::model::target::Target;
 use crate::model::target_entry::{TargetEntry, TargetSyntax, TargetType};
 use crate::plan::target_from_patch;
@@ -153,11 +154,17 @@ fn read_target_from_overlay(
     let overlay = state
         .merged_overlay(&this_incident.id, &cluster.id)
         .filter(|overlay| overlay.incident.destination.target == target)?;
-    let bytes = state
-        .files
-        .read(overlay.folder.join("backup-patch.yaml").ok()?.as_str())
-        .ok()?;
-    let patch = json_patch::backup_operations(&json_patch::parse(&bytes)?).into();
+    let patch = read_overlay_operations(state, overlay)?.into();
 
     target_from_patch(&patch, &overlay.incident, &cluster.id, has_name_clash)
+}
+
+/// Returns what an overlay does to the backup settings, or `None` if its patch is lost or damaged.
+pub(super) fn read_overlay_operations(
+    state: &BaseState,
+    overlay: &FoundIncident,
+) -> Option<Vec<Value>> {
+    let path = overlay.folder.join("backup-patch.yaml").ok()?;
+    let bytes = state.files.read(path.as_str()).ok()?;
+    Some(json_patch::backup_operations(&json_patch::parse(&bytes)?))
 }

@@ -63,7 +63,8 @@ impl RootEditor<'_> {
             .root
             .owners()
             .find_map(|owner| owner.substitution.as_ref());
-        Ok(Variables { spec, substitution }.restore(&plan.changes, incident))
+        Ok(Variables { spec, substitution }
+            .restore(&plan.changes_with_location_variables(), incident))
     }
 
     /// Builds the cluster as it is when `method` applies the patch. The inner error means that it

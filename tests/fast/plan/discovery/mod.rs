@@ -8,6 +8,7 @@ mod helm;
 mod helm_changes;
 mod left_behind;
 mod shared_folder;
+mod site_variables;
 
 use serde_json::{Value, json};
 

@@ -20,7 +20,7 @@ fn deploy_on_two_sites(repo: &TestRepo) {
 /// A buffer keeps backups on volumes, which sites do not share.
 #[test]
 fn refuses_owners_with_identical_names_but_allows_a_buffer() {
-    let repo = repo_with_cluster_in_bucket("orders-${site}");
+    let repo = repo_with_cluster_in_bucket("orders");
     deploy_on_two_sites(&repo);
 
     for selection in ["", "--cluster orders:db/orders", "--action move"] {
@@ -266,7 +266,7 @@ fn accepts_a_listed_storage_only_if_a_variable_separates_the_sites() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_merged_incident_cannot_resume_but_can_fail_back() {
-    let repo = repo_with_cluster_in_bucket("orders-${site}");
+    let repo = repo_with_cluster_in_bucket("orders");
     write_yaml(
         &repo,
         "sites/eu/orders.yaml",
@@ -302,7 +302,7 @@ fn a_merged_incident_cannot_resume_but_can_fail_back() {
     for pointer in ["/schedule", "/pitr", "/storages/old", "/storages/logs"] {
         assert_eq!(
             built.pointer(pointer),
-            backup_settings(OLD, "orders-${site}").pointer(pointer)
+            backup_settings(OLD, "orders").pointer(pointer)
         );
     }
 

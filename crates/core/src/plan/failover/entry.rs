@@ -16,6 +16,7 @@ use crate::model::location::canonical_endpoint_in_region;
 use crate::model::name::{closest_name, is_dns_label, shorten_name};
 use crate::model::target::{FilesystemTarget, S3Target, Target};
 use crate::plan::request::PlanSubject;
+use crate::plan::site_folder::planned_folder;
 use crate::suggestion::{Arguments, Hint, placeholder};
 
 /// The fields of a storage that configure backup pods instead of the location (docs/operator.md 1).
@@ -51,11 +52,15 @@ pub(super) enum ClusterTarget<'a> {
 }
 
 impl<'a> ClusterTarget<'a> {
-    pub(super) fn new(subject: &'a PlanSubject, target: &'a Target) -> Result<Self, Finding> {
+    pub(super) fn new(
+        subject: &'a PlanSubject,
+        target: &'a Target,
+        affected: &[String],
+    ) -> Result<Self, Finding> {
         match target {
             Target::S3(target) => Ok(Self::S3 {
                 target,
-                path: cluster_path(target, &subject.without_overlay.id, subject.has_name_clash),
+                path: cluster_path(target, subject, affected),
             }),
             Target::Filesystem(target) => Ok(Self::Filesystem(target)),
             Target::Listed(name) => match subject.without_overlay.backup.storages.get(name) {
@@ -189,12 +194,19 @@ fn missing_target_finding(subject: &PlanSubject, name: &str) -> Finding {
     Finding::refuse("target-missing", message).hint(hint)
 }
 
-/// Returns `bucket/prefix/` followed by the [`cluster_folder`].
-fn cluster_path(target: &S3Target, cluster: &ClusterId, has_name_clash: bool) -> String {
+/// Returns `bucket/prefix/` followed by the [`cluster_folder`] and the site folder.
+fn cluster_path(target: &S3Target, subject: &PlanSubject, affected: &[String]) -> String {
+    let cluster = &subject.without_overlay;
+    let substitution = subject
+        .owners
+        .iter()
+        .find_map(|owner| owner.substitution.as_ref());
+
     join_path(&[
         &target.bucket,
         &target.prefix,
-        &cluster_folder(cluster, has_name_clash),
+        &cluster_folder(&cluster.id, subject.has_name_clash),
+        &planned_folder(cluster, affected, substitution),
     ])
 }
 
@@ -214,7 +226,7 @@ pub(super) fn cluster_folder(cluster: &ClusterId, has_name_clash: bool) -> Strin
 }
 
 /// Joins the non-empty parts with slashes.
-fn join_path(parts: &[&str]) -> String {
+pub(in crate::plan) fn join_path(parts: &[&str]) -> String {
     parts
         .iter()
         .filter(|part| !part.is_empty())

@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::entry::cluster_folder;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::Incident;
+use crate::model::location_template::{has_variable, segments};
 use crate::model::target_entry::{CaEntry, TargetEntry, TargetType};
 
 /// Returns the target that a JSON patch moves backups to, or `None` if the patch adds no storage in
@@ -52,7 +53,7 @@ pub fn target_from_patch(
         });
     }
 
-    // The path is `BUCKET/PREFIX/CLUSTER_FOLDER[/SUBFOLDER]`. Strip it down to `BUCKET/PREFIX`.
+    // The path is `BUCKET/PREFIX/CLUSTER_FOLDER[/SITE_FOLDER][/SUBFOLDER]`. Keep `BUCKET/PREFIX`.
     // The storage that is named like the target has no subfolder. Those for a single schedule or
     // for binlogs have one.
     let storage_path = string_at("/s3/bucket")?;
@@ -62,6 +63,10 @@ pub fn target_from_patch(
         let (parent, _subfolder) = storage_path.rsplit_once('/')?;
         parent
     };
+    let cluster_path = segments(cluster_path)
+        .take_while(|part| !has_variable(part))
+        .collect::<Vec<_>>()
+        .join("/");
     let target_path = cluster_path
         .strip_suffix(&cluster_folder(cluster, has_name_clash))?
         .strip_suffix('/')?;

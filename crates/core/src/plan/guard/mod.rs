@@ -19,6 +19,7 @@ mod shared_backup_name;
 mod shared_location;
 mod shared_quota;
 pub(super) mod shared_root;
+mod site_variable;
 pub(super) mod storage;
 mod volume;
 
@@ -95,5 +96,9 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
         cluster::check,
     ];
 
-    guards.iter().flat_map(|guard| guard(context)).collect()
+    guards
+        .iter()
+        .flat_map(|guard| guard(context))
+        .chain(site_variable::check(context))
+        .collect()
 }

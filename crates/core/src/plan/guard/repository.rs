@@ -203,7 +203,12 @@ fn written_values(change: &BackupChange) -> Vec<Value> {
     match change {
         BackupChange::RemoveStorage { .. } => Vec::new(),
         BackupChange::AddStorage { name, value, .. } => {
-            vec![Value::from(name.as_str()), value.clone()]
+            // A variable in the bucket is kept from the user's own location on purpose.
+            let mut value = value.clone();
+            if let Some(bucket) = value.pointer_mut("/s3/bucket") {
+                *bucket = Value::Null;
+            }
+            vec![Value::from(name.as_str()), value]
         }
         BackupChange::SetStorageField { now, .. } | BackupChange::SetPitr { now, .. } => {
             vec![now.clone()]

@@ -11,6 +11,7 @@ use crate::lifecycle::{self, BackupEvidence, IncidentState, Rollout, Undo};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Incident, Stage};
+use crate::model::location_template::has_variable;
 use crate::plan::ClusterPlan;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
@@ -63,8 +64,13 @@ pub fn check_instances(
     };
 
     let root = &plan.cluster.id.root;
+    let verb = if has_variable(&location) {
+        "may"
+    } else {
+        "would"
+    };
     let message = format!(
-        "`{root}` is deployed by {}: these clusters would share the location `{location}`, where \
+        "`{root}` is deployed by {}: these clusters {verb} share the location `{location}`, where \
          backups overwrite each other and binlogs mix",
         describe_instances(instances)
     );
@@ -126,13 +132,17 @@ fn find_shared_storage<'a>(
 
 /// Returns whether `storage` has the same location in at least two instances.
 fn is_shared(storage: &Storage, plan: &ClusterPlan, instances: &[ClusterInstance]) -> bool {
-    // Only a storage that the user wrote can have variables, and so differ between instances.
-    let may_have_variables = plan.cluster.backup.storages.contains_key(&storage.name);
+    let is_listed = plan.cluster.backup.storages.contains_key(&storage.name);
+    if !is_listed && let Some(bucket) = plan.written_bucket(&storage.name) {
+        let written = plan.cluster.backup_source.written_storages();
+        return written.expansions(&bucket).len() < instances.len()
+            || instances.iter().any(|instance| instance.is_template);
+    }
 
     let mut seen_locations = BTreeSet::new();
     for instance in instances {
         let resolved = match instance.backup.storages.get(&storage.name) {
-            Some(substituted) if may_have_variables => substituted,
+            Some(substituted) if is_listed => substituted,
             _ => storage,
         };
         let Some(location) = resolved.location() else {

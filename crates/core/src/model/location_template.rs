@@ -1,0 +1,138 @@
+//! Locations with variables, such as `backups/${SITE}/shop`, which each site fills in differently.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
+
+use regex::Regex;
+
+use super::backup::{BackupSpec, Storage};
+use super::substitution::Substitution;
+
+/// `${NAME}` of Flux, `$NAME` of `envsubst`, and `{{ name }}` of a template.
+const VARIABLE_PATTERN: &str = r"\$\{(?:\$\{[^}]*\}|[^}])*\}|\$\w+|\{\{.*?\}\}";
+
+static VARIABLE: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(VARIABLE_PATTERN).expect("the pattern is valid"));
+
+/// The storages of a cluster as Git has them, before variables are substituted.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct WrittenStorages {
+    /// By their substituted name. Those of the incident's merged overlay are included.
+    pub storages: BTreeMap<String, Storage>,
+    /// The variables of each installation that Git shows.
+    pub sites: Vec<Substitution>,
+}
+
+impl WrittenStorages {
+    /// Returns the different texts that `template` becomes on the sites. Unknown variables stay.
+    pub(crate) fn expansions(&self, template: &str) -> BTreeSet<String> {
+        if self.sites.is_empty() {
+            return BTreeSet::from([template.to_owned()]);
+        }
+        self.sites
+            .iter()
+            .map(|site| site.apply_to_str(template))
+            .collect()
+    }
+}
+
+pub fn has_variable(text: &str) -> bool {
+    text.contains(['$', '{']) && VARIABLE.is_match(text)
+}
+
+pub(crate) fn variables(text: &str) -> impl Iterator<Item = &str> {
+    VARIABLE.find_iter(text).map(|found| found.as_str())
+}
+
+/// Splits a path or a URL at each `/`, `:` and `@` that is not part of a variable.
+pub(crate) fn segments(text: &str) -> impl Iterator<Item = &str> {
+    static SEGMENT: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(&format!("(?:{VARIABLE_PATTERN}|[^/:@])+")).expect("the pattern is valid")
+    });
+    SEGMENT.find_iter(text).map(|found| found.as_str())
+}
+
+/// Returns whether `path` is `template`, with a part of one folder's name for each variable.
+pub fn matches_template(template: &str, path: &str) -> bool {
+    matches_with(template, path, "[^/${]*")
+}
+
+fn matches_with(template: &str, text: &str, value_pattern: &str) -> bool {
+    if !has_variable(template) {
+        return template == text;
+    }
+    let literals: Vec<String> = VARIABLE.split(template).map(regex::escape).collect();
+    Regex::new(&format!("^{}$", literals.join(value_pattern)))
+        .is_ok_and(|pattern| pattern.is_match(text))
+}
+
+/// Returns `spec` with the live value of each location that has a variable and otherwise agrees.
+pub fn fill_from_live(spec: &BackupSpec, live: &BackupSpec) -> BackupSpec {
+    let mut filled = spec.clone();
+    for (name, storage) in &mut filled.storages {
+        let kind = storage.kind().to_owned();
+        for field in ["bucket", "container", "prefix"] {
+            let live_value = live
+                .storages
+                .get(name)
+                .and_then(|live| live.string_field(field));
+            if let Some(template) = storage.string_field(field)
+                && let Some(value) = live_value
+                && matches_with(template, value, "[^${]*")
+            {
+                storage.value[&kind][field] = value.into();
+                filled.value["storages"][name][&kind][field] = value.into();
+            }
+        }
+    }
+    filled
+}
+
+/// Returns the storage at the deepest folder that is the same on all sites, so that it can be probed.
+pub fn without_variable_folders(mut storage: Storage) -> Storage {
+    let bucket = storage.string_field("bucket").unwrap_or_default();
+    if let Some(variable) = VARIABLE.find(bucket)
+        && let Some((parent, _)) = bucket[..variable.start()].rsplit_once('/')
+    {
+        storage.value["s3"]["bucket"] = parent.into();
+    }
+    storage
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn spec(bucket: &str) -> BackupSpec {
+        BackupSpec::from_value(
+            &json!({"storages": {"a": {"type": "s3", "s3": {"bucket": bucket}}}}),
+        )
+        .unwrap()
+    }
+
+    #[test]
+    fn a_variable_matches_neither_a_subfolder_nor_itself() {
+        assert!(matches_template("b/${SITE}/", "b/eu/"));
+        for path in ["b/eu/binlogs/", "b/${SITE}/", "other/eu/"] {
+            assert!(!matches_template("b/${SITE}/", path), "{path}");
+        }
+    }
+
+    #[test]
+    fn only_a_live_location_that_agrees_fills_a_variable() {
+        let git = spec("b/${SITE}");
+        assert_eq!(fill_from_live(&git, &spec("b/eu")), spec("b/eu"));
+        assert_eq!(fill_from_live(&git, &spec("other/eu")), git);
+    }
+
+    #[test]
+    fn a_probe_goes_to_the_folder_above_the_variable() {
+        let storage = spec("b/db/site-${SITE}/binlogs").storages["a"].clone();
+        assert_eq!(
+            without_variable_folders(storage),
+            spec("b/db").storages["a"]
+        );
+    }
+}

@@ -1,0 +1,89 @@
+//! Reads the storages of a cluster as Git has them, before variables are substituted.
+
+use anyhow::Context as _;
+use serde_json::Value;
+
+use super::target::read_overlay_operations;
+use crate::model::backup::Storage;
+use crate::model::cluster::Cluster;
+use crate::model::location_template::WrittenStorages;
+use crate::model::name::IncidentId;
+use crate::model::yaml;
+use crate::workflow::recovery::base::{BaseState, BuiltRoot};
+
+/// `cluster` is the cluster in the base.
+pub(super) fn read_written_storages(
+    state: &BaseState,
+    incident: &IncidentId,
+    cluster: &Cluster,
+) -> anyhow::Result<WrittenStorages> {
+    let root = state.root(&cluster.id.root)?;
+    let substitution = root
+        .root
+        .owners()
+        .find_map(|owner| owner.substitution.as_ref());
+
+    let mut written = WrittenStorages::default();
+    let mut add = |name: &str, value: &Value| {
+        let name =
+            substitution.map_or_else(|| name.to_owned(), |variables| variables.apply_to_str(name));
+        let value = value.clone();
+        written
+            .storages
+            .insert(name.clone(), Storage { name, value });
+    };
+
+    // The build lacks the storages of an overlay that has lost its effect.
+    let overlay = state.merged_overlay(incident, &cluster.id);
+    let operations = overlay.and_then(|overlay| read_overlay_operations(state, overlay));
+    for operation in operations.iter().flatten() {
+        let path = operation["path"].as_str().unwrap_or_default();
+        if let Some(("/spec/backup/storages", name)) = path.rsplit_once('/')
+            && operation["op"] == "add"
+        {
+            add(name, &operation["value"]);
+        }
+    }
+
+    let settings = match substitution {
+        Some(_) => &read_written_settings(root, cluster)?,
+        None => &cluster.backup.value,
+    };
+    for (name, value) in settings["storages"].as_object().into_iter().flatten() {
+        add(name, value);
+    }
+
+    let installations = state.inventory.installations(&cluster.id.root);
+    written.sites = installations
+        .iter()
+        .map(|installation| &installation.owner)
+        .chain(root.root.owners())
+        .map(|owner| owner.substitution.clone().unwrap_or_default())
+        .collect();
+    Ok(written)
+}
+
+/// Returns the backup settings from the text of the build, which still has the variables.
+fn read_written_settings(root: &BuiltRoot, cluster: &Cluster) -> anyhow::Result<Value> {
+    let source = &cluster.backup_source;
+    let context = || format!("the build does not have `{}`", source.object);
+    let built = root
+        .built
+        .objects
+        .iter()
+        .find(|built| built.object.id == source.object)
+        .with_context(context)?;
+    let document = yaml::parse_documents(&built.text)?
+        .pop()
+        .with_context(context)?;
+
+    let release = root
+        .root
+        .releases
+        .iter()
+        .find(|release| Some(&release.location) == source.location());
+    Ok(match release {
+        Some(release) => release.merged_values(&document)?["backup"].clone(),
+        None => document["spec"]["backup"].clone(),
+    })
+}
