@@ -19,6 +19,7 @@ use super::{BackupSelection, VerifyRequest, controller, lock, operator};
 use crate::integrity::Restorability;
 use crate::kubernetes::{KubeClient, WatchedObject};
 use crate::model::live::{ReadResult, RequestError};
+use crate::model::location_template::fill_from_live;
 use crate::model::object::BACKUP_KIND;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::CheckedBackup;
@@ -115,7 +116,19 @@ impl Poll<'_> {
             let applied_at = *history
                 .applied_at
                 .get_or_insert(applied_at.unwrap_or(self.started_at));
-            let followed = self.check_operator(
+
+            // Only the live cluster shows the value of a variable that is not in Git.
+            let mut on_site = desired.clone();
+            if let Ok(live_spec) = live_cluster.backup() {
+                on_site.cluster.backup = fill_from_live(&desired.cluster.backup, &live_spec);
+            }
+            let git = GitSnapshot {
+                desired: &on_site,
+                ..*self.git
+            };
+            let poll = Poll { git: &git, ..*self };
+
+            let followed = poll.check_operator(
                 &mut reader,
                 live_cluster,
                 applied_at,
@@ -124,9 +137,9 @@ impl Poll<'_> {
                 &mut result,
             );
             if let Some(backup) =
-                followed.and_then(|followed| self.check_backup(followed, history, &mut result))
+                followed.and_then(|followed| poll.check_backup(followed, history, &mut result))
             {
-                self.stored_backup_check(client).run(
+                poll.stored_backup_check(client).run(
                     &backup,
                     checker,
                     applied_at,

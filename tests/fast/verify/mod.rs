@@ -23,6 +23,7 @@ mod rbac;
 mod reconcile;
 mod restore_manifests;
 mod saved_verdict;
+mod site_variables;
 mod sites;
 mod stored_incident;
 mod test_backup;

@@ -5,6 +5,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::Stage;
+use crate::model::location_template::without_variable_folders;
 use crate::plan::ClusterPlan;
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 
@@ -61,6 +62,7 @@ impl From<ClusterPlan> for ProvenRecovery {
         Self {
             storages: names
                 .filter_map(|name| plan.desired_spec.storages.remove(name))
+                .map(without_variable_folders)
                 .collect(),
             secret_count,
             findings: plan.findings,

@@ -15,6 +15,7 @@ use super::{DriftedField, SpecComparison, UnpredictableField};
 use crate::discovery::{Owner, Root};
 use crate::model::cluster::Cluster;
 use crate::model::live::{LiveData, ReadResult};
+use crate::model::location_template::matches_template;
 use crate::model::object::{Object, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::version::VersionRules;
 use crate::preview::schema::KindSchema;
@@ -23,7 +24,7 @@ use crate::preview::{self, MergeTarget, ObjectPreview, PreviewOptions, RootChang
 const BACKUP_POINTER: &str = "/spec/backup";
 
 /// A cluster as one commit builds it.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct DesiredCluster {
     /// The deployed kustomization that contains the cluster.
     pub root: Root,
@@ -170,7 +171,8 @@ impl DesiredCluster {
         let drifted = object
             .drift
             .iter()
-            .filter(|change| is_backup_field(&change.pointer) && change.before.is_some());
+            .filter(|change| is_backup_field(&change.pointer) && change.before.is_some())
+            .filter(|change| !fills_variables(change.before.as_ref(), change.after.as_ref()));
 
         // An unpredictable parent, such as `/spec`, makes the backup settings unpredictable too.
         let unpredictable = object.unsure_fields.iter().filter(|field| {
@@ -204,6 +206,17 @@ impl DesiredCluster {
         let schedules = count(spec.schedules.len(), "schedule");
         let pitr = if spec.pitr.enabled { "on" } else { "off" };
         format!("{storages}, {schedules}, point-in-time recovery {pitr}")
+    }
+}
+
+/// Returns whether the live value is that of Git, with values for the variables that Git leaves open.
+fn fills_variables(in_git: Option<&Value>, live: Option<&Value>) -> bool {
+    match (in_git, live) {
+        // Two different secrets are equal once they are redacted.
+        (Some(Value::String(template)), Some(Value::String(text))) => {
+            template != text && matches_template(template, text)
+        }
+        _ => false,
     }
 }
 

@@ -7,6 +7,7 @@
 
 use super::verdict::{Check, CheckName};
 use crate::model::backup::Storage;
+use crate::model::location_template::matches_template;
 use crate::model::observed::BackupObject;
 
 /// The parsed `status.destination` of a backup on S3.
@@ -79,8 +80,8 @@ pub fn location_mismatch(
 
     // A subfolder does not count, because it can be the location of another storage.
     let is_directly_in_prefix = normalized
-        .strip_prefix(&prefix)
-        .is_some_and(|backup_name| !backup_name.contains('/'));
+        .rfind('/')
+        .is_some_and(|slash| matches_template(&prefix, &normalized[..=slash]));
     if !is_directly_in_prefix {
         return Some(format!(
             "gives `{destination}` as its location, which is not below `{prefix}` of `{}`",
