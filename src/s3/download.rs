@@ -32,7 +32,19 @@ pub trait ObjectSink {
     /// Takes the next bytes. An error ends the download.
     fn write(&mut self, bytes: &[u8]) -> Result<(), RequestError>;
 
+    /// Returns whether the rest of the object is not needed.
+    #[doc(hidden)]
+    fn has_enough(&self) -> bool {
+        false
+    }
+
     fn finish(self) -> Self::Output;
+}
+
+/// Collects a response until it has more than `length` bytes.
+struct RangeBuffer {
+    bytes: Vec<u8>,
+    length: usize,
 }
 
 /// Collects an object of at most `limit` bytes.
@@ -65,17 +77,35 @@ impl Bucket {
 
     /// Returns the last `length` bytes of an object, or all of a shorter one.
     pub fn read_tail(&self, key: &str, length: usize) -> Result<Vec<u8>, RequestError> {
-        let range = HeaderValue::try_from(format!("bytes=-{length}")).expect("the range is ASCII");
-        let request = || {
-            let mut request = self.signer.get(key);
-            request.headers.insert(RANGE, range.clone());
-            request
-        };
-
+        let request = || self.tail_request(key, length);
         let download = self.download(&self.connection.client, request, || {
             Buffer::new(key, length)
         });
         self.connection.block_on(download)
+    }
+
+    /// Like [`Self::read_tail`], for many objects in parallel. A result with more than `length` bytes
+    /// is the start of the object instead, from a server that ignores ranges.
+    pub(crate) fn read_tails(
+        &self,
+        keys: &[&str],
+        length: usize,
+    ) -> Vec<Result<Vec<u8>, RequestError>> {
+        self.request_all(
+            keys,
+            |key| self.tail_request(key, length),
+            |_| RangeBuffer {
+                bytes: Vec::new(),
+                length,
+            },
+        )
+    }
+
+    fn tail_request(&self, key: &str, length: usize) -> S3Request {
+        let range = HeaderValue::try_from(format!("bytes=-{length}")).expect("the range is ASCII");
+        let mut request = self.signer.get(key);
+        request.headers.insert(RANGE, range);
+        request
     }
 
     /// Like [`Self::read`], for many objects in parallel.
@@ -93,6 +123,15 @@ impl Bucket {
         keys: &[&str],
         new_sink: impl Fn(usize) -> S + Sync,
     ) -> Results<S> {
+        self.request_all(keys, |key| self.signer.get(key), new_sink)
+    }
+
+    fn request_all<S: ObjectSink>(
+        &self,
+        keys: &[&str],
+        new_request: impl Fn(&str) -> S3Request + Sync,
+        new_sink: impl Fn(usize) -> S + Sync,
+    ) -> Results<S> {
         let next_index = AtomicUsize::new(0);
         let first_error = OnceLock::new();
 
@@ -102,7 +141,7 @@ impl Bucket {
                 let index = next_index.fetch_add(1, Ordering::Relaxed);
                 let Some(key) = keys.get(index) else { break };
 
-                let request = || self.signer.get(key);
+                let request = || new_request(key);
                 let result = self.download(client, request, || new_sink(index)).await;
                 if let Err(error) = &result
                     && error.reason != ErrorReason::Absent
@@ -182,6 +221,9 @@ impl Bucket {
         };
         while let Some(bytes) = (self.with_timeout(response.chunk()).await).map_err(name_object)? {
             sink.write(&bytes).map_err(AttemptError::Permanent)?;
+            if sink.has_enough() {
+                break;
+            }
         }
         Ok(sink.finish())
     }
@@ -263,6 +305,25 @@ impl ObjectSink for Buffer<'_> {
     }
 
     fn finish(self) -> Vec<u8> {
+        self.bytes
+    }
+}
+
+impl ObjectSink for RangeBuffer {
+    type Output = Vec<u8>;
+
+    fn write(&mut self, bytes: &[u8]) -> Result<(), RequestError> {
+        self.bytes.extend_from_slice(bytes);
+        Ok(())
+    }
+
+    fn has_enough(&self) -> bool {
+        self.bytes.len() > self.length
+    }
+
+    fn finish(mut self) -> Vec<u8> {
+        self.bytes.truncate(self.length + 1);
+        self.bytes.shrink_to_fit();
         self.bytes
     }
 }

@@ -3,6 +3,7 @@
 //! An incomplete listing is always an error, because callers conclude from it that a backup is
 //! missing.
 
+use std::collections::BTreeSet;
 use std::time::Instant;
 
 use quick_xml::events::Event;
@@ -20,11 +21,14 @@ use crate::model::stored_object::{Md5Digest, StoredObject};
 /// A page holds up to 1,000 objects.
 const MAX_PAGES: usize = 1000;
 const MAX_PAGE_BYTES: usize = 8 * 1024 * 1024;
+/// An object in one of these storage classes cannot be read until it is restored from the archive.
+const ARCHIVE_CLASSES: [&str; 2] = ["GLACIER", "DEEP_ARCHIVE"];
 
 #[derive(Debug, PartialEq, Eq)]
 struct ObjectPage {
     objects: Vec<StoredObject>,
     subfolders: Vec<String>,
+    archived_keys: BTreeSet<String>,
     /// `None` on the last page.
     continuation_token: Option<String>,
 }
@@ -35,6 +39,9 @@ pub struct FolderListing {
     pub objects: Vec<StoredObject>,
     /// Complete keys, without the final slash.
     pub subfolders: Vec<String>,
+    /// The objects in an archive's storage class. They keep it while a restored copy is readable.
+    #[doc(hidden)]
+    pub archived_keys: BTreeSet<String>,
 }
 
 impl Bucket {
@@ -44,8 +51,12 @@ impl Bucket {
     /// Fails if the server denies the request or does not return the complete listing. The reason
     /// is [`ErrorReason::Absent`] if the bucket does not exist.
     pub fn list(&self, prefix: &str) -> Result<Vec<StoredObject>, RequestError> {
-        let listing = self.list_pages(|token| self.signer.list(prefix, token))?;
-        Ok(listing.objects)
+        Ok(self.list_with_classes(prefix)?.objects)
+    }
+
+    /// Like [`Self::list`], and also says which objects are archived.
+    pub(crate) fn list_with_classes(&self, prefix: &str) -> Result<FolderListing, RequestError> {
+        self.list_pages(|token| self.signer.list(prefix, token))
     }
 
     /// Lists one level of a folder, which is empty for the top of the bucket.
@@ -77,6 +88,7 @@ impl Bucket {
 
             listing.objects.extend(page.objects);
             listing.subfolders.extend(page.subfolders);
+            listing.archived_keys.extend(page.archived_keys);
             match page.continuation_token {
                 None => return Ok(listing),
                 // The server repeats its token, so the listing would never end.
@@ -135,12 +147,13 @@ fn parse_page(text: &str) -> Option<ObjectPage> {
 
     let mut objects = Vec::new();
     let mut subfolders = Vec::new();
+    let mut archived_keys = BTreeSet::new();
     let mut is_truncated = false;
     let mut token = None;
     loop {
         match reader.next_event()? {
             Event::Start(tag) => match tag.name().0 {
-                "Contents" => objects.push(parse_object(&mut reader)?),
+                "Contents" => objects.push(parse_object(&mut reader, &mut archived_keys)?),
                 "CommonPrefixes" => subfolders.extend(parse_subfolders(&mut reader)?),
                 name @ "IsTruncated" => is_truncated = reader.read_text(name)?.trim() == "true",
                 name @ "NextContinuationToken" => token = Some(reader.read_text(name)?),
@@ -162,6 +175,7 @@ fn parse_page(text: &str) -> Option<ObjectPage> {
     Some(ObjectPage {
         objects,
         subfolders,
+        archived_keys,
         continuation_token,
     })
 }
@@ -183,12 +197,16 @@ fn parse_subfolders(reader: &mut XmlReader<'_>) -> Option<Vec<String>> {
     }
 }
 
-/// Parses the rest of a `Contents` element after its start tag.
-fn parse_object(reader: &mut XmlReader<'_>) -> Option<StoredObject> {
+/// Parses the rest of a `Contents` element after its start tag, and records it if it is archived.
+fn parse_object(
+    reader: &mut XmlReader<'_>,
+    archived_keys: &mut BTreeSet<String>,
+) -> Option<StoredObject> {
     let mut key = None;
     let mut size = None;
     let mut etag = None;
     let mut modified_at = None;
+    let mut is_archived = false;
     loop {
         match reader.next_event()? {
             Event::Start(tag) => match tag.name().0 {
@@ -196,11 +214,17 @@ fn parse_object(reader: &mut XmlReader<'_>) -> Option<StoredObject> {
                 "Size" => size = reader.read_text("Size")?.trim().parse().ok(),
                 "ETag" => etag = Md5Digest::from_hex(reader.read_text("ETag")?.trim_matches('"')),
                 "LastModified" => modified_at = reader.read_text("LastModified")?.parse().ok(),
+                name @ "StorageClass" => {
+                    is_archived = ARCHIVE_CLASSES.contains(&reader.read_text(name)?.trim());
+                }
                 // The next object starts before this one has ended.
                 "Contents" => return None,
                 _ => {}
             },
             Event::End(tag) if tag.name().0 == "Contents" => {
+                if is_archived {
+                    archived_keys.insert(key.clone()?);
+                }
                 return Some(StoredObject {
                     key: key?,
                     size: size?,
@@ -246,6 +270,7 @@ mod tests {
             Some(ObjectPage {
                 objects: vec![stored("a&b/1", 12), stored("c<", 0)],
                 subfolders: Vec::new(),
+                archived_keys: BTreeSet::new(),
                 continuation_token: None
             })
         );
@@ -258,6 +283,7 @@ mod tests {
             Some(ObjectPage {
                 objects: Vec::new(),
                 subfolders: Vec::new(),
+                archived_keys: BTreeSet::new(),
                 continuation_token
             })
         );

@@ -34,6 +34,9 @@ pub(super) fn refusal_error(kind: ReadKind, status: u16, code: Option<&str>) -> 
         (_, "RequestTimeTooSkewed") => error(ErrorReason::CannotTell)
             .hint("correct the clock of this machine or of the storage"),
         (_, "NoSuchBucket") => error(ErrorReason::Absent).hint("check the name of the bucket"),
+        (_, "InvalidObjectState") => error(ErrorReason::CannotTell).hint(
+            "restore the archived objects, and exclude the folder from the bucket's lifecycle transitions",
+        ),
         (403, _) => error(ErrorReason::Forbidden)
             .hint(format!("allow `{permission}` on the bucket and its prefix")),
         (404, _) if kind == ReadKind::Get => error(ErrorReason::Absent),
