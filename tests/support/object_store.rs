@@ -20,6 +20,10 @@ struct StoreState {
     buckets: BTreeMap<String, Objects>,
     /// The `ETag`s that differ from the digest of the content, by key.
     etags: BTreeMap<String, String>,
+    /// The storage classes other than `STANDARD`, by key.
+    classes: BTreeMap<String, &'static str>,
+    /// The responses that replace downloads, by key.
+    responses: BTreeMap<String, Response>,
     is_encrypted: bool,
 }
 
@@ -76,6 +80,23 @@ impl ObjectStore {
             .insert(key.to_owned(), etag);
     }
 
+    pub(crate) fn set_storage_class(&self, key: &str, class: &'static str) {
+        self.state
+            .lock()
+            .unwrap()
+            .classes
+            .insert(key.to_owned(), class);
+    }
+
+    /// Replaces the download of an object, which stays in the listing.
+    pub(crate) fn set_download(&self, key: &str, response: Response) {
+        self.state
+            .lock()
+            .unwrap()
+            .responses
+            .insert(key.to_owned(), response);
+    }
+
     /// Gives all objects `ETag`s that only look like MD5 digests, as SSE-KMS does.
     pub(crate) fn encrypt(&self) {
         self.state.lock().unwrap().is_encrypted = true;
@@ -97,6 +118,9 @@ impl StoreState {
             return Some(Response::new(200, self.list(objects, request)));
         }
 
+        if let Some(response) = self.responses.get(key) {
+            return Some(response.clone());
+        }
         let Some(content) = objects.get(key) else {
             return Some(s3_error(404, "NoSuchKey"));
         };
@@ -141,9 +165,10 @@ impl StoreState {
                 Some(content) => write!(
                     xml,
                     "<Contents><Key>{name}</Key><LastModified>{MODIFIED_AT}</LastModified>\
-                     <ETag>&#34;{}&#34;</ETag><Size>{}</Size></Contents>",
+                     <ETag>&#34;{}&#34;</ETag><Size>{}</Size><StorageClass>{}</StorageClass></Contents>",
                     self.etag(entry, content),
-                    content.len()
+                    content.len(),
+self.classes.get(entry).unwrap_or(&"STANDARD")
                 ),
                 None => write!(
                     xml,

@@ -11,6 +11,15 @@ pub(crate) type Objects = BTreeMap<String, Vec<u8>>;
 /// The Galera UUID of the test cluster.
 pub(crate) const CLUSTER_UUID: &str = "3e11fa47-71ca-11e1-9e33-c80aa9429562";
 
+/// Replaces `OLD`, `OWN`, `NODE` and `OTHER` with UUIDs that sort in this order: those of an earlier
+/// timeline, the test cluster, the node that was backed up, and an unrelated server.
+pub(crate) fn expand_uuids(text: &str) -> String {
+    text.replace("OLD", "11111111-71ca-11e1-9e33-c80aa9429562")
+        .replace("OWN", CLUSTER_UUID)
+        .replace("NODE", "77777777-71ca-11e1-9e33-c80aa9429562")
+        .replace("OTHER", "99999999-71ca-11e1-9e33-c80aa9429562")
+}
+
 /// The files of a backup, each as the data of its chunks.
 pub(crate) struct BackupFiles {
     files: BTreeMap<String, Vec<Vec<u8>>>,
@@ -39,6 +48,24 @@ impl BackupFiles {
             .with_file("xtrabackup_info", "tool_name = xtrabackup\n")
             .with_file("xtrabackup_logfile", [6; 100])
             .with_file("xtrabackup_tablespaces", "{}")
+    }
+
+    /// Returns a backup of the test cluster with any GTID set, which may use [`expand_uuids`].
+    pub(crate) fn with_set(gtid_set: &str) -> Self {
+        let set = expand_uuids(gtid_set);
+        let info = format!(
+            "binlog_pos = filename 'binlog.000003', position '197', GTID of the last change '{set}'\n"
+        );
+        Self::new(1)
+            .with_file(
+                "xtrabackup_binlog_info",
+                format!("binlog.000003\t197\t{set}\n"),
+            )
+            .with_file("xtrabackup_info", info)
+            .with_file(
+                "backup-my.cnf",
+                expand_uuids("[mysqld]\nserver_uuid=NODE\n"),
+            )
     }
 
     pub(crate) fn with_file(self, name: &str, data: impl Into<Vec<u8>>) -> Self {

@@ -180,6 +180,14 @@ impl<'a> Site<'a> {
         }
     }
 
+    /// Changes `crVersion` of the live cluster.
+    pub(crate) fn set_cr_version(&self, version: &str) {
+        let path = "/apis/pxc.percona.com/v1/namespaces/shop/perconaxtradbclusters/db";
+        self.api.change(path, |cluster| {
+            cluster["spec"]["crVersion"] = version.into()
+        });
+    }
+
     /// Changes the status of a Backup, as the operator does.
     pub(crate) fn set_backup_status(&self, name: &str, field: &str, value: impl Into<Value>) {
         let path =
@@ -237,6 +245,24 @@ fn secret(site: &str) -> Value {
             "AWS_ACCESS_KEY_ID": STANDARD.encode(format!("sesame-{site}")),
             "AWS_SECRET_ACCESS_KEY": STANDARD.encode("sesame-secret"),
         },
+    })
+}
+
+pub(crate) fn operator_pod(version: &str) -> Value {
+    let container = json!({
+        "name": "operator",
+        "image": format!("percona/percona-xtradb-cluster-operator:{version}"),
+    });
+    json!({
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {
+            "name": "operator",
+            "namespace": "shop",
+            "labels": {"app.kubernetes.io/component": "operator", "app.kubernetes.io/name": "pxc-operator"},
+        },
+        "spec": {"containers": [container]},
+        "status": {"phase": "Running", "containerStatuses": [container]},
     })
 }
 

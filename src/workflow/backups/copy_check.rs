@@ -6,7 +6,7 @@
 use jiff::Timestamp;
 
 use crate::backups::RetainedBackup;
-use crate::integrity::{Restorability, binlog_key_prefix};
+use crate::integrity::{Restorability, RestoreVersions, binlog_key_prefix};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::live::RequestError;
 use crate::render::copy::{ContinuingBinlogs, CopyScript, listing_digest};
@@ -19,7 +19,7 @@ use crate::workflow::live_cluster::LiveCluster;
 pub(super) fn check_sources(
     script: &mut CopyScript,
     live: &LiveCluster,
-    cr_version: &str,
+    versions: RestoreVersions,
     spec: &BackupSpec,
     retained: &[RetainedBackup],
     now: Timestamp,
@@ -30,8 +30,7 @@ pub(super) fn check_sources(
         spec,
     };
     let keys = StorageKeys::from_secrets(true, Hint::switch("--read-secrets"));
-    let mut checker =
-        BackupChecker::new(keys, CheckOptions::quick(now)).with_cr_version(cr_version);
+    let mut checker = BackupChecker::new(keys, CheckOptions::quick(now)).with_versions(versions);
     let mut notes = Vec::new();
 
     // The digests come first. If binlogs change during the check, no copy matches them.

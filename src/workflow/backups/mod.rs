@@ -18,7 +18,7 @@ use jiff::Timestamp;
 
 use crate::backups::{RetainedBackup, list_retained, plan_deletions};
 use crate::failure::{Failure, external, refused};
-use crate::integrity::StoredBackup;
+use crate::integrity::{RestoreVersions, StoredBackup};
 use crate::kubernetes::KubeOptions;
 use crate::model::backup::BackupSpec;
 use crate::model::live::RequestError;
@@ -128,11 +128,11 @@ fn report_cluster(
             LocalEndpoints::parse(&request.endpoints, target, &copies, &spec, &retained)?;
         if request.reads_secrets {
             let (spec, retained) = endpoints.apply_to_objects(&spec, &retained);
-            let version = &state.cr_version;
+            let versions = RestoreVersions::parse(operator_version, &state.cr_version);
             notes.extend(copy_check::check_sources(
                 &mut copies,
                 live,
-                version,
+                versions,
                 &spec,
                 &retained,
                 now,

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 
 use super::cluster::{Checker, ConnectedCluster};
-use crate::integrity::{Completeness, Unchecked};
+use crate::integrity::{Completeness, RestoreVersions, Unchecked};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::Finding;
 use crate::model::version::VersionRules;
@@ -45,6 +45,18 @@ pub(super) fn check_declared(
     now: Timestamp,
 ) -> RestoreOutcome {
     let mut results = check_schedules(spec, rules, now);
+    if spec.pitr.enabled
+        && let Some(state) =
+            rules.and_then(|rules| RestoreVersions::from_rules(rules).replay_restriction())
+        && let Some(upgrade) = state.required_upgrade()
+    {
+        let message = format!("the binlogs {state}");
+        results.push(
+            CheckKind::Binlogs
+                .not_ready("binlogs-unusable", message)
+                .hint(upgrade),
+        );
+    }
     for check in CHECKS {
         if !results.iter().any(|result| result.check == check) {
             results.push(check.prevented_by(obstacle));
@@ -63,6 +75,9 @@ pub(super) fn check_live(
     live: &mut ConnectedCluster,
     rules: Option<VersionRules>,
 ) -> RestoreOutcome {
+    live.cluster.operator_version = rules
+        .and_then(|rules| RestoreVersions::from_rules(rules).operator)
+        .map(|version| version.to_string());
     let verification = verify(checker, live);
     let mut finished: Vec<&VerifiedBackup> = verification.backups.iter().collect();
     finished.retain(|backup| backup.restorability.data != Completeness::Uploading);

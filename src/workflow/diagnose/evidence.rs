@@ -69,7 +69,12 @@ pub(super) fn collect(
     };
     if let Some(cluster) = cluster.or(connected.as_mut()) {
         let id = cluster.id.clone();
+        let configured = id
+            .as_ref()
+            .and_then(|id| cluster.fleet.config().cluster(id));
+        let operator_version = configured.and_then(|entry| entry.operator_version.clone());
         let mut live = live::collect(request, cluster, subject, now, bundle.as_mut())?;
+        live.access.operator_version = operator_version;
         if let Some(id) = id {
             live.access.add_paused_binlog_storage(&shared.git, &id);
         }

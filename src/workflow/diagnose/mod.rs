@@ -202,7 +202,7 @@ fn diagnose_subject(
     // The risk clock is the time left until backups or binlogs are lost. A run that saves a bundle
     // does not fall back to Git for it.
     let declared = cluster.filter(|_| request.save_to.is_none() && !may_be_namesake);
-    report.clock = live_risk_clock(&evidence, &diagnosis, declared);
+    report.clock = live_risk_clock(&evidence, &diagnosis, declared, git);
     if report.clock.is_empty() && request.save_to.is_none() {
         report.clock = declared_risk_clock(request, git, cluster, &subject, now);
     }
@@ -333,6 +333,7 @@ fn live_risk_clock(
     evidence: &Evidence,
     diagnosis: &Diagnosis,
     declared: Option<&Cluster>,
+    git: &LazyRepository<'_>,
 ) -> Vec<ClockReport> {
     let (Some(observed), Some(live)) = (&evidence.observed, &diagnosis.context) else {
         return Vec::new();
@@ -348,7 +349,8 @@ fn live_risk_clock(
         Some(cluster) => spec.with_paused_binlog_storage(&cluster.backup),
         None => spec,
     });
-    spec.and_then(|spec| observed.risk_clock_for(&spec, failed_storages))
+    let operator = declared.and_then(|cluster| git.declared().ok()?.operator_version(cluster));
+    spec.and_then(|spec| observed.risk_clock_with_operator(&spec, failed_storages, operator))
         .iter()
         .map(|clock| ClockReport::new(clock, &live.cluster))
         .collect()

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use super::probe::{self, StorageSecrets};
 use super::{DiagnoseRequest, ProbeScope};
 use crate::diagnose::Observed;
-use crate::integrity::CheckedBackups;
+use crate::integrity::{CheckedBackups, RestoreVersions};
 use crate::kubernetes::KubeClient;
 use crate::model::cluster::ClusterId;
 use crate::s3::TimeLimits;
@@ -22,6 +22,8 @@ pub(super) struct ClusterAccess<'a> {
     pub(super) client: &'a mut KubeClient,
     /// The objects before masking, which could change the location of a backup.
     pub(super) unmasked: Observed,
+    /// `operatorVersion` in `leeward.yaml`.
+    pub(super) operator_version: Option<String>,
 }
 
 impl ClusterAccess<'_> {
@@ -84,7 +86,11 @@ impl<'a> StoredBackupCheck<'a> {
     }
 
     pub(super) fn run(self, now: Timestamp) -> CheckedBackups {
-        let ClusterAccess { client, unmasked } = &self.access;
+        let ClusterAccess {
+            client,
+            unmasked,
+            operator_version,
+        } = &self.access;
         let (Some(state), Some(spec)) = (&unmasked.cluster, &unmasked.backup_spec) else {
             return CheckedBackups::default();
         };
@@ -95,7 +101,10 @@ impl<'a> StoredBackupCheck<'a> {
             spec,
         };
         BackupChecker::new(self.keys, CheckOptions::quick(now))
-            .with_cr_version(&state.cr_version)
+            .with_versions(RestoreVersions::parse(
+                operator_version.as_deref(),
+                &state.cr_version,
+            ))
             .with_paused_cluster(state.is_paused)
             .with_time_limits(self.limits)
             .check_newest(cluster, &unmasked.backups, &[])

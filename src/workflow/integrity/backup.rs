@@ -1,19 +1,20 @@
 //! Reads the listing, the manifests and the metadata of one backup, and in a deep check its chunks.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use jiff::Timestamp;
 
+use super::objects::{ObjectReader, name_object};
 use super::{BinlogFolder, CheckOptions};
 use crate::integrity::{
-    Audit, BackupPosition, BinlogCheck, ChunkDownload, ChunkVerifier, Completeness, Depth,
-    DownloadResult, FormatError, MAX_METADATA_BYTES, MetadataFile, Restorability, StoredBackup,
-    Unchecked, VerifiedChunk, backup_start_time,
+    Audit, BackupPosition, BinlogCheck, ChunkDownload, ChunkVerifier, Completeness, Continuity,
+    Depth, DownloadResult, FormatError, MAX_METADATA_BYTES, MetadataFile, Recoverer,
+    ReplayObstacle, Restorability, StoredBackup, Unchecked, VerifiedChunk, backup_start_time,
 };
 use crate::model::live::{ErrorReason, RequestError};
 use crate::model::observed::BackupObject;
-use crate::model::stored_object::StoredObject;
-use crate::s3::{Bucket, ObjectSink, object_too_large};
+use crate::s3::{Bucket, ObjectSink};
 
 /// The result of reading one backup, before it is compared with binlogs.
 #[derive(Debug, Clone)]
@@ -21,8 +22,9 @@ pub(crate) struct InspectedBackup {
     pub(crate) data: Completeness,
     /// Whether the bucket has neither its chunks nor its manifest.
     pub(crate) is_absent: bool,
-    /// `None` if there is no backup for binlogs to continue: it is damaged or still uploading.
-    position: Option<Result<BackupPosition, Unchecked>>,
+    /// `None` if there is no backup for binlogs to continue: it is damaged or still uploading. The
+    /// error is the state of any binlogs.
+    position: Option<Result<BackupPosition, Continuity>>,
     started_at: Option<Timestamp>,
     finished_at: Option<Timestamp>,
     /// The upper bound for the end of the backup, if `finished_at` is only its lower bound.
@@ -38,10 +40,11 @@ impl InspectedBackup {
         bucket: &Bucket,
         path: &str,
         succeeded: Option<&BackupObject>,
+        recoverer: Recoverer,
         options: CheckOptions,
     ) -> Self {
-        let objects = match bucket.list(path) {
-            Ok(objects) => objects,
+        let listing = match bucket.list_with_classes(path) {
+            Ok(listing) => listing,
             Err(error) => {
                 return Self::without_objects(
                     Completeness::from_listing_error(error),
@@ -51,24 +54,50 @@ impl InspectedBackup {
             }
         };
 
-        let stored = StoredBackup::from_listing(path, &objects);
-        let data = if succeeded.is_none() && stored.may_be_uploading(options.now) {
+        let stored = StoredBackup::from_listing(path, &listing.objects);
+        let reader = ObjectReader::new(bucket);
+        let mut data = if succeeded.is_none() && stored.may_be_uploading(options.now) {
             Completeness::Uploading
         } else {
             let name = succeeded.map_or(base_name(path), |backup| &backup.meta.name);
-            audit(bucket, &stored, name, options)
-                .unwrap_or_else(|error| Completeness::NotChecked(error.into()))
+            audit(
+                &reader,
+                &stored,
+                &listing.archived_keys,
+                name,
+                recoverer,
+                options,
+            )
+            .unwrap_or_else(|error| Completeness::NotChecked(error.into()))
         };
 
+        let started_at = start_time(path, succeeded);
+        let mut known_end = succeeded.and_then(|backup| backup.completed_at);
+        if known_end.is_none() {
+            match (read_end_time(&reader, &stored, started_at), &data) {
+                (Ok(time), _) => known_end = time,
+                (Err(error), Completeness::Complete(_)) => {
+                    data = Completeness::NotChecked(error.into())
+                }
+                // The result already says why this backup is not to be relied on.
+                (Err(_), _) => {}
+            }
+        }
+
         let position = match &data {
-            Completeness::Complete(_) => Some(read_position(bucket, &stored)),
-            Completeness::NotChecked(unchecked) => Some(Err(unchecked.clone())),
+            Completeness::Complete(_)
+                if recoverer == Recoverer::ByGtid && stored.timeline_file().is_none() =>
+            {
+                Some(Err(Continuity::unusable(ReplayObstacle::NoClusterUuid)))
+            }
+            Completeness::Complete(_) => {
+                Some(read_position(&reader, &stored, recoverer).map_err(Continuity::NotChecked))
+            }
+            Completeness::NotChecked(unchecked) => {
+                Some(Err(Continuity::NotChecked(unchecked.clone())))
+            }
             Completeness::Damaged { .. } | Completeness::Uploading => None,
         };
-        let started_at = start_time(path, succeeded);
-        let known_end = succeeded
-            .and_then(|backup| backup.completed_at)
-            .or_else(|| read_end_time(bucket, &stored, started_at));
         // The time of the manifest is only an upper bound, because a copy has the time of copying.
         let uploaded_at = stored.manifest().and_then(|manifest| manifest.modified_at);
         let earliest_end = stored.manifest().and(started_at);
@@ -96,7 +125,9 @@ impl InspectedBackup {
         let started_at = start_time(path, succeeded);
         Self {
             position: match &data {
-                Completeness::NotChecked(unchecked) => Some(Err(unchecked.clone())),
+                Completeness::NotChecked(unchecked) => {
+                    Some(Err(Continuity::NotChecked(unchecked.clone())))
+                }
                 _ => None,
             },
             data,
@@ -123,7 +154,17 @@ impl InspectedBackup {
     }
 
     pub(crate) fn position(&self) -> Option<Result<&BackupPosition, &Unchecked>> {
-        self.position.as_ref().map(Result::as_ref)
+        match self.position.as_ref()? {
+            Ok(position) => Some(Ok(position)),
+            Err(Continuity::NotChecked(unchecked)) => Some(Err(unchecked)),
+            Err(_) => None,
+        }
+    }
+
+    /// Returns whether reading the backup again would add nothing.
+    pub(super) fn is_fully_read(&self) -> bool {
+        !matches!(self.data, Completeness::NotChecked(_))
+            && !matches!(self.position(), Some(Err(unchecked)) if unchecked.reason.is_failure())
     }
 
     /// Returns the start of the backup, or else its end.
@@ -164,33 +205,48 @@ fn start_time(path: &str, succeeded: Option<&BackupObject>) -> Option<Timestamp>
 
 /// Returns the end time that xtrabackup has recorded in the backup.
 fn read_end_time(
-    bucket: &Bucket,
+    reader: &ObjectReader<'_>,
     stored: &StoredBackup<'_>,
     started_at: Option<Timestamp>,
-) -> Option<Timestamp> {
-    let uploaded_at = stored.manifest()?.modified_at;
-    let recorded = stored.info_file().and_then(|info| {
-        info.parse_end_time(&read_object(bucket, info.object, MAX_METADATA_BYTES).ok()?)
-    });
+) -> Result<Option<Timestamp>, RequestError> {
+    let (Some(manifest), Some(info)) = (stored.manifest(), stored.info_file()) else {
+        return Ok(None);
+    };
+    let uploaded_at = manifest.modified_at;
+    let recorded = info.parse_end_time(&reader.read(info.object, MAX_METADATA_BYTES)?);
 
     // The recorded time has no time zone, so it counts only if it is plausible.
     let is_plausible = |time: &Timestamp| {
         started_at <= Some(*time) && uploaded_at.is_none_or(|uploaded| *time <= uploaded)
     };
-    recorded.filter(is_plausible)
+    Ok(recorded.filter(is_plausible))
 }
 
 fn audit(
-    bucket: &Bucket,
+    reader: &ObjectReader<'_>,
     stored: &StoredBackup<'_>,
+    archived_keys: &BTreeSet<String>,
     name: &str,
+    recoverer: Recoverer,
     options: CheckOptions,
 ) -> Result<Completeness, RequestError> {
-    let audit = Audit::new(stored, options.depth, |object, limit| {
-        read_object(bucket, object, limit)
+    let audit = Audit::for_recoverer(stored, options.depth, recoverer, |object, limit| {
+        reader.read(object, limit)
     })?;
-    let results = verify_chunks(bucket, &audit.downloads(), name, options);
-    Ok(audit.finish(results))
+    let results = verify_chunks(reader.bucket, &audit.downloads(), name, options);
+    let data = audit.finish(results);
+
+    // Only a request shows whether an archived chunk has been restored.
+    if matches!(data, Completeness::Complete(contents) if !contents.deep) {
+        let keys: Vec<&str> = stored
+            .chunk_keys()
+            .filter(|key| archived_keys.contains(*key))
+            .collect();
+        for (key, result) in keys.iter().zip(reader.bucket.read_tails(&keys, 1)) {
+            result.map_err(|error| name_object(key, error))?;
+        }
+    }
+    Ok(data)
 }
 
 fn verify_chunks(
@@ -248,7 +304,11 @@ impl ObjectSink for ChunkSink<'_> {
     }
 }
 
-fn read_position(bucket: &Bucket, stored: &StoredBackup<'_>) -> Result<BackupPosition, Unchecked> {
+fn read_position(
+    reader: &ObjectReader<'_>,
+    stored: &StoredBackup<'_>,
+    recoverer: Recoverer,
+) -> Result<BackupPosition, Unchecked> {
     let missing = |files: &str| {
         let message = format!("the backup has neither {files}, which point-in-time recovery needs");
         Unchecked::new(ErrorReason::NotModelled, message)
@@ -256,36 +316,31 @@ fn read_position(bucket: &Bucket, stored: &StoredBackup<'_>) -> Result<BackupPos
     let gtid_file = stored
         .gtid_file()
         .ok_or_else(|| missing("`xtrabackup_binlog_info` nor `xtrabackup_info`"))?;
-    let timeline_file = stored
-        .timeline_file()
-        .ok_or_else(|| missing("`sst_info` nor `.meta.json`"))?;
+    let executed = read_metadata(reader, &gtid_file, MetadataFile::parse_gtid_set)?;
+    let timeline = match (stored.timeline_file(), executed.only_uuid()) {
+        (Some(file), _) => read_metadata(reader, &file, MetadataFile::parse_timeline)?,
+        (None, Some(uuid)) if recoverer == Recoverer::ByNameFromFirstUuid => uuid.to_owned(),
+        (None, _) => return Err(missing("`sst_info` nor `.meta.json`")),
+    };
+    let node = match stored.node_file() {
+        Some(file) => read_metadata(reader, &file, MetadataFile::parse_node_uuid)?,
+        None => None,
+    };
 
     Ok(BackupPosition {
-        executed: read_metadata(bucket, &gtid_file, MetadataFile::parse_gtid_set)?,
-        timeline: read_metadata(bucket, &timeline_file, MetadataFile::parse_timeline)?,
+        executed: executed.executed_by(node),
+        timeline,
     })
 }
 
 fn read_metadata<'a, T>(
-    bucket: &Bucket,
+    reader: &ObjectReader<'_>,
     file: &MetadataFile<'a>,
     parse: fn(&MetadataFile<'a>, &[u8]) -> Result<T, FormatError>,
 ) -> Result<T, Unchecked> {
-    let object = read_object(bucket, file.object, MAX_METADATA_BYTES)?;
+    let object = reader.read(file.object, MAX_METADATA_BYTES)?;
     parse(file, &object).map_err(|error| {
         let message = format!("the backup's `{}` {error}", file.name);
         Unchecked::new(ErrorReason::NotModelled, message)
     })
-}
-
-/// Reads an object, unless the listing already shows that it is too large.
-fn read_object(
-    bucket: &Bucket,
-    object: &StoredObject,
-    limit: usize,
-) -> Result<Vec<u8>, RequestError> {
-    if object.size > limit as u64 {
-        return Err(object_too_large(&object.key, limit));
-    }
-    bucket.read(&object.key, limit)
 }

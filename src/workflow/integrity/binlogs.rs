@@ -1,13 +1,15 @@
 //! Reads the GTID sets of the binlogs in one folder.
 //!
 //! Each set takes one request, so they are read from the newest binlog backwards, and only until
-//! older ones can no longer change the result.
+//! older ones can no longer change the result. The end of each binlog that a restore needs is read
+//! too, which shows that the storage returns it.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use jiff::Timestamp;
 
+use super::objects::{name_object, unexpected_size};
 use crate::integrity::{
     BINLOG_TAIL_BYTES, BackupPosition, Binlog, BinlogCheck, BinlogComparison, Continuity, GtidSet,
     MAX_GTID_SET_BYTES, PairedBinlogs, Recoverer, StoredBinlog, Unchecked, binlog_key_prefix,
@@ -23,6 +25,8 @@ const FIRST_BATCH: usize = 64;
 pub(crate) struct BinlogFolder {
     storage: String,
     is_active: bool,
+    /// The state that replaces a promised replay, because of the operator's version.
+    restriction: Option<Continuity>,
     /// After an error, that error is the result of all later comparisons.
     reader: Result<FolderReader, Unchecked>,
 }
@@ -62,6 +66,7 @@ impl BinlogFolder {
         Self {
             storage: storage.to_owned(),
             is_active,
+            restriction: None,
             reader: reader.map_err(Unchecked::from),
         }
     }
@@ -72,6 +77,13 @@ impl BinlogFolder {
             reader.recoverer = recoverer;
         }
         self
+    }
+
+    pub(super) fn with_restriction(self, restriction: Option<Continuity>) -> Self {
+        Self {
+            restriction,
+            ..self
+        }
     }
 
     /// Like [`Self::new`], for binlogs whose GTID sets were already read.
@@ -92,23 +104,44 @@ impl BinlogFolder {
 
     /// Returns when the collector last wrote to the folder, if a comparison has shown that.
     pub(super) fn last_collector_write(&self) -> Option<Timestamp> {
-        self.reader.as_ref().ok()?.last_collector_write
+        match &self.reader {
+            Ok(reader) => reader.last_collector_write,
+            // The comparison has reported the error.
+            Err(_) => None,
+        }
     }
 
+    /// A backup without a position passes the state that follows from that.
     pub(super) fn compare(
         &mut self,
-        position: Result<&BackupPosition, &Unchecked>,
+        position: Result<&BackupPosition, &Continuity>,
         backup_started_at: Option<Timestamp>,
     ) -> BinlogCheck {
-        let result = position
-            .map_err(Unchecked::clone)
-            .and_then(|position| self.read_and_compare(position, backup_started_at));
+        let mut continuity = match position {
+            Ok(position) => self
+                .read_and_compare(position, backup_started_at)
+                .unwrap_or_else(Continuity::NotChecked),
+            Err(state) => state.clone(),
+        };
+        if let Some(restriction) = &self.restriction {
+            continuity = self.restrict(continuity, restriction);
+        }
 
         BinlogCheck {
             storage: self.storage.clone(),
             active: self.is_active,
             collector_stopped_at: None,
-            continuity: result.unwrap_or_else(Continuity::NotChecked),
+            continuity,
+        }
+    }
+
+    /// A doubt replaces only a promise. A certain obstacle also concerns the binlogs yet to come.
+    fn restrict(&self, continuity: Continuity, restriction: &Continuity) -> Continuity {
+        let is_certain = matches!(restriction, Continuity::Unusable { .. });
+        if continuity.replay().is_some() || (self.is_active && is_certain) {
+            continuity.without_replay(restriction.clone())
+        } else {
+            continuity
         }
     }
 
@@ -159,19 +192,59 @@ impl FolderReader {
         }
         self.unread = Some(unread);
 
-        // If the end of a binlog cannot be read, its start is a safe lower bound.
-        let read_end_time = |binlog: &StoredBinlog| {
-            let tail = self.bucket.read_tail(&binlog.key, BINLOG_TAIL_BYTES).ok();
-            let end_time = tail.and_then(|tail| last_event_time(binlog, &tail));
-            end_time.unwrap_or(binlog.first_event_at)
+        let comparison = BinlogComparison {
+            binlogs: &self.binlogs,
+            ..empty
         };
-        let end_time = |binlog: &StoredBinlog| {
-            let entry = self.end_times.entry(binlog.key.clone());
-            *entry.or_insert_with(|| read_end_time(binlog))
+        let predicted = comparison.continuity(|binlog| binlog.first_event_at);
+        let Some(replay) = predicted.replay() else {
+            return Ok(predicted);
         };
-        let binlogs = &self.binlogs;
-        Ok(BinlogComparison { binlogs, ..empty }.continuity(end_time))
+
+        // A restore that has to stop at a break does not reach the later binlogs.
+        let mut needed = comparison.downloaded_binlogs();
+        if predicted.is_broken() {
+            needed.retain(|binlog| {
+                let start = Some(binlog.first_event_at);
+                start <= replay.until || predicted.gaps().iter().any(|gap| gap.from == start)
+            });
+        }
+        needed.retain(|binlog| !self.end_times.contains_key(&binlog.key));
+
+        match read_end_times(&self.bucket, &needed, &mut self.end_times) {
+            Ok(()) => Ok(comparison.continuity(|binlog| {
+                let end_time = self.end_times.get(&binlog.key).copied();
+                end_time.unwrap_or(binlog.first_event_at)
+            })),
+            Err(error) if error.reason.is_outage() && !predicted.is_broken() => Err(error.into()),
+            // A later backup may not need this binlog, so the folder stays readable.
+            Err(error) => Ok(predicted.without_replay(Continuity::NotChecked(error.into()))),
+        }
     }
+}
+
+/// Adds the time of each binlog's last event to `end_times`.
+fn read_end_times(
+    bucket: &Bucket,
+    binlogs: &[&StoredBinlog],
+    end_times: &mut BTreeMap<String, Timestamp>,
+) -> Result<(), RequestError> {
+    let keys: Vec<&str> = binlogs.iter().map(|binlog| binlog.key.as_str()).collect();
+    for (binlog, tail) in binlogs
+        .iter()
+        .zip(bucket.read_tails(&keys, BINLOG_TAIL_BYTES))
+    {
+        let tail = tail.map_err(|error| name_object(&binlog.key, error))?;
+        let possible_sizes = binlog.size.min(BINLOG_TAIL_BYTES as u64)..=binlog.size;
+        if !possible_sizes.contains(&(tail.len() as u64)) {
+            return Err(unexpected_size(&binlog.key));
+        }
+
+        // If the last event is not among these bytes, the binlog's start is a safe lower bound.
+        let end_time = last_event_time(binlog, &tail).unwrap_or(binlog.first_event_at);
+        end_times.insert(binlog.key.clone(), end_time);
+    }
+    Ok(())
 }
 
 /// Reads the GTID set of each binlog.
@@ -185,12 +258,7 @@ pub(crate) fn read_gtid_sets(
 
     let mut binlogs = Vec::new();
     for ((stored, key), content) in batch.into_iter().zip(keys).zip(contents) {
-        let content = match content {
-            // The set was deleted since the listing, so a restore would skip the binlog too.
-            Err(error) if error.reason == ErrorReason::Absent => continue,
-            other => other?,
-        };
-
+        let content = content.map_err(|error| name_object(key, error))?;
         let gtids = GtidSet::parse(&String::from_utf8_lossy(&content)).map_err(|error| {
             let message = format!("`{}` {error}", key.escape_debug());
             Unchecked::new(ErrorReason::Rejected, message)

@@ -6,8 +6,9 @@ use std::time::Instant;
 
 use jiff::Timestamp;
 
+use super::versions::{read_cr_version, read_replay_restriction};
 use super::{BinlogFolder, CheckOptions, InspectedBackup, StorageKeys};
-use crate::integrity::{Completeness, Recoverer, Restorability, Unchecked};
+use crate::integrity::{Continuity, Restorability, RestoreVersions, Unchecked};
 use crate::kubernetes::KubeClient;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::live::{ErrorReason, RequestError};
@@ -28,7 +29,10 @@ pub(crate) struct ClusterStorages<'a> {
 pub(crate) struct BackupChecker {
     keys: StorageKeys,
     options: CheckOptions,
-    recoverer: Recoverer,
+    versions: RestoreVersions,
+    has_read_versions: bool,
+    /// The state of all binlogs, unless a restore is known to run the recoverer.
+    replay_restriction: Option<Continuity>,
     is_paused: bool,
     created: Instant,
     time_limits: Option<TimeLimits>,
@@ -49,7 +53,9 @@ impl BackupChecker {
         Self {
             keys,
             options,
-            recoverer: Recoverer::Unknown,
+            versions: RestoreVersions::default(),
+            has_read_versions: false,
+            replay_restriction: None,
             is_paused: false,
             created: Instant::now(),
             time_limits: None,
@@ -61,12 +67,9 @@ impl BackupChecker {
         }
     }
 
-    /// Sets the cluster's `crVersion`. Without it, only what every version restores is promised.
-    pub(crate) fn with_cr_version(self, cr_version: &str) -> Self {
-        Self {
-            recoverer: Recoverer::from_cr_version(cr_version),
-            ..self
-        }
+    /// Sets the cluster's versions. Without them, only what every recoverer restores is promised.
+    pub(crate) fn with_versions(self, versions: RestoreVersions) -> Self {
+        Self { versions, ..self }
     }
 
     /// Sets the cluster's `spec.pause`. A paused cluster has no collector, and needs none.
@@ -116,6 +119,7 @@ impl BackupChecker {
         backup: &BackupObject,
         former_storages: &[&str],
     ) -> Restorability {
+        self.read_versions_once(cluster, &backup.cluster);
         let active = cluster.spec.active_pitr_storage();
         let is_selected = |name: &str| Some(name) == active || former_storages.contains(&name);
         for (name, storage) in &cluster.spec.storages {
@@ -123,7 +127,8 @@ impl BackupChecker {
                 let (bucket_name, folder) = storage.binlog_folder();
                 let bucket = self.open(cluster, storage, &bucket_name);
                 let binlogs = BinlogFolder::new(name, active == Some(name), bucket, &folder)
-                    .with_recoverer(self.recoverer);
+                    .with_recoverer(self.versions.recoverer())
+                    .with_restriction(self.replay_restriction.clone());
                 self.binlog_folders.insert(name.clone(), binlogs);
             }
         }
@@ -154,6 +159,7 @@ impl BackupChecker {
         cluster: ClusterStorages<'_>,
         backup: &BackupObject,
     ) -> Restorability {
+        self.read_versions_once(cluster, &backup.cluster);
         self.inspect_once(cluster, backup).restorability([])
     }
 
@@ -165,14 +171,32 @@ impl BackupChecker {
         self.unreachable.clear();
         self.binlog_folders.clear();
         self.binlogs_listed_at = None;
-        self.backups
-            .retain(|_, backup| !matches!(backup.data, Completeness::NotChecked(_)));
+        self.has_read_versions = false;
+        self.backups.retain(|_, backup| backup.is_fully_read());
     }
 
     /// Returns the current time. The checker may be hours old.
     fn now(&self) -> Timestamp {
         let start = self.options.now;
         start.checked_add(self.created.elapsed()).unwrap_or(start)
+    }
+
+    fn read_versions_once(&mut self, cluster: ClusterStorages<'_>, name: &str) {
+        if self.has_read_versions {
+            return;
+        }
+        self.has_read_versions = true;
+
+        if self.versions.cr_version.is_none() {
+            match read_cr_version(cluster, name) {
+                Ok(version) => self.versions.cr_version = version.or(self.versions.operator),
+                Err(error) => {
+                    self.replay_restriction = Some(Continuity::NotChecked(error.into()));
+                    return;
+                }
+            }
+        }
+        self.replay_restriction = read_replay_restriction(cluster, self.versions);
     }
 
     fn inspect_once(
@@ -207,8 +231,13 @@ impl BackupChecker {
             Err(error) => return unchecked(error.into()),
         };
 
-        let inspected =
-            InspectedBackup::read(&bucket, &destination.path, Some(backup), self.options);
+        let inspected = InspectedBackup::read(
+            &bucket,
+            &destination.path,
+            Some(backup),
+            self.versions.recoverer(),
+            self.options,
+        );
         if let Some(outage) = inspected.outage() {
             let error = RequestError::new(outage.reason, &outage.message);
             self.unreachable.insert(storage.endpoint(), error);

@@ -97,35 +97,45 @@ impl StorageKeys {
         now: Timestamp,
     ) -> Result<Bucket, RequestError> {
         let cluster = cluster.into();
-        let mut location = self.locate(cluster, storage)?;
+        let mut location = parse_location(storage)?;
+        self.load_ca(cluster, &mut location)?;
         bucket_name.clone_into(&mut location.bucket);
 
         let credentials = self.credentials(cluster, storage)?;
         Bucket::open(&location, &credentials, REQUEST_TIMEOUT, now)
     }
 
-    /// Returns the address of a storage, with its CA if that can be read.
+    /// Returns the address of a storage for a probe, which also works without the CA. If that cannot
+    /// be read, the trust stays [`TlsTrust::UnreadBundle`], and [`Self::read_ca`] says why.
     pub(crate) fn locate(
         &self,
         cluster: Option<ClusterStorages<'_>>,
         storage: &Storage,
     ) -> Result<S3Location, RequestError> {
-        let mut location = S3Location::from_storage(storage).map_err(|error| match error {
-            UnsupportedStorage::Kind(kind) => RequestError::new(
-                ErrorReason::NotModelled,
-                format!("leeward does not read storages of type `{kind}`"),
-            ),
-            UnsupportedStorage::Setting(reason) => RequestError::new(ErrorReason::Rejected, reason),
-        })?;
-
-        // The storage names a Secret with its CA. `--ca-file` takes precedence over that Secret.
-        if let TlsTrust::UnreadBundle { secret, key } = &location.trust {
-            let from_secret = || self.read_ca(cluster, secret, key)?.ok();
-            if let Some(pem) = self.ca_pem.clone().or_else(from_secret) {
-                location.trust = TlsTrust::Bundle(pem);
-            }
+        let mut location = parse_location(storage)?;
+        if let Err(error) = self.load_ca(cluster, &mut location) {
+            tracing::debug!("probing without the CA: {}", error.message);
         }
         Ok(location)
+    }
+
+    /// Loads the CA that a storage names. `--ca-file` takes precedence over its Secret.
+    fn load_ca(
+        &self,
+        cluster: Option<ClusterStorages<'_>>,
+        location: &mut S3Location,
+    ) -> Result<(), RequestError> {
+        let TlsTrust::UnreadBundle { secret, key } = &location.trust else {
+            return Ok(());
+        };
+
+        let given = self.ca_pem.clone().map(Ok);
+        match given.or_else(|| self.read_ca(cluster, secret, key)) {
+            Some(Ok(pem)) => location.trust = TlsTrust::Bundle(pem),
+            Some(Err(error)) if location.uses_tls() => return Err(error),
+            Some(Err(_)) | None => {}
+        }
+        Ok(())
     }
 
     /// Reads a CA bundle from a Secret. Returns `None` if Secrets may not be read. The errors are
@@ -201,4 +211,14 @@ impl StorageKeys {
             ReadResult::Unread(error) => Err(error),
         })
     }
+}
+
+fn parse_location(storage: &Storage) -> Result<S3Location, RequestError> {
+    S3Location::from_storage(storage).map_err(|error| match error {
+        UnsupportedStorage::Kind(kind) => RequestError::new(
+            ErrorReason::NotModelled,
+            format!("leeward does not read storages of type `{kind}`"),
+        ),
+        UnsupportedStorage::Setting(reason) => RequestError::new(ErrorReason::Rejected, reason),
+    })
 }

@@ -8,6 +8,8 @@ mod binlogs;
 mod checker;
 mod keys;
 mod newest;
+mod objects;
+mod versions;
 
 use jiff::Timestamp;
 

@@ -268,8 +268,9 @@ impl StatusSources<'_> {
             ..ClockFacts::from_git(self.now, &spec, binlog_expiry)
         };
 
+        let versions = live_cluster.map(|live| self.live.restore_versions(&cluster.id, live));
         Some(ClockReport::new(
-            &clock::compute(&facts),
+            &clock::compute_for_versions(&facts, versions.unwrap_or_default()),
             &self.roots.cluster_display_name(incident),
         ))
     }

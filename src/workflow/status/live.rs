@@ -16,7 +16,7 @@ use crate::diagnose::clock::LiveBackupState;
 use crate::failure::Failure;
 use crate::fleet::Fleet;
 use crate::git::Tree;
-use crate::integrity::CheckedBackups;
+use crate::integrity::{CheckedBackups, RestoreVersions};
 use crate::kubernetes::KubeOptions;
 use crate::lifecycle::first_in_chain;
 use crate::model::backup::BackupSpec;
@@ -103,7 +103,7 @@ impl LiveClusters {
                 Some(ClusterToCheck {
                     id,
                     access: access_for(self.fleet.config(), id, &self.access),
-                    cr_version: &state.cr_version,
+                    versions: self.restore_versions(id, state),
                     is_paused: state.is_paused,
                     spec: state.backup().ok()?,
                     backups: observation.backups.as_ref().ok()?,
@@ -114,6 +114,12 @@ impl LiveClusters {
 
         self.checked_backups = check_clusters(&clusters, keys, now)?;
         Ok(())
+    }
+
+    pub(super) fn restore_versions(&self, id: &ClusterId, state: &ClusterState) -> RestoreVersions {
+        let configured = self.fleet.config().cluster(id);
+        let operator = configured.and_then(|entry| entry.operator_version.as_deref());
+        RestoreVersions::parse(operator, &state.cr_version)
     }
 
     pub(super) fn checked_backups(&self, id: &ClusterId) -> CheckedBackups {

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 
 use crate::failure::{Failure, refused};
-use crate::integrity::CheckedBackups;
+use crate::integrity::{CheckedBackups, RestoreVersions};
 use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::ClusterId;
@@ -55,7 +55,7 @@ impl KeyOptions {
 pub(super) struct ClusterToCheck<'a> {
     pub(super) id: &'a ClusterId,
     pub(super) access: KubeOptions,
-    pub(super) cr_version: &'a str,
+    pub(super) versions: RestoreVersions,
     pub(super) is_paused: bool,
     pub(super) spec: BackupSpec,
     pub(super) backups: &'a [BackupObject],
@@ -157,7 +157,7 @@ impl ClusterToCheck<'_> {
             .collect();
 
         Ok(BackupChecker::new(keys, CheckOptions::quick(now))
-            .with_cr_version(self.cr_version)
+            .with_versions(self.versions)
             .with_paused_cluster(self.is_paused)
             .with_time_limits(limits)
             .check_newest(cluster, self.backups, &binlog_storages))

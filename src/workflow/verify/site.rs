@@ -16,6 +16,7 @@ use super::{VerifyRequest, restores, stored_backup};
 use crate::builder::Builder;
 use crate::failure::{Failure, external};
 use crate::git::Repository;
+use crate::integrity::RestoreVersions;
 use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::suggestion::Arguments;
 use crate::workflow::errors::to_failure;
@@ -177,7 +178,7 @@ impl<'r> SiteRun<'_, 'r> {
                 on_progress: self.request.on_download,
             };
             BackupChecker::new(self.keys.clone(), options)
-                .with_cr_version(&git.desired.rules.cr_version.to_string())
+                .with_versions(RestoreVersions::from_rules(git.desired.rules))
         });
         checker.refresh(stored_backup::keys_for_change(self.keys, &git));
         client.set_time_limit(self.timer.poll_timeout());

@@ -47,12 +47,13 @@ const DAMAGE: [(Change, &str); 11] = [
         "chunk `shop/orders.ibd.00000000000000000000` is missing (and 1 more)",
     ),
     (
-        |objects, _| objects.retain(|key, _| !key.contains(".sst_info")),
-        "`sst_info` is missing",
+        |objects, _| objects.retain(|key, _| !key.contains(".sst_info/")),
+        "chunk `sst_info.00000000000000000000` is missing (and 1 more)",
     ),
     (
         |objects, path| objects.retain(|key, _| !key.starts_with(&format!("{path}/"))),
-        "its folder has no data",
+        "its folder has no data: either the data was lost, or `xbcloud delete` removed the backup \
+         and left its `.md5` manifest, which you can then delete too",
     ),
     (
         |objects, path| objects.get_mut(&chunk_key(path, "ibdata1", 0)).unwrap()[99] ^= 1,

@@ -4,9 +4,9 @@
 use super::diagnosis::Diagnosis;
 use super::evidence::Evidence;
 use super::history::{LocationHistory, is_collector_failing};
-use super::observed::Observed;
 use super::settings_evidence::{DeclaredStorage, SettingsEvidence};
 use super::storage_settings::StorageSettings;
+use crate::integrity::operator_image_version;
 use crate::model::version::{Version, VersionRules};
 
 #[derive(Debug, Clone, Default)]
@@ -36,7 +36,7 @@ impl<'a> FailingStorage<'a> {
         });
 
         let operator_version = observed
-            .and_then(operator_image_version)
+            .and_then(|observed| operator_image_version(&observed.operators))
             .or_else(|| Version::parse(configured_version?).ok());
         let cr_version = observed
             .and_then(|observed| Some(observed.cluster.as_ref()?.cr_version.as_str()))
@@ -89,18 +89,4 @@ fn common<'a, T: PartialEq>(
     } else {
         None
     }
-}
-
-/// Returns the version in the image tag of the operator's pods, if they all have the same.
-fn operator_image_version(observed: &Observed) -> Option<Version> {
-    let containers = observed.operators.iter().flat_map(|pod| &pod.containers);
-    let mut versions = containers.filter_map(|container| {
-        let without_digest = container.image.split('@').next()?;
-        let (name, tag) = without_digest.rsplit_once(':')?;
-        let version = Version::parse(tag).ok()?;
-        name.ends_with("percona-xtradb-cluster-operator")
-            .then_some(version)
-    });
-    let first = versions.next()?;
-    versions.all(|other| other == first).then_some(first)
 }

@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use super::clock::{self, ClockFacts, LiveBackupState, RiskClock, ScheduleClock};
 use super::redact_object::redact_object;
-use crate::integrity::CheckedBackups;
+use crate::integrity::{CheckedBackups, RestoreVersions};
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::binlog::BinlogExpiry;
 use crate::model::live::RequestError;
@@ -220,6 +220,17 @@ impl Observed {
         backup_spec: &BackupSpec,
         failed_storages: &[String],
     ) -> Option<RiskClock> {
+        self.risk_clock_with_operator(backup_spec, failed_storages, None)
+    }
+
+    /// Like [`Self::risk_clock_for`], with the version to use if the operator's pods show none.
+    #[doc(hidden)]
+    pub fn risk_clock_with_operator(
+        &self,
+        backup_spec: &BackupSpec,
+        failed_storages: &[String],
+        operator_version: Option<&str>,
+    ) -> Option<RiskClock> {
         let cluster = self.cluster.as_ref()?;
         let backups_unreadable = self.failed_to_read(BACKUPS_LABEL);
         let live = LiveBackupState {
@@ -231,14 +242,17 @@ impl Observed {
 
         let binlog_expiry = BinlogExpiry::from_cluster(&cluster.value);
 
-        Some(clock::compute(&ClockFacts {
+        let facts = ClockFacts {
             failed_storages,
             live: (!backups_unreadable).then_some(live),
             checked_backups: self.checked_backups.clone(),
             read_failed: backups_unreadable,
             is_paused: cluster.is_paused,
             ..ClockFacts::from_git(self.read_at, backup_spec, binlog_expiry)
-        }))
+        };
+        let versions = RestoreVersions::parse(operator_version, &cluster.cr_version)
+            .with_operator_pods(&self.operators);
+        Some(clock::compute_for_versions(&facts, versions))
     }
 
     /// Returns the schedules with a due run for which no Backup was created (docs/operator.md

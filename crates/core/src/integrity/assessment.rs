@@ -46,8 +46,11 @@ impl Assessment {
         // A gap that only older backups have is closed, so it is no failure.
         let has_open_break =
             !has_newer_backup && best.is_some_and(|(_, backup)| backup.binlog_break().is_some());
+        let needs_upgrade =
+            best.is_some_and(|(_, backup)| backup.binlogs_needing_upgrade().is_some());
+        let has_damage = backups.iter().any(|backup| backup.damage().is_some());
 
-        let verdict = if has_open_break || backups.iter().any(|backup| backup.damage().is_some()) {
+        let verdict = if has_open_break || needs_upgrade || has_damage {
             IntegrityVerdict::Failed
         } else if best.is_none() || backups.iter().any(|backup| backup.unchecked().is_some()) {
             IntegrityVerdict::NotChecked

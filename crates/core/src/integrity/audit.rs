@@ -5,11 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::chunk::{ChunkVerifier, PREFIX_BYTES, VerifiedChunk};
+use super::chunk::{ChunkVerifier, PREFIX_BYTES, VerifiedChunk, is_well_formed};
 use super::layout::{Chunk, StoredBackup, Upload, split_chunk_name};
 use super::manifest::{MAX_MANIFEST_BYTES, Manifest};
-use super::{BackupContents, Completeness, Damage, DamageKind, MAX_METADATA_BYTES, Unchecked};
-use crate::model::live::RequestError;
+use super::metadata::BackupCommand;
+use super::{
+    BackupContents, Completeness, Damage, DamageKind, MAX_METADATA_BYTES, Recoverer, Unchecked,
+};
+use crate::model::live::{ErrorReason, RequestError};
 use crate::model::stored_object::{Md5Digest, StoredObject};
 
 /// Backups of `MySQL` 8 have this data dictionary, and those of 5.7 do not.
@@ -20,13 +23,15 @@ const TABLESPACE_MAP: &str = "xtrabackup_tablespaces";
 const INFO_FILE: &str = "xtrabackup_info";
 /// xtrabackup writes these together with [`INFO_FILE`], and `--prepare` fails without them.
 const PREPARE_FILES: [&str; 2] = ["xtrabackup_checkpoints", "xtrabackup_logfile"];
+/// With a transition key, xtrabackup writes the keys of the tables after [`TABLESPACE_MAP`].
+const KEYS_FILE: &str = "xtrabackup_keys";
 /// A quick check downloads at most this many of the chunks that no `ETag` confirms.
 const MAX_SUSPECT_DOWNLOADS: usize = 16;
 
 /// How much of a backup is downloaded.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Depth {
-    /// The manifests, and a few chunks that no `ETag` confirms.
+    /// The manifests, the metadata, and a few chunks that no `ETag` confirms.
     #[default]
     Quick,
     /// Every chunk.
@@ -54,6 +59,8 @@ pub struct Audit<'a> {
     /// The chunks that a manifest lists and that exist, file by file.
     chunks: Vec<ChunkDownload<'a>>,
     damage: BTreeMap<DamageKind, Damage>,
+    /// The reason why a backup without damage is still not known to be complete.
+    doubt: Option<Unchecked>,
 }
 
 impl ChunkDownload<'_> {
@@ -75,15 +82,33 @@ impl<'a> Audit<'a> {
         depth: Depth,
         read: impl Fn(&StoredObject, usize) -> Result<Vec<u8>, RequestError>,
     ) -> Result<Self, RequestError> {
+        Self::for_recoverer(backup, depth, Recoverer::Unknown, read)
+    }
+
+    /// Like [`Self::new`], for a restore with the scripts that come with `recoverer`.
+    #[doc(hidden)]
+    pub fn for_recoverer(
+        backup: &StoredBackup<'a>,
+        depth: Depth,
+        recoverer: Recoverer,
+        read: impl Fn(&StoredObject, usize) -> Result<Vec<u8>, RequestError>,
+    ) -> Result<Self, RequestError> {
         let mut audit = Self {
             depth,
             bytes: backup.bytes(),
             chunks: Vec::new(),
             damage: BTreeMap::new(),
+            doubt: None,
         };
 
         if backup.data.files.is_empty() {
-            audit.record(DamageKind::NoData, || "its folder has no data".to_owned());
+            let message = if backup.data.manifest.is_some() {
+                "its folder has no data: either the data was lost, or `xbcloud delete` removed the \
+                 backup and left its `.md5` manifest, which you can then delete too"
+            } else {
+                "its folder has no data"
+            };
+            audit.record(DamageKind::NoData, || message.to_owned());
             return Ok(audit);
         }
 
@@ -101,24 +126,24 @@ impl<'a> Audit<'a> {
             audit.check_upload(upload, name, manifest.transpose()?.as_deref());
         }
 
-        // The sidecar of operator 1.19 writes neither `sst_info` nor its replacement.
-        if backup.timeline_file().is_none() && backup.sst_info.manifest.is_none() {
-            let may_be_sidecar_backup = match backup.info_file() {
-                Some(info) => info.may_be_sidecar_backup(&read(info.object, MAX_METADATA_BYTES)?),
-                None => false,
-            };
-            if !may_be_sidecar_backup {
-                audit.record(DamageKind::MissingFile, || {
-                    "`sst_info` is missing".to_owned()
-                });
-            }
+        // A read that fails must not hide damage that is already known.
+        if audit.damage.is_empty()
+            && let Err(error) =
+                audit.check_metadata(backup, recoverer, |object| read(object, MAX_METADATA_BYTES))
+        {
+            audit.doubt = Some(error.into());
         }
         Ok(audit)
     }
 
-    /// Returns the chunks to download. There are none if the backup is known to be damaged.
+    /// Returns the chunks to download. There are none if the backup is known to be damaged, or if
+    /// its server has stopped answering.
     pub fn downloads(&self) -> Vec<ChunkDownload<'a>> {
-        if !self.damage.is_empty() {
+        let is_outage = self
+            .doubt
+            .as_ref()
+            .is_some_and(|doubt| doubt.reason.is_outage());
+        if !self.damage.is_empty() || is_outage {
             return Vec::new();
         }
 
@@ -173,8 +198,8 @@ impl<'a> Audit<'a> {
             let damage = self.damage.into_values().collect();
             return Completeness::Damaged { damage };
         }
-        if let Some(error) = first_error {
-            return Completeness::NotChecked(Unchecked::from(error));
+        if let Some(unchecked) = first_error.map(Unchecked::from).or(self.doubt) {
+            return Completeness::NotChecked(unchecked);
         }
         Completeness::Complete(BackupContents {
             chunks: self.chunks.len() as u64,
@@ -182,6 +207,99 @@ impl<'a> Audit<'a> {
             checksums_verified,
             deep: self.depth == Depth::Deep,
         })
+    }
+
+    /// Verifies the small files that describe the backup, and requires the files that they imply.
+    fn check_metadata(
+        &mut self,
+        backup: &StoredBackup<'a>,
+        recoverer: Recoverer,
+        read: impl Fn(&StoredObject) -> Result<Vec<u8>, RequestError>,
+    ) -> Result<(), RequestError> {
+        let files = [backup.info_file(), backup.gtid_file(), backup.node_file()];
+        let is_metadata = |chunk: &&Chunk<'_>| {
+            files
+                .iter()
+                .flatten()
+                .any(|file| file.object == chunk.object)
+        };
+        for chunk in backup
+            .data
+            .chunks()
+            .filter(is_metadata)
+            .chain(backup.sst_info.chunks())
+        {
+            self.check_content(chunk, &read(chunk.object)?);
+        }
+
+        let command = match backup.info_file() {
+            Some(info) => info.parse_command(&read(info.object)?).map_err(|error| {
+                let message = format!("the backup's `{INFO_FILE}` {error}");
+                RequestError::new(ErrorReason::CannotTell, message)
+            })?,
+            None => None,
+        };
+        if command
+            .as_ref()
+            .is_some_and(BackupCommand::has_transition_key)
+            && backup.data.metadata_file(KEYS_FILE).is_none()
+        {
+            self.record_missing_file(KEYS_FILE);
+        }
+        if backup.timeline_file().is_none() {
+            self.judge_missing_sst_info(backup, command.as_ref(), recoverer);
+        }
+        Ok(())
+    }
+
+    fn check_content(&mut self, chunk: &Chunk<'_>, content: &[u8]) {
+        let listed = self
+            .chunks
+            .iter()
+            .find(|listed| listed.object == chunk.object);
+        let is_intact = match listed {
+            Some(listed) => {
+                let mut verifier = listed.verifier();
+                verifier.update(content);
+                verifier.finish().is_some()
+            }
+            None => is_well_formed(content),
+        };
+        if !is_intact {
+            self.record_chunk(
+                DamageKind::CorruptChunk,
+                chunk.name,
+                "does not match its checksum",
+            );
+        }
+    }
+
+    /// Up to 1.18, every restore reads `sst_info`. Later ones need it only to find the transition key
+    /// of a backup Job.
+    fn judge_missing_sst_info(
+        &mut self,
+        backup: &StoredBackup<'_>,
+        command: Option<&BackupCommand>,
+        recoverer: Recoverer,
+    ) {
+        // The sidecar exists from 1.19 on, and never writes the file.
+        if recoverer != Recoverer::ByName && command.is_some_and(BackupCommand::is_from_sidecar) {
+            return;
+        }
+
+        let doubt = |message| Some(Unchecked::new(ErrorReason::NotModelled, message));
+        if recoverer == Recoverer::ByName || command.is_some_and(BackupCommand::has_transition_key)
+        {
+            self.record_missing_file("sst_info");
+        } else if backup.data.metadata_file(KEYS_FILE).is_some() {
+            self.doubt = doubt(
+                "`sst_info` is missing, which encrypted tables need unless the sidecar made the backup",
+            );
+        } else if recoverer == Recoverer::Unknown {
+            self.doubt = doubt(
+                "`sst_info` is missing, so only a cluster with crVersion 1.19 or later can restore it",
+            );
+        }
     }
 
     fn check_required_files(&mut self, data: &Upload<'_>) {
@@ -198,7 +316,7 @@ impl<'a> Audit<'a> {
 
         for name in required {
             if !has_file(name) {
-                self.record(DamageKind::MissingFile, || format!("`{name}` is missing"));
+                self.record_missing_file(name);
             }
         }
     }
@@ -279,6 +397,10 @@ impl<'a> Audit<'a> {
 
     fn count(&self, kind: DamageKind) -> u64 {
         self.damage.get(&kind).map_or(0, |damage| damage.count)
+    }
+
+    fn record_missing_file(&mut self, name: &str) {
+        self.record(DamageKind::MissingFile, || format!("`{name}` is missing"));
     }
 
     fn record_chunk(&mut self, kind: DamageKind, name: &str, problem: &str) {

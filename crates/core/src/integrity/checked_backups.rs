@@ -126,8 +126,13 @@ impl CheckedBackups {
                 Completeness::Complete(_) | Completeness::Uploading => {}
             }
             for check in &mut restorability.binlogs {
-                if let Continuity::NotChecked(unchecked) = &mut check.continuity {
-                    texts.push(&mut unchecked.message);
+                match &mut check.continuity {
+                    Continuity::NotChecked(unchecked) => texts.push(&mut unchecked.message),
+                    Continuity::Unusable { message, .. } => texts.push(message),
+                    Continuity::Continuous(replay)
+                    | Continuity::Gap { replay, .. }
+                    | Continuity::Superseded { replay, .. } => texts.extend(&mut replay.obstacle),
+                    Continuity::Pending => {}
                 }
             }
         }

@@ -86,6 +86,11 @@ pub(super) fn payload(chunk: &[u8]) -> Result<&[u8], FormatError> {
     Ok(data)
 }
 
+/// Returns whether a chunk of a small file agrees with its own header.
+pub(super) fn is_well_formed(chunk: &[u8]) -> bool {
+    Header::parse(chunk) == Header::EndOfFile { size: chunk.len() } || payload(chunk).is_ok()
+}
+
 /// Verifies one chunk while it is downloaded, in constant memory.
 ///
 /// The chunk has to match its own CRC-32 and the MD5 digest in the manifest. MD5 is much slower, so

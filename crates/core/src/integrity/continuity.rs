@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::Unchecked;
+use super::{ReplayObstacle, Unchecked};
 
 /// Whether the binlogs in one location continue a backup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -34,6 +34,14 @@ pub enum Continuity {
     Pending,
     /// The GTID sets were not compared.
     NotChecked(Unchecked),
+    /// The cluster's version cannot replay the binlogs after this backup.
+    Unusable {
+        /// The reason.
+        cause: ReplayObstacle,
+        /// The reason for people, with the remedy unless that is a new full backup.
+        #[serde(rename = "fact")]
+        message: String,
+    },
 }
 
 /// The transactions that follow a backup without a gap.
@@ -45,6 +53,10 @@ pub struct Replay {
     pub last_transaction: Option<String>,
     /// A restore up to this time has every transaction; null if no binlog reaches the backup.
     pub until: Option<Timestamp>,
+    /// Present if not even the binlogs before a gap or another timeline can be promised: the reason.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub obstacle: Option<String>,
 }
 
 /// Consecutive transactions that no binlog has.
@@ -66,7 +78,15 @@ impl Gap {
         let last_number = |gtids: &str| gtids.rsplit([':', '-']).next()?.parse::<u64>().ok();
         let (timeline, _) = self.gtids.rsplit_once(':')?;
         let last = last_number(&self.gtids)?;
-        let replayed = replay.last_transaction.as_deref().and_then(last_number);
+        // The number of a tagged transaction says nothing about the others.
+        let replayed = replay
+            .last_transaction
+            .as_deref()
+            .filter(|gtid| {
+                gtid.rsplit_once(':')
+                    .is_some_and(|(source, _)| source == timeline)
+            })
+            .and_then(last_number);
 
         match replayed.map(|replayed| (replayed + 1, last.saturating_sub(replayed))) {
             Some((_, 0)) => None,
@@ -82,14 +102,22 @@ impl Gap {
 }
 
 impl Continuity {
+    #[doc(hidden)]
+    pub fn unusable(cause: ReplayObstacle) -> Self {
+        Self::Unusable {
+            cause,
+            message: cause.to_string(),
+        }
+    }
+
     /// Returns the transactions that follow the backup without a gap. Returns `None` if the binlogs
-    /// were not checked or do not reach the backup yet.
+    /// are unusable, were not checked or do not reach the backup yet.
     pub fn replay(&self) -> Option<&Replay> {
         match self {
             Self::Continuous(replay)
             | Self::Gap { replay, .. }
             | Self::Superseded { replay, .. } => Some(replay),
-            Self::Pending | Self::NotChecked(_) => None,
+            Self::Pending | Self::NotChecked(_) | Self::Unusable { .. } => None,
         }
     }
 
@@ -103,7 +131,40 @@ impl Continuity {
 
     /// Returns whether these binlogs can never bring the backup up to the present.
     pub fn is_broken(&self) -> bool {
-        matches!(self, Self::Gap { .. } | Self::Superseded { .. })
+        match self {
+            Self::Gap { .. } | Self::Superseded { .. } => true,
+            Self::Unusable { cause, .. } => cause.required_upgrade().is_none(),
+            Self::Continuous(_) | Self::Pending | Self::NotChecked(_) => false,
+        }
+    }
+
+    /// Returns the change to the cluster without which no backup can use these binlogs.
+    #[doc(hidden)]
+    pub fn required_upgrade(&self) -> Option<&'static str> {
+        match self {
+            Self::Unusable { cause, .. } => cause.required_upgrade(),
+            _ => None,
+        }
+    }
+
+    /// Withdraws the promise of a replay. `reason` becomes the result, unless that would hide the
+    /// need for a new backup, or a failed read.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_replay(self, reason: Self) -> Self {
+        let earlier_obstacle = self.replay().and_then(|replay| replay.obstacle.clone());
+        let replay = Replay {
+            obstacle: earlier_obstacle.or_else(|| Some(format!("the earlier binlogs {reason}"))),
+            ..Replay::default()
+        };
+        match self {
+            Self::Superseded { ref replay, .. } if replay.until.is_none() => self,
+            Self::Gap { gaps, .. } => Self::Gap { replay, gaps },
+            Self::Superseded { since, .. } => Self::Superseded { replay, since },
+            Self::Unusable { .. } => self,
+            Self::NotChecked(ref unchecked) if unchecked.reason.is_failure() => self,
+            Self::Continuous(_) | Self::Pending | Self::NotChecked(_) => reason,
+        }
     }
 }
 
@@ -133,6 +194,7 @@ impl fmt::Display for Continuity {
                 "belong to another timeline since {since}: the cluster was restored or created \
                  again after the backup"
             ),
+            Self::Unusable { cause, .. } => write!(f, "cannot be replayed: {cause}"),
             Self::Pending => f.write_str("do not reach the backup yet"),
             Self::NotChecked(unchecked) => write!(f, "were not checked: {}", unchecked.message),
         }

@@ -12,7 +12,11 @@ const MAX_NUMBER: u64 = i64::MAX.unsigned_abs();
 
 /// Transaction numbers by their *source*: a UUID in lower case, or `UUID:tag`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct GtidSet(BTreeMap<String, Vec<RangeInclusive<u64>>>);
+pub struct GtidSet {
+    sources: BTreeMap<String, Vec<RangeInclusive<u64>>>,
+    /// The `server_uuid` of the node that has executed the set, if it is known.
+    node: Option<String>,
+}
 
 impl GtidSet {
     /// Parses a set. White space around its parts is ignored, and an empty text is the empty set.
@@ -43,16 +47,64 @@ impl GtidSet {
             }
         }
 
-        Ok(Self(sources))
+        Ok(Self {
+            sources,
+            node: None,
+        })
+    }
+
+    /// Records the node that has executed the set. Statements that Galera does not replicate get
+    /// its UUID instead of the cluster's.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn executed_by(self, node: Option<String>) -> Self {
+        Self { node, ..self }
+    }
+
+    /// Returns the UUID of all transactions, if they have the same.
+    #[doc(hidden)]
+    pub fn only_uuid(&self) -> Option<&str> {
+        let mut uuids = self.sources().map(uuid_of);
+        let first = uuids.next()?;
+        uuids.all(|other| other == first).then_some(first)
+    }
+
+    pub(super) fn is_node_local(&self, source: &str) -> bool {
+        self.node.as_deref() == Some(uuid_of(source))
+    }
+
+    /// Returns the sources with a UUID: the UUID itself and its tags.
+    pub(super) fn sources_of(&self, uuid: &str) -> impl Iterator<Item = &str> {
+        self.sources().filter(move |source| uuid_of(source) == uuid)
+    }
+
+    /// Returns the sources in which this set goes beyond `executed`.
+    pub(super) fn sources_beyond(&self, executed: &Self) -> impl Iterator<Item = &str> {
+        self.sources()
+            .filter(|source| self.last_number(source) > executed.last_number(source))
+    }
+
+    pub(super) fn has_any_of(&self, source: &str, numbers: &RangeInclusive<u64>) -> bool {
+        self.intervals(source)
+            .iter()
+            .any(|own| own.start() <= numbers.end() && numbers.start() <= own.end())
+    }
+
+    pub(super) fn overlaps(&self, other: &Self) -> bool {
+        self.sources.iter().any(|(source, intervals)| {
+            intervals
+                .iter()
+                .any(|numbers| other.has_any_of(source, numbers))
+        })
     }
 
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.sources.is_empty()
     }
 
     /// Returns the intervals of a source, in the order in which they were written.
     pub(super) fn intervals(&self, source: &str) -> &[RangeInclusive<u64>] {
-        self.0.get(source).map_or(&[], Vec::as_slice)
+        self.sources.get(source).map_or(&[], Vec::as_slice)
     }
 
     /// Returns the highest transaction number of a source, or 0 if there is none.
@@ -62,12 +114,19 @@ impl GtidSet {
     }
 
     pub(super) fn sources(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().map(String::as_str)
+        self.sources.keys().map(String::as_str)
     }
 
     pub(super) fn shares_a_source_with(&self, other: &Self) -> bool {
-        self.0.keys().any(|source| other.0.contains_key(source))
+        self.sources
+            .keys()
+            .any(|source| other.sources.contains_key(source))
     }
+}
+
+/// Returns a source without its tag.
+pub(super) fn uuid_of(source: &str) -> &str {
+    source.split_once(':').map_or(source, |(uuid, _)| uuid)
 }
 
 /// Returns the UUID in lower case, if the text is one.

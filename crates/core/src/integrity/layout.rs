@@ -126,6 +126,18 @@ impl<'a> StoredBackup<'a> {
         self.data.metadata_file("xtrabackup_info")
     }
 
+    /// Returns `backup-my.cnf`, which has the UUID of the node that was backed up.
+    #[doc(hidden)]
+    pub fn node_file(&self) -> Option<MetadataFile<'a>> {
+        self.data.metadata_file("backup-my.cnf")
+    }
+
+    /// Returns the keys of the objects that a restore downloads.
+    #[doc(hidden)]
+    pub fn chunk_keys(&self) -> impl Iterator<Item = &'a str> {
+        self.chunks().map(|chunk| chunk.object.key.as_str())
+    }
+
     fn chunks(&self) -> impl Iterator<Item = &Chunk<'a>> {
         self.data.chunks().chain(self.sst_info.chunks())
     }

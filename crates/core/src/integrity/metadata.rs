@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::compression::{decompress_lz4, decompress_zstd};
-use super::gtid::{GtidSet, parse_uuid};
+use super::gtid::{GtidSet, parse_uuid, uuid_of};
 use super::layout::parse_utc;
 use super::{FormatError, chunk};
 use crate::model::stored_object::StoredObject;
@@ -23,6 +23,30 @@ pub struct BackupPosition {
     /// The Galera UUID of the cluster, which is the source of its GTIDs. A restore or a new
     /// bootstrap changes it, and so starts another *timeline*.
     pub timeline: String,
+}
+
+impl BackupPosition {
+    /// Returns whether a source is the cluster or the node that was backed up, with any tag.
+    pub(super) fn is_own_source(&self, source: &str) -> bool {
+        uuid_of(source) == self.timeline || self.executed.is_node_local(source)
+    }
+}
+
+/// The command line of xtrabackup that made a backup.
+pub(super) struct BackupCommand(String);
+
+impl BackupCommand {
+    pub(super) fn is_from_sidecar(&self) -> bool {
+        self.0.contains(SIDECAR_ARGUMENT)
+    }
+
+    /// Returns whether the keys of encrypted tables were exported with a transition key.
+    pub(super) fn has_transition_key(&self) -> bool {
+        // Options can be spelled with underscores too.
+        self.0.replace('_', "-").split_whitespace().any(|argument| {
+            argument.starts_with("--transition-key") || argument == "--generate-transition-key"
+        })
+    }
 }
 
 /// A small file of a backup.
@@ -95,13 +119,25 @@ impl MetadataFile<'_> {
         )
     }
 
-    /// Returns whether `xtrabackup_info` has the command line of the operator's sidecar, or cannot
-    /// be decoded.
-    pub(super) fn may_be_sidecar_backup(&self, object: &[u8]) -> bool {
-        let Ok(text) = self.decode(object) else {
-            return true;
-        };
-        setting(&text, "tool_command").is_some_and(|command| command.contains(SIDECAR_ARGUMENT))
+    /// Parses `server_uuid` of `backup-my.cnf`, which not every version of xtrabackup writes.
+    #[doc(hidden)]
+    pub fn parse_node_uuid(&self, object: &[u8]) -> Result<Option<String>, FormatError> {
+        Ok(setting(&self.decode(object)?, "server_uuid").and_then(parse_uuid))
+    }
+
+    /// Parses `tool_command` of `xtrabackup_info`. Returns `None` for an encoding that leeward does
+    /// not read.
+    pub(super) fn parse_command(
+        &self,
+        object: &[u8],
+    ) -> Result<Option<BackupCommand>, FormatError> {
+        if matches!(self.encoding, Encoding::Qpress | Encoding::Encrypted) {
+            return Ok(None);
+        }
+
+        let text = self.decode(object)?;
+        let command = setting(&text, "tool_command").unwrap_or_default();
+        Ok(Some(BackupCommand(command.to_owned())))
     }
 
     fn decode(&self, object: &[u8]) -> Result<String, FormatError> {

@@ -24,12 +24,15 @@ mod gtid;
 mod layout;
 mod manifest;
 mod metadata;
+mod obstacle;
 mod pairing;
 #[cfg(test)]
 mod properties;
 mod recoverer;
 mod restorability;
+mod selection;
 mod timeline;
+mod versions;
 
 pub use assessment::{Assessment, IntegrityVerdict};
 pub use audit::{Audit, ChunkDownload, Depth, DownloadResult};
@@ -45,10 +48,12 @@ pub use folder::{FolderContents, cluster_in_name, enclosing_backup};
 pub use gtid::GtidSet;
 pub use layout::{StoredBackup, backup_start_time};
 pub use metadata::{BackupPosition, MAX_METADATA_BYTES, MetadataFile};
+pub use obstacle::ReplayObstacle;
 pub use pairing::{FoundBackup, FoundCluster, PairedBinlogs, pair_with_binlogs};
 pub use recoverer::{BinlogComparison, Recoverer};
 pub use restorability::{BinlogCheck, Restorability, Unchecked};
 pub use timeline::{RestorableRange, Timeline, best_backup};
+pub use versions::{OPERATOR_SELECTOR, RestoreVersions, operator_image_version};
 
 /// Metadata that does not have the expected format. The message is a phrase that follows the name
 /// of the object.

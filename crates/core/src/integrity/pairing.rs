@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
+use super::gtid::uuid_of;
 use super::{BackupPosition, Binlog};
 
 /// A backup in a bucket.
@@ -64,8 +65,14 @@ pub fn pair_with_binlogs(backups: &[FoundBackup<'_>], folders: &[&[Binlog]]) -> 
         };
         let positions = || (group.backups.iter()).filter_map(|index| backups[*index].position);
         let may_be_own = |binlog: &&Binlog| {
-            positions().any(|position| binlog.gtids.shares_a_source_with(&position.executed))
-                || !binlog.gtids.sources().any(is_foreign)
+            let has_known_source = |position: &BackupPosition| {
+                binlog.gtids.shares_a_source_with(&position.executed)
+                    || binlog
+                        .gtids
+                        .sources()
+                        .any(|source| position.is_own_source(source))
+            };
+            positions().any(has_known_source) || !binlog.gtids.sources().any(is_foreign)
         };
         let is_own = |binlog: &Binlog| binlog.gtids.sources().any(|source| group.has(source));
 
@@ -141,8 +148,8 @@ fn merge_by_timeline(groups: Vec<Group<'_>>) -> Vec<Group<'_>> {
 }
 
 impl Group<'_> {
-    fn has(&self, timeline: &str) -> bool {
-        self.timelines.contains(timeline)
+    fn has(&self, source: &str) -> bool {
+        self.timelines.contains(uuid_of(source))
     }
 }
 

@@ -4,8 +4,7 @@
 //! The recoverer never compares the GTID sets of binlogs with each other, so it skips missing
 //! transactions without an error (docs/operator.md 12.4).
 
-use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use jiff::Timestamp;
@@ -22,29 +21,38 @@ const REPEATED_SET: &str =
 const SHARED_FOLDER: &str = "another cluster writes to the same folder, and a cluster with a \
     crVersion below 1.20 replays its binlogs too";
 const OTHER_SOURCE_GAP: &str = "transactions of another source than the cluster are missing";
+const TAGGED_GAP: &str = "transactions with a tagged GTID are missing";
 const DEPENDS_ON_VERSION: &str = "the collector has changed nodes, and only a cluster with \
     crVersion 1.20 or later replays these binlogs without a gap";
 
 /// How a recoverer selects the binlogs to replay.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Recoverer {
-    /// Up to 1.19: from the newest name backwards, until a binlog overlaps the backup. That misses
+    /// Up to 1.18: from the newest name backwards, until a binlog overlaps the backup. That misses
     /// a binlog that another node began earlier and closed later.
     ByName,
     /// From 1.20 on: all binlogs of the backup's timeline that end after it.
     ByGtid,
-    /// Either of them. Only what holds for both is promised.
+    /// Any of them. Only what holds for all is promised.
     #[default]
     Unknown,
+    /// 1.19: like [`Self::ByName`], but it does not find `sst_info`. It looks for an overlap with
+    /// the first UUID of the backup's set, which can be that of an earlier timeline.
+    #[doc(hidden)]
+    ByNameFromFirstUuid,
 }
 
 impl Recoverer {
     /// The recoverer comes from the init image, which follows `crVersion`.
     pub fn from_cr_version(cr_version: &str) -> Self {
-        match Version::parse(cr_version) {
-            Ok(version) if version.minor >= 20 => Self::ByGtid,
-            Ok(_) => Self::ByName,
-            Err(_) => Self::Unknown,
+        Version::parse(cr_version).map_or(Self::Unknown, Self::of_version)
+    }
+
+    pub(super) fn of_version(cr_version: Version) -> Self {
+        match cr_version.minor {
+            ..=18 => Self::ByName,
+            19 => Self::ByNameFromFirstUuid,
+            20.. => Self::ByGtid,
         }
     }
 }
@@ -63,38 +71,96 @@ pub struct BinlogComparison<'a> {
 
 impl<'a> BinlogComparison<'a> {
     /// Returns whether the older binlogs need not be read: these reach back to the backup's
-    /// position, and no transaction after it is missing.
+    /// position, no transaction after it is missing, and the recoverer stops among them.
     pub fn has_enough_binlogs(&self) -> bool {
-        let mut of_timeline = self
-            .binlogs
+        self.binlogs
             .iter()
-            .filter(|binlog| self.is_on_timeline(binlog));
-        of_timeline.next().is_some() && self.follow(self.binlogs).missing.is_empty()
+            .any(|binlog| self.is_on_timeline(binlog))
+            && self.follow(self.binlogs).missing.is_empty()
+            && self
+                .tagged_chains(self.binlogs.iter())
+                .all(|(_, chain)| chain.missing.is_empty())
+            && !self
+                .for_each_version()
+                .any(|version| version.may_select_older_binlogs())
+    }
+
+    /// Returns the binlogs that a restore downloads, newest first.
+    #[doc(hidden)]
+    pub fn downloaded_binlogs(&self) -> Vec<&'a StoredBinlog> {
+        let by_key: BTreeMap<&str, &StoredBinlog> = self
+            .for_each_version()
+            .flat_map(|version| version.selected())
+            .map(|binlog| (binlog.stored.key.as_str(), &binlog.stored))
+            .collect();
+        by_key.into_values().rev().collect()
     }
 
     /// `end_time` returns the time of a binlog's last event. It is only called for the binlogs at
     /// the end of a continuous run.
     pub fn continuity(&self, mut end_time: impl FnMut(&StoredBinlog) -> Timestamp) -> Continuity {
-        let by_gtid = self.follow(self.binlogs);
-        let is_continuous_by_gtid = by_gtid.missing.is_empty();
-        let Chain { end, missing } = match self.recoverer {
-            Recoverer::ByGtid => by_gtid,
-            Recoverer::ByName | Recoverer::Unknown => self.follow(self.selected_by_name()),
+        let predict = |version: Self| {
+            let continuity = version.compare_sets(&mut end_time);
+            match version.find_obstacle() {
+                Some(cause) => continuity.without_replay(Continuity::unusable(cause)),
+                None => continuity,
+            }
         };
-        if self.recoverer == Recoverer::Unknown && is_continuous_by_gtid && !missing.is_empty() {
-            return not_checked(DEPENDS_ON_VERSION);
+        self.for_each_version()
+            .map(predict)
+            .reduce(common_result)
+            .expect("there is at least one version")
+    }
+
+    /// Returns this comparison for each recoverer that a restore may use.
+    fn for_each_version(&self) -> impl Iterator<Item = Self> {
+        [
+            Recoverer::ByName,
+            Recoverer::ByNameFromFirstUuid,
+            Recoverer::ByGtid,
+        ]
+        .into_iter()
+        .filter(|known| [Recoverer::Unknown, *known].contains(&self.recoverer))
+        .map(|recoverer| Self { recoverer, ..*self })
+    }
+
+    fn compare_sets(&self, mut end_time: impl FnMut(&StoredBinlog) -> Timestamp) -> Continuity {
+        let binlogs = match self.recoverer {
+            Recoverer::ByGtid => self.binlogs.iter().collect(),
+            _ => self.selected(),
+        };
+        let BackupPosition { executed, timeline } = self.position;
+        let Chain { end, missing } = self.follow(binlogs.iter().copied());
+        let mut transactions = end.number - executed.last_number(timeline);
+        let mut last_transaction = (transactions > 0).then(|| format!("{timeline}:{}", end.number));
+        let mut last_binlog = end.binlog;
+
+        // Each tag numbers its transactions separately. Those after a gap are out of reach.
+        let start_of = |binlog: Option<&StoredBinlog>| binlog.map(|binlog| binlog.first_event_at);
+        let reachable = binlogs.iter().copied().filter(|binlog| {
+            missing.is_empty() || Some(binlog.stored.first_event_at) <= start_of(end.binlog)
+        });
+        let mut doubt = None;
+        for (source, chain) in self.tagged_chains(reachable) {
+            let added = chain.end.number - executed.last_number(source);
+            transactions = transactions.saturating_add(added);
+            if added > 0 && start_of(chain.end.binlog) > start_of(last_binlog) {
+                last_binlog = chain.end.binlog;
+                last_transaction = Some(format!("{source}:{}", chain.end.number));
+            }
+            if !chain.missing.is_empty() {
+                doubt = Some(TAGGED_GAP);
+            }
         }
 
-        let timeline = &self.position.timeline;
-        let chain_end = end.binlog.map(|binlog| binlog.first_event_at);
-        let doubt = self.doubt_until(chain_end);
-        let transactions = end.number - self.position.executed.last_number(timeline);
+        let doubt = doubt.or_else(|| self.doubt_until(start_of(last_binlog)));
         let replay = match doubt {
             Some(_) => Replay::default(),
             None => Replay {
                 transactions,
-                last_transaction: (transactions > 0).then(|| format!("{timeline}:{}", end.number)),
-                until: end.binlog.map(&mut end_time),
+                last_transaction,
+                until: last_binlog.map(&mut end_time),
+                obstacle: None,
             },
         };
 
@@ -125,7 +191,7 @@ impl<'a> BinlogComparison<'a> {
         let foreign_starts = self
             .foreign_binlogs()
             .map(|binlog| binlog.stored.first_event_at);
-        match (foreign_starts.min(), end.binlog) {
+        match (foreign_starts.min(), last_binlog) {
             (Some(since), _) => Continuity::Superseded { replay, since },
             (None, Some(_)) => Continuity::Continuous(replay),
             (None, None) => Continuity::Pending,
@@ -136,20 +202,20 @@ impl<'a> BinlogComparison<'a> {
         Chain::follow(&self.position.timeline, &self.position.executed, binlogs)
     }
 
-    fn selected_by_name(&self) -> Vec<&'a Binlog> {
-        let timeline = &self.position.timeline;
-        let backup_end = self.position.executed.last_number(timeline);
-        let overlaps_backup = |binlog: &&Binlog| {
-            let mut intervals = binlog.gtids.intervals(timeline).iter();
-            intervals.any(|interval| *interval.start() <= backup_end)
-        };
-
-        let mut binlogs: Vec<&Binlog> = self.binlogs.iter().collect();
-        binlogs.sort_by_key(|binlog| Reverse(&binlog.stored.key));
-        if let Some(index) = binlogs.iter().position(overlaps_backup) {
-            binlogs.truncate(index + 1);
-        }
-        binlogs
+    /// Follows each tag of the cluster's UUID through `binlogs`.
+    fn tagged_chains(
+        &self,
+        binlogs: impl Iterator<Item = &'a Binlog> + Clone,
+    ) -> impl Iterator<Item = (&'a str, Chain<'a>)> {
+        let BackupPosition { executed, timeline } = self.position;
+        let sources: BTreeSet<&str> = binlogs
+            .clone()
+            .flat_map(|binlog| binlog.gtids.sources_of(timeline))
+            .filter(|source| source != timeline)
+            .collect();
+        sources
+            .into_iter()
+            .map(move |source| (source, Chain::follow(source, executed, binlogs.clone())))
     }
 
     /// Returns a reason not to trust a replay that ends with the binlog that began at `chain_end`,
@@ -159,27 +225,39 @@ impl<'a> BinlogComparison<'a> {
             return Some(REPEATED_SET);
         }
 
-        if self.recoverer != Recoverer::ByGtid && self.shared_until > self.backup_started_at {
+        let replay_start = if self.start_uuid() == self.position.timeline {
+            self.backup_started_at
+        } else {
+            self.selected()
+                .last()
+                .map(|binlog| binlog.stored.first_event_at)
+        };
+        if self.recoverer != Recoverer::ByGtid && self.shared_until > replay_start {
             return Some(SHARED_FOLDER);
         }
 
         let is_replayed = |binlog: &&Binlog| Some(binlog.stored.first_event_at) <= chain_end;
-        if self.foreign_binlogs().any(|binlog| is_replayed(&binlog)) {
+        let mut foreign = self
+            .foreign_binlogs()
+            .chain(self.selected_from_other_timelines());
+        if foreign.any(|binlog| is_replayed(&binlog)) {
             return Some(SKIPPED_BINLOGS);
         }
 
-        let BackupPosition { executed, timeline } = self.position;
+        let executed = &self.position.executed;
         let replayed = self
             .binlogs
             .iter()
             .filter(is_replayed)
-            .filter(|binlog| self.is_on_timeline(binlog));
+            .filter(|binlog| self.has_cluster_uuid(binlog));
         let has_gap = |source| {
             !Chain::follow(source, executed, replayed.clone())
                 .missing
                 .is_empty()
         };
-        let mut other_sources = executed.sources().filter(|source| source != timeline);
+        let mut other_sources = executed
+            .sources()
+            .filter(|source| !self.position.is_own_source(source));
         other_sources.any(has_gap).then_some(OTHER_SOURCE_GAP)
     }
 
@@ -211,21 +289,53 @@ impl<'a> BinlogComparison<'a> {
             .any(|binlog| first_start[&numbers(binlog)] < binlog.stored.first_event_at)
     }
 
-    /// Returns the binlogs that began after the backup and have no transaction of its timeline.
+    /// Returns the binlogs that began after the backup and have no transaction of its timeline,
+    /// except those that only the backup's node has executed.
     fn foreign_binlogs(&self) -> impl Iterator<Item = &'a Binlog> {
         self.binlogs.iter().filter(|binlog| {
-            !self.is_on_timeline(binlog)
-                && !binlog.gtids.is_empty()
+            !self.has_cluster_uuid(binlog)
+                && !binlog
+                    .gtids
+                    .sources()
+                    .all(|source| self.position.is_own_source(source))
                 && self.began_after_backup(binlog)
         })
+    }
+
+    /// Like [`Self::is_on_timeline`], but tagged transactions count too.
+    pub(super) fn has_cluster_uuid(&self, binlog: &Binlog) -> bool {
+        binlog
+            .gtids
+            .sources_of(&self.position.timeline)
+            .next()
+            .is_some()
     }
 
     fn is_on_timeline(&self, binlog: &Binlog) -> bool {
         !binlog.gtids.intervals(&self.position.timeline).is_empty()
     }
 
-    fn began_after_backup(&self, binlog: &Binlog) -> bool {
+    pub(super) fn began_after_backup(&self, binlog: &Binlog) -> bool {
         (self.backup_started_at).is_some_and(|start| binlog.stored.first_event_at > start)
+    }
+}
+
+/// Returns what holds for both of two versions.
+fn common_result(first: Continuity, second: Continuity) -> Continuity {
+    match (&first, &second) {
+        (Continuity::NotChecked(_), _) => first,
+        (_, Continuity::NotChecked(_)) => second,
+        (Continuity::Unusable { cause, .. }, _) | (_, Continuity::Unusable { cause, .. }) => {
+            not_checked(&format!(
+                "the cluster's crVersion is not known, and {cause}"
+            ))
+        }
+        _ if first.gaps().is_empty() != second.gaps().is_empty() => not_checked(DEPENDS_ON_VERSION),
+        _ => std::cmp::min_by_key(first, second, |result| {
+            result
+                .replay()
+                .map(|replay| (replay.transactions, replay.until))
+        }),
     }
 }
 

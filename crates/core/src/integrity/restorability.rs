@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::completeness::describe_damage;
-use super::{Completeness, Continuity};
+use super::{Completeness, Continuity, ReplayObstacle};
 use crate::model::live::{ErrorReason, RequestError};
 use crate::suggestion::Hint;
 
@@ -108,8 +108,13 @@ impl Restorability {
     pub fn without_unused_binlogs(mut self) -> Self {
         self.binlogs.retain(|check| match &check.continuity {
             Continuity::Pending => check.active,
-            Continuity::Superseded { replay, .. } => check.active || replay.until.is_some(),
-            Continuity::Continuous(_) | Continuity::Gap { .. } | Continuity::NotChecked(_) => true,
+            Continuity::Superseded { replay, .. } => {
+                check.active || replay.until.is_some() || replay.obstacle.is_some()
+            }
+            Continuity::Continuous(_)
+            | Continuity::Gap { .. }
+            | Continuity::NotChecked(_)
+            | Continuity::Unusable { .. } => true,
         });
         self
     }
@@ -143,6 +148,14 @@ impl Restorability {
         self.pitr_refused.then(|| PITR_REFUSED.to_owned())
     }
 
+    /// Returns the binlogs that are being collected, if only an upgrade of the cluster lets a
+    /// restore replay them.
+    #[doc(hidden)]
+    pub fn binlogs_needing_upgrade(&self) -> Option<&BinlogCheck> {
+        self.active_binlogs()
+            .filter(|check| check.continuity.required_upgrade().is_some())
+    }
+
     /// Returns whether a new full backup is needed in place of this one.
     pub fn needs_replacement(&self) -> bool {
         self.damage().is_some() || self.binlog_break().is_some()
@@ -152,7 +165,16 @@ impl Restorability {
     /// it cannot, because it has the same gap.
     pub fn may_be_worse_than_older_backups(&self) -> bool {
         let is_unreadable = matches!(&self.data, Completeness::NotChecked(unchecked) if unchecked.reason.is_failure());
-        self.damage().is_some() || is_unreadable || self.pitr_refused
+        let lacks_uuid = self.binlogs.iter().any(|check| {
+            matches!(
+                check.continuity,
+                Continuity::Unusable {
+                    cause: ReplayObstacle::NoClusterUuid,
+                    ..
+                }
+            )
+        });
+        self.damage().is_some() || is_unreadable || lacks_uuid || self.pitr_refused
     }
 
     /// Returns the first obstacle to checking the data or the binlogs that are being collected.
@@ -252,7 +274,15 @@ pub(super) const PITR_REFUSED: &str =
 
 impl BinlogCheck {
     pub fn describe(&self) -> String {
-        format!("the binlogs on `{}` {}", self.storage, self.continuity)
+        let text = format!("the binlogs on `{}` {}", self.storage, self.continuity);
+        match self
+            .continuity
+            .replay()
+            .and_then(|replay| replay.obstacle.as_ref())
+        {
+            Some(obstacle) => format!("{text}; {obstacle}"),
+            None => text,
+        }
     }
 
     pub fn describe_stopped_collector(&self) -> Option<String> {

@@ -52,6 +52,14 @@ impl RestoreFacts<'_> {
             return check.not_checked("there is no backup to compare with");
         };
 
+        if let Some(binlogs) = backup.active_binlogs()
+            && matches!(binlogs.continuity, Continuity::Unusable { .. })
+        {
+            let upgrade = binlogs.continuity.required_upgrade();
+            return check
+                .not_ready("binlogs-unusable", binlogs.describe())
+                .hint(upgrade.map_or_else(|| self.take_backup.clone(), Hint::from));
+        }
         if let Some(message) = backup.binlog_break() {
             return check
                 .not_ready("binlog-gap", message)

@@ -39,6 +39,10 @@ pub fn check_binlogs(
         Continuity::Gap { .. } | Continuity::Superseded { .. } => Check::failed(name, message),
         Continuity::Pending if now < upload_deadline => Check::waiting(name, message),
         Continuity::Pending => Check::cannot_tell(name, message),
+        // No step of an incident changes the cluster's version, so this must not block the next one.
+        Continuity::Unusable { cause, .. } => {
+            Check::cannot_tell(name, message).optional_hint(cause.required_upgrade())
+        }
         Continuity::NotChecked(unchecked) => {
             Check::cannot_tell(name, message).optional_hint(unchecked.hint.clone())
         }

@@ -10,7 +10,7 @@ use crate::discovery::{ClusterOrigin, IndexedTree};
 use crate::failure::{Failure, FailureKind, external, refused};
 use crate::fleet::Fleet;
 use crate::git::Repository;
-use crate::integrity::Unchecked;
+use crate::integrity::{RestoreVersions, Unchecked};
 use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::backup::BackupSpec;
 use crate::model::cluster::ClusterId;
@@ -37,6 +37,8 @@ pub(crate) struct SelectedCluster {
     pub(crate) spec: BackupSpec,
     /// Empty if the cluster object was not read.
     pub(crate) cr_version: String,
+    /// `operatorVersion` in `leeward.yaml`.
+    pub(crate) operator_version: Option<String>,
     pub(crate) is_paused: bool,
     /// Whether `status.state` is `error`.
     pub(crate) is_in_error: bool,
@@ -159,6 +161,11 @@ fn read_named(
 
     let mut cluster = SelectedCluster::new(&live.namespace, &live.name, access);
     cluster.selector = live.qualified_name().unwrap_or(cluster.selector);
+    let configured = live
+        .id
+        .as_ref()
+        .and_then(|id| live.fleet.config().cluster(id));
+    cluster.operator_version = configured.and_then(|entry| entry.operator_version.clone());
     cluster.read_from(&live.client)?;
     Ok(cluster)
 }
@@ -212,6 +219,8 @@ fn read_fleet(
     let convert = |(id, observation): (ClusterId, Observation)| {
         let access = sites::access_for(fleet.config(), &id, flags);
         let mut cluster = SelectedCluster::from_observation(&id, &observation, access);
+        let configured = fleet.config().cluster(&id);
+        cluster.operator_version = configured.and_then(|entry| entry.operator_version.clone());
         if fleet.has_name_clash(&id) {
             cluster.selector = id.to_string();
         }
@@ -232,6 +241,7 @@ impl SelectedCluster {
             access,
             spec: BackupSpec::from_value(&Value::Null).expect("a missing block is valid"),
             cr_version: String::new(),
+            operator_version: None,
             is_paused: false,
             is_in_error: false,
             backups: Vec::new(),
@@ -260,7 +270,10 @@ impl SelectedCluster {
 
     pub(crate) fn create_checker(&self, keys: StorageKeys, options: CheckOptions) -> BackupChecker {
         BackupChecker::new(keys, options)
-            .with_cr_version(&self.cr_version)
+            .with_versions(RestoreVersions::parse(
+                self.operator_version.as_deref(),
+                &self.cr_version,
+            ))
             .with_paused_cluster(self.is_paused)
     }
 

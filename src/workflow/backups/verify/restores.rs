@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use serde_json::{Value, json};
 
 use crate::failure::{Failure, external, refused};
+use crate::integrity::ReplayObstacle;
 use crate::model::backup::Storage;
 use crate::model::live::ErrorReason;
 use crate::model::name::{parse_dns_label, parse_object_name};
@@ -124,6 +125,12 @@ impl RestoreWriter<'_> {
             format!("Data: {}", result.data),
             format!("Binlogs: {}", result.describe_pitr()),
         ];
+        if result.pitr_source().is_ok() || result.longest_replay().is_some() {
+            comments.push(format!(
+                "Check the cluster's versions first, which a bucket does not show: {}.",
+                ReplayObstacle::ReplaySkipped
+            ));
+        }
         match stored_storage {
             None => comments.push(
                 "If the backup's storage had `containerOptions`, add them to `spec`.".to_owned(),

@@ -11,8 +11,8 @@ use super::search::{SearchResult, search};
 use super::{VerificationOutcome, VerificationRequest};
 use crate::failure::{Failure, external, refused};
 use crate::integrity::{
-    Binlog, FoundBackup, FoundCluster, StoredBinlog, Unchecked, backup_start_time, cluster_in_name,
-    pair_with_binlogs,
+    Binlog, FoundBackup, FoundCluster, Recoverer, StoredBinlog, Unchecked, backup_start_time,
+    cluster_in_name, pair_with_binlogs,
 };
 use crate::model::live::{ErrorReason, RequestError};
 use crate::report::{
@@ -254,7 +254,7 @@ fn read_backups(url: &OpenUrl, paths: &[String], options: CheckOptions) -> Vec<R
     for path in paths {
         let inspected = match &outage {
             Some(reason) => InspectedBackup::unchecked(reason.clone(), path, None),
-            None => InspectedBackup::read(&url.bucket, path, None, options),
+            None => InspectedBackup::read(&url.bucket, path, None, Recoverer::Unknown, options),
         };
         outage = inspected.outage().cloned();
 

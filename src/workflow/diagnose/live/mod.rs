@@ -91,7 +91,11 @@ pub(super) fn collect<'a>(
     snapshot.mask();
     Ok(LiveEvidence {
         snapshot,
-        access: ClusterAccess { client, unmasked },
+        access: ClusterAccess {
+            client,
+            unmasked,
+            operator_version: None,
+        },
         logs,
         secrets,
         identity_note: identity_note.clone(),

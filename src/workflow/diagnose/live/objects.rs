@@ -11,6 +11,7 @@ use crate::diagnose::{
     BACKUPS_LABEL, ClusterSnapshot, FailedRead, JOBS_LABEL, LEASE_LABEL, Observed, PodRole,
 };
 use crate::failure::refused;
+use crate::integrity::OPERATOR_SELECTOR;
 use crate::kubernetes::{KubeClient, ListRequest, ReadDetail, ReadRequest};
 use crate::model::backup::Storage;
 use crate::model::live::{Absence, ErrorReason, ReadResult, RequestError};
@@ -23,8 +24,6 @@ use crate::workflow::diagnose::next_command::diagnose_log_file;
 /// The API group of pods, events and volume claims.
 const CORE_GROUP: &str = "";
 const RESTORE_KIND: &str = "PerconaXtraDBClusterRestore";
-/// Matches the operator's pods, whether they come from its manifests or from its Helm chart.
-const OPERATOR_SELECTOR: &str = "app.kubernetes.io/component=operator,app.kubernetes.io/name in (percona-xtradb-cluster-operator,pxc-operator)";
 
 struct ListQuery {
     /// The name of the objects in reports.

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 
 use super::binlog_location::LocationReader;
 use super::live_backups::{BackupLookup, LiveBackups};
-use crate::integrity::{CheckedBackup, Restorability};
+use crate::integrity::{CheckedBackup, Restorability, RestoreVersions};
 use crate::kubernetes::KubeClient;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::incident::Stage;
@@ -144,7 +144,7 @@ impl StorageReader<'_> {
             spec: &spec,
         });
         let mut checker = BackupChecker::new(keys, CheckOptions::quick(self.now))
-            .with_cr_version(&subject.rules.cr_version.to_string());
+            .with_versions(RestoreVersions::from_rules(subject.rules));
         if self.stage != Stage::Cleanup {
             self.inspect_proof(subject, backups, |backup| {
                 Some(checker.check(cluster?, backup))

@@ -8,6 +8,7 @@ mod deadlines;
 mod facts;
 mod missed;
 mod restore_points;
+mod versions;
 
 pub use caveats::{assumptions, unknowns, warnings};
 pub use deadlines::{ActBefore, BinlogClock, Expiries, FirstLoss};
@@ -17,6 +18,7 @@ pub use missed::MissedRuns;
 pub use restore_points::{
     OverdueBinlogs, PitrCoverage, PitrState, RestorePoint, SuccessfulBackup, UnusableBackup,
 };
+pub use versions::compute_for_versions;
 
 use jiff::{SignedDuration, Timestamp};
 use schemars::JsonSchema;
@@ -57,6 +59,10 @@ pub struct RiskClock {
     pub checked_backups: CheckedBackups,
     /// Point-in-time recovery.
     pub point_in_time: PitrCoverage,
+    /// Present if the cluster's versions prevent point-in-time recovery, or may do so: the reason and
+    /// the remedy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version_obstacle: Option<String>,
     /// The newest point that a restore could reach.
     #[serde(rename = "restorable")]
     pub restore_point: Option<RestorePoint>,
@@ -168,6 +174,7 @@ pub fn compute(facts: &ClockFacts<'_>) -> RiskClock {
             .and_then(|newest| restore_points::overdue_binlogs(facts, newest)),
         checked_backups: facts.checked_backups.clone(),
         point_in_time: restore_points::pitr_coverage(facts),
+        version_obstacle: versions::find_checked_obstacle(facts),
         at_risk_seconds: restore_point.as_ref().map(age_in_seconds),
         restore_point,
         restore_point_on_working_storage,

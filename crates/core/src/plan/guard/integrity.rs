@@ -124,6 +124,7 @@ fn warn_unclosed_gap(context: &GuardContext) -> Option<Finding> {
 fn has_passed(restorability: &Restorability) -> bool {
     restorability.is_complete()
         && !restorability.needs_replacement()
+        && restorability.binlogs_needing_upgrade().is_none()
         && restorability.unchecked().is_none()
 }
 
@@ -165,6 +166,11 @@ fn find_defect(backup: &CheckedBackup) -> Option<Finding> {
 fn warn_unchecked(backup: &CheckedBackup) -> Option<Finding> {
     let restorability = &backup.restorability;
     let name = &backup.name;
+    if let Some(binlogs) = restorability.binlogs_needing_upgrade()
+        && restorability.is_complete()
+    {
+        return Some(Finding::warn("binlogs-unusable", binlogs.describe()));
+    }
     let Some(unchecked) = restorability.unchecked() else {
         let message = format!("Backup `{name}` was still uploading when it was checked");
         return (!restorability.is_complete())

@@ -7,8 +7,8 @@ use jiff::Timestamp;
 
 use super::{BackupVerificationReport, ClusterVerification, VerifiedBackup};
 use crate::integrity::{
-    Completeness, Continuity, Gap, IntegrityVerdict, Restorability, RestorableRange, Unchecked,
-    best_backup,
+    BinlogCheck, Completeness, Continuity, Gap, IntegrityVerdict, Restorability, RestorableRange,
+    Unchecked, best_backup,
 };
 use crate::model::quantity::format_size;
 use crate::report::clock::format_duration;
@@ -180,10 +180,14 @@ fn write_problems(writer: &mut TextWriter, cluster: &ClusterVerification) {
     if let Some(best) = cluster.best().map(|backup| &backup.restorability) {
         let continuity = best.active_binlogs().map(|check| &check.continuity);
         let warning = match continuity {
-            Some(Continuity::Gap { .. }) => None,
+            Some(Continuity::Gap { replay, .. }) => replay.obstacle.clone(),
             _ => best.binlog_break(),
         };
         writer.rows(WARNING, warning);
+        writer.rows(
+            WARNING,
+            best.binlogs_needing_upgrade().map(BinlogCheck::describe),
+        );
     }
 }
 
@@ -354,6 +358,7 @@ fn binlog_state(result: &Restorability) -> &'static str {
         Some(_) if result.pitr_refused => "refused",
         Some(Continuity::Continuous(_)) => "continuous",
         Some(Continuity::Superseded { .. }) => "superseded",
+        Some(Continuity::Unusable { .. }) => "unusable",
         Some(Continuity::Pending) if result.pitr_source().is_ok() => "continuous",
         Some(Continuity::Pending) => "pending",
         Some(Continuity::NotChecked(_)) => "unchecked",

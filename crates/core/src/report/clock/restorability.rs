@@ -75,6 +75,9 @@ pub(super) fn describe_defects(clock: &RiskClock) -> Vec<(&'static str, String)>
         rows.push(("gap", text));
     }
 
+    if let Some(obstacle) = &clock.version_obstacle {
+        rows.push(("binlogs", obstacle.clone()));
+    }
     if let Some(overdue) = &clock.overdue_binlogs {
         rows.push(("binlogs", describe_overdue(overdue)));
     }

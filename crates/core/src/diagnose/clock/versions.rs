@@ -1,0 +1,39 @@
+//! Keeps the clock from counting binlogs that the cluster's versions do not replay.
+
+use super::{ClockFacts, LiveBackupState, RiskClock, compute};
+use crate::integrity::{BinlogCheck, RestoreVersions};
+
+/// Like [`compute`], but ignores the operator's `latestRestorableTime` unless a restore is known to
+/// replay binlogs. The operator reports that time in either case.
+#[doc(hidden)]
+pub fn compute_for_versions(facts: &ClockFacts<'_>, versions: RestoreVersions) -> RiskClock {
+    let (Some(live), Some(restriction)) = (&facts.live, versions.replay_restriction()) else {
+        return compute(facts);
+    };
+
+    let mut backups = live.backups.to_vec();
+    for backup in &mut backups {
+        backup.latest_restorable_time = None;
+    }
+    let mut clock = compute(&ClockFacts {
+        live: Some(LiveBackupState {
+            backups: &backups,
+            ..live.clone()
+        }),
+        ..facts.clone()
+    });
+
+    // A check of the backups has looked for the operator itself, and reports what it found.
+    if facts.backup.pitr.enabled && facts.checked_backups.is_empty() {
+        clock.version_obstacle = Some(format!("the binlogs {restriction}"));
+    }
+    clock
+}
+
+pub(super) fn find_checked_obstacle(facts: &ClockFacts<'_>) -> Option<String> {
+    facts
+        .checked_backups
+        .iter()
+        .find_map(|(_, result)| result.binlogs_needing_upgrade())
+        .map(BinlogCheck::describe)
+}
