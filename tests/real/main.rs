@@ -86,6 +86,10 @@ const SOPS: Requirement = Requirement::Programs(&["sops", "age-keygen"]);
 const SEALED_SECRETS: Requirement = Requirement::Programs(&["kubeseal", "sealed-secrets"]);
 const MYSQL: Requirement =
     Requirement::IsolatedPrograms(&["mysqld", "mysql", "binlog_utils_udf.so", "mbstream", "pitr"]);
+const MYSQL_8_4: Requirement =
+    Requirement::IsolatedPrograms(&["mysqld-8.4", "mysql-8.4", "mbstream"]);
+const PITR_UP_TO_1_18: Requirement = Requirement::Programs(&restore::long::recoverers::UP_TO_1_18);
+const PITR_1_19: Requirement = Requirement::Programs(&["pitr-1.19.0"]);
 const SCHEMA_VERSION: Requirement =
     Requirement::KubernetesVersion(preview::schemas::KUBERNETES_VERSION);
 const OPERATOR_FILES: Requirement = Requirement::OperatorFiles;
@@ -278,6 +282,18 @@ const TESTS: &[RealTest] = &[
     test!(
         guards::operator_crash::a_cron_with_a_short_checksum_crashes_the_operator,
         [OPERATOR, FULL_RUN]
+    ),
+    test!(
+        restore::recoverers::agrees_with_the_recoverer_of_1_20,
+        [MINIO, MYSQL_8_4, MOUNTS, PITR]
+    ),
+    test!(
+        restore::long::recoverers::agrees_with_the_recoverers_up_to_1_18,
+        [FULL_RUN, MINIO, MYSQL_8_4, MOUNTS, PITR_UP_TO_1_18]
+    ),
+    test!(
+        restore::long::recoverers::agrees_with_the_recoverer_of_1_19,
+        [FULL_RUN, MINIO, MYSQL_8_4, MOUNTS, PITR_1_19]
     ),
     test!(
         restore::repair::makes_the_collector_upload_for_each_refused_setting,

@@ -3,14 +3,19 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::Arc;
+use std::time::Duration;
 
 use tempfile::TempDir;
 
+use super::mysql::{MYSQL_8_0, Release};
 use crate::support::script::write_script;
-use crate::testbed::process::clean_command;
+use crate::testbed::process::{ServerProcess, clean_command};
 use crate::testbed::program;
 use crate::testbed::sandbox::Sandbox;
+use crate::testbed::wait::wait_until;
 
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(90);
 /// Replaces `/etc`, `/opt` and `/tmp` with the folders in `$ROOT`. `/tmp` is last, because it hides
 /// the sandbox.
 const MOUNT_WRAPPER: &str = r#"
@@ -33,6 +38,8 @@ pub(super) type Variables = BTreeMap<String, String>;
 pub(super) struct PitrContainer {
     root: TempDir,
     variables: Variables,
+    pitr: &'static str,
+    mysql: Release,
 }
 
 impl PitrContainer {
@@ -61,7 +68,21 @@ impl PitrContainer {
         // The recoverer passes `--decompress`, which `mbstream` lacks. No backup is compressed.
         write_script(&path("opt/percona/xbstream"), "exec mbstream --extract");
 
-        Self { root, variables }
+        Self {
+            root,
+            variables,
+            pitr: "pitr",
+            mysql: MYSQL_8_0,
+        }
+    }
+
+    /// Selects other builds of `pitr` and of MySQL's clients.
+    pub(super) fn with_programs(self, pitr: &'static str, mysql: Release) -> Self {
+        Self {
+            pitr,
+            mysql,
+            ..self
+        }
     }
 
     /// Adds a file below `/etc`, as a volume of the pod does.
@@ -81,9 +102,21 @@ impl PitrContainer {
         self.command(sandbox, "collect", &["ENDPOINT"])
     }
 
-    /// Returns the command `pitr recover`.
-    pub(super) fn recoverer(&self, sandbox: &Sandbox) -> Command {
-        self.command(sandbox, "recover", &["ENDPOINT", "BINLOG_S3_ENDPOINT"])
+    /// Runs `pitr recover`. The error is the end of its log.
+    pub(super) fn recover(&self, sandbox: &Arc<Sandbox>) -> Result<(), String> {
+        let command = self.command(sandbox, "recover", &["ENDPOINT", "BINLOG_S3_ENDPOINT"]);
+        let mut process = ServerProcess::start(sandbox, "recoverer", command).unwrap();
+
+        // The recoverer can block forever once its `mysql` client has exited with an error.
+        let status = wait_until(RECOVERY_TIMEOUT, || {
+            let status = process.exit_status();
+            status.ok_or_else(|| process.log_tail())
+        })?;
+        if status.success() {
+            Ok(())
+        } else {
+            Err(process.log_tail())
+        }
     }
 
     fn command(&self, sandbox: &Sandbox, subcommand: &str, endpoints: &[&str]) -> Command {
@@ -98,7 +131,7 @@ impl PitrContainer {
             );
         }
 
-        let client = program::path("mysql").unwrap();
+        let client = program::path(self.mysql.client).unwrap();
         let mut command = clean_command(sandbox, "unshare");
         command
             .args(["-m", "sh", "-c", MOUNT_WRAPPER, "sh", subcommand])
@@ -109,7 +142,7 @@ impl PitrContainer {
             // the reuse of these buffers would cost memory and time.
             .env("GOGC", "off")
             .env("ROOT", self.root.path())
-            .env("PITR", program::path("pitr").unwrap())
+            .env("PITR", program::path(self.pitr).unwrap())
             .env("MBSTREAM", program::path("mbstream").unwrap())
             .env(
                 "MYSQL_CLIENT",

@@ -5,7 +5,6 @@
 //! that a test can try several restores.
 
 use std::path::Path;
-use std::time::Duration;
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -18,11 +17,8 @@ use super::mysql::{MysqlServer, unique_address};
 use super::workload::Rows;
 use super::xbcloud;
 use crate::testbed::operator::{CLUSTER, PodExit};
-use crate::testbed::process::ServerProcess;
 use crate::testbed::pxc_cluster::object_name;
-use crate::testbed::wait::wait_until;
 
-const RECOVERY_TIMEOUT: Duration = Duration::from_secs(90);
 /// The label of the pods of a restore. Its value starts with the kind of the Job.
 const JOB_LABEL: &str = "percona.com/restore-job-name";
 
@@ -125,19 +121,7 @@ impl RestoreEnv<'_> {
     /// Runs the real recoverer.
     fn recover(&self, server: &MysqlServer, variables: Variables) -> Result<(), String> {
         let container = PitrContainer::new(&self.sandbox, &server.address, variables);
-        let command = container.recoverer(&self.sandbox);
-        let mut process = ServerProcess::start(&self.sandbox, "recoverer", command).unwrap();
-
-        // The recoverer can block forever once its `mysql` client has exited with an error.
-        let status = wait_until(RECOVERY_TIMEOUT, || {
-            let status = process.exit_status();
-            status.ok_or_else(|| process.log_tail())
-        })?;
-        if status.success() {
-            Ok(())
-        } else {
-            Err(process.log_tail())
-        }
+        container.recover(&self.sandbox)
     }
 
     /// Returns the environment that the operator's `s3Envs` gives the Jobs of a Restore.

@@ -32,7 +32,25 @@ const STORAGE_FLAGS: [&str; 8] = [
     "--performance-schema=OFF",
 ];
 
+/// A release of MySQL, by the names of its programs in `tools/install.sh`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Release {
+    server: &'static str,
+    pub(super) client: &'static str,
+}
+
+pub(super) const MYSQL_8_0: Release = Release {
+    server: "mysqld",
+    client: "mysql",
+};
+/// This release has tagged GTIDs. It runs without the plugins, and so without a collector.
+pub(super) const MYSQL_8_4: Release = Release {
+    server: "mysqld-8.4",
+    client: "mysql-8.4",
+};
+
 pub(super) struct MysqlServer {
+    release: Release,
     process: ServerProcess,
     pub(super) address: String,
     socket: PathBuf,
@@ -47,7 +65,11 @@ pub(super) fn unique_address() -> String {
 
 /// Creates the system tables in an empty folder.
 pub(super) fn initialize(sandbox: &Sandbox, data_dir: &Path) {
-    run_checked(server_command(sandbox, data_dir).arg("--initialize-insecure"));
+    initialize_release(MYSQL_8_0, sandbox, data_dir);
+}
+
+pub(super) fn initialize_release(release: Release, sandbox: &Sandbox, data_dir: &Path) {
+    run_checked(server_command(release, sandbox, data_dir).arg("--initialize-insecure"));
 }
 
 impl MysqlServer {
@@ -58,13 +80,28 @@ impl MysqlServer {
         data_dir: &Path,
         address: &str,
     ) -> Result<Self, String> {
+        Self::start_release(MYSQL_8_0, sandbox, name, data_dir, address)
+    }
+
+    pub(super) fn start_release(
+        release: Release,
+        sandbox: &Arc<Sandbox>,
+        name: &'static str,
+        data_dir: &Path,
+        address: &str,
+    ) -> Result<Self, String> {
         let socket = sandbox.path().join(format!("{name}.sock"));
-        let mut command = server_command(sandbox, data_dir);
+        let mut command = server_command(release, sandbox, data_dir);
+        if release == MYSQL_8_0 {
+            command
+                .arg(format!("--plugin-dir={}", plugin_folder(sandbox).display()))
+                .arg(format!("--plugin-load={CLONE_PLUGIN};{BINLOG_PLUGIN}"));
+        } else {
+            command.arg("--mysql-native-password=ON");
+        }
         command
             .arg(format!("--bind-address={address}"))
             .arg(format!("--socket={}", socket.display()))
-            .arg(format!("--plugin-dir={}", plugin_folder(sandbox).display()))
-            .arg(format!("--plugin-load={CLONE_PLUGIN};{BINLOG_PLUGIN}"))
             .args(["--port=33062", "--mysqlx=OFF", "--skip-name-resolve"])
             .args(["--gtid-mode=ON", "--enforce-gtid-consistency"])
             .args(["--sync-binlog=0", "--default-time-zone=+00:00"])
@@ -75,10 +112,11 @@ impl MysqlServer {
 
         let mut process = ServerProcess::start(sandbox, name, command)?;
         process.wait_until_ready(START_TIMEOUT, || {
-            run_sql(client_command(sandbox, &socket), "SELECT 1").map(drop)
+            run_sql(client_command(release, sandbox, &socket), "SELECT 1").map(drop)
         })?;
 
         Ok(Self {
+            release,
             process,
             address: address.to_owned(),
             socket,
@@ -88,7 +126,7 @@ impl MysqlServer {
 
     /// Returns a `mysql` command that runs the statements on its stdin as `root`.
     pub(super) fn client(&self) -> Command {
-        client_command(&self.sandbox, &self.socket)
+        client_command(self.release, &self.sandbox, &self.socket)
     }
 
     /// Runs statements, and returns their rows as lines of tab-separated values.
@@ -126,16 +164,16 @@ impl MysqlServer {
     }
 }
 
-fn server_command(sandbox: &Sandbox, data_dir: &Path) -> Command {
-    let mut command = program_command(sandbox, "mysqld").unwrap();
+fn server_command(release: Release, sandbox: &Sandbox, data_dir: &Path) -> Command {
+    let mut command = program_command(sandbox, release.server).unwrap();
     command
         .args(STORAGE_FLAGS)
         .arg(format!("--datadir={}", data_dir.display()));
     command
 }
 
-fn client_command(sandbox: &Sandbox, socket: &Path) -> Command {
-    let mut command = program_command(sandbox, "mysql").unwrap();
+fn client_command(release: Release, sandbox: &Sandbox, socket: &Path) -> Command {
+    let mut command = program_command(sandbox, release.client).unwrap();
     command
         .args(["--no-defaults", "--user=root", "--skip-column-names"])
         .args(["--batch", "--raw"])

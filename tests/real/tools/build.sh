@@ -20,6 +20,7 @@ modfile=go       # the name of the .mod and .sum files
 local_sources='' # Go files in the module's folder
 upstream=''      # the Go module that contains the assets
 assets=''        # CRDs or templates to copy into the folder `beside`, next to the program
+release=''       # another release of `upstream`, whose checksums are in older.sum
 cgo=0
 tags=''
 ldflags='-s -w'
@@ -56,6 +57,9 @@ case "$name" in
         module='pxc-operator' upstream=github.com/percona/percona-xtradb-cluster-operator package=$upstream/cmd/manager
         assets=deploy/crd.yaml ;;
     pitr) module='pxc-operator' package=github.com/percona/percona-xtradb-cluster-operator/cmd/pitr ;;
+    pitr-1.14.0 | pitr-1.16.1 | pitr-1.17.0 | pitr-1.18.0)
+        module='pxc-operator' upstream=github.com/percona/percona-xtradb-cluster-operator package=$upstream/cmd/pitr
+        release=v${name#pitr-} ;;
     kustomize | oracle | oracle-5.8)
         module=kustomize package=sigs.k8s.io/kustomize/kustomize/v5 local_sources=oracle/main.go
         # The oracle uses kustomize's libraries to build many folders in one process.
@@ -95,6 +99,14 @@ copy_assets() {
     mv "$cache/beside.new" "$cache/beside"
 }
 
+# An older release gets the libraries of the pinned one, so that only its own code has to be compiled.
+select_release() {
+    cp go.mod "$cache/$name.mod"
+    cat go.sum older.sum >"$cache/$name.sum"
+    modfile=$cache/$name
+    "$go" mod edit -require="$upstream@$release" "$modfile.mod"
+}
+
 compile() {
     CGO_ENABLED=$cgo "$go" build -modfile="$modfile.mod" -mod=readonly -trimpath ${gcflags:+"-gcflags=$gcflags"} \
         -tags "$tags" -ldflags "$ldflags" -o "$cache/$name.new.$$" "$package"
@@ -110,6 +122,7 @@ if [ ! -x "$cache/$name" ] || { [ -n "$assets" ] && [ ! -d "$cache/beside" ]; };
     mkdir -p "$cache"
 
     [ -z "$assets" ] || copy_assets >&2
+    [ -z "$release" ] || select_release >&2
     [ -x "$cache/$name" ] || compile >&2
     echo "built $name in $(($(date +%s) - started)) s" >&2
 fi

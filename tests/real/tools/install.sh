@@ -43,6 +43,8 @@ case $name in
     check-jsonschema) package=check-jsonschema=0.35.0 ;;
     mysqld) package=mysql-server=8.0.33 ;;
     mysql) package=mysql-client=8.0.33 ;;
+    mysqld-8.4) package=mysql-server=8.4.2 name=mysqld ;;
+    mysql-8.4) package=mysql-client=8.4.2 name=mysql ;;
     *) package='' ;;
 esac
 

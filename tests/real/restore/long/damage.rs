@@ -22,7 +22,7 @@ enum Damage {
 const DAMAGES: [Damage; 5] = [
     Damage::Delete(MIDDLE_CHUNK),
     Damage::Delete("/shop/orders.ibd."),
-    Damage::Delete(".sst_info"),
+    Damage::Delete(".sst_info/"),
     Damage::Delete("/"),
     Damage::ChangeLastByte("/shop/orders.ibd.00000000000000000000"),
 ];

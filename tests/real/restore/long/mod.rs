@@ -3,4 +3,5 @@
 pub(crate) mod damage;
 pub(crate) mod expired_binlogs;
 pub(crate) mod planned_move;
+pub(crate) mod recoverers;
 pub(crate) mod stale_cache;
