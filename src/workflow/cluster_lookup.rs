@@ -8,6 +8,7 @@ use crate::kubernetes::{KubeClient, KubeOptions, ListRequest, ReadDetail, ReadRe
 use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::{BackupObject, ClusterState};
+use crate::model::selector::Selector;
 use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 
 #[derive(Clone)]
@@ -25,10 +26,7 @@ pub(crate) struct NamespacedName {
 pub(crate) fn find(client: &KubeClient, selectors: &[String]) -> anyhow::Result<NamespacedName> {
     let selector = match selectors {
         [] => None,
-        [only] => Some(
-            only.rsplit_once(':')
-                .map_or(only.as_str(), |(_, without_root)| without_root),
-        ),
+        [only] => Some(Selector::new(only).without_root),
         _ => {
             return Err(refused("only one cluster can be diagnosed at a time")
                 .hint(cluster_hint())

@@ -14,6 +14,7 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
 use crate::model::incident::Incident;
 use crate::model::path::RepoPath;
+use crate::model::selector::Selector;
 use crate::model::target_entry::TargetEntry;
 use crate::suggestion::Hint;
 use crate::workflow::BuildOptions;
@@ -147,7 +148,7 @@ impl DeclaredClusters {
             names.is_empty() || names.iter().any(|name| cluster.id.matches_selector(name))
         };
         if let [name] = names {
-            let without_root = name.split_once(':').map_or(name.as_str(), |(_, rest)| rest);
+            let without_root = Selector::new(name).without_root;
             if without_root.contains('/') {
                 return self.namesakes(without_root).filter(is_selected).collect();
             }

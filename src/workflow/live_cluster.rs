@@ -16,6 +16,7 @@ use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::cluster::ClusterId;
 use crate::model::name::closest_cluster_name;
 use crate::model::observed::ClusterState;
+use crate::model::selector::Selector;
 use crate::suggestion::{ArgumentValue, Hint};
 use crate::workflow::cluster_lookup::{self, NamespacedName};
 use crate::workflow::recovery::{load_fleet, read_committed_config};
@@ -58,7 +59,10 @@ impl ClusterSelector<'_> {
     /// # Errors
     /// Refuses an ambiguous selection, and an API server that is known to run a different cluster.
     pub(crate) fn connect(&self) -> anyhow::Result<LiveCluster> {
-        let has_root_prefix = self.names.iter().any(|name| name.contains(':'));
+        let has_root_prefix = self
+            .names
+            .iter()
+            .any(|name| Selector::new(name).root.is_some());
         let fleet = match self.load_fleet() {
             Ok(fleet) => fleet,
             Err(error) if has_root_prefix && Repository::is_inside_repository(self.repo) => {

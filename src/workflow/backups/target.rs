@@ -7,6 +7,7 @@ use crate::git::Repository;
 use crate::model::backup::{BackupSpec, Storage};
 use crate::model::config::Config;
 use crate::model::name::closest_name;
+use crate::model::selector::Selector;
 use crate::model::target::Target;
 use crate::model::target_entry::{TargetEntry, TargetSyntax};
 use crate::suggestion::{ArgumentValue, Hint, placeholder};
@@ -99,7 +100,7 @@ fn find_configured_target(
     // The keys of `clusters` are selectors: `[ROOT:][NAMESPACE/]NAME`, where the root is the
     // cluster's folder in Git.
     let matches_cluster = |selector: &str| {
-        let without_root = selector.rsplit(':').next().unwrap_or_default();
+        let without_root = Selector::new(selector).without_root;
         without_root == name || without_root == format!("{namespace}/{name}")
     };
     let mut overrides = config

@@ -9,6 +9,7 @@ use crate::failure::{Failure, refused};
 use crate::git::{Base, Repository};
 use crate::lifecycle::BufferLinks;
 use crate::model::name::{closest_cluster_name, closest_name};
+use crate::model::selector::Selector;
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::incidents::IncidentRecord;
 
@@ -94,8 +95,7 @@ fn may_belong_to(record: &IncidentRecord, cluster_name: &str, roots: &BuiltRoots
         return incident.cluster.matches_selector(cluster_name);
     }
 
-    // A full cluster name starts with `<root>:`.
-    if let Some((requested_root, _)) = cluster_name.split_once(':') {
+    if let Some(requested_root) = Selector::new(cluster_name).root {
         let root = if record.root().is_empty() {
             "."
         } else {

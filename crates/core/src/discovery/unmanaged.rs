@@ -16,6 +16,7 @@ use crate::kustomize::files::Entry;
 use crate::model::backup::BackupSpec;
 use crate::model::object::{Object, PXC_KIND};
 use crate::model::path::RepoPath;
+use crate::model::selector::Selector;
 
 /// The extensions or names of files, other than YAML and JSON, that can create a cluster.
 const TEMPLATE_TYPES: &str = "gotmpl tpl tmpl template j2 jinja jinja2 erb in envsubst tf tftpl hcl jsonnet libsonnet cue nix sh bash Makefile";
@@ -97,7 +98,7 @@ impl UnmanagedCluster {
     pub fn matches_selector(&self, text: &str) -> bool {
         let Some(name) = &self.name else { return false };
         // The leading slashes make `ends_with` compare whole segments, with or without a namespace.
-        let wanted = format!("/{}", text.rsplit(':').next().unwrap_or(text));
+        let wanted = format!("/{}", Selector::new(text).without_root);
         [format!("/{name}"), format!("/{name}-{}", helm::PXC_CHART)]
             .iter()
             .any(|name| name.ends_with(&wanted))

@@ -13,6 +13,7 @@ use super::helm::Release;
 use super::name::parse_object_name;
 use super::object::Object;
 use super::path::RepoPath;
+use super::selector::Selector;
 use crate::failure::Failure;
 
 /// Says where to set the namespace of a cluster that has none in Git.
@@ -47,24 +48,18 @@ impl ClusterId {
 
     /// Returns whether `selector`, in the form `[ROOT:][NAMESPACE/]NAME`, matches this cluster.
     pub fn matches_selector(&self, selector: &str) -> bool {
-        let (root, namespace, name) = split_selector(selector);
+        let Selector {
+            root,
+            namespace,
+            name,
+            ..
+        } = Selector::new(selector);
         let own_namespace = self.namespace.as_deref().unwrap_or("-");
 
         self.name == name
             && namespace.is_none_or(|selected| selected == own_namespace)
             && root.is_none_or(|text| RepoPath::parse(text).is_ok_and(|path| path == self.root))
     }
-}
-
-/// Splits `[ROOT:][NAMESPACE/]NAME` into its three parts.
-pub(super) fn split_selector(selector: &str) -> (Option<&str>, Option<&str>, &str) {
-    let (root, rest) = selector
-        .split_once(':')
-        .map_or((None, selector), |(root, rest)| (Some(root), rest));
-    let (namespace, name) = rest
-        .split_once('/')
-        .map_or((None, rest), |(namespace, name)| (Some(namespace), name));
-    (root, namespace, name)
 }
 
 impl fmt::Display for ClusterId {

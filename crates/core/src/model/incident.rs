@@ -19,6 +19,7 @@ use serde_json::Value;
 use super::cluster::ClusterId;
 use super::path::RepoPath;
 use super::repair::RepairedSetting;
+use super::selector::Selector;
 
 /// Changing this annotation restarts the binlog collector (docs/operator.md 12.18). Its value is
 /// the incident id.
@@ -177,12 +178,11 @@ impl IncidentCluster {
     /// Returns whether `[ROOT:][NAMESPACE/]NAME` matches the cluster. An unknown namespace matches
     /// any.
     pub fn matches_selector(&self, selector: &str) -> bool {
-        let without_root = selector.split_once(':').map_or(selector, |(_, rest)| rest);
         let mut id = self.id();
 
         // Adopt the selector's namespace if none is recorded, so that it always matches.
         if id.namespace.is_none()
-            && let Some((namespace, _)) = without_root.split_once('/')
+            && let Some(namespace) = Selector::new(selector).namespace
         {
             id.namespace = Some(namespace.to_owned());
         }

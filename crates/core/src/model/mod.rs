@@ -33,6 +33,8 @@ pub mod region;
 pub mod repair;
 pub mod revision;
 pub mod schedule_name;
+#[doc(hidden)]
+pub mod selector;
 mod selector_index;
 pub mod setting;
 pub mod shell;

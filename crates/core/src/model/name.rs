@@ -7,6 +7,7 @@ use std::fmt;
 
 use serde::Serialize;
 
+use super::selector::Selector;
 use crate::failure::{Failure, refused};
 use crate::suggestion::Hint;
 
@@ -52,17 +53,14 @@ pub fn closest_name<'a>(text: &str, names: impl IntoIterator<Item = &'a str>) ->
 /// similar.
 pub fn closest_cluster_name<'a>(text: &str, names: &[&'a str]) -> Option<&'a str> {
     // Compare the root and the namespace only if the user typed them.
-    let has_root = text.contains(':');
-    let has_namespace = text.contains('/');
+    let typed = Selector::new(text);
     let comparable_part = |name: &&'a str| {
-        if has_root {
+        if typed.root.is_some() {
             *name
-        } else if has_namespace {
-            name.split_once(':')
-                .map_or(*name, |(_, without_root)| without_root)
+        } else if typed.namespace.is_some() {
+            Selector::new(name).without_root
         } else {
-            name.rsplit_once('/')
-                .map_or(*name, |(_, bare_name)| bare_name)
+            Selector::new(name).name
         }
     };
 

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::cluster::{ClusterId, split_selector};
+use super::cluster::ClusterId;
 use super::path::RepoPath;
+use super::selector::Selector;
 
 /// The root, the namespace and the name of a selector.
 type SelectorParts = (Option<RepoPath>, Option<String>, String);
@@ -17,7 +18,12 @@ impl SelectorIndex {
     pub(super) fn new<'a>(selectors: impl IntoIterator<Item = &'a String>) -> Self {
         let mut index = Self::default();
         for selector in selectors {
-            let (root, namespace, name) = split_selector(selector);
+            let Selector {
+                root,
+                namespace,
+                name,
+                ..
+            } = Selector::new(selector);
             // An invalid root matches no cluster.
             let Ok(root) = root.map(RepoPath::parse).transpose() else {
                 continue;

@@ -8,6 +8,7 @@ use serde::Serialize;
 use super::phrases::abbreviate_list;
 use super::writer::{INDENT, TextWriter};
 use crate::failure::Failure;
+use crate::model::selector::Selector;
 use crate::suggestion::Hint;
 
 /// A cluster on a site.
@@ -52,9 +53,9 @@ impl ClusterRow {
     /// Returns `NAMESPACE/NAME`. The site makes the root unnecessary, unless it is unknown.
     fn name(&self) -> Option<&str> {
         let selector = self.cluster.as_deref()?;
-        match selector.rsplit_once(':') {
-            Some((_, name)) if self.context.is_some() => Some(name),
-            _ => Some(selector),
+        match self.context {
+            Some(_) => Some(Selector::new(selector).without_root),
+            None => Some(selector),
         }
     }
 }

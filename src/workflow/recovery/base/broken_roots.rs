@@ -8,6 +8,7 @@ use crate::discovery::{self, Root};
 use crate::failure::{Failure, hint_of, kind_of};
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
+use crate::model::selector::Selector;
 use crate::redact;
 use crate::workflow::recovery::selection::clusters::SelectedCluster;
 use crate::workflow::recovery::selection::unmanaged::live_plan_command;
@@ -34,8 +35,7 @@ impl BaseState<'_> {
     /// Returns a broken root that may contain the cluster: its files mention the name, or cannot be
     /// listed.
     pub(crate) fn find_broken_root(&self, cluster: &str) -> Option<&BrokenRoot> {
-        // `cluster` has the form `[ROOT:][NAMESPACE/]NAME`.
-        let name = cluster.rsplit(['/', ':']).next().unwrap_or(cluster);
+        let name = Selector::new(cluster).name;
         let has_unknown_files = |broken: &&BrokenRoot| {
             discovery::list_build_inputs(self.files, &broken.root.path).is_err()
         };

@@ -13,6 +13,7 @@ use crate::discovery::{self, CreatedKustomization, IndexedTree, RepoDiscovery, R
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::files::Entry;
 use crate::model::path::RepoPath;
+use crate::model::selector::Selector;
 use crate::workflow::incidents::read_branches;
 use crate::workflow::recovery::changes::FileChanges;
 use crate::workflow::recovery::config::load_config;
@@ -211,7 +212,7 @@ pub(crate) fn named_roots(request: &RecoveryRequest) -> Option<Vec<&str>> {
         .selection
         .clusters
         .iter()
-        .map(|text| text.split_once(':').map(|(root, _)| root))
+        .map(|text| Selector::new(text).root)
         .collect();
     named.filter(|named| !named.is_empty())
 }

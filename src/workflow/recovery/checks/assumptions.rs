@@ -4,6 +4,7 @@ use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::incident::Stage;
 use crate::model::path::RepoPath;
+use crate::model::selector::Selector;
 use crate::model::target::Target;
 use crate::plan::PlanSubject;
 use crate::suggestion::Hint;
@@ -41,7 +42,9 @@ pub(crate) fn note_unread_roots(
         .iter()
         .any(|subject| matches!(subject.target, Some(Target::Listed(_))));
     let selectors = &request.selection.clusters;
-    let names_root = selectors.iter().any(|selector| selector.contains(':'));
+    let names_root = selectors
+        .iter()
+        .any(|selector| Selector::new(selector).root.is_some());
     if !targets_existing_storage || !names_root {
         return None;
     }

@@ -13,6 +13,7 @@ use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::{Object, PXC_GROUP, PXC_KIND};
 use crate::model::observed::ClusterState;
 use crate::model::path::RepoPath;
+use crate::model::selector::Selector;
 use crate::plan::LiveRecords;
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::BaseState;
@@ -109,8 +110,8 @@ fn may_mean_unmanaged(state: &BaseState) -> bool {
 /// if a selector has no namespace or finds nothing.
 fn read_objects(client: &KubeClient, selectors: &[String]) -> anyhow::Result<Vec<Object>> {
     let to_request = |selector: &String| {
-        let (namespace, name) = selector.rsplit(':').next()?.split_once('/')?;
-        Some(cluster_request(namespace, name))
+        let selector = Selector::new(selector);
+        Some(cluster_request(selector.namespace?, selector.name))
     };
     let requests: Option<Vec<_>> = selectors.iter().map(to_request).collect();
 

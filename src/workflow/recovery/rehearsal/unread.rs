@@ -10,6 +10,7 @@ use crate::discovery::{self, ClusterOrigin, Root, UnmanagedCluster};
 use crate::failure::Failure;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::object::PXC_KIND;
+use crate::model::selector::Selector;
 use crate::workflow::errors::to_failure;
 use crate::workflow::recovery::base::BaseState;
 
@@ -104,8 +105,8 @@ fn add_roots_with_unread_base(state: &BaseState, sources: &mut Vec<UnreadSource>
 
 fn add_missing_clusters(state: &BaseState, sources: &mut Vec<UnreadSource>) {
     let listed = names(sources);
-    let may_be_listed = |key: &str| match key.split_once(':') {
-        Some((root, _)) => listed.contains(root),
+    let may_be_listed = |key: &str| match Selector::new(key).root {
+        Some(root) => listed.contains(root),
         None => !listed.is_empty(),
     };
 

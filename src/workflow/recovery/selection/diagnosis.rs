@@ -15,6 +15,7 @@ use crate::model::finding::Finding;
 use crate::model::incident::Action;
 use crate::model::live::ErrorReason;
 use crate::model::repair::RepairSettings;
+use crate::model::selector::Selector;
 use crate::model::setting::{Setting, SuggestedSetting};
 use crate::plan::{ClusterReadiness, ReadinessSource, storage_endpoint};
 use crate::redact::{self, redact_lines};
@@ -116,7 +117,7 @@ impl SavedDiagnosis {
         let mut entries = Vec::new();
         for (index, entry) in reports.into_iter().enumerate() {
             for name in &entry.subject.clusters {
-                let without_root = name.split_once(':').map_or(name.as_str(), |(_, rest)| rest);
+                let without_root = Selector::new(name).without_root;
                 by_name
                     .entry(without_root.to_owned())
                     .or_default()
@@ -491,6 +492,6 @@ fn is_host_of(host: &str, endpoint: &str) -> bool {
 /// Returns whether `text` names the cluster. If Git has no namespace for the cluster, any namespace
 /// matches.
 fn matches_name(cluster: &ClusterId, text: &str) -> bool {
-    let name = text.rsplit(['/', ':']).next().unwrap_or(text);
+    let name = Selector::new(text).name;
     cluster.matches_selector(text) || (cluster.namespace.is_none() && cluster.name == name)
 }

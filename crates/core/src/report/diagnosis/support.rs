@@ -6,6 +6,7 @@ use super::DiagnosisReport;
 use crate::diagnose::{Cause, Remedy};
 use crate::failure::{Failure, refused};
 use crate::model::incident::Action;
+use crate::model::selector::Selector;
 use crate::report::abbreviate_list;
 use crate::suggestion::{Arguments, Hint};
 
@@ -129,10 +130,12 @@ fn check_agreement<'a>(reports: impl Iterator<Item = &'a DiagnosisReport>) -> Re
 /// Returns whether two names of the form `[ROOT:][NAMESPACE/]NAME` agree in the parts that both have.
 fn may_be_same(left: &str, right: &str) -> bool {
     fn parts(selector: &str) -> [Option<&str>; 3] {
-        let (root, rest) =
-            (selector.split_once(':')).map_or((None, selector), |(root, rest)| (Some(root), rest));
-        let (namespace, name) = (rest.split_once('/'))
-            .map_or((None, rest), |(namespace, name)| (Some(namespace), name));
+        let Selector {
+            root,
+            namespace,
+            name,
+            ..
+        } = Selector::new(selector);
         let root = root.map(|root| root.trim_start_matches("./").trim_end_matches('/'));
         [Some(name), namespace.filter(|name| *name != "-"), root]
     }
