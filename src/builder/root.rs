@@ -32,7 +32,7 @@ impl Builder {
 
         let text = encoding::likely_text(&read_build_input(files, path)?).into_owned();
         let documents =
-            yaml::parse_documents(&text).with_context(|| format!("failed to read `{path}`"))?;
+            yaml::parse_helm_values(&text).with_context(|| format!("failed to read `{path}`"))?;
         let objects = documents.into_iter().enumerate().map(|(index, value)| {
             let path = path.clone();
             let id = FileDocument { path, index }.object_id();

@@ -4,13 +4,14 @@
 //! `serde_yaml` must not write files for Git: its serializer omits quotes around strings that other
 //! parsers would read as numbers or booleans.
 
+mod helm;
 mod limits;
 
 use std::sync::LazyLock;
 
 use regex::Regex;
 use serde::Deserialize as _;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, DeserializeSeed as _};
 use serde_json::Value;
 
 use crate::failure::{Failure, refused};
@@ -20,6 +21,11 @@ use crate::failure::{Failure, refused};
 const MAX_MANIFEST_BYTES: usize = 4 << 20;
 /// The size limit for leeward's own files, such as `leeward.yaml`.
 pub const MAX_CONFIG_BYTES: usize = 1 << 20;
+/// The most keys, values and collections in one document. Dense text has several times as many as
+/// any manifest of the same size, and each takes time and memory.
+const MAX_NODES: usize = 500_000;
+/// The same limit for Helm values, which are copied for each merge.
+const MAX_VALUES_NODES: usize = 100_000;
 /// The limit for aliases whose expansion could only be estimated. It is generous, because the
 /// estimate is the worst case.
 const MAX_ESTIMATED_EXPANSION: usize = 16 * limits::MAX_ALIAS_EXPANSION;
@@ -28,7 +34,7 @@ const MAX_ESTIMATED_EXPANSION: usize = 16 * limits::MAX_ALIAS_EXPANSION;
 /// the limits.
 pub fn parse_documents(text: &str) -> Result<Vec<Value>, Failure> {
     let text = strip_bom(text);
-    check_limits(text, MAX_MANIFEST_BYTES)?;
+    check_limits(text, MAX_MANIFEST_BYTES, MAX_NODES)?;
     let mut values = Vec::new();
     for document in serde_yaml::Deserializer::from_str(text) {
         let mut value = serde_yaml::Value::deserialize(document)
@@ -38,6 +44,26 @@ pub fn parse_documents(text: &str) -> Result<Vec<Value>, Failure> {
             .map_err(|error| syntax_failure(text, &error))?;
         if !value.is_null() {
             values.push(serde_json::to_value(value).map_err(|error| refused(error.to_string()))?);
+        }
+    }
+
+    Ok(values)
+}
+
+/// Like [`parse_documents`], with Helm's rules: the last of two equal keys counts, and `yes` and
+/// `off` are booleans.
+#[doc(hidden)]
+pub fn parse_helm_values(text: &str) -> Result<Vec<Value>, Failure> {
+    let text = strip_bom(text);
+    check_limits(text, MAX_MANIFEST_BYTES, MAX_VALUES_NODES)?;
+
+    let mut values = Vec::new();
+    for document in serde_yaml::Deserializer::from_str(text) {
+        let value = helm::ValueReader::new(text)
+            .deserialize(document)
+            .map_err(|error| syntax_failure(text, &error))?;
+        if !value.is_null() {
+            values.push(value);
         }
     }
 
@@ -94,20 +120,36 @@ pub fn indent(line: &str) -> usize {
     line.len() - line.trim_start_matches(' ').len()
 }
 
-/// Deserializes a single document and rejects duplicate keys. Errors name the line and the field.
+/// Deserializes the only document that is not empty, and rejects duplicate keys. Errors name the
+/// line and the field.
 pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Failure> {
     let text = strip_bom(text);
-    check_limits(text, MAX_CONFIG_BYTES)?;
+    check_limits(text, MAX_CONFIG_BYTES, MAX_NODES)?;
     let to_failure = |error| syntax_failure(text, &error);
 
     // Parsing into a plain value detects duplicate keys, which a typed map would silently
     // overwrite.
-    let mut value: serde_yaml::Value = serde_yaml::from_str(text).map_err(to_failure)?;
+    let mut value = serde_yaml::Value::Null;
+    let mut position = 0;
+    for (index, document) in serde_yaml::Deserializer::from_str(text).enumerate() {
+        let content = serde_yaml::Value::deserialize(document).map_err(to_failure)?;
+        if content.is_null() {
+            continue;
+        }
+        if !value.is_null() {
+            return Err(refused("more than one document is not supported")
+                .hint("remove the `---` between them"));
+        }
+        value = content;
+        position = index;
+    }
 
     // Deserialize from the text unless it has merge keys, because errors from a value have no line
     // numbers.
-    if !text.contains("<<") {
-        return serde_yaml::from_str(text).map_err(to_failure);
+    if !text.contains("<<")
+        && let Some(document) = serde_yaml::Deserializer::from_str(text).nth(position)
+    {
+        return T::deserialize(document).map_err(to_failure);
     }
 
     value.apply_merge().map_err(to_failure)?;
@@ -145,7 +187,7 @@ pub fn check_aliases(text: &str) -> Result<(), Failure> {
 }
 
 /// Rejects input that would take too much memory or time to parse.
-fn check_limits(text: &str, max_bytes: usize) -> Result<(), Failure> {
+fn check_limits(text: &str, max_bytes: usize, max_nodes: usize) -> Result<(), Failure> {
     if text.len() > max_bytes {
         let message = format!(
             "{} KiB exceed the limit of {} KiB",
@@ -154,6 +196,8 @@ fn check_limits(text: &str, max_bytes: usize) -> Result<(), Failure> {
         );
         return Err(refused(message));
     }
+
+    limits::check_node_count(text, max_nodes)?;
 
     // The measuring parser may reject syntax that `serde_yaml` accepts. In that case, assume that
     // each `*` is an alias for the whole text. `serde_yaml` has its own limit for nested aliases.
@@ -235,6 +279,28 @@ mod tests {
         assert_eq!(parse_documents(&wide).unwrap_err().message, expected);
         assert_eq!(parse::<Value>(&wide).unwrap_err().message, expected);
         assert_eq!(check_aliases(&wide).unwrap_err().message, expected);
+    }
+
+    #[test]
+    fn a_single_document_can_have_empty_ones_around_it() {
+        for text in ["a: 1\n---\n", "---\n---\na: 1\n---\n# The end.\n"] {
+            assert_eq!(parse::<Value>(text).unwrap()["a"], 1);
+        }
+        assert!(parse::<Value>("a: 1\n---\na: 2\n").is_err());
+    }
+
+    #[test]
+    fn limits_the_nodes_of_helm_values() {
+        // The mapping, its key and the outer list are nodes too.
+        let values = |nodes: usize| format!("x: [{}]", "[],".repeat(nodes - 3));
+
+        assert!(parse_helm_values(&values(MAX_VALUES_NODES)).is_ok());
+        assert_eq!(
+            parse_helm_values(&values(MAX_VALUES_NODES + 1))
+                .unwrap_err()
+                .message,
+            "line 1: the document exceeds the limit of 100000 keys and values"
+        );
     }
 
     #[test]

@@ -157,7 +157,7 @@ fn text_operations(operations: &[Value]) -> Option<Vec<Value>> {
     }
 
     let parse = |operation: &Value| {
-        yaml::parse_documents(operation["value"].as_str()?)
+        yaml::parse_helm_values(operation["value"].as_str()?)
             .ok()?
             .pop()
     };

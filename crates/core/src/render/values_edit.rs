@@ -133,7 +133,7 @@ impl ValuesFile<'_> {
 
     /// Returns the document, with a string of values parsed.
     pub fn read(&self, bytes: &[u8]) -> Option<Value> {
-        let file = YamlFile::parse(bytes)?;
+        let file = YamlFile::parse_helm_values(bytes)?;
         self.location
             .expand(file.documents().get(self.document.index)?)
             .ok()
@@ -141,7 +141,7 @@ impl ValuesFile<'_> {
 
     /// Returns the other documents of the file.
     fn others(&self, bytes: &[u8]) -> Option<Vec<Value>> {
-        let mut documents = YamlFile::parse(bytes)?.documents().to_vec();
+        let mut documents = YamlFile::parse_helm_values(bytes)?.documents().to_vec();
         documents.get_mut(self.document.index)?.take();
         Some(documents)
     }

@@ -7,7 +7,6 @@ use super::merge_patch::SCHEDULE_RENAMES;
 use super::yaml_edit::YamlFile;
 use crate::failure::{Failure, refused};
 use crate::model::helm::ValuesLocation;
-use crate::model::yaml;
 use crate::redact::secret_values;
 
 /// Gives the document at `index` in a file the value `expanded`, in which a string of values is
@@ -18,7 +17,7 @@ pub fn edit_file(
     location: &ValuesLocation,
     mut expanded: Value,
 ) -> Option<Vec<u8>> {
-    let mut file = YamlFile::parse(bytes)?;
+    let mut file = YamlFile::parse_for(bytes, location)?;
 
     if location.is_text {
         let old = file
@@ -32,7 +31,7 @@ pub fn edit_file(
 
         let mut documents = file.documents().to_vec();
         documents[index] = expanded.clone();
-        if let Some(edited) = replace_block(bytes, old, &new, &documents) {
+        if let Some(edited) = replace_block(bytes, location, old, &new, &documents) {
             return Some(edited);
         }
     }
@@ -42,13 +41,19 @@ pub fn edit_file(
 }
 
 fn edit_text(text: &str, values: Value) -> Option<String> {
-    let mut file = YamlFile::parse(text.as_bytes())?;
+    let mut file = YamlFile::parse_helm_values(text.as_bytes())?;
     file.set_document(0, values, SCHEDULE_RENAMES)?;
     String::from_utf8(file.to_bytes()?).ok()
 }
 
 /// Replaces the lines of a block scalar, if the file then parses to `expected`.
-fn replace_block(bytes: &[u8], old: &str, new: &str, expected: &[Value]) -> Option<Vec<u8>> {
+fn replace_block(
+    bytes: &[u8],
+    location: &ValuesLocation,
+    old: &str,
+    new: &str,
+    expected: &[Value],
+) -> Option<Vec<u8>> {
     let text = std::str::from_utf8(bytes).ok()?;
     let line_end = if text.contains("\r\n") { "\r\n" } else { "\n" };
     let first_line = old.lines().find(|line| !line.is_empty())?;
@@ -72,7 +77,8 @@ fn replace_block(bytes: &[u8], old: &str, new: &str, expected: &[Value]) -> Opti
         let old = indented(old);
         text.match_indices(&old).find_map(|(start, _)| {
             let edited = [&text[..start], &indented(new), &text[start + old.len()..]].concat();
-            (yaml::parse_documents(&edited).ok()? == expected).then(|| edited.into_bytes())
+            let file = YamlFile::parse_for(edited.as_bytes(), location)?;
+            (file.documents() == expected).then(|| edited.into_bytes())
         })
     })
 }

@@ -52,7 +52,7 @@ impl PermanentWriter<'_> {
 fn edit_document(bytes: &[u8], built: &Cluster, patch: &MergePatch) -> Option<Vec<u8>> {
     let source = &built.backup_source;
     let location = source.location()?;
-    let file = YamlFile::parse(bytes)?;
+    let file = YamlFile::parse_for(bytes, location)?;
     let index = match &location.file {
         Some(document) => document.index,
         None => super::manifest::find_object(file.documents(), &source.object)?,

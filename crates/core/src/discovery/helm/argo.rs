@@ -85,7 +85,8 @@ pub(super) fn read_releases(
 /// Adds `valuesObject` or `values`. Argo CD ignores `values` if both are set. `field` is the path of
 /// the source, such as `spec.sources[0]`.
 fn add_inline_values(release: &mut Release, field: &str, helm: &Value) {
-    let has_content = |text: &str| !yaml::parse_documents(text).is_ok_and(|found| found.is_empty());
+    let has_content =
+        |text: &str| !yaml::parse_helm_values(text).is_ok_and(|found| found.is_empty());
     let is_text =
         helm["valuesObject"].is_null() && helm["values"].as_str().is_some_and(has_content);
 

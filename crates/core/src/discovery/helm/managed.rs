@@ -222,7 +222,7 @@ impl Candidate<'_> {
             }
 
             let path = self.release.file_of(slot).clone();
-            let documents = yaml::parse_documents(&read_text(tree.scan.files, &path)?);
+            let documents = yaml::parse_helm_values(&read_text(tree.scan.files, &path)?);
             let documents = documents.unwrap_or_default();
             if let Some(found) = self.locate_in_file(position, slot, path, documents) {
                 return Ok(Some(found));

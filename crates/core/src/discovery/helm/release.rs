@@ -56,7 +56,7 @@ impl ValuesLayer {
     /// Parses values. Encrypted values and templates count as unread.
     pub(super) fn parse(file: &RepoPath, text: &str) -> Self {
         let files = vec![file.clone()];
-        match yaml::parse_documents(text) {
+        match yaml::parse_helm_values(text) {
             Ok(documents)
                 if documents
                     .iter()

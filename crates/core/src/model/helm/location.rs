@@ -65,7 +65,7 @@ impl ValuesLocation {
 
         if let Some(values) = document.pointer_mut(&self.pointer).filter(|_| self.is_text) {
             let text = (values.as_str()).ok_or_else(|| refused("`values` is not a string"))?;
-            let mut documents = yaml::parse_documents(text)?;
+            let mut documents = yaml::parse_helm_values(text)?;
             if documents.len() > 1 {
                 return Err(refused("the Helm values have several YAML documents"));
             }

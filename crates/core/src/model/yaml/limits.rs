@@ -128,6 +128,34 @@ pub(super) fn check(text: &str) -> Result<Measurement, Failure> {
     Ok(Measurement::WithinLimits)
 }
 
+/// Rejects a document with more than `max_nodes` scalars and collections. It stops at the limit,
+/// whereas `serde_yaml` first loads the whole document.
+pub(super) fn check_node_count(text: &str, max_nodes: usize) -> Result<(), Failure> {
+    // Each indicator adds at most a collection, a key and a value.
+    let is_indicator = |byte: &u8| matches!(byte, b',' | b':' | b'-' | b'?' | b'[' | b'{');
+    let max_indicators = max_nodes / 3;
+    if text.len() < max_indicators || text.bytes().filter(is_indicator).count() < max_indicators {
+        return Ok(());
+    }
+
+    // `serde_yaml` reports syntax errors.
+    let mut count = 0;
+    for (event, span) in Parser::new_from_str(text).map_while(Result::ok) {
+        match event {
+            Event::DocumentStart(_) => count = 0,
+            Event::Scalar(..) | Event::SequenceStart(..) | Event::MappingStart(..) => count += 1,
+            _ => {}
+        }
+        if count > max_nodes {
+            let line = span.start.line();
+            return Err(refused(format!(
+                "line {line}: the document exceeds the limit of {max_nodes} keys and values"
+            )));
+        }
+    }
+    Ok(())
+}
+
 /// Estimates the nesting depth without parsing. Brackets in strings and comments count too.
 fn max_bracket_depth(text: &str) -> usize {
     let mut depth = 0_usize;

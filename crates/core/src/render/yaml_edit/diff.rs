@@ -143,6 +143,12 @@ impl DiffWriter<'_> {
                 continue;
             };
 
+            // Helm values can repeat a key. Only its last entry counts.
+            let has_same_key = |later: &EntrySpan| later.key == entry.key;
+            if pending.contains_key(key) && entries[index + 1..].iter().any(has_same_key) {
+                continue;
+            }
+
             if let Some(new_value) = pending.remove(key) {
                 self.update_entry(entry, old_value, new_value, format)?;
             } else if !new.contains_key(key) {

@@ -10,13 +10,18 @@ use serde_json::{Value, json};
 
 use super::diff::{KeyRename, edit_document};
 use super::outline::{Collection, CollectionStyle};
-use super::{encode_preserving_bom, lines, parses_to};
+use super::{encode_preserving_bom, lines};
+use crate::failure::Failure;
 use crate::kustomize::encoding;
+use crate::model::helm::ValuesLocation;
 use crate::model::yaml;
+
+type Parser = fn(&str) -> Result<Vec<Value>, Failure>;
 
 /// A YAML file that is being edited.
 pub struct YamlFile {
     original: Vec<u8>,
+    parser: Parser,
     /// The value of each document that is not empty.
     values: Vec<Value>,
     /// The text of each of `values`. Together they are the whole file.
@@ -26,11 +31,31 @@ pub struct YamlFile {
 impl YamlFile {
     /// Returns `None` if the file is not valid YAML, or if its documents cannot be told apart.
     pub fn parse(bytes: &[u8]) -> Option<Self> {
+        Self::parse_with(bytes, yaml::parse_documents)
+    }
+
+    /// Like [`Self::parse`], with Helm's rules.
+    pub(crate) fn parse_helm_values(bytes: &[u8]) -> Option<Self> {
+        Self::parse_with(bytes, yaml::parse_helm_values)
+    }
+
+    /// Parses the file that has the values at `location`. Helm's rules apply unless it is part of a
+    /// kustomization.
+    #[doc(hidden)]
+    pub fn parse_for(bytes: &[u8], location: &ValuesLocation) -> Option<Self> {
+        match location.file {
+            Some(_) => Self::parse_helm_values(bytes),
+            None => Self::parse(bytes),
+        }
+    }
+
+    fn parse_with(bytes: &[u8], parser: Parser) -> Option<Self> {
         let text = encoding::text(bytes).ok()?;
-        let values = yaml::parse_documents(&text).ok()?;
+        let values = parser(&text).ok()?;
         let texts = split_documents(&text);
         (texts.len() == values.len()).then(|| Self {
             original: bytes.to_vec(),
+            parser,
             values,
             texts,
         })
@@ -62,7 +87,7 @@ impl YamlFile {
         renames: &[KeyRename],
     ) -> Option<()> {
         let edited = edit_document(self.texts.get(index)?, &self.values[index], &value, renames)?;
-        if !parses_to(&edited, &value) {
+        if (self.parser)(&edited).ok()? != std::slice::from_ref(&value) {
             return None;
         }
 
@@ -75,7 +100,7 @@ impl YamlFile {
     /// and returns `None` if the values differ from [`Self::documents`].
     pub fn to_bytes(&self) -> Option<Vec<u8>> {
         let text = self.texts.concat();
-        (yaml::parse_documents(&text).ok()? == self.values)
+        ((self.parser)(&text).ok()? == self.values)
             .then(|| encode_preserving_bom(&self.original, &text))
     }
 }
