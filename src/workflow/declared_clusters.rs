@@ -7,20 +7,20 @@ use std::sync::OnceLock;
 
 use anyhow::Context as _;
 
-use crate::discovery;
+use crate::discovery::IndexedTree;
 use crate::failure::{Failure, usage};
 use crate::git::Repository;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
 use crate::model::incident::Incident;
-use crate::model::path::RepoPath;
 use crate::model::selector::Selector;
 use crate::model::target_entry::TargetEntry;
 use crate::suggestion::Hint;
 use crate::workflow::BuildOptions;
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::recovery::{read_committed_config, select_one_cluster};
-use crate::workflow::roots::load_root_clusters;
+use crate::workflow::roots::{BrokenRoot, load_root_clusters};
+use crate::workflow::unread::{GitReading, UnreadSource};
 
 /// A repository that is read on first use, because building its clusters is slow and often
 /// unnecessary.
@@ -41,13 +41,9 @@ pub(crate) struct DeclaredClusters {
     config: Config,
     /// The incidents that are open.
     pub(crate) incidents: Vec<Incident>,
-    pub(crate) unreadable_roots: Vec<UnreadableRoot>,
-}
-
-/// A root (a deployed folder) whose clusters cannot be read.
-pub(crate) struct UnreadableRoot {
-    pub(crate) path: RepoPath,
-    pub(crate) error: anyhow::Error,
+    pub(crate) unreadable_roots: Vec<BrokenRoot>,
+    /// Everything whose clusters were not read, including `unreadable_roots`.
+    pub(crate) unread: Vec<UnreadSource>,
 }
 
 impl<'a> LazyRepository<'a> {
@@ -92,7 +88,10 @@ impl DeclaredClusters {
         let base = repository.base(base)?;
         let tree = repository.tree(&base.commit)?;
         let builder = BuildOptions::default().create_builder();
-        let discovered = discovery::discover(&tree, &tree.walk()?, &tree.remote_addresses()?)?;
+        let paths = tree.walk()?;
+        let inventory =
+            IndexedTree::read(&tree, &paths, &tree.remote_addresses()?)?.inventory(&[])?;
+        let discovered = &inventory.discovery;
 
         let mut clusters = Vec::new();
         let mut unreadable_roots = Vec::new();
@@ -100,8 +99,8 @@ impl DeclaredClusters {
             let result = load_root_clusters(&tree, root, &builder);
             match result.with_context(|| format!("failed to read the clusters of {}", base.name)) {
                 Ok(root_clusters) => clusters.extend(root_clusters),
-                Err(error) => unreadable_roots.push(UnreadableRoot {
-                    path: root.path.clone(),
+                Err(error) => unreadable_roots.push(BrokenRoot {
+                    root: root.clone(),
                     error,
                 }),
             }
@@ -118,10 +117,22 @@ impl DeclaredClusters {
             namesakes.push(index);
         }
 
+        let config = read_committed_config(&tree)?.unwrap_or_default();
+        let reading = GitReading {
+            files: &tree,
+            paths: &paths,
+            builder: &builder,
+            config: &config,
+            inventory: &inventory,
+            broken_roots: &unreadable_roots,
+            clusters: Some(clusters.iter().map(|cluster| &cluster.id).collect()),
+        };
+
         Ok(Self {
+            unread: reading.list_unread(),
             clusters,
             by_name,
-            config: read_committed_config(&tree)?.unwrap_or_default(),
+            config,
             incidents,
             unreadable_roots,
         })

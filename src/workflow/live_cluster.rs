@@ -9,17 +9,21 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::builder::Builder;
 use crate::failure::{Failure, refused};
 use crate::fleet::Fleet;
-use crate::git::Repository;
+use crate::git::{Repository, Tree};
 use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::cluster::ClusterId;
+use crate::model::config::Config;
 use crate::model::name::closest_cluster_name;
 use crate::model::observed::ClusterState;
 use crate::model::selector::Selector;
 use crate::suggestion::{ArgumentValue, Hint};
 use crate::workflow::cluster_lookup::{self, NamespacedName};
-use crate::workflow::recovery::{load_fleet, read_committed_config};
+use crate::workflow::errors::to_failure;
+use crate::workflow::recovery::{SurveyedFleet, load_fleet, read_committed_config, survey_fleet};
+use crate::workflow::unread::{UnreadReason, UnreadSource};
 use crate::workflow::{BuildOptions, sites};
 
 pub(crate) struct ClusterSelector<'a> {
@@ -109,6 +113,36 @@ impl ClusterSelector<'_> {
     }
 
     pub(crate) fn load_fleet(&self) -> anyhow::Result<Fleet> {
+        self.read_base(load_fleet)
+    }
+
+    /// Reads all clusters of Git. A repository that cannot be read becomes an unread source.
+    pub(crate) fn survey_fleet(&self) -> SurveyedFleet {
+        self.read_base(survey_fleet)
+            .unwrap_or_else(|error| SurveyedFleet {
+                fleet: Fleet::default(),
+                unread: Vec::from_iter(self.describe_unread_repository(&error)),
+            })
+    }
+
+    /// Returns the reason why `leeward.yaml` cannot say where a cluster runs, if it is unreadable.
+    pub(crate) fn find_unread_config(&self) -> Option<UnreadSource> {
+        let error = self.read_base(|_, _, _| Ok(())).err()?;
+        self.describe_unread_repository(&error)
+    }
+
+    /// Returns `None` outside a repository, where the flags alone select the clusters.
+    fn describe_unread_repository(&self, error: &anyhow::Error) -> Option<UnreadSource> {
+        Repository::is_inside_repository(self.repo).then(|| UnreadSource {
+            name: self.repo.display().to_string(),
+            reason: UnreadReason::Repository(to_failure(error)),
+        })
+    }
+
+    fn read_base<T>(
+        &self,
+        read: impl FnOnce(&Tree<'_>, &Builder, Config) -> anyhow::Result<T>,
+    ) -> anyhow::Result<T> {
         let repository = Repository::open(self.repo)?;
         let tree = repository.tree(&repository.base(self.base)?.commit)?;
         let timeout = self.access.time_limit.max(Duration::from_secs(1));
@@ -118,7 +152,7 @@ impl ClusterSelector<'_> {
         }
         .create_builder();
 
-        load_fleet(
+        read(
             &tree,
             &builder,
             read_committed_config(&tree)?.unwrap_or_default(),

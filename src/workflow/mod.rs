@@ -33,6 +33,7 @@ pub mod settings;
 pub(crate) mod setup;
 pub mod sites;
 pub(crate) mod status;
+pub(crate) mod unread;
 pub(crate) mod verify;
 pub(crate) mod withdraw;
 

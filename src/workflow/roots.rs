@@ -3,18 +3,39 @@
 //! A root either has a `kustomization.yaml`, or is a "plain" folder whose manifests are applied as
 //! they are. In this file, a cluster is a `PerconaXtraDBCluster` object.
 
+use memchr::memmem;
+
 use crate::builder::{BuildOutput, Builder, Extent};
-use crate::discovery::Root;
-use crate::failure::Failure;
+use crate::discovery::{self, Root};
+use crate::failure::{Failure, hint_of, kind_of};
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
+use crate::redact;
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::errors::{to_failure, with_hint};
 use crate::workflow::recovery::{build_manifests, read_clusters};
+
+/// A root that cannot be read.
+pub(crate) struct BrokenRoot {
+    pub root: Root,
+    pub error: anyhow::Error,
+}
+
+impl BrokenRoot {
+    /// Flattens and redacts the error.
+    pub(crate) fn failure(&self) -> Failure {
+        let message = redact::redact_url_credentials(&format!("{:#}", self.error));
+        Failure {
+            kind: kind_of(&self.error),
+            message,
+            hint: hint_of(&self.error).cloned(),
+        }
+    }
+}
 
 /// Returns the database clusters that a root deploys.
 pub(crate) fn load_root_clusters(
@@ -43,10 +64,14 @@ pub(crate) fn unbuildable_root_warning(
     repository: &RepositoryOptions,
 ) -> Finding {
     let Failure { message, hint, .. } = to_failure(error);
+    Finding::warn("root-unbuildable", message).hint(build_hint(&root.to_string(), hint, repository))
+}
+
+/// Returns `hint` if it works with any command, or else the command that builds `root`.
+pub(crate) fn build_hint(root: &str, hint: Option<Hint>, repository: &RepositoryOptions) -> Hint {
     let build = SuggestedCommand::leeward(Subcommand::Build).operand(root);
-    let hint = (hint.filter(|hint| !matches!(hint, Hint::Flags(_))))
-        .unwrap_or_else(|| repository.apply_to(build).into());
-    Finding::warn("root-unbuildable", message).hint(hint)
+    hint.filter(|hint| !matches!(hint, Hint::Flags(_)))
+        .unwrap_or_else(|| repository.apply_to(build).into())
 }
 
 /// Returns whether a kustomization that has failed to build with `restrictor` builds without one.
@@ -97,4 +122,50 @@ pub(crate) fn build_deployed_root(
     }
 
     build_manifests(files, root, &manifest_files, builder)
+}
+
+/// Returns whether a root uses kustomize's `helmCharts`, which leeward cannot render.
+pub(crate) fn uses_helm_charts(
+    files: &dyn Files,
+    paths: &[(String, Entry)],
+    root: &RepoPath,
+) -> bool {
+    root_mentions(files, paths, root, &["helmCharts"])
+}
+
+/// Returns whether any file that a root reads contains one of `words`.
+pub(crate) fn root_mentions(
+    files: &dyn Files,
+    paths: &[(String, Entry)],
+    root: &RepoPath,
+    words: &[&str],
+) -> bool {
+    let contains_any = |file: &RepoPath| {
+        let Ok(bytes) = discovery::read_build_input(files, file) else {
+            return false;
+        };
+        words.iter().any(|word| contains_word(&bytes, word))
+    };
+    if let Ok(inputs) = discovery::list_build_inputs(files, root) {
+        return inputs.iter().any(contains_any);
+    }
+
+    // The root's inputs cannot be listed, so search its whole folder.
+    let paths = paths
+        .iter()
+        .filter_map(|(path, _)| RepoPath::parse(path).ok());
+    paths
+        .filter(|path| path.is_in(root))
+        .any(|path| contains_any(&path))
+}
+
+/// Returns whether `word` occurs in `text` other than as a part of a longer word.
+fn contains_word(text: &[u8], word: &str) -> bool {
+    memmem::find_iter(text, word).any(|start| {
+        let continues_before = text[..start].last().is_some_and(u8::is_ascii_alphanumeric);
+        let continues_after = text
+            .get(start + word.len())
+            .is_some_and(u8::is_ascii_alphanumeric);
+        !continues_before && !continues_after
+    })
 }

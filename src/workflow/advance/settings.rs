@@ -4,14 +4,14 @@ use super::{AdvanceRequest, RunLog};
 use crate::failure::{Failure, refused};
 use crate::forge::{Forge, ForgeKind};
 use crate::git::{Remote, Repository, Tree};
-use crate::model::cluster::Cluster;
 use crate::model::config::Config;
 use crate::model::finding::Finding;
-use crate::model::name::closest_cluster_name;
 use crate::report::FindingReport;
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::forges;
 use crate::workflow::recovery::{read_committed_config, uncommitted_config};
+use crate::workflow::roots::build_hint;
+use crate::workflow::unread::{UnreadReason, UnreadSource};
 
 /// Returns the `leeward.yaml` of the base, and warns if the work tree has changes to it.
 ///
@@ -39,24 +39,16 @@ pub(super) fn read_config(
     Ok(config.unwrap_or_default())
 }
 
-/// Warns about each key under `clusters` whose context is for none of `clusters`.
-pub(super) fn warn_unmatched_keys(config: &Config, clusters: &[Cluster], log: &mut RunLog) {
-    let ids = || clusters.iter().map(|cluster| &cluster.id);
-    let without_context: Vec<String> = ids()
-        .filter(|id| config.own_context(id).is_none())
-        .map(ToString::to_string)
-        .collect();
-    let candidates: Vec<&str> = without_context.iter().map(String::as_str).collect();
-
-    for (index, key) in config.unmatched_context_keys(ids()).enumerate() {
-        let message = format!(
-            "`{}` in leeward.yaml matches no cluster that leeward can change, so its `context` has no effect",
-            key.escape_debug()
-        );
-        // Each suggestion compares all names, so only the first key gets one.
-        let closest = (index == 0).then(|| closest_cluster_name(key, &candidates));
-        let hint = closest.flatten().map(|name| format!("write `{name}`"));
-        let finding = Finding::warn("context-ignored", message).optional_hint(hint);
+/// Warns about everything in Git whose clusters this run does not watch.
+pub(super) fn warn_unread(sources: &[UnreadSource], request: &AdvanceRequest, log: &mut RunLog) {
+    for source in sources {
+        let mut finding = source.to_finding();
+        if matches!(
+            source.reason,
+            UnreadReason::Unbuildable(_) | UnreadReason::HelmCharts(_)
+        ) {
+            finding.hint = Some(build_hint(&source.name, finding.hint, &request.repository));
+        }
         log.findings.push(FindingReport::new(&finding));
     }
 }

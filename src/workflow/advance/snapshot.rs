@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 
-use super::settings::{connect_forge, read_config, warn_unmatched_keys};
+use super::settings::{connect_forge, read_config, warn_unread};
 use super::{AdvanceRequest, RunLog};
 use crate::diagnose::clock::BucketRules;
 use crate::failure::{Failure, FailureKind, refused};
@@ -23,7 +23,6 @@ use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::declared_clusters::DeclaredClusters;
 use crate::workflow::recovery::load_fleet;
-use crate::workflow::roots::unbuildable_root_warning;
 use crate::workflow::settings::Settings;
 use crate::workflow::sites::{Observation, Unobserved, access_for, observe};
 use crate::workflow::status::{
@@ -89,19 +88,17 @@ impl<'a> Snapshot<'a> {
         let forge = connect_forge(&remote, forge_kind, request, log)?;
 
         let declared = DeclaredClusters::read(&request.repository.path, Some(&base_name))?;
-        for root in &declared.unreadable_roots {
-            let finding = unbuildable_root_warning(&root.path, &root.error, &request.repository);
-            log.findings.push(FindingReport::new(&finding));
-        }
-        if declared.clusters.is_empty() && declared.unreadable_roots.is_empty() {
+        warn_unread(&declared.unread, request, log);
+        let is_incomplete = !declared.unreadable_roots.is_empty()
+            || declared
+                .unread
+                .iter()
+                .any(|source| source.failure().is_some());
+        if declared.clusters.is_empty() && !is_incomplete {
             let message = format!("no kustomization in `{base_name}` has a `PerconaXtraDBCluster`");
             return Err(refused(message)
                 .hint(Hint::flag("--repo", placeholder("DIR")))
                 .into());
-        }
-
-        if declared.unreadable_roots.is_empty() {
-            warn_unmatched_keys(&config, &declared.clusters, log);
         }
 
         let fleet = load_fleet(&tree, &request.build.create_builder(), config)?;
@@ -126,7 +123,7 @@ impl<'a> Snapshot<'a> {
             forge,
             forge_kind,
             fleet: Arc::new(fleet),
-            is_incomplete: !declared.unreadable_roots.is_empty(),
+            is_incomplete,
             clusters: declared.clusters,
             incidents: BTreeMap::new(),
             observations,
@@ -140,7 +137,7 @@ impl<'a> Snapshot<'a> {
     fn refuse_empty_selection(&self) -> Result<(), Failure> {
         let is_elsewhere =
             |cluster: &Cluster| matches!(self.live(cluster), Err(NotRead::OtherSite));
-        if self.clusters.is_empty() || !self.clusters.iter().all(is_elsewhere) {
+        if self.is_incomplete || !self.clusters.iter().all(is_elsewhere) {
             return Ok(());
         }
 
@@ -185,13 +182,13 @@ impl<'a> Snapshot<'a> {
         // Without access to a cluster, only the forge can cause an external failure.
         match status.failure {
             Some(failure) if failure.kind == FailureKind::External => return Err(failure.into()),
-            Some(failure) if !self.is_incomplete => {
+            Some(failure) => {
                 let finding = Finding::warn("incident-unreadable", failure.message);
                 let finding = finding.optional_hint(failure.hint);
                 log.findings.push(FindingReport::new(&finding));
                 self.is_incomplete = true;
             }
-            Some(_) | None => {}
+            None => {}
         }
 
         // `read` has reported the roots that do not build, with their hints.

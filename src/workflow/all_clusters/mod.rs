@@ -11,15 +11,17 @@ use std::sync::Arc;
 
 use crate::failure::refused;
 use crate::fleet::Fleet;
-use crate::git::Repository;
 use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::cluster::ClusterId;
 use crate::report::ClusterRow;
 use crate::suggestion::{Hint, placeholder};
 use crate::workflow::RepositoryOptions;
-use crate::workflow::errors::{error_messages, to_external_failure};
+use crate::workflow::cluster_lookup::NamespacedName;
+use crate::workflow::errors::to_external_failure;
 use crate::workflow::forges::require_configured_context;
 use crate::workflow::live_cluster::{ClusterSelector, LiveCluster};
+use crate::workflow::recovery::SurveyedFleet;
+use crate::workflow::unread::UnreadSource;
 use site::{FoundCluster, GitIndex, Site};
 
 /// The most connections to one API server.
@@ -46,43 +48,30 @@ pub(crate) fn has_configured_contexts(options: &RepositoryOptions) -> bool {
     require_configured_context(Some("--cluster"), &options.path, options.base.as_deref()).is_ok()
 }
 
+/// Reads all clusters of the repository, if there is one.
+pub(crate) fn survey(options: &RepositoryOptions, flags: &KubeOptions) -> SurveyedFleet {
+    let selector = ClusterSelector {
+        repo: &options.path,
+        base: options.base.as_deref(),
+        names: &[],
+        access: flags.clone(),
+    };
+    selector.survey_fleet()
+}
+
 impl AllClusters {
     /// Lists the clusters of each site.
     ///
     /// # Errors
     /// Fails if there is only one site, and nothing is known about its clusters.
     pub(crate) fn find(options: &RepositoryOptions, flags: &KubeOptions) -> anyhow::Result<Self> {
-        let selector = ClusterSelector {
-            repo: &options.path,
-            base: options.base.as_deref(),
-            names: &[],
-            access: flags.clone(),
-        };
-        let mut notes = Vec::new();
-        let fleet = selector.load_fleet().unwrap_or_else(|error| {
-            if Repository::is_inside_repository(&options.path) {
-                let reason = error_messages(&error).join(": ");
-                notes.push(format!(
-                    "only one context is read, because Git was not: {reason}"
-                ));
-            }
-            Fleet::default()
-        });
-        if fleet.is_incomplete() {
-            notes.push("a kustomization does not build, so clusters may be missing".to_owned());
-        }
+        let SurveyedFleet { fleet, unread } = survey(options, flags);
+        let mut all = Self::list(fleet, flags);
+        let failed = unread.iter().filter(|source| source.failure().is_some());
+        all.notes
+            .extend(failed.map(|source| source.to_finding().message));
 
-        let index = GitIndex::new(&fleet);
-        let contexts = Vec::from_iter(group_by_context(&fleet, flags));
-        let mut sites = parallel::map(&contexts, |(context, expected)| {
-            let access = KubeOptions {
-                context: context.clone(),
-                ..flags.clone()
-            };
-            Site::read(&index, access, expected)
-        });
-
-        if let [site] = sites.as_mut_slice() {
+        if let [site] = all.sites.as_mut_slice() {
             if site.clusters.len() <= 1
                 && let Some(error) = site.error.take()
             {
@@ -93,11 +82,45 @@ impl AllClusters {
                 return Err(refused("there is no cluster").hint(hint).into());
             }
         }
-        notes.extend(sites.iter_mut().filter_map(|site| site.note.take()));
-        Ok(Self {
+        Ok(all)
+    }
+
+    /// Lists the clusters on the sites of `fleet`. [`Self::unread_sites`] has the errors.
+    pub(crate) fn list(fleet: Fleet, flags: &KubeOptions) -> Self {
+        let index = GitIndex::new(&fleet);
+        let contexts = Vec::from_iter(group_by_context(&fleet, flags));
+        let mut sites = parallel::map(&contexts, |(context, expected)| {
+            let access = KubeOptions {
+                context: context.clone(),
+                ..flags.clone()
+            };
+            Site::read(&index, access, expected)
+        });
+
+        Self {
             fleet: Arc::new(fleet),
+            notes: sites
+                .iter_mut()
+                .filter_map(|site| site.note.take())
+                .collect(),
             sites,
-            notes,
+        }
+    }
+
+    /// Returns the sites whose clusters could not be listed.
+    pub(crate) fn unread_sites(&self) -> impl Iterator<Item = UnreadSource> {
+        self.sites.iter().filter_map(Site::to_unread)
+    }
+
+    /// Returns the access to each site, with its live clusters that are not in Git.
+    pub(crate) fn undeclared(&self) -> impl Iterator<Item = (&KubeOptions, Vec<NamespacedName>)> {
+        self.sites.iter().map(|site| {
+            let undeclared = site.clusters.iter().filter(|cluster| cluster.id.is_none());
+            let names = undeclared.map(|cluster| NamespacedName {
+                namespace: cluster.namespace.clone(),
+                name: cluster.name.clone(),
+            });
+            (&site.access, names.collect())
         })
     }
 
@@ -124,11 +147,6 @@ impl AllClusters {
             _ => return Ok(None),
         };
         Ok(Some(self.live(KubeClient::connect(&site.access)?, cluster)))
-    }
-
-    /// Returns the errors of the sites that were not read.
-    pub(crate) fn errors(&self) -> impl Iterator<Item = &anyhow::Error> {
-        self.sites.iter().filter_map(|site| site.error.as_ref())
     }
 
     /// Returns the storage names of all cluster objects that were read.
@@ -227,6 +245,17 @@ fn group_by_context<'a>(
         let context = fleet.config().context(id);
         let expected = contexts.entry(context.map(str::to_owned)).or_default();
         expected.extend(context.map(|_| id));
+    }
+
+    // A site may run only clusters that were not read from Git.
+    let config = fleet.config();
+    for key in config.unmatched_context_keys(fleet.clusters()) {
+        contexts
+            .entry(config.clusters[key].context.clone())
+            .or_default();
+    }
+    if fleet.clusters().next().is_none() && config.context.is_some() {
+        contexts.entry(config.context.clone()).or_default();
     }
 
     if flags.context.is_some() || contexts.is_empty() {

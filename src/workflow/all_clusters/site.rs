@@ -15,6 +15,7 @@ use crate::report::ClusterRow;
 use crate::suggestion::{Hint, placeholder};
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::sites;
+use crate::workflow::unread::{UnreadReason, UnreadSource};
 
 pub(super) struct Site {
     pub(super) access: KubeOptions,
@@ -124,6 +125,19 @@ impl Site {
         (site.clusters)
             .sort_by_cached_key(|cluster| (cluster.namespace.clone(), cluster.name.clone()));
         site
+    }
+
+    /// Returns `None` if the site was read.
+    pub(super) fn to_unread(&self) -> Option<UnreadSource> {
+        let failure = to_external_failure(self.error.as_ref()?);
+        let name = match &self.context {
+            Some(context) => format!("context {context}"),
+            None => "the current context".to_owned(),
+        };
+        Some(UnreadSource {
+            name,
+            reason: UnreadReason::Site(failure),
+        })
     }
 
     pub(super) fn row(&self, cluster: Option<&FoundCluster>, error: Option<Failure>) -> ClusterRow {

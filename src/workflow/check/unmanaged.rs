@@ -7,7 +7,7 @@ use crate::failure::FailureKind;
 use crate::readiness::{CheckKind, CheckResult, missing_schedule};
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport};
 use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::all_clusters::parallel;
+use crate::workflow::all_clusters::{parallel, survey};
 use crate::workflow::backups::verify::{SelectedCluster, read_undeclared};
 use crate::workflow::recovery::{UnreadReason, UnreadSource};
 
@@ -21,15 +21,20 @@ pub(super) fn check(checker: &Checker<'_>, notes: &mut Vec<String>) -> Vec<Clust
         .map(|source| describe_source(checker, source))
         .collect();
 
-    let has_unmanaged = sources.iter().any(|source| {
-        matches!(
-            source.reason,
-            UnreadReason::Unmanaged(_) | UnreadReason::HelmCharts
-        )
-    });
-    if has_unmanaged && let Some(access) = &request.access {
-        let clusters = read_undeclared(&request.repository, access, notes);
-        entries.extend(parallel::map(&clusters, |cluster| {
+    if sources.iter().any(UnreadSource::is_generated)
+        && let Some(access) = &request.access
+    {
+        let surveyed = survey(&request.repository, access);
+        let undeclared = read_undeclared(surveyed.fleet, access, notes);
+
+        // The rehearsal has listed the other sources in Git.
+        let unread = surveyed
+            .unread
+            .iter()
+            .filter(|source| matches!(source.reason, UnreadReason::Repository(_)))
+            .chain(&undeclared.unread);
+        entries.extend(unread.map(|source| describe_source(checker, source)));
+        entries.extend(parallel::map(&undeclared.clusters, |cluster| {
             check_undeclared(checker, cluster)
         }));
     }
@@ -55,17 +60,18 @@ fn describe_source(checker: &Checker<'_>, source: &UnreadSource) -> ClusterReadi
                 .optional_hint(failure.hint.as_ref())
                 .fallback_hint(checker.request.repository.apply_to(build))
         }
-        UnreadReason::HelmCharts => skip_plan(checker, "a cluster from `helmCharts`", &any_site),
+        UnreadReason::HelmCharts(_) => skip_plan(checker, "a cluster from `helmCharts`", &any_site),
         UnreadReason::Unmanaged(cluster) => skip_plan(checker, &cluster.to_string(), &any_site),
         UnreadReason::Unowned => check
             .not_checked("no Flux or Argo CD object of this repository deploys the folder")
             .hint(Hint::flag("--cluster", placeholder(format!("{path}:NAME")))),
-        UnreadReason::Missing => check
-            .not_ready(
-                "cluster-missing",
-                "leeward.yaml names a cluster that no folder builds",
-            )
-            .hint("repair its kustomization, or correct the key under `clusters`"),
+        UnreadReason::MissingValues(_) => check.failed_by(&source.to_finding()),
+        UnreadReason::MissingCluster(failure) => check
+            .not_ready("cluster-missing", &failure.message)
+            .optional_hint(failure.hint.as_ref()),
+        UnreadReason::Repository(failure) | UnreadReason::Site(failure) => check
+            .cannot_tell(source.to_finding().message)
+            .optional_hint(failure.hint.as_ref()),
     };
 
     let message = "leeward builds no cluster from this source";

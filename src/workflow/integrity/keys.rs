@@ -208,7 +208,12 @@ impl StorageKeys {
                 ErrorReason::Absent,
                 format!("Secret `{name}` does not exist"),
             )),
-            ReadResult::Unread(error) => Err(error),
+            ReadResult::Unread(mut error) => {
+                if error.reason == ErrorReason::CannotTell {
+                    error.message = format!("failed to read Secret `{name}`: {}", error.message);
+                }
+                Err(error)
+            }
         })
     }
 }

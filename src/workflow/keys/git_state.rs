@@ -40,11 +40,11 @@ impl GitState {
         let deployed_roots = indexed.deployed_roots()?;
         let inventory = indexed.inventory(&[])?;
 
-        let unbuilt_roots = declared.unreadable_roots.iter().map(|root| {
+        let unbuilt_roots = declared.unreadable_roots.iter().map(|broken| {
             format!(
                 "`{}` cannot be read: {}",
-                root.path,
-                root.error.root_cause()
+                broken.root.path,
+                broken.error.root_cause()
             )
         });
         let unparsed_kustomizations = inventory

@@ -73,6 +73,7 @@ use selection::repair::narrow_to_repairable;
 use selection::target::choose_target;
 
 pub use base::fleet::load_fleet;
+pub(crate) use base::fleet::{SurveyedFleet, survey_fleet};
 pub use base::incidents::is_overlay_folder;
 pub use base::misplaced_overlay::describe_misplaced;
 pub use base::root::read_clusters;
@@ -232,7 +233,7 @@ pub fn recover(
         proven = Some(proof.changes);
     }
 
-    findings.extend(state.describe_broken_roots(&state.broken_roots, selected));
+    findings.extend(state.describe_unread());
     findings.extend(find_left_behind(
         &state,
         selected,

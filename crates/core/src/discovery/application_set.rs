@@ -10,11 +10,13 @@ use regex::{Captures, Regex};
 use serde_json::{Value, json};
 
 use super::documents::{items, merge_values};
-use super::rendering::{parse_objects, read_text};
+use super::read_error::UnreadableFile;
+use super::rendering::read_text;
 use super::scan::TreeScan;
 use crate::kustomize::files::Entry;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
+use crate::model::yaml;
 
 /// Limits the product of a matrix generator.
 const MAX_APPLICATIONS: usize = 10_000;
@@ -162,36 +164,61 @@ fn evaluate_generator(
     Ok(generated)
 }
 
+/// Returns the files that the Git generators below `spec` select, but that cannot be parsed.
+pub(super) fn find_broken_files(
+    spec: &Value,
+    scan: &TreeScan<'_>,
+) -> anyhow::Result<Vec<UnreadableFile>> {
+    let mut broken = Vec::new();
+    for generator in items(&spec["generators"]) {
+        for file in list_generator_files(&generator["git"], scan) {
+            if let Err(cause) = yaml::parse_helm_values(&read_text(scan.files, &file)?) {
+                broken.push(UnreadableFile::new(&file, cause));
+            }
+        }
+        for combination in ["matrix", "merge"] {
+            broken.extend(find_broken_files(&generator[combination], scan)?);
+        }
+    }
+    Ok(broken)
+}
+
+fn list_generator_files(git: &Value, scan: &TreeScan<'_>) -> Vec<RepoPath> {
+    let filter = PathFilter::new(&git["files"], STAR_IN_FILES);
+    scan.entries
+        .iter()
+        .filter(|(path, entry)| matches!(entry, Entry::File { .. }) && filter.matches(path))
+        .flat_map(|(path, _)| RepoPath::parse(path))
+        .collect()
+}
+
 /// Evaluates a Git generator against this tree.
 fn git_parameters(git: &Value, scan: &TreeScan<'_>) -> anyhow::Result<Vec<Parameters>> {
     let prefix = git["pathParamPrefix"]
         .as_str()
         .map_or_else(|| "path".to_owned(), |prefix| format!("{prefix}.path"));
     let directories = PathFilter::new(&git["directories"], STAR_IN_DIRECTORIES);
-    let files = PathFilter::new(&git["files"], STAR_IN_FILES);
 
     let mut generated = Vec::new();
-    let mut folders = BTreeSet::new();
-    for (path, entry) in &scan.entries {
-        folders.extend(path.match_indices('/').map(|(end, _)| &path[..end]));
-        if matches!(entry, Entry::File { .. })
-            && files.matches(path)
-            && let Ok(file) = RepoPath::parse(path)
-        {
-            for Object { value, .. } in parse_objects(&read_text(scan.files, &file)?) {
-                // A file holds one set of parameters or a list of them.
-                let elements = value
-                    .as_array()
-                    .map_or(std::slice::from_ref(&value), Vec::as_slice);
-                for element in elements {
-                    let mut parameters = flatten(element);
-                    parameters.extend(path_parameters(&prefix, file.parent().as_str()));
-                    generated.push(parameters);
-                }
+    for file in list_generator_files(git, scan) {
+        // `find_broken_files` reports the error.
+        for value in yaml::parse_helm_values(&read_text(scan.files, &file)?).unwrap_or_default() {
+            // A file holds one set of parameters or a list of them.
+            let elements = value
+                .as_array()
+                .map_or(std::slice::from_ref(&value), Vec::as_slice);
+            for element in elements {
+                let mut parameters = flatten(element);
+                parameters.extend(path_parameters(&prefix, file.parent().as_str()));
+                generated.push(parameters);
             }
         }
     }
 
+    let mut folders = BTreeSet::new();
+    for path in scan.entries.keys() {
+        folders.extend(path.match_indices('/').map(|(end, _)| &path[..end]));
+    }
     folders.retain(|folder| directories.matches(folder));
     generated.extend(
         folders

@@ -22,6 +22,11 @@ pub(super) struct ParsedDocuments {
     pub(super) error: Option<Failure>,
 }
 
+/// Returns the text of each document.
+pub(super) fn split(text: &str) -> impl Iterator<Item = &str> {
+    DOCUMENT_SEPARATOR.split(text)
+}
+
 /// Parses the documents whose text passes `is_wanted`. CRDs are always skipped.
 pub(super) fn parse_matching(text: &str, is_wanted: impl Fn(&str) -> bool) -> ParsedDocuments {
     let mut parsed = ParsedDocuments {
@@ -34,10 +39,7 @@ pub(super) fn parse_matching(text: &str, is_wanted: impl Fn(&str) -> bool) -> Pa
             .any(|line| line.trim_end() == "kind: CustomResourceDefinition")
     };
 
-    for document in DOCUMENT_SEPARATOR
-        .split(text)
-        .filter(|document| is_wanted(document) && !is_crd(document))
-    {
+    for document in split(text).filter(|document| is_wanted(document) && !is_crd(document)) {
         match yaml::parse_documents(document) {
             Ok(values) => values
                 .into_iter()

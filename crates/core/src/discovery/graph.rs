@@ -7,8 +7,9 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::kustomization::{Kustomization, include_cycle_error, multiple_files_error};
+use super::read_error::UnreadableFile;
 use super::scan::{ClusterFile, TextFile, TreeScan};
-use crate::failure::{Failure, refused};
+use crate::failure::Failure;
 use crate::model::path::RepoPath;
 
 /// Limits the nesting of kustomizations.
@@ -67,9 +68,10 @@ impl IncludeGraph {
 
         for ClusterFile { path, error } in &scan.clusters {
             if let Some(error) = error {
-                graph
-                    .read_errors
-                    .insert(path.clone(), unreadable_file_error(path, error.clone()));
+                graph.read_errors.insert(
+                    path.clone(),
+                    UnreadableFile::new(path, error.clone()).failure,
+                );
             }
         }
 
@@ -118,7 +120,7 @@ impl IncludeGraph {
             }
             Err(failure) => {
                 self.read_errors
-                    .insert(folder, unreadable_file_error(&file.path, failure));
+                    .insert(folder, UnreadableFile::new(&file.path, failure).failure);
             }
         }
 
@@ -194,13 +196,4 @@ impl IncludeGraph {
 fn possible_paths(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| c.is_whitespace() || "\"'[]{},".contains(c))
         .filter(|word| !word.is_empty() && *word != "-")
-}
-
-/// Adds the file name to an error and keeps its hint.
-fn unreadable_file_error(file: &RepoPath, failure: Failure) -> Failure {
-    let hint = failure.hint;
-    Failure {
-        hint,
-        ..refused(format!("`{file}` cannot be read: {}", failure.message))
-    }
 }

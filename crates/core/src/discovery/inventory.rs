@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::folder_sync::SyncSpec;
 use super::site::{Destination, Site};
 use super::unmanaged::UnmanagedCluster;
-use super::{IndexedTree, Owner, RepoDiscovery, Root};
+use super::{Gaps, IndexedTree, Owner, RepoDiscovery, Root};
 use crate::model::path::RepoPath;
 use crate::model::revision::Revision;
 
@@ -35,6 +35,8 @@ pub struct Inventory {
     pub unowned_roots: Vec<Root>,
     /// The clusters that leeward cannot change.
     pub unmanaged: Vec<UnmanagedCluster>,
+    #[doc(hidden)]
+    pub gaps: Gaps,
     installations: BTreeMap<RepoPath, Vec<Installation>>,
 }
 
@@ -95,11 +97,23 @@ impl IndexedTree<'_> {
             }
         }
 
-        let unmanaged = self.unmanaged_clusters(&roots)?;
+        let unreadable = self.find_unreadable_files(&roots)?;
+        let mut unmanaged = self.unmanaged_clusters(&roots)?;
+        for cluster in &mut unmanaged {
+            // A file that has several releases is not the obstacle of those that were read.
+            if cluster.name.is_none()
+                && let Some(file) = unreadable.get(&cluster.file)
+            {
+                cluster.mark_unreadable(file);
+            }
+        }
+        let gaps = self.find_gaps(&roots, unreadable);
+
         Ok(Inventory {
             discovery,
             unowned_roots: unowned,
             unmanaged,
+            gaps,
             installations,
         })
     }

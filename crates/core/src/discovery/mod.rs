@@ -9,7 +9,7 @@
 //! `scan` finds the cluster manifests, `graph` the kustomizations that include them, and `owners`
 //! the folders that are deployed. `root_selection` combines the three. A path that a controller
 //! generates at run time is never guessed. `unmanaged` and `helm` find the clusters outside all
-//! roots.
+//! roots, and `gaps` the broken files that may hide one.
 
 use memchr::memmem;
 
@@ -29,6 +29,7 @@ mod deploy_source;
 mod documents;
 mod flux;
 mod folder_sync;
+mod gaps;
 mod graph;
 mod helm;
 mod hierarchy;
@@ -38,6 +39,7 @@ pub mod kustomization;
 mod manifest_file;
 mod owners;
 mod plain;
+mod read_error;
 mod rendering;
 mod resolve;
 mod root;
@@ -57,8 +59,12 @@ mod tests;
 pub use argo::sources as argo_sources;
 pub use build_inputs::list_build_inputs;
 pub use created::CreatedKustomization;
+#[doc(hidden)]
+pub use gaps::Gaps;
 pub use incident::{IncidentFile, find_incident_files};
 pub use inventory::{Installation, Inventory};
+#[doc(hidden)]
+pub use read_error::UnreadableFile;
 pub use resolve::{PathKind, ResolvedPath, read_build_input, resolve};
 pub use root::{Controller, Owner, Root, Transform, TransformEffect};
 pub use secret::{

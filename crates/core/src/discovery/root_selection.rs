@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::folder_sync::FolderSync;
 use super::scan::ClusterFile;
-use super::{CreatedKustomization, IndexedTree, RepoDiscovery, Root, plain};
+use super::{CreatedKustomization, IndexedTree, RepoDiscovery, Root};
 use crate::failure::Failure;
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
@@ -72,6 +72,13 @@ impl<'a> RootSelection<'a> {
         let top_level = self.tree.top_level_kustomizations(&includers);
         let is_deployed = self.add_deployed_roots(file, &includers)?;
         if is_deployed {
+            // A context in `leeward.yaml` shows that a cluster runs, even if its owner is not found.
+            for folder in &top_level {
+                if self.tree.configured_roots.contains(folder) {
+                    self.get_or_add_root(folder);
+                }
+            }
+
             // Other kustomizations that include the file are only reported.
             for folder in top_level
                 .into_iter()
@@ -114,7 +121,7 @@ impl<'a> RootSelection<'a> {
                 self.add_kustomization(&folder, sync)?;
                 is_deployed = true;
             }
-            if tree.is_plain(sync) && plain::applies_file(sync, file, &tree.graph) {
+            if tree.applies_plain_file(sync, file) {
                 self.add_plain(sync)?;
                 is_deployed = true;
             }

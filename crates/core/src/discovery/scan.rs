@@ -10,9 +10,10 @@ use memchr::memmem;
 use serde_json::Value;
 
 use super::kustomization::KUSTOMIZATION_FILE_NAMES as KUSTOMIZATION_NAMES;
+use super::read_error::decode;
 use super::resolve::{PathKind, resolve};
 use super::{config_objects, documents, helm};
-use crate::failure::{Failure, refused};
+use crate::failure::Failure;
 use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
 use crate::model::object::{Object, PXC_KIND};
@@ -37,16 +38,16 @@ pub(super) struct TextFile {
 
 impl TextFile {
     fn decode(path: RepoPath, bytes: &[u8]) -> Self {
-        match encoding::text(bytes) {
+        match decode(bytes) {
             Ok(text) => Self {
                 path,
                 text: text.into_owned(),
                 encoding_error: None,
             },
-            Err(reason) => Self {
+            Err(failure) => Self {
                 path,
                 text: encoding::likely_text(bytes).into_owned(),
-                encoding_error: Some(refused(reason).hint("save it as UTF-8")),
+                encoding_error: Some(failure),
             },
         }
     }

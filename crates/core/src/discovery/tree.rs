@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::folder_sync::FolderSync;
 use super::graph::IncludeGraph;
-use super::helm::{self, ManagedRelease};
+use super::helm::{self, HelmErrors, ManagedRelease};
 use super::owners::Owners;
 use super::plain::FolderLister;
 use super::resolve::{PathKind, ResolvedPath, resolve};
@@ -22,8 +22,8 @@ use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::config::{CONFIG_FILE_NAMES, Config, HelmValuesEntry, LoadRestrictor};
-use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
+use crate::model::selector::Selector;
 use crate::suggestion::{Hint, placeholder};
 
 /// A Git tree with its cluster manifests, include graph, and Flux and Argo CD objects (owners).
@@ -41,6 +41,9 @@ pub struct IndexedTree<'a> {
     pub(super) declared_releases: Vec<HelmValuesEntry>,
     /// The Helm releases that leeward can change, by root.
     pub(super) releases: BTreeMap<RepoPath, Vec<ManagedRelease>>,
+    pub(super) helm_errors: HelmErrors,
+    /// The roots of the clusters to which `leeward.yaml` gives a context.
+    pub(super) configured_roots: BTreeSet<RepoPath>,
 }
 
 impl<'a> IndexedTree<'a> {
@@ -63,6 +66,8 @@ impl<'a> IndexedTree<'a> {
         let mut tree = Self {
             allows_outside_files: owners.allows_outside_files
                 || config.load_restrictor == Some(LoadRestrictor::None),
+            configured_roots: list_configured_roots(&config),
+            helm_errors: HelmErrors::default(),
             declared_releases: config.helm_values,
             releases: BTreeMap::new(),
             paths,
@@ -79,7 +84,11 @@ impl<'a> IndexedTree<'a> {
     /// Indexes the Helm releases. The file of a release that an overlay can patch then counts as
     /// the manifest of a cluster.
     fn add_releases(&mut self) -> anyhow::Result<()> {
-        for managed in helm::find_managed(self)? {
+        let mut errors = HelmErrors::default();
+        let releases = helm::find_managed(self, &mut errors)?;
+        self.helm_errors = errors;
+
+        for managed in releases {
             let file = &managed.key.file;
             if managed.release.location.file.is_none() && self.cluster_files.insert(file.clone()) {
                 self.scan.clusters.push(ClusterFile {
@@ -150,17 +159,6 @@ impl<'a> IndexedTree<'a> {
         if roots.is_empty() || roots.iter().any(|root| root.owner.is_none()) {
             findings.extend(self.owners.findings());
         }
-        for entry in &self.declared_releases {
-            if resolve(self.scan.files, &RepoPath::parse(&entry.file)?)
-                .is_ok_and(|found| found.is_none())
-            {
-                let message = format!(
-                    "`helmValues` in leeward.yaml names `{}`, which does not exist",
-                    entry.file.escape_debug()
-                );
-                findings.push(Finding::warn("helm-values-missing", message));
-            }
-        }
 
         Ok(RepoDiscovery {
             roots,
@@ -198,6 +196,13 @@ impl<'a> IndexedTree<'a> {
     pub fn root_at(&self, path: &RepoPath) -> anyhow::Result<Root> {
         if let Some(root) = self.values_root(path) {
             return Ok(root);
+        }
+
+        let mut broken_files = self.helm_errors.files.iter();
+        if !self.graph.kustomizations.contains_key(path)
+            && let Some(file) = broken_files.find(|file| file.values_root() == path.as_str())
+        {
+            return Err(file.failure.clone().into());
         }
 
         let files = self.scan.files;
@@ -265,7 +270,7 @@ impl<'a> IndexedTree<'a> {
         root.releases = releases.map(|managed| managed.release.clone()).collect();
     }
 
-    fn builds_kustomization(&self, sync: &FolderSync, folder: &RepoPath) -> bool {
+    pub(super) fn builds_kustomization(&self, sync: &FolderSync, folder: &RepoPath) -> bool {
         let candidates = BTreeSet::from([folder.clone()]);
         !self.kustomizations_built_by(sync, &candidates).is_empty()
     }
@@ -312,6 +317,11 @@ impl<'a> IndexedTree<'a> {
         !sync.builds_own_kustomization(&self.graph) && !is_chart
     }
 
+    /// Returns whether the controller applies `file` without a kustomization.
+    pub(super) fn applies_plain_file(&self, sync: &FolderSync, file: &RepoPath) -> bool {
+        self.is_plain(sync) && plain::applies_file(sync, file, &self.graph)
+    }
+
     /// Returns those of `includers` that are not components and that no other kustomization
     /// includes.
     pub(super) fn top_level_kustomizations(&self, includers: &BTreeSet<RepoPath>) -> Vec<RepoPath> {
@@ -329,6 +339,16 @@ impl<'a> IndexedTree<'a> {
             .cloned()
             .collect()
     }
+}
+
+fn list_configured_roots(config: &Config) -> BTreeSet<RepoPath> {
+    config
+        .clusters
+        .iter()
+        .filter(|(_, entry)| entry.context.is_some())
+        .filter_map(|(key, _)| Selector::new(key).root)
+        .flat_map(RepoPath::parse)
+        .collect()
 }
 
 /// Reads `leeward.yaml`. An invalid file counts as missing, and the workflows report it.

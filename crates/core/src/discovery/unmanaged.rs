@@ -8,6 +8,7 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
+use super::read_error::UnreadableFile;
 use super::rendering::{ResourceIndex, UNAPPLIED_PATCHES, parse_objects, read_text};
 use super::scan::ClusterFile;
 use super::{IndexedTree, Root, helm};
@@ -66,6 +67,9 @@ pub struct UnmanagedCluster {
     pub unread_inputs: Vec<String>,
     /// The reason why leeward cannot change these Helm values, if the origin does not say it.
     pub obstacle: Option<String>,
+    /// Whether the obstacle is one of the unreadable files of the inventory.
+    #[doc(hidden)]
+    pub is_unreadable: bool,
 }
 
 impl UnmanagedCluster {
@@ -90,7 +94,13 @@ impl UnmanagedCluster {
             backup: None,
             unread_inputs: Vec::new(),
             obstacle: None,
+            is_unreadable: false,
         }
+    }
+
+    pub(super) fn mark_unreadable(&mut self, file: &UnreadableFile) {
+        self.obstacle = Some(file.failure.message.clone());
+        self.is_unreadable = true;
     }
 
     /// Returns whether the selector `[ROOT:][NAMESPACE/]NAME` may refer to this cluster.
@@ -147,7 +157,7 @@ impl fmt::Display for UnmanagedCluster {
         if let Some(obstacle) = &self.obstacle {
             write!(f, " ({obstacle})")?;
         }
-        if !self.unread_inputs.is_empty() {
+        if !self.unread_inputs.is_empty() && !self.is_unreadable {
             write!(f, " (not read: {})", self.unread_inputs.join(", "))?;
         }
         Ok(())

@@ -58,7 +58,9 @@ impl ValuesFile<'_> {
     /// Refuses a file whose lines cannot be edited, for example because of a YAML alias.
     pub fn apply(&self, patch: &[u8]) -> anyhow::Result<ValuesEdit> {
         let mut expanded = self.read(self.bytes).ok_or_else(|| self.cannot_edit())?;
-        let secrets = secret_values(&expanded);
+        let mut secrets = secret_values(&expanded);
+        // Only the text has the values that a repeated key overrides.
+        secrets.extend(secret_values(&encoding::likely_text(self.bytes).into()));
 
         let file = json_patch::parse(patch)
             .and_then(|operations| json_patch::apply(&mut expanded, &operations))

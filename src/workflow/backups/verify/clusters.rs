@@ -6,10 +6,8 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::LiveSource;
-use crate::discovery::{ClusterOrigin, IndexedTree};
 use crate::failure::{Failure, FailureKind, external, refused};
 use crate::fleet::Fleet;
-use crate::git::Repository;
 use crate::integrity::{RestoreVersions, Unchecked};
 use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::backup::BackupSpec;
@@ -17,13 +15,14 @@ use crate::model::cluster::ClusterId;
 use crate::model::live::ErrorReason;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::RepositoryOptions;
-use crate::workflow::all_clusters::AllClusters;
+use crate::workflow::all_clusters::{AllClusters, parallel};
 use crate::workflow::cluster_lookup::{self, NamespacedName};
-use crate::workflow::errors::{error_messages, to_external_failure};
+use crate::workflow::errors::to_external_failure;
 use crate::workflow::integrity::{BackupChecker, CheckOptions, StorageKeys};
 use crate::workflow::live_cluster::ClusterSelector;
+use crate::workflow::recovery::SurveyedFleet;
 use crate::workflow::sites::{self, Observation};
+use crate::workflow::unread::UnreadSource;
 
 /// A cluster with the parts of it that could be read.
 #[derive(Clone)]
@@ -51,16 +50,22 @@ pub(crate) struct SelectedCluster {
     pub(crate) declared_endpoints: BTreeSet<String>,
 }
 
+/// The clusters to verify, and the sources whose clusters may be missing among them.
+pub(crate) struct Selection {
+    pub(crate) clusters: Vec<SelectedCluster>,
+    pub(crate) unread: Vec<UnreadSource>,
+}
+
 /// Reads the cluster that `--cluster` names. Without it, reads every cluster in Git from its site,
 /// or else every cluster on one API server.
 ///
-/// Git does not show the name of a cluster from Terraform and the like. If it has one, all other
-/// clusters of the sites are read too.
+/// Git does not show the name of a cluster from Terraform and the like, or from a broken file. If
+/// it has one, all other clusters of the sites are read too.
 pub(super) fn read(
     source: &LiveSource,
     cluster: Option<&String>,
     notes: &mut Vec<String>,
-) -> anyhow::Result<Vec<SelectedCluster>> {
+) -> anyhow::Result<Selection> {
     let selector = ClusterSelector {
         repo: &source.repository.path,
         base: source.repository.base.as_deref(),
@@ -68,84 +73,75 @@ pub(super) fn read(
         access: source.access.clone(),
     };
     if cluster.is_some() {
-        return Ok(vec![read_named(&selector, notes)?]);
+        // Without `--context`, only `leeward.yaml` says which site has the cluster.
+        let unread_config = match source.access.context {
+            Some(_) => None,
+            None => selector.find_unread_config(),
+        };
+        return Ok(Selection {
+            clusters: vec![read_named(&selector, notes)?],
+            unread: Vec::from_iter(unread_config),
+        });
     }
 
-    let fleet = selector.load_fleet().unwrap_or_else(|error| {
-        if Repository::is_inside_repository(selector.repo) {
-            let reason = error_messages(&error).join(": ");
-            notes.push(format!(
-                "only one context is verified, because Git was not read: {reason}"
-            ));
-        }
-        Fleet::default()
-    });
-    if fleet.is_incomplete() {
-        notes.push("a kustomization does not build, so clusters may be missing".to_owned());
-    }
-
-    if fleet.clusters().next().is_none() {
-        return read_server(&source.access);
+    let SurveyedFleet { fleet, mut unread } = selector.survey_fleet();
+    let has_failed_read = unread.iter().any(|source| source.failure().is_some());
+    if fleet.clusters().next().is_none() && !has_failed_read && !fleet.config().has_own_contexts() {
+        let clusters = read_server(&source.access)?;
+        return Ok(Selection { clusters, unread });
     }
 
     let mut clusters = read_fleet(&fleet, &source.access, notes)?;
-    if has_generated_clusters(&source.repository)? {
-        clusters.extend(read_undeclared(&source.repository, &source.access, notes));
+    if has_failed_read || unread.iter().any(UnreadSource::is_generated) {
+        let undeclared = read_undeclared(fleet, &source.access, notes);
+        clusters.extend(undeclared.clusters);
+        unread.extend(undeclared.unread);
     }
-    Ok(clusters)
+    Ok(Selection { clusters, unread })
 }
 
-/// Returns whether a tool that leeward cannot evaluate creates a cluster from the repository.
-fn has_generated_clusters(options: &RepositoryOptions) -> anyhow::Result<bool> {
-    let repository = Repository::open(&options.path)?;
-    let tree = repository.tree(&repository.base(options.base.as_deref())?.commit)?;
-    let paths = tree.walk()?;
-    let index = IndexedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
-
-    let unmanaged = index.inventory(&[])?.unmanaged;
-    Ok((unmanaged.iter()).any(|cluster| cluster.origin != ClusterOrigin::Manifest))
-}
-
-/// Reads the live clusters that no root builds.
+/// Reads the live clusters that are not in `fleet`.
 pub(crate) fn read_undeclared(
-    repository: &RepositoryOptions,
-    access: &KubeOptions,
+    fleet: Fleet,
+    flags: &KubeOptions,
     notes: &mut Vec<String>,
-) -> Vec<SelectedCluster> {
-    let describe_gap = |reason: &str| {
-        format!("clusters from Terraform and similar tools may be missing: {reason}")
-    };
-    let mut sites = match AllClusters::find(repository, access) {
-        Ok(sites) => sites,
-        Err(error) => {
-            notes.push(describe_gap(&error_messages(&error).join(": ")));
-            return Vec::new();
-        }
-    };
-    for note in std::mem::take(&mut sites.notes) {
-        if !notes.contains(&note) {
-            notes.push(note);
-        }
-    }
-    notes.extend(
-        sites
-            .errors()
-            .map(|error| describe_gap(&error_messages(error).join(": "))),
-    );
+) -> Selection {
+    let mut sites = AllClusters::list(fleet, flags);
+    notes.append(&mut sites.notes);
 
-    let visited = sites.visit(|live, _, access| {
-        Ok(live.id.is_none().then(|| {
-            let mut cluster = SelectedCluster::new(&live.namespace, &live.name, access.clone());
-            if let Err(error) = cluster.read_from(&live.client) {
-                cluster.record(to_external_failure(&error));
-            }
-            cluster
-        }))
+    let by_site: Vec<_> = sites
+        .undeclared()
+        .filter(|(_, names)| !names.is_empty())
+        .collect();
+    let clusters = parallel::map(&by_site, |(access, names)| {
+        read_each(KubeClient::connect(access), access, names)
     });
-    visited
-        .into_iter()
-        .filter_map(|visited| visited.value?)
-        .collect()
+    Selection {
+        clusters: clusters.into_iter().flatten().collect(),
+        unread: sites.unread_sites().collect(),
+    }
+}
+
+/// Reads clusters of one site. Each records its own error.
+fn read_each(
+    mut connection: anyhow::Result<KubeClient>,
+    access: &KubeOptions,
+    names: &[NamespacedName],
+) -> Vec<SelectedCluster> {
+    let read_one = |NamespacedName { namespace, name }: &NamespacedName| {
+        let mut cluster = SelectedCluster::new(namespace, name, access.clone());
+        match &mut connection {
+            Ok(client) => {
+                client.restart_time_limit();
+                if let Err(error) = cluster.read_from(client) {
+                    cluster.record(to_external_failure(&error));
+                }
+            }
+            Err(error) => cluster.record(to_external_failure(error)),
+        }
+        cluster
+    };
+    names.iter().map(read_one).collect()
 }
 
 fn read_named(
@@ -171,7 +167,7 @@ fn read_named(
 }
 
 fn read_server(access: &KubeOptions) -> anyhow::Result<Vec<SelectedCluster>> {
-    let mut client = KubeClient::connect(access)?;
+    let client = KubeClient::connect(access)?;
     let names = cluster_lookup::list_clusters(&client)
         .map_err(|error| {
             external(error.message).hint(Hint::flag("--cluster", placeholder("NAMESPACE/NAME")))
@@ -186,15 +182,7 @@ fn read_server(access: &KubeOptions) -> anyhow::Result<Vec<SelectedCluster>> {
         return Err(refused(message).hint(by_url).into());
     }
 
-    let read_one = |NamespacedName { namespace, name }: &NamespacedName| {
-        let mut cluster = SelectedCluster::new(namespace, name, access.clone());
-        client.restart_time_limit();
-        if let Err(error) = cluster.read_from(&client) {
-            cluster.record(to_external_failure(&error));
-        }
-        cluster
-    };
-    Ok(names.iter().map(read_one).collect())
+    Ok(read_each(Ok(client), access, &names))
 }
 
 fn read_fleet(

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::clusters::{self, SelectedCluster};
+use super::clusters::{self, SelectedCluster, Selection};
 use super::{LiveSource, VerificationOutcome, VerificationRequest};
 use crate::failure::{Failure, refused};
-use crate::integrity::Restorability;
+use crate::integrity::{Restorability, Unchecked};
 use crate::kubernetes::{KubeClient, ReadDetail, ReadRequest};
 use crate::model::backup::{BackupSpec, Storage};
-use crate::model::live::ReadResult;
+use crate::model::live::{ErrorReason, ReadResult};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP};
 use crate::model::observed::{BackupObject, BackupState};
 use crate::report::{
@@ -20,6 +20,7 @@ use crate::workflow::cluster_lookup::full_backup_command;
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::files;
 use crate::workflow::integrity::{BackupChecker, ClusterStorages, StorageKeys};
+use crate::workflow::unread::UnreadSource;
 
 /// The state of a skipped Backup that is being deleted.
 const DELETING: &str = "Deleting";
@@ -42,7 +43,10 @@ pub(super) fn verify(
         )?;
 
     let mut notes = Vec::new();
-    let mut clusters = clusters::read(source, request.cluster.as_ref(), &mut notes)?;
+    let Selection {
+        mut clusters,
+        unread,
+    } = clusters::read(source, request.cluster.as_ref(), &mut notes)?;
     if !source.storages.is_empty() {
         keep_storages(&mut clusters, &source.storages)?;
     }
@@ -69,8 +73,20 @@ pub(super) fn verify(
         }
     }
 
-    let report = BackupVerificationReport::new(results, Vec::new(), request.options.now);
+    let unchecked = unread.iter().filter_map(to_unchecked).collect();
+    let report = BackupVerificationReport::new(results, unchecked, request.options.now);
     Ok(VerificationOutcome { report, notes })
+}
+
+/// Returns `None` unless a read has failed.
+fn to_unchecked(source: &UnreadSource) -> Option<Unchecked> {
+    source.failure()?;
+    let finding = source.to_finding();
+    Some(Unchecked {
+        reason: ErrorReason::CannotTell,
+        message: finding.message,
+        hint: finding.hint,
+    })
 }
 
 /// Drops the Backups on other storages, and the clusters that have none of these storages.

@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use super::broken_roots::BrokenRoot;
 use super::incidents::parse_incidents;
 use super::readers::ReaderIndex;
 use super::root::LoadedRoot;
@@ -20,6 +19,8 @@ use crate::workflow::recovery::config::load_config;
 use crate::workflow::recovery::parallel::map_in_parallel;
 use crate::workflow::recovery::request::RecoveryRequest;
 use crate::workflow::recovery::selection::buffer::RequestedIncident;
+use crate::workflow::roots::BrokenRoot;
+use crate::workflow::unread::GitReading;
 
 impl<'a> BaseState<'a> {
     /// Discovers and builds the roots of the base.
@@ -66,9 +67,9 @@ impl<'a> BaseState<'a> {
         let deployed_roots = index.deployed_roots()?;
         let RepoDiscovery {
             roots,
-            unreadable_roots,
             mut findings,
             incidents: incident_files,
+            ..
         } = match named {
             Some(named) => discover_named_roots(&index, tree, &paths, &deployed_roots, named)?,
             None => index.discover()?,
@@ -112,12 +113,22 @@ impl<'a> BaseState<'a> {
             inventory,
             unset_variable_warnings: Vec::new(),
             broken_roots: Vec::new(),
-            unreadable_roots,
+            unread: Vec::new(),
             created_kustomizations: FileChanges::new(),
         };
 
         state.build_roots(roots)?;
-        state.findings.extend(state.find_unused_contexts());
+        let ids = state.clusters.iter().map(|cluster| &cluster.id);
+        let reading = GitReading {
+            files: tree,
+            paths: &state.paths,
+            builder,
+            config: &state.config,
+            inventory: &state.inventory,
+            broken_roots: &state.broken_roots,
+            clusters: state.has_all_roots.then(|| ids.collect()),
+        };
+        state.unread = reading.list_unread();
         Ok(state)
     }
 

@@ -35,7 +35,8 @@ use crate::model::finding::Finding;
 use crate::model::incident::FoundIncident;
 use crate::model::path::RepoPath;
 use crate::workflow::incidents::IncidentBranches;
-use broken_roots::BrokenRoot;
+use crate::workflow::roots::BrokenRoot;
+use crate::workflow::unread::UnreadSource;
 pub(super) use load::named_roots;
 use readers::ReaderIndex;
 
@@ -90,8 +91,8 @@ pub(crate) struct BaseState<'a> {
     pub unset_variable_warnings: Vec<(RepoPath, Finding)>,
     /// The roots that are skipped because they cannot be read.
     pub broken_roots: Vec<BrokenRoot>,
-    /// The folders that discovery has skipped, so that no build was attempted.
-    pub unreadable_roots: BTreeMap<RepoPath, Failure>,
+    /// Everything in the base whose clusters were not read.
+    pub unread: Vec<UnreadSource>,
     /// The generated kustomizations for folders of plain manifests.
     pub created_kustomizations: FileChanges,
 }

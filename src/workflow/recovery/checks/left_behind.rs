@@ -13,13 +13,14 @@ use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
 use crate::plan::{Plan, would_change};
 use crate::redact;
+use crate::workflow::errors::to_failure;
 use crate::workflow::recovery::base::BaseState;
-use crate::workflow::recovery::base::broken_roots::BrokenRoot;
 use crate::workflow::recovery::base::instances::find_multiple_instances;
 use crate::workflow::recovery::base::root::LoadedRoot;
 use crate::workflow::recovery::parallel::map_in_parallel;
 use crate::workflow::recovery::selection::clusters::SelectedCluster;
 use crate::workflow::recovery::selection::unmanaged::{list_clusters, manual_change_advice};
+use crate::workflow::unread::{UnreadReason, UnreadSource};
 
 const FINDING_ID: &str = "cluster-left-behind";
 
@@ -60,7 +61,7 @@ pub(crate) fn find_left_behind(
 
     let old = OldStorage::new(selected, plan);
     let mut findings = Vec::new();
-    let other_roots = read_other_roots(state, selected, &mut findings)?;
+    let other_roots = read_other_roots(state, &mut findings)?;
     let loaded_roots = state
         .roots
         .iter()
@@ -155,7 +156,6 @@ fn warn_about_unmanaged(state: &BaseState, old: &OldStorage<'_>) -> Vec<Finding>
 /// Builds the roots that the run has not read, and adds findings for those that cannot be read.
 fn read_other_roots(
     state: &BaseState,
-    selected: &[SelectedCluster],
     findings: &mut Vec<Finding>,
 ) -> anyhow::Result<Vec<LoadedRoot>> {
     let Inventory {
@@ -208,14 +208,18 @@ fn read_other_roots(
     )?;
 
     let mut built = Vec::new();
-    let mut broken = Vec::new();
     for (root, result) in roots.into_iter().zip(results) {
         match result {
             Ok(root) => built.push(root),
-            Err(error) => broken.push(BrokenRoot { root, error }),
+            Err(error) => {
+                let source = UnreadSource {
+                    name: root.path.to_string(),
+                    reason: UnreadReason::Unbuildable(to_failure(&error)),
+                };
+                findings.push(source.to_finding());
+            }
         }
     }
-    findings.extend(state.describe_broken_roots(&broken, selected));
     Ok(built)
 }
 

@@ -291,13 +291,13 @@ pub fn select_one_cluster<'a>(
     )
 }
 
-/// Lists the unreadable kustomizations, which may hide clusters, for the end of an error message.
+/// Lists the unreadable folders and files, which may hide clusters, for the end of an error message.
 fn unreadable_suffix(state: &BaseState) -> String {
-    let unreadable = state
-        .findings
+    let failed = state
+        .unread
         .iter()
-        .filter(|finding| finding.id == "kustomization-unreadable");
-    unreadable
-        .flat_map(|finding| ["; ", &finding.message])
+        .filter(|source| source.failure().is_some());
+    failed
+        .flat_map(|source| ["; ".to_owned(), source.to_finding().message])
         .collect()
 }

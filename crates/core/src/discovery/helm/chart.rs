@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::release::{Release, ValuesLayer};
+use super::layer::ValuesLayer;
+use super::release::Release;
 use super::{CandidateFiles, PXC_CHART};
 use crate::discovery::documents::{items, text_field};
 use crate::discovery::rendering::read_text;

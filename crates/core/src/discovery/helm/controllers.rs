@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::flux::{HelmReleaseReader, ReleaseBuild};
 use super::installation::{Slot, overriding_field, patches_backup};
-use super::release::{Release, ValuesLayer};
+use super::layer::ValuesLayer;
+use super::release::Release;
 use super::{CandidateFiles, argo};
 use crate::discovery::application_set::generate_applications;
 use crate::discovery::documents::items;
@@ -75,6 +76,7 @@ pub(super) fn find_releases(
         for release in &mut releases[first_of_this_build..] {
             if !rendered.is_exact {
                 release.layers.push(ValuesLayer::unread(UNAPPLIED_PATCHES));
+                release.installation.is_unbuilt = true;
             }
             release.installation.root = find_patchable_root(tree, &input, sync, &release.file);
             if let Some(sync_spec) = sync_spec {

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::PXC_CHART;
-use super::release::{Release, ValuesLayer};
+use super::layer::ValuesLayer;
+use super::release::Release;
 use crate::discovery::IndexedTree;
 use crate::discovery::scan::TreeScan;
 use crate::discovery::unmanaged::qualified_name;

@@ -2,16 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
 use super::CandidateFiles;
 use super::installation::{Installation, Slot, overriding_field, patches_backup};
-use super::release::{Release, ValuesLayer};
+use super::layer::ValuesLayer;
+use super::release::Release;
 use crate::discovery::config_objects::{ConfigObjects, ConfigReference};
 use crate::discovery::documents::{items, strings, text_field};
 use crate::discovery::rendering::parse_objects;
 use crate::discovery::scan::TreeScan;
 use crate::discovery::unmanaged::qualified_name;
+use crate::failure::refused;
+use crate::kustomize::encoding;
+use crate::kustomize::files::Entry;
 use crate::model::finding::Finding;
 use crate::model::helm::Installer;
 use crate::model::object::Object;
@@ -32,6 +38,7 @@ pub(super) struct ReleaseBuild<'a> {
 
 pub(super) struct HelmReleaseReader<'a> {
     scan: &'a TreeScan<'a>,
+    candidates: &'a CandidateFiles,
     config: ConfigObjects<'a>,
     /// The sources that `chartRef` can name, by `KIND/NAME`.
     chart_sources: BTreeMap<String, Object>,
@@ -68,6 +75,7 @@ impl<'a> HelmReleaseReader<'a> {
 
         Self {
             scan,
+            candidates,
             config: ConfigObjects::new(scan),
             chart_sources,
             files_by_text,
@@ -136,6 +144,7 @@ impl<'a> HelmReleaseReader<'a> {
             files,
             values: spec["values"].clone(),
             unread_source: None,
+            error: None,
             slot: Some(Slot::Object {
                 pointer: "/spec/values".to_owned(),
                 is_text: false,
@@ -220,13 +229,9 @@ impl<'a> HelmReleaseReader<'a> {
         // Only a whole values file in an unencrypted ConfigMap is read.
         let is_values_file = reference.kind == "ConfigMap" && entry.get("targetPath").is_none();
         let key = entry["valuesKey"].as_str().unwrap_or("values.yaml");
-        let text = match object {
-            Some(object) if is_values_file && object.value.get("sops").is_none() => {
-                object.value["data"][key].as_str()
-            }
-            _ => None,
-        };
-        let Some(text) = text else {
+        let config_map =
+            object.filter(|object| is_values_file && object.value.get("sops").is_none());
+        let Some(bytes) = config_map.and_then(|object| read_entry(object, key)) else {
             let location = defining_file
                 .map(|file| format!(" in `{file}`"))
                 .unwrap_or_default();
@@ -238,15 +243,55 @@ impl<'a> HelmReleaseReader<'a> {
 
         // A generated ConfigMap has no file of its own, so look for the build input with the same
         // text. If there are several, prefer the file that defines the ConfigMap.
-        let same_text = self.files_by_text.get(text).into_iter().flatten().copied();
-        let file = same_text
+        let text = encoding::likely_text(&bytes);
+        let same_text = self
+            .files_by_text
+            .get(&*text)
+            .into_iter()
+            .flatten()
+            .copied();
+        let known_file = same_text
             .filter(|file| build.files.contains(*file))
             .max_by_key(|file| Some(*file) == defining_file);
-        Ok(ValuesLayer::parse(
-            file.or(defining_file).unwrap_or(reference.file),
-            text,
-        ))
+        let file = known_file.or(defining_file).unwrap_or(reference.file);
+
+        if config_map.is_some_and(|object| object.value["data"][key].is_null()) {
+            let cause =
+                refused("Flux ignores `binaryData`, where a ConfigMap has text that is not UTF-8");
+            return Ok(ValuesLayer::broken(file, cause.hint("save it as UTF-8")));
+        }
+        if self
+            .candidates
+            .get(file)
+            .is_some_and(|whole| *whole == text)
+        {
+            return Ok(ValuesLayer::parse(file, &text));
+        }
+
+        let layer = ValuesLayer::parse_string(file, &text);
+        if layer.error.is_some() && known_file.is_none() {
+            // A file without a trace of backup settings is not indexed, but the error has to name it.
+            for input in &build.files {
+                let is_file = matches!(
+                    self.scan.entries.get(input.as_str()),
+                    Some(Entry::File { .. })
+                );
+                if is_file && *self.scan.files.read(input.as_str())? == *bytes {
+                    return Ok(ValuesLayer::parse(input, &text));
+                }
+            }
+        }
+        Ok(layer)
     }
+}
+
+/// Returns the content of a key of a `ConfigMap`.
+fn read_entry(config_map: &Object, key: &str) -> Option<Vec<u8>> {
+    if let Some(text) = config_map.value["data"][key].as_str() {
+        return Some(text.into());
+    }
+    let encoded = config_map.value["binaryData"][key].as_str()?;
+    STANDARD.decode(encoded.replace('\n', "")).ok()
 }
 
 /// Reports the settings of a `HelmRelease` that make a change unsafe or ineffective.

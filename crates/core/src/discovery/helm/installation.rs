@@ -30,6 +30,8 @@ pub(super) struct Installation {
     pub(super) substitution: Option<Substitution>,
     /// Whether no edit that leeward can make is known to reach only this release.
     pub(super) is_read_only: bool,
+    /// Whether the build that contains `object` has failed.
+    pub(super) is_unbuilt: bool,
     pub(super) findings: Vec<Finding>,
 }
 

@@ -10,11 +10,14 @@ use serde_json::Value;
 use super::caveats::{describe_assumptions, describe_missing_values, describe_renaming};
 use super::chart::{LocalChart, LocalCharts};
 use super::installation::Slot;
-use super::release::{Release, ValuesLayer, find_obstacle, split_umbrella};
+use super::layer::ValuesLayer;
+use super::release::{Release, find_obstacle, split_umbrella};
 use super::sharing::LayerReaders;
-use super::{PXC_CHART, ReleaseKey};
-use crate::discovery::rendering::read_text;
-use crate::discovery::{Controller, IndexedTree, plain};
+use super::{HelmErrors, PXC_CHART, ReleaseKey};
+use crate::discovery::read_error::{UnreadableFile, decode, is_template};
+use crate::discovery::{Controller, IndexedTree};
+use crate::failure::Failure;
+use crate::kustomize::encoding;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::helm::values::merge_layers;
@@ -61,13 +64,14 @@ pub(super) fn find_managed(
     tree: &IndexedTree<'_>,
     releases: &[Release],
     charts: &LocalCharts,
+    errors: &mut HelmErrors,
 ) -> anyhow::Result<Vec<ManagedRelease>> {
     let mut patchable: BTreeMap<ClusterId, Vec<(Candidate, ManagedRelease)>> = BTreeMap::new();
     let mut unpatchable = Vec::new();
     for release in releases {
         for candidate in find_candidates(release, charts.find(release)) {
             let layer = candidate.patchable_layer();
-            match layer.and_then(|layer| candidate.to_managed(layer)) {
+            match layer.and_then(|layer| candidate.to_managed(layer, errors)) {
                 Some(managed) => (patchable.entry(managed.cluster.clone()).or_default())
                     .push((candidate, managed)),
                 None => unpatchable.push(candidate),
@@ -92,8 +96,8 @@ pub(super) fn find_managed(
     let readers = LayerReaders::count(releases);
     let mut by_root: BTreeMap<RepoPath, Vec<ManagedRelease>> = BTreeMap::new();
     for candidate in unpatchable {
-        let layer = candidate.editable_layer(tree, &readers)?;
-        if let Some(mut release) = layer.and_then(|layer| candidate.to_managed(layer))
+        let layer = candidate.editable_layer(tree, &readers, errors)?;
+        if let Some(mut release) = layer.and_then(|layer| candidate.to_managed(layer, errors))
             && check_overlay_folder(tree, &mut release)
         {
             (by_root.entry(release.cluster.root.clone()).or_default()).push(release);
@@ -152,7 +156,7 @@ fn check_overlay_folder(tree: &IndexedTree<'_>, managed: &mut ManagedRelease) ->
         if sync.folder == *root {
             return false;
         }
-        if !tree.is_plain(sync) || !plain::applies_file(sync, &record, &tree.graph) {
+        if !tree.applies_plain_file(sync, &record) {
             continue;
         }
         if sync.spec.owner.controller == Controller::Flux {
@@ -208,6 +212,7 @@ impl Candidate<'_> {
         &self,
         tree: &IndexedTree<'_>,
         readers: &LayerReaders,
+        errors: &mut HelmErrors,
     ) -> anyhow::Result<Option<WritableLayer>> {
         let layers = &self.release.layers;
         let highest = layers.iter().rposition(|layer| self.sets_backup(layer));
@@ -222,8 +227,16 @@ impl Candidate<'_> {
             }
 
             let path = self.release.file_of(slot).clone();
-            let documents = yaml::parse_helm_values(&read_text(tree.scan.files, &path)?);
-            let documents = documents.unwrap_or_default();
+            let bytes = tree.scan.files.read(path.as_str())?;
+            let documents = match decode(&bytes).and_then(|text| yaml::parse_helm_values(&text)) {
+                Ok(documents) => documents,
+                Err(cause) => {
+                    if !is_template(&encoding::likely_text(&bytes)) {
+                        self.reject(UnreadableFile::new(&path, cause), errors);
+                    }
+                    continue;
+                }
+            };
             if let Some(found) = self.locate_in_file(position, slot, path, documents) {
                 return Ok(Some(found));
             }
@@ -305,8 +318,35 @@ impl Candidate<'_> {
         }
     }
 
-    /// Returns `None` if the release would not give a valid cluster.
-    fn to_managed(&self, layer: WritableLayer) -> Option<ManagedRelease> {
+    fn reject(&self, file: UnreadableFile, errors: &mut HelmErrors) {
+        errors.files.push(file.clone());
+        errors.rejected.insert(self.key.clone(), file);
+    }
+
+    /// Returns `None` if the release would not give a valid cluster. That is an error if Git has all
+    /// of its values.
+    fn to_managed(&self, layer: WritableLayer, errors: &mut HelmErrors) -> Option<ManagedRelease> {
+        let release = self.release;
+        self.predict(layer).unwrap_or_else(|cause| {
+            let inputs = format!("{:?} {}", release.name, release.merged_values());
+            let is_fully_known = release.installation.name.is_some()
+                && release.unread_sources().is_empty()
+                && !inputs.contains("${")
+                && !inputs.contains("{{");
+            if is_fully_known {
+                let highest = release.layers.iter().rfind(|layer| self.sets_backup(layer));
+                let file = highest.and_then(|layer| layer.files.first());
+                self.reject(
+                    UnreadableFile::new(file.unwrap_or(&release.file), cause),
+                    errors,
+                );
+            }
+            None
+        })
+    }
+
+    /// Returns `None` if leeward has no model of the chart's version, or of its variables.
+    fn predict(&self, layer: WritableLayer) -> Result<Option<ManagedRelease>, Failure> {
         let installation = &self.release.installation;
         let substitution = installation.substitution.as_ref();
         let substitute = |text: &str| {
@@ -322,6 +362,9 @@ impl Candidate<'_> {
             .filter(|_| layer.location.file.is_some())
             .and_then(|object| object.id.namespace.clone());
         let version = self.chart.version.as_deref().map(substitute);
+        let Some(chart_version) = ChartVersion::resolve(version.as_deref()) else {
+            return Ok(None);
+        };
 
         let mut release = helm::Release {
             name: (installation.name.clone()).unwrap_or_else(|| assume_name(&layer.root)),
@@ -330,14 +373,14 @@ impl Candidate<'_> {
             file: self.release.file.clone(),
             installer: installation.installer.clone().unwrap_or(Installer::Other),
             reader: reader.map(|object| object.value.clone()),
-            chart_version: ChartVersion::resolve(version.as_deref())?,
+            chart_version,
             alias: json_pointer::keys(&self.chart.key).last(),
             location: layer.location,
             other_layers: self.other_layers(layer.position),
             unread: self.release.unread_sources(),
             findings: installation.findings.clone(),
         };
-        let values = release.merged_values(&layer.document.value).ok()?;
+        let values = release.merged_values(&layer.document.value)?;
         if self.chart.may_rename_cluster && !values["fullnameOverride"].is_string() {
             release.findings.push(describe_renaming(&release, &values));
         }
@@ -355,15 +398,15 @@ impl Candidate<'_> {
         }
         // Flux's variables belong to the owner of a root, and a file has none.
         if release.location.file.is_some() && substitution.is_some() {
-            return None;
+            return Ok(None);
         }
 
-        let cluster = Cluster::from_release(&layer.root, deployed, &document, None).ok()?;
-        Some(ManagedRelease {
+        let cluster = Cluster::from_release(&layer.root, deployed, &document, None)?;
+        Ok(Some(ManagedRelease {
             release,
             cluster: cluster.id,
             key: self.key.clone(),
-        })
+        }))
     }
 }
 

@@ -8,6 +8,7 @@ mod controllers;
 mod declared;
 mod flux;
 mod installation;
+mod layer;
 mod managed;
 mod release;
 mod sharing;
@@ -19,15 +20,18 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::IndexedTree;
+use super::read_error::UnreadableFile;
 use super::rendering::{parse_objects, read_text};
 use super::unmanaged::{ClusterOrigin, UnmanagedCluster};
+use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
 pub(super) use crate::model::helm::chart::CHART_NAME as PXC_CHART;
 use chart::LocalCharts;
 pub(super) use chart::chart_of_template;
+use layer::ValuesLayer;
 pub(super) use managed::ManagedRelease;
-use release::{Release, ValuesLayer};
+use release::Release;
 use sharing::LayerReaders;
 
 /// Matches the chart outside comments, as in `chart = "pxc-db"` or
@@ -51,9 +55,63 @@ pub(super) fn is_candidate(text: &str) -> bool {
         "endpointUrl",
         "helm.toolkit.fluxcd.io/",
         "helmCharts",
-        "releases:",
     ];
-    markers.iter().any(|marker| text.contains(marker))
+    markers.iter().any(|marker| text.contains(marker)) || has_releases_key(text)
+}
+
+/// Returns whether a text has helmfile's key `releases`, with or without quotes.
+fn has_releases_key(text: &str) -> bool {
+    let mut rests = text.split("releases").skip(1);
+    rests.any(|rest| {
+        rest.trim_start_matches(['"', '\'', ' ', '\t'])
+            .starts_with(':')
+    })
+}
+
+/// Returns whether a document, which need not be valid, installs Percona's chart or has its values.
+pub(super) fn may_describe_cluster(document: &str) -> bool {
+    let is_helm_input = top_level_kind(document).is_none_or(|kind| {
+        [
+            "HelmRelease",
+            "Application",
+            "ApplicationSet",
+            "ConfigMap",
+            "List",
+        ]
+        .contains(&kind)
+    });
+    // Percona's charts for MongoDB and for Percona Server have similar values.
+    let is_other_database = ["psmdb", "replsets", "ps-db", "\nmysql:"]
+        .iter()
+        .any(|word| document.contains(word));
+    let is_dependency =
+        document.contains("dependencies") && document.contains(&format!("name: {PXC_CHART}"));
+
+    is_helm_input
+        && ((mentions_backup_settings(document) && !is_other_database)
+            || is_dependency
+            || installs_chart(document))
+}
+
+/// Returns whether Helm may read a file, because it has neither objects nor helmfile's releases.
+pub(super) fn may_be_values(text: &str) -> bool {
+    top_level_kind(text).is_none() && !text.contains("\"apiVersion\"") && !has_releases_key(text)
+}
+
+fn top_level_kind(text: &str) -> Option<&str> {
+    let value = text.lines().find_map(|line| line.strip_prefix("kind:"))?;
+    let mut words = value.split(|character: char| !character.is_ascii_alphanumeric());
+    words.find(|word| !word.is_empty())
+}
+
+/// The inputs of releases that could not be read.
+#[derive(Default)]
+pub(super) struct HelmErrors {
+    pub(super) files: Vec<UnreadableFile>,
+    /// The roots with a release of a cluster that the built-in builder cannot build.
+    pub(super) unbuilt_roots: BTreeSet<RepoPath>,
+    /// The reason why a release gives no valid cluster.
+    rejected: BTreeMap<ReleaseKey, UnreadableFile>,
 }
 
 /// Identifies one cluster of one release.
@@ -77,17 +135,31 @@ struct HelmFiles {
 }
 
 /// Returns the releases that leeward can change.
-pub(super) fn find_managed(tree: &IndexedTree<'_>) -> anyhow::Result<Vec<ManagedRelease>> {
+pub(super) fn find_managed(
+    tree: &IndexedTree<'_>,
+    errors: &mut HelmErrors,
+) -> anyhow::Result<Vec<ManagedRelease>> {
     let files = tree.scan.clusters.iter().map(|file| &file.path);
     let templates: Vec<RepoPath> = files
         .filter(|file| chart_of_template(&tree.scan, file).is_some())
         .cloned()
         .collect();
 
-    match read_releases(tree, &templates, &[])? {
-        Some(found) => managed::find_managed(tree, &found.releases, &found.charts),
-        None => Ok(Vec::new()),
+    let Some(found) = read_releases(tree, &templates, &[])? else {
+        return Ok(Vec::new());
+    };
+
+    for release in &found.releases {
+        let installation = &release.installation;
+        let has_error = installation.is_unbuilt || release.errors().next().is_some();
+        if has_error && release.has_cluster(found.charts.find(release)) {
+            errors.files.extend(release.errors().cloned());
+            if installation.is_unbuilt {
+                errors.unbuilt_roots.extend(installation.root.clone());
+            }
+        }
     }
+    managed::find_managed(tree, &found.releases, &found.charts, errors)
 }
 
 /// Returns the clusters of all releases except the `managed` ones. `templates` are the chart
@@ -112,6 +184,15 @@ pub(super) fn find_unmanaged(
                 && !matches!(cluster.origin, ClusterOrigin::Template(_))
             {
                 cluster.obstacle = readers.describe_sharing(&release, pointer);
+            }
+
+            let key = cluster
+                .values_pointer
+                .as_ref()
+                .map(|pointer| release.key(pointer));
+            let rejection = key.and_then(|key| tree.helm_errors.rejected.get(&key));
+            if let Some(file) = release.errors().next().or(rejection) {
+                cluster.mark_unreadable(file);
             }
             clusters.push(cluster);
         }
@@ -198,9 +279,14 @@ fn read_values_without_release(file: &RepoPath, text: &str) -> Vec<Release> {
         return Vec::new();
     }
 
-    let slot = ValuesLayer::parse_file(file, text).slot;
-    let documents = parse_objects(text).into_iter();
+    let ValuesLayer { slot, values, .. } = ValuesLayer::parse_file(file, text);
+    let documents = if slot.is_some() && may_be_values(text) {
+        vec![Object::new(values)]
+    } else {
+        parse_objects(text)
+    };
     documents
+        .into_iter()
         .filter(|document| document.id.kind.is_empty())
         .filter_map(|document| {
             let mut release = Release::with_unknown_chart(file);

@@ -11,17 +11,16 @@ use super::PXC_CHART;
 use super::ReleaseKey;
 use super::chart::{LocalChart, PxcDependency};
 use super::installation::{Installation, Slot};
+use super::layer::ValuesLayer;
 use super::managed::ChartUse;
 use crate::discovery::documents::items;
-use crate::discovery::rendering::read_text;
-use crate::discovery::scan::{TreeScan, has_yaml_or_json_name};
+use crate::discovery::read_error::UnreadableFile;
 use crate::discovery::unmanaged::{ClusterOrigin, UnmanagedCluster};
-use crate::kustomize::files::Entry;
 use crate::model::backup::BackupSpec;
-use crate::model::helm::values::{merge_layers, merge_release};
+use crate::model::helm::values::merge_release;
+use crate::model::json_pointer;
 use crate::model::object::child_pointer;
 use crate::model::path::RepoPath;
-use crate::model::{json_pointer, yaml};
 
 /// Percona Server's chart. Its backup values look the same, but it uses another operator and is
 /// skipped.
@@ -30,80 +29,6 @@ const PERCONA_SERVER_CHART: &str = "ps-db";
 const TOP_POINTER: &str = "";
 /// The JSON pointer to the backup settings in the values of Percona's chart.
 const BACKUP_POINTER: &str = "/backup";
-
-/// One source of values.
-#[derive(Clone, Default)]
-pub(super) struct ValuesLayer {
-    /// The files that contribute to it.
-    pub(super) files: Vec<RepoPath>,
-    pub(super) values: Value,
-    /// A description of the source, if its values cannot be read.
-    pub(super) unread_source: Option<String>,
-    /// Where the layer can be edited, if it can.
-    pub(super) slot: Option<Slot>,
-    /// Whether this is the `values.yaml` of the chart, which Helm merges after all other layers.
-    pub(super) is_chart_default: bool,
-}
-
-impl ValuesLayer {
-    pub(super) fn unread(description: impl Into<String>) -> Self {
-        Self {
-            unread_source: Some(description.into()),
-            ..Self::default()
-        }
-    }
-
-    /// Parses values. Encrypted values and templates count as unread.
-    pub(super) fn parse(file: &RepoPath, text: &str) -> Self {
-        let files = vec![file.clone()];
-        match yaml::parse_helm_values(text) {
-            Ok(documents)
-                if documents
-                    .iter()
-                    .all(|document| document.get("sops").is_none()) =>
-            {
-                Self {
-                    files,
-                    values: merge_layers(&documents),
-                    ..Self::default()
-                }
-            }
-            _ => Self {
-                files,
-                ..Self::unread(format!("the values in `{file}`"))
-            },
-        }
-    }
-
-    /// Like [`Self::parse`], if `text` is all of `file`, which can therefore be edited.
-    pub(super) fn parse_file(file: &RepoPath, text: &str) -> Self {
-        let mut layer = Self::parse(file, text);
-        if layer.unread_source.is_none() && has_yaml_or_json_name(file.as_str()) {
-            layer.slot = Some(Slot::File {
-                path: file.clone(),
-                pointer: String::new(),
-            });
-        }
-        layer
-    }
-
-    /// Reads the values file at `path`, relative to `folder`.
-    pub(super) fn read(scan: &TreeScan<'_>, folder: &RepoPath, path: &str) -> anyhow::Result<Self> {
-        if let Ok(file) = folder.join(path) {
-            let file = scan.resolve_links(file)?;
-            if matches!(scan.entries.get(file.as_str()), Some(Entry::File { .. })) {
-                return Ok(Self::parse_file(&file, &read_text(scan.files, &file)?));
-            }
-        }
-
-        // The description is shown to the user, so leave out a URL: it can contain a token.
-        Ok(Self::unread(if path.contains("://") {
-            "a remote values file".to_owned()
-        } else {
-            format!("`{path}`")
-        }))
-    }
-}
 
 /// Separates the `values.yaml` of the chart from the other layers.
 pub(super) fn split_umbrella(layers: &[ValuesLayer]) -> (Option<&ValuesLayer>, &[ValuesLayer]) {
@@ -167,7 +92,7 @@ impl Release {
     /// Adds values from the release's own file: a mapping, or YAML in a string.
     pub(super) fn add_inline(&mut self, values: &Value, slot: Option<Slot>) {
         let layer = match values {
-            Value::String(text) => ValuesLayer::parse(&self.file, text),
+            Value::String(text) => ValuesLayer::parse_string(&self.file, text),
             _ => ValuesLayer {
                 files: vec![self.file.clone()],
                 values: values.clone(),
@@ -238,6 +163,11 @@ impl Release {
         }
 
         let pointers = find_backup_values(values, TOP_POINTER);
+        // A declared release has a cluster even if its values show no backups.
+        if self.is_declared && pointers.is_empty() {
+            return vec![with_own_version(TOP_POINTER)];
+        }
+
         let keys = (pointers.iter()).filter_map(|pointer| pointer.strip_suffix(BACKUP_POINTER));
         keys.filter_map(|key| {
             // In a chart that leeward cannot read, only this key shows a dependency. Values with
@@ -333,6 +263,7 @@ impl Release {
                 values_pointer: Some(pointer),
                 backup,
                 unread_inputs: self.unread_sources(),
+                is_unreadable: false,
             });
         }
 
@@ -389,6 +320,27 @@ impl Release {
             files.push(file.clone());
         }
         files
+    }
+
+    /// Returns whether the release is known to create a cluster.
+    pub(super) fn has_cluster(&self, local_chart: Option<&LocalChart>) -> bool {
+        !self
+            .find_origins(&self.merged_values(), local_chart)
+            .is_empty()
+    }
+
+    /// Returns the errors of its layers.
+    pub(super) fn errors(&self) -> impl Iterator<Item = &UnreadableFile> {
+        let errors = self.layers.iter().filter_map(|layer| layer.error.as_ref());
+        errors.filter(|error| !error.is_missing || self.needs_all_files())
+    }
+
+    /// A controller may find a file in the chart or in another repository, and a pipeline may
+    /// create one for passwords. But the backup settings of a helmfile have to be somewhere.
+    fn needs_all_files(&self) -> bool {
+        self.is_declared
+            || (self.installation.installer.is_none()
+                && find_backup_values(&self.merged_values(), TOP_POINTER).is_empty())
     }
 
     pub(super) fn unread_sources(&self) -> Vec<String> {

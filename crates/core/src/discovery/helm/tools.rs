@@ -2,10 +2,11 @@
 
 use serde_json::Value;
 
-use super::CandidateFiles;
 use super::chart::has_file;
 use super::installation::{Installation, Slot, overriding_field};
-use super::release::{Release, ValuesLayer};
+use super::layer::ValuesLayer;
+use super::release::Release;
+use super::{CandidateFiles, has_releases_key};
 use crate::discovery::documents::{self, items, strings, text_field};
 use crate::discovery::scan::TreeScan;
 use crate::discovery::unmanaged::qualified_name;
@@ -20,8 +21,7 @@ pub(super) fn find_releases(
 ) -> anyhow::Result<Vec<Release>> {
     let mut releases = Vec::new();
     for (file, text) in candidates {
-        let may_have_releases =
-            |part: &str| part.contains("releases:") || part.contains("helmCharts");
+        let may_have_releases = |part: &str| has_releases_key(part) || part.contains("helmCharts");
         for document in documents::parse_matching(text, may_have_releases).values {
             for (index, entry) in items(&document["releases"]).iter().enumerate() {
                 if entry["chart"].is_string() {

@@ -147,10 +147,12 @@ impl ReadinessReport {
             .filter_map(|problem| problem.hint.as_ref())
             .find(|hint| matches!(hint, Hint::Command(_)))
             .cloned();
+        let state = match clusters.first() {
+            Some(worst) if clusters.iter().any(ClusterReadiness::is_checked) => worst.state,
+            _ => Readiness::CannotTell,
+        };
         Self {
-            state: clusters
-                .first()
-                .map_or(Readiness::CannotTell, |worst| worst.state),
+            state,
             checked_at,
             base,
             commit,
@@ -202,6 +204,13 @@ impl ClusterReadiness {
             history: None,
             incidents: Vec::new(),
         }
+    }
+
+    /// Returns whether any check has run.
+    fn is_checked(&self) -> bool {
+        self.checks
+            .iter()
+            .any(|result| result.state != Readiness::NotChecked)
     }
 
     fn problems(&self) -> impl Iterator<Item = &CheckResult> {

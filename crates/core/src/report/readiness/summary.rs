@@ -87,16 +87,13 @@ pub(super) fn count_clusters(report: &ReadinessReport, state: Readiness) -> usiz
 pub(super) fn headline(report: &ReadinessReport) -> String {
     let total = pluralize(report.clusters.len(), "cluster", "clusters");
     let share = format!("{} of {total}", count_clusters(report, report.state));
-    let has_passed_check = report
-        .clusters
-        .iter()
-        .flat_map(|cluster| &cluster.checks)
-        .any(|result| result.state == Readiness::Ready);
+    if !report.clusters.iter().any(ClusterReadiness::is_checked) {
+        return format!("Cannot tell: no check could run for {total}");
+    }
 
     match report.state {
         Readiness::NotReady => format!("Not ready: {share}"),
         Readiness::CannotTell => format!("Cannot tell: {share}"),
-        Readiness::NotChecked if !has_passed_check => format!("Not checked: {share}"),
         Readiness::NotChecked => format!("No problem found, but not fully checked: {share}"),
         Readiness::Ready => format!("Ready to restore and to fail over: {share}"),
     }
