@@ -25,6 +25,8 @@ pub(super) struct Site {
     pub(super) clusters: Vec<FoundCluster>,
     /// The reason why the site was not read. `clusters` then has those that Git places there.
     pub(super) error: Option<anyhow::Error>,
+    /// Whether `error` is a missing permission.
+    is_forbidden: bool,
     /// A remark for the user, if the list may be incomplete.
     pub(super) note: Option<String>,
 }
@@ -114,6 +116,7 @@ impl Site {
             access,
             clusters: Vec::new(),
             error: None,
+            is_forbidden: false,
             note: None,
         };
         if let Err(error) = site.list(index, expected) {
@@ -129,7 +132,10 @@ impl Site {
 
     /// Returns `None` if the site was read.
     pub(super) fn to_unread(&self) -> Option<UnreadSource> {
-        let failure = to_external_failure(self.error.as_ref()?);
+        let mut failure = to_external_failure(self.error.as_ref()?);
+        if self.is_forbidden {
+            failure = failure.hint("grant `list` on perconaxtradbclusters");
+        }
         let name = match &self.context {
             Some(context) => format!("context {context}"),
             None => "the current context".to_owned(),
@@ -186,18 +192,21 @@ impl Site {
         if (result.as_ref()).is_err_and(|error| error.reason == ErrorReason::Forbidden) {
             let namespaces = index.namespaces(client.context());
             let requests: Vec<ListRequest> = namespaces.into_iter().map(in_namespace).collect();
-            let lists: Result<Vec<_>, _> = client.list_all(&requests).into_iter().collect();
-            if let Some(lists) = lists.ok().filter(|lists| !lists.is_empty()) {
+            if !requests.is_empty() {
+                let lists: Result<Vec<_>, _> = client.list_all(&requests).into_iter().collect();
+                result = lists.map(|lists| lists.concat());
+            }
+            if result.is_ok() {
                 self.note = Some(format!(
                     "only the namespaces that Git names were searched in {}, because listing all is forbidden",
                     client.describe()
                 ));
-                result = Ok(lists.concat());
             }
         }
 
         let objects = result
             .map_err(|error| {
+                self.is_forbidden = error.reason == ErrorReason::Forbidden;
                 // A named cluster needs no right to list, and its storages are known from Git.
                 external(error.message).hint(Hint::flag("--cluster", placeholder("NAMESPACE/NAME")))
             })

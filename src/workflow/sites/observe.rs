@@ -9,7 +9,7 @@ use crate::fleet::{Fleet, context_hint};
 use crate::kubernetes::{KubeClient, KubeOptions, ListRequest, ReadDetail, ReadRequest};
 use crate::model::cluster::{ClusterId, NAMESPACE_HINT};
 use crate::model::config::Config;
-use crate::model::live::{ReadResult, RequestError};
+use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::{BackupObject, ClusterState, NamespaceBackups};
 use crate::suggestion::{Hint, placeholder};
@@ -211,7 +211,7 @@ impl SiteReader<'_> {
         let server = self.client.describe();
         let state = match cluster_result {
             ReadResult::Found(object) => Ok(ClusterState::from_value(object)),
-            ReadResult::Unread(error) => Err(self.request_failed(error)),
+            ReadResult::Unread(error) => Err(self.request_failed("the cluster", error)),
             ReadResult::Absent(_) => {
                 let failure = refused(format!("`{}` is not in {server}", id.namespaced_name()))
                     .hint(context_hint(id));
@@ -236,7 +236,7 @@ impl SiteReader<'_> {
             // Without an identified cluster object, the Backups could belong to another cluster
             // with the same name.
             (Err(reason), _) if self.fleet.has_name_clash(id) => Err(reason.clone()),
-            (_, Err(error)) => Err(self.request_failed(error)),
+            (_, Err(error)) => Err(self.request_failed("the Backups", error)),
             (_, Ok(in_namespace)) => {
                 let version = state
                     .as_ref()
@@ -249,10 +249,19 @@ impl SiteReader<'_> {
         Observation { state, backups }
     }
 
-    fn request_failed(&self, error: &RequestError) -> Unobserved {
+    fn request_failed(&self, subject: &str, error: &RequestError) -> Unobserved {
+        // The other errors name the server or the missing permission themselves.
+        let message = match error.reason {
+            ErrorReason::CannotTell => format!(
+                "failed to read {subject} in {}: {}",
+                self.client.describe(),
+                error.message
+            ),
+            _ => error.message.clone(),
+        };
         let failure = Failure {
             hint: error.hint.clone(),
-            ..external(&error.message)
+            ..external(message)
         };
         Unobserved {
             is_fatal: self.is_selected_by_flags,

@@ -66,12 +66,7 @@ pub(super) fn read(
     cluster: Option<&String>,
     notes: &mut Vec<String>,
 ) -> anyhow::Result<Selection> {
-    let selector = ClusterSelector {
-        repo: &source.repository.path,
-        base: source.repository.base.as_deref(),
-        names: cluster.map_or(&[], std::slice::from_ref),
-        access: source.access.clone(),
-    };
+    let selector = source.selector(cluster);
     if cluster.is_some() {
         // Without `--context`, only `leeward.yaml` says which site has the cluster.
         let unread_config = match source.access.context {
@@ -218,6 +213,17 @@ fn read_fleet(
         cluster
     };
     Ok(observations.clusters.into_iter().map(convert).collect())
+}
+
+impl LiveSource {
+    pub(super) fn selector<'a>(&'a self, cluster: Option<&'a String>) -> ClusterSelector<'a> {
+        ClusterSelector {
+            repo: &self.repository.path,
+            base: self.repository.base.as_deref(),
+            names: cluster.map_or(&[], std::slice::from_ref),
+            access: self.access.clone(),
+        }
+    }
 }
 
 impl SelectedCluster {

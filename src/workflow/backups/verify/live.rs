@@ -32,6 +32,12 @@ pub(super) fn verify(
     let has_given_keys =
         request.credentials_file.is_some() || files::keys_from_environment().is_some();
     if !has_given_keys && !source.reads_secrets {
+        // A `leeward.yaml` that cannot be read may have `readSecrets`.
+        let unread_config = source.selector(None).find_unread_config();
+        if let Some(failure) = unread_config.as_ref().and_then(UnreadSource::failure) {
+            return Err(failure.clone().into());
+        }
+
         let message = "verifying needs keys that can read the storages: those in the clusters' \
                        Secrets, or a file given with `--credentials`";
         return Err(refused(message).hint(Hint::switch("--read-secrets")).into());
