@@ -23,6 +23,7 @@ mod plan;
 mod preview;
 mod project;
 mod propose;
+mod reads;
 mod released;
 mod setup;
 mod status;

@@ -191,6 +191,7 @@ impl Response {
 }
 
 type Handler = dyn Fn(&Request) -> Response + Send + Sync;
+type Interceptor = Box<dyn FnMut(&Request) -> Option<Response> + Send>;
 
 /// A handle to a server. The server runs until the test process exits, even if the handle is
 /// dropped.
@@ -199,6 +200,7 @@ pub(crate) struct Server {
     pub(crate) port: u16,
     tls: Option<Arc<ServerConfig>>,
     handler: Arc<Handler>,
+    interceptor: Arc<Mutex<Interceptor>>,
     requests: Arc<Mutex<Vec<Request>>>,
 }
 
@@ -254,6 +256,14 @@ impl Server {
         self.requests.lock().unwrap().clear();
     }
 
+    /// Replaces the function that sees each request first. If it responds, the handler does not run.
+    pub(crate) fn intercept(
+        &self,
+        interceptor: impl FnMut(&Request) -> Option<Response> + Send + 'static,
+    ) {
+        *self.interceptor.lock().unwrap() = Box::new(interceptor);
+    }
+
     fn listen(tls: Option<Arc<ServerConfig>>, handler: Arc<Handler>) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
@@ -261,6 +271,7 @@ impl Server {
             port,
             tls,
             handler,
+            interceptor: Arc::new(Mutex::new(Box::new(|_| None))),
             requests: Arc::default(),
         };
         let handle = server.clone();
@@ -295,7 +306,8 @@ impl Server {
         while let Some(request) = read_request(&mut reader) {
             self.requests.lock().unwrap().push(request.clone());
 
-            let response = (self.handler)(&request);
+            let intercepted = self.interceptor.lock().unwrap()(&request);
+            let response = intercepted.unwrap_or_else(|| (self.handler)(&request));
             write_response(reader.get_mut(), &request, &response)?;
             if !response.keeps_connection_open() {
                 break;

@@ -90,7 +90,7 @@ impl ServerState {
 /// A running server, and a temporary folder with a kubeconfig for it.
 pub(crate) struct FakeKubeApi {
     pub(crate) port: u16,
-    server: Server,
+    pub(crate) server: Server,
     state: Arc<Mutex<ServerState>>,
     folder: TempDir,
 }
