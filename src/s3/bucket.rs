@@ -8,7 +8,7 @@ use tokio::runtime::Runtime;
 
 use super::request::RequestSigner;
 use super::send::build_client;
-use super::{S3Credentials, S3Location, TlsTrust, new_runtime};
+use super::{S3Credentials, S3Location, StalledServers, TlsTrust, new_runtime};
 use crate::failure::Failure;
 use crate::model::live::{ErrorReason, RequestError};
 use crate::suggestion::{Hint, placeholder};
@@ -22,6 +22,7 @@ pub struct Bucket {
     timeout: Duration,
     /// The time after which every request fails.
     deadline: Option<Instant>,
+    stalled: StalledServers,
     pub(super) connection: Connection,
 }
 
@@ -74,8 +75,35 @@ impl Bucket {
             signer: signer.for_long_series(),
             timeout,
             deadline: None,
+            stalled: StalledServers::default(),
             connection: Connection::new(location)?,
         })
+    }
+
+    /// Records this bucket's timeouts in `stalled`.
+    ///
+    /// # Errors
+    /// Fails if its server is already among them.
+    pub(crate) fn unless_stalled(self, stalled: &StalledServers) -> Result<Self, RequestError> {
+        if stalled.contains(&self.location) {
+            let message = format!(
+                "`{}` did not answer an earlier request in time",
+                self.location.endpoint.authority()
+            );
+            return Err(RequestError::new(ErrorReason::TimedOut, message));
+        }
+        Ok(Self {
+            stalled: stalled.clone(),
+            ..self
+        })
+    }
+
+    /// Marks the server as stalled if `error` is a timeout.
+    pub(super) fn record_error(&self, error: &RequestError) {
+        // At the caller's deadline, a request may have had almost no time.
+        if error.reason == ErrorReason::TimedOut && !self.timeout().is_zero() {
+            self.stalled.insert(&self.location);
+        }
     }
 
     pub fn set_time_limits(&mut self, limits: TimeLimits) {

@@ -191,7 +191,10 @@ impl Bucket {
         loop {
             let error = match self.attempt(client, request(), new_sink()).await {
                 Ok(output) => return Ok(output),
-                Err(AttemptError::Permanent(error)) => return Err(error),
+                Err(AttemptError::Permanent(error)) => {
+                    self.record_error(&error);
+                    return Err(error);
+                }
                 Err(AttemptError::Transient(error)) => error,
             };
             tokio::time::sleep(pauses.next().ok_or(error)?).await;

@@ -84,7 +84,10 @@ impl Bucket {
             let request = page_request(continuation_token.as_deref());
             let deadline = Instant::now() + self.timeout();
             let fetch = fetch_page(&self.connection.client, request, deadline);
-            let page = self.connection.block_on(fetch)?;
+            let page = self
+                .connection
+                .block_on(fetch)
+                .inspect_err(|error| self.record_error(error))?;
 
             listing.objects.extend(page.objects);
             listing.subfolders.extend(page.subfolders);

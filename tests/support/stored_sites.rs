@@ -184,7 +184,7 @@ impl<'a> Site<'a> {
     pub(crate) fn set_cr_version(&self, version: &str) {
         let path = "/apis/pxc.percona.com/v1/namespaces/shop/perconaxtradbclusters/db";
         self.api.change(path, |cluster| {
-            cluster["spec"]["crVersion"] = version.into()
+            cluster["spec"]["crVersion"] = version.into();
         });
     }
 

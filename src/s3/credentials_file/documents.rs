@@ -38,7 +38,7 @@ fn collect_profiles(name: &str, value: &Value, profiles: &mut Vec<Profile>) {
                 match value {
                     // The values of a SealedSecret are encrypted.
                     Value::String(_) if name == "encryptedData" => {
-                        profile.add(key, NOT_LITERAL, None)
+                        profile.add(key, NOT_LITERAL, None);
                     }
                     Value::String(text) => profile.add(key, text, None),
                     // The YAML parser loses the original spelling: `1e3` becomes 1000.

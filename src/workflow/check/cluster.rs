@@ -1,13 +1,12 @@
 //! Connects to the site of one cluster, and combines both answers into its entry of the report.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use super::failover::FailoverCheck;
 use super::{CheckRequest, restore, warnings};
 use crate::integrity::Unchecked;
 use crate::kubernetes::{KubeClient, ListResult};
-use crate::model::live::{ErrorReason, RequestError};
+use crate::model::live::ErrorReason;
 use crate::readiness::{CheckKind, CheckResult, check_paused_binlogs};
 use crate::report::{ClusterIdentity, ClusterReadiness, FindingReport, IncidentSummary};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
@@ -15,7 +14,7 @@ use crate::workflow::backups::verify::SelectedCluster;
 use crate::workflow::errors::to_external_failure;
 use crate::workflow::integrity::{ClusterStorages, StorageKeys};
 use crate::workflow::memo::Memo;
-use crate::workflow::probes::{Prober, RunClock};
+use crate::workflow::probes::{ProbeCache, Prober, RunClock};
 use crate::workflow::recovery::{Rehearsal, RehearsedCluster, resolve_operator_rules};
 use crate::workflow::sites::access_for;
 
@@ -30,8 +29,6 @@ pub(super) struct Checker<'a> {
     pub(super) forge: Option<CheckResult>,
     /// By context.
     pub(super) storage_classes: Memo<Option<String>, ListResult>,
-    /// The storage servers that have timed out. Later clusters do not wait for them again.
-    pub(super) timeouts: Mutex<BTreeMap<String, RequestError>>,
 }
 
 /// A cluster that was read, with a connection to its site.
@@ -80,16 +77,17 @@ impl<'a> Checker<'a> {
         forge: Option<CheckResult>,
         clock: RunClock,
     ) -> Self {
-        let keys = StorageKeys::from_secrets(request.reads_secrets, Hint::switch("--read-secrets"));
+        let probes = Arc::new(ProbeCache::default());
+        let keys = StorageKeys::from_secrets(request.reads_secrets, Hint::switch("--read-secrets"))
+            .with_stalled_servers(probes.stalled.clone());
         Self {
             request,
             rehearsal,
             clock,
-            prober: Prober::new(keys.clone(), request.build.timeout, clock, Arc::default()),
+            prober: Prober::new(keys.clone(), request.build.timeout, clock, probes),
             forge,
             keys,
             storage_classes: Memo::default(),
-            timeouts: Mutex::default(),
         }
     }
 

@@ -123,12 +123,6 @@ pub(super) fn check_live(
 }
 
 fn verify(checker: &Checker<'_>, live: &mut ConnectedCluster) -> ClusterVerification {
-    let timeouts = || {
-        checker
-            .timeouts
-            .lock()
-            .expect("no thread panics with the lock")
-    };
     let options = CheckOptions::quick(checker.clock.now());
     let mut backup_checker = live
         .cluster
@@ -136,12 +130,8 @@ fn verify(checker: &Checker<'_>, live: &mut ConnectedCluster) -> ClusterVerifica
         .with_time_limits(TimeLimits {
             response: checker.request.build.timeout,
             deadline: Instant::now() + VERIFICATION_LIMIT,
-        })
-        .with_unreachable(timeouts().clone());
-
-    let verification = verify_connected(&live.cluster, &mut live.client, &mut backup_checker);
-    timeouts().extend(backup_checker.into_timeouts());
-    verification
+        });
+    verify_connected(&live.cluster, &mut live.client, &mut backup_checker)
 }
 
 fn check_newest(

@@ -4,7 +4,7 @@ use super::cluster::Checker;
 use crate::advance::has_symptoms;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
-use crate::readiness::ProvenRecovery;
+use crate::readiness::{ProvenRecovery, check_target_choice};
 use crate::suggestion::Subcommand;
 use crate::workflow::backups::verify::SelectedCluster;
 use crate::workflow::recovery::{RehearsedCluster, has_storages_of_git};
@@ -22,6 +22,10 @@ pub(super) fn collect(
         }
     }
 
+    // Programs may look for this id among the findings as well as among the problems.
+    if let Some(choice) = check_target_choice(&rehearsed.outages) {
+        warnings.push(Finding::warn("target-ambiguous", choice.message).optional_hint(choice.hint));
+    }
     if let Some(live) = live {
         warnings.extend(warn_drift(&rehearsed.cluster, live));
         warnings.extend(warn_failing_backups(checker, &rehearsed.cluster, live));

@@ -95,7 +95,14 @@ pub(super) fn collect(
     if let Some(access) = cluster_access {
         context = access.client.context().map(str::to_owned);
         let failing = (subject.storage.clone()).or_else(|| failing_storage(&access.unmasked));
-        check = StoredBackupCheck::prepare(request, access, &secrets, failing.as_deref(), started)?;
+        check = StoredBackupCheck::prepare(
+            request,
+            shared,
+            access,
+            &secrets,
+            failing.as_deref(),
+            started,
+        )?;
     }
 
     // A storage that hangs can take all the time of the probes, so the check cannot follow them.

@@ -6,7 +6,7 @@ use std::time::Instant;
 use jiff::Timestamp;
 
 use super::probe::{self, StorageSecrets};
-use super::{DiagnoseRequest, ProbeScope};
+use super::{DiagnoseRequest, ProbeScope, SharedReads};
 use crate::diagnose::Observed;
 use crate::integrity::{CheckedBackups, RestoreVersions};
 use crate::kubernetes::KubeClient;
@@ -53,6 +53,7 @@ impl<'a> StoredBackupCheck<'a> {
     /// cluster's storages. `started` is the start of the time limit.
     pub(super) fn prepare(
         request: &DiagnoseRequest,
+        shared: &SharedReads<'_>,
         access: ClusterAccess<'a>,
         secrets: &StorageSecrets,
         failing_storage: Option<&str>,
@@ -70,9 +71,13 @@ impl<'a> StoredBackupCheck<'a> {
             return Ok(None);
         }
 
-        let keys = StorageKeys::from_secrets(request.reads_secrets, Hint::switch("--read-secrets"))
-            .with_files(None, options.ca_file.as_deref())?
-            .with_storage_keys(storage_keys);
+        let mut keys =
+            StorageKeys::from_secrets(request.reads_secrets, Hint::switch("--read-secrets"))
+                .with_files(None, options.ca_file.as_deref())?
+                .with_storage_keys(storage_keys);
+        if let Some(probes) = &shared.probes {
+            keys = keys.with_stalled_servers(probes.stalled.clone());
+        }
         let limits = TimeLimits {
             // A storage that hangs has to leave time for the others.
             response: options.timeout * 2 / 5,

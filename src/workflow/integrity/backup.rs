@@ -77,7 +77,7 @@ impl InspectedBackup {
             match (read_end_time(&reader, &stored, started_at), &data) {
                 (Ok(time), _) => known_end = time,
                 (Err(error), Completeness::Complete(_)) => {
-                    data = Completeness::NotChecked(error.into())
+                    data = Completeness::NotChecked(error.into());
                 }
                 // The result already says why this backup is not to be relied on.
                 (Err(_), _) => {}

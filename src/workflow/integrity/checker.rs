@@ -85,22 +85,6 @@ impl BackupChecker {
         }
     }
 
-    /// Reports these endpoints as unreachable without contacting them.
-    pub(crate) fn with_unreachable(self, unreachable: BTreeMap<String, RequestError>) -> Self {
-        Self {
-            unreachable,
-            ..self
-        }
-    }
-
-    /// Returns the endpoints that have timed out. Unlike a TLS error, that does not depend on the
-    /// settings of a cluster.
-    pub(crate) fn into_timeouts(self) -> impl Iterator<Item = (String, RequestError)> {
-        self.unreachable
-            .into_iter()
-            .filter(|(_, error)| error.reason == ErrorReason::TimedOut)
-    }
-
     /// Checks a Backup that has succeeded, and compares it with the binlogs that the cluster
     /// collects.
     pub(crate) fn check(

@@ -14,7 +14,7 @@ use crate::kubernetes::{ReadDetail, ReadRequest};
 use crate::model::backup::Storage;
 use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::ObjectId;
-use crate::s3::{Bucket, S3Credentials, S3Location, TlsTrust, UnsupportedStorage};
+use crate::s3::{Bucket, S3Credentials, S3Location, StalledServers, TlsTrust, UnsupportedStorage};
 use crate::suggestion::Hint;
 use crate::workflow::files;
 
@@ -34,6 +34,8 @@ pub(crate) struct StorageKeys {
     /// The only endpoints that get the keys from the file or the environment.
     endpoints: BTreeSet<String>,
     ca_pem: Option<Vec<u8>>,
+    /// No bucket is opened on these. Clones share them.
+    stalled: StalledServers,
 }
 
 impl StorageKeys {
@@ -47,6 +49,7 @@ impl StorageKeys {
             environment_keys: None,
             endpoints: BTreeSet::new(),
             ca_pem: None,
+            stalled: StalledServers::default(),
         }
     }
 
@@ -88,6 +91,11 @@ impl StorageKeys {
         }
     }
 
+    /// Shares the servers that have timed out with other readers.
+    pub(crate) fn with_stalled_servers(self, stalled: StalledServers) -> Self {
+        Self { stalled, ..self }
+    }
+
     /// Opens a bucket on the server of a storage. Without a `cluster`, no Secret is read.
     pub(crate) fn open<'a>(
         &self,
@@ -102,7 +110,7 @@ impl StorageKeys {
         bucket_name.clone_into(&mut location.bucket);
 
         let credentials = self.credentials(cluster, storage)?;
-        Bucket::open(&location, &credentials, REQUEST_TIMEOUT, now)
+        Bucket::open(&location, &credentials, REQUEST_TIMEOUT, now)?.unless_stalled(&self.stalled)
     }
 
     /// Returns the address of a storage for a probe, which also works without the CA. If that cannot

@@ -18,6 +18,7 @@ use crate::failure::{Failure, external};
 use crate::git::Repository;
 use crate::integrity::RestoreVersions;
 use crate::kubernetes::{KubeClient, KubeOptions};
+use crate::s3::StalledServers;
 use crate::suggestion::Arguments;
 use crate::workflow::errors::to_failure;
 use crate::workflow::integrity::{BackupChecker, CheckOptions, StorageKeys};
@@ -128,6 +129,11 @@ impl<'r> SiteRun<'_, 'r> {
         let mut is_base_outdated = None;
         // Once the API server is silent, the other clusters would only wait for the same timeout.
         let mut outage: Option<(Failure, bool)> = None;
+        // A storage server that hangs is tried once in each round.
+        let keys = self
+            .keys
+            .clone()
+            .with_stalled_servers(StalledServers::default());
 
         for cluster in pending {
             if let Some((failure, is_final)) = &outage {
@@ -136,7 +142,7 @@ impl<'r> SiteRun<'_, 'r> {
                 continue;
             }
 
-            cluster.latest = self.poll(client, cluster);
+            cluster.latest = self.poll(client, &keys, cluster);
             let Ok(PolledCluster { result, .. }) = &mut cluster.latest else {
                 cluster.is_final = true;
                 continue;
@@ -167,6 +173,7 @@ impl<'r> SiteRun<'_, 'r> {
     fn poll(
         &self,
         client: &mut KubeClient,
+        keys: &StorageKeys,
         cluster: &mut PendingCluster,
     ) -> anyhow::Result<PolledCluster> {
         let in_git = self.state.clusters[cluster.index].clone()?;
@@ -180,7 +187,7 @@ impl<'r> SiteRun<'_, 'r> {
             BackupChecker::new(self.keys.clone(), options)
                 .with_versions(RestoreVersions::from_rules(git.desired.rules))
         });
-        checker.refresh(stored_backup::keys_for_change(self.keys, &git));
+        checker.refresh(stored_backup::keys_for_change(keys, &git));
         client.set_time_limit(self.timer.poll_timeout());
 
         let poll = Poll {

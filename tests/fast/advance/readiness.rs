@@ -76,7 +76,7 @@ fn generate_root(repo: &TestRepo, site: &str, other_server: &Value, random: &mut
         let patch = json!([{"op": "replace", "path": "/spec/backup/schedule", "value": backup["schedule"]}]);
         kustomization["patches"] =
             json!([{"target": {"kind": "PerconaXtraDBCluster"}, "patch": patch.to_string()}]);
-    } else if random.one_in(4) {
+    } else if random.one_in(3) {
         kustomization["resources"] = json!(["../base"]);
     }
 
@@ -114,7 +114,7 @@ fn a_cluster_gets_its_pull_request_exactly_if_it_was_ready() {
             let classes =
                 json!({"kind": "StorageClassList", "metadata": {}, "items": [default_class]});
             site.api.respond_once(
-                "/apis/storage.k8s.io/v1/storageclasses",
+                "/apis/storage.k8s.io/v1/storageclasses?limit=500",
                 Response::json(200, &classes),
             );
         }

@@ -178,7 +178,7 @@ fn a_manifest_from_a_bucket_alone_names_the_condition() {
     );
 
     let repo = &stored.sites.repo;
-    repo.leeward_with_env(&Vec::from_iter(command.split(' ')), &KEY_VARIABLES);
+    repo.leeward_with_env(&command.split(' ').collect::<Vec<_>>(), &KEY_VARIABLES);
 
     assert!(repo.read("../restore.yaml").contains(REMEDY));
 }

@@ -29,7 +29,7 @@ fn gitea_is_not_asked_for_pull_requests_older_than_the_match() {
     forge.edit(|state| {
         state
             .pulls
-            .extend((1000..3000).map(|number| closed(number, "feature")))
+            .extend((1000..3000).map(|number| closed(number, "feature")));
     });
     let ours = forge.open_or_update(&sample_spec()).unwrap().pull.number;
     forge.merge_latest_pull("abc");
@@ -37,7 +37,7 @@ fn gitea_is_not_asked_for_pull_requests_older_than_the_match() {
     forge.edit(|state| {
         state
             .pulls
-            .extend((3000..3004).map(|number| closed(number, BRANCH)))
+            .extend((3000..3004).map(|number| closed(number, BRANCH)));
     });
     forge.server.clear_requests();
 

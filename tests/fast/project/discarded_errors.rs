@@ -10,7 +10,7 @@ use regex::Regex;
 use super::sources::source_files;
 
 /// The code between the adapters and the results of `check`, `advance` and `backups --verify`.
-const GUARDED_PATHS: [&str; 13] = [
+const GUARDED_PATHS: [&str; 14] = [
     "crates/core/src/discovery",
     "src/workflow/advance",
     "src/workflow/all_clusters",
@@ -19,6 +19,7 @@ const GUARDED_PATHS: [&str; 13] = [
     "src/workflow/declared_clusters.rs",
     "src/workflow/integrity",
     "src/workflow/live_cluster.rs",
+    "src/workflow/probes",
     "src/workflow/recovery/base",
     "src/workflow/recovery/rehearsal",
     "src/workflow/roots.rs",

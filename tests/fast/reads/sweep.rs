@@ -102,14 +102,11 @@ fn sweep(args: &[&str], has_outage: bool) {
         cases.truncate(sample_size);
 
         let mut unchanged_count = 0;
-        let mut lowered_count = 0;
         for case in &cases {
             estate.reset();
             let outcome = Outcome::new(&case.run(&estate, args), &estate);
             if outcome.has_result_of(&expected) {
                 unchanged_count += 1;
-            } else if case.may_lower_restore_point() && outcome.passes_with_all_of(&expected) {
-                lowered_count += 1;
             } else if let Some(violation) = outcome.find_violation(&expected, &case.names(&estate))
             {
                 println!("{args:?} on {layouts:?}, {case:?}: {violation}");
@@ -117,10 +114,7 @@ fn sweep(args: &[&str], has_outage: bool) {
             }
         }
         let total = cases.len();
-        println!(
-            "{args:?} on {layouts:?}: {total} cases, {unchanged_count} with the same result, \
-             {lowered_count} pass with an earlier restore point"
-        );
+        println!("{args:?} on {layouts:?}: {total} cases, {unchanged_count} with the same result");
     }
 
     assert_eq!(violation_count, 0);
@@ -272,24 +266,13 @@ impl Case {
             }
         }
     }
-
-    /// Returns whether the read only refines the time until which a complete backup restores.
-    /// Without it, leeward promises less and passes.
-    fn may_lower_restore_point(&self) -> bool {
-        let Self::Request { line, fault, .. } = self else {
-            return false;
-        };
-        let is_end_of_binlog = line.contains("/binlog_") && !line.ends_with("-gtid-set");
-        let is_position = line.contains("_info.0") && !matches!(fault, RequestFault::Error);
-        is_end_of_binlog || is_position
-    }
 }
 
 impl FileFault {
     fn apply(self, repo: &TestRepo, path: &str) {
         match self {
             Self::Error if path == KUBECONFIG => {
-                std::fs::remove_file(repo.path().join(path)).unwrap()
+                std::fs::remove_file(repo.path().join(path)).unwrap();
             }
             Self::Error => {
                 unpack_objects(repo);
