@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use super::diagnosis::Diagnoser;
 use super::snapshot::Snapshot;
-use crate::advance::{judge_target, unchecked_target};
 use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
+use crate::readiness::{judge_target, unchecked_target};
 use crate::suggestion::Hint;
 use crate::workflow::errors::to_failure;
 use crate::workflow::integrity::{ClusterStorages, StorageKeys};

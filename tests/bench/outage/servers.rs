@@ -9,6 +9,8 @@ use serde_json::{Value, json};
 use crate::git_http;
 use crate::http::{Response, Server};
 
+const PXC_API: &str = "pxc.percona.com/v1";
+
 /// Returns the time this many minutes after the first backup.
 pub(super) fn time_at(minutes: usize) -> Timestamp {
     let start: Timestamp = "2026-11-23T03:00:00Z".parse().unwrap();
@@ -79,7 +81,7 @@ pub(super) fn start_api_server(clusters: Vec<Value>) -> Server {
 fn respond(cluster: &Value, number: usize, resource: &str) -> Option<Response> {
     let s3 = &cluster["spec"]["backup"]["storages"]["minio"]["s3"];
     let failed_at = time_at(2 * number + 1);
-    let list = |items: Value| json!({"kind": "List", "metadata": {}, "items": items});
+    let list = |api_version: &str, kind: &str, items: Value| json!({"apiVersion": api_version, "kind": format!("{kind}List"), "items": items});
     let metadata = |name: &str, time: Timestamp| {
         json!({
             "name": name,
@@ -91,7 +93,7 @@ fn respond(cluster: &Value, number: usize, resource: &str) -> Option<Response> {
     let backup = |name: &str, state: &str, time: Timestamp| {
         let destination = format!("s3://shop{number}/full/{name}-full");
         json!({
-            "apiVersion": "pxc.percona.com/v1",
+            "apiVersion": PXC_API,
             "kind": "PerconaXtraDBClusterBackup",
             "metadata": metadata(name, time),
             "spec": {"pxcCluster": "db", "storageName": "minio"},
@@ -105,26 +107,34 @@ fn respond(cluster: &Value, number: usize, resource: &str) -> Option<Response> {
             live["status"] = json!({"state": "ready"});
             live
         }
-        "perconaxtradbclusterbackups" => list(json!([
-            backup("good", "Succeeded", time_at(2 * number)),
-            backup("bad", "Failed", failed_at),
-        ])),
+        "perconaxtradbclusterbackups" => list(
+            PXC_API,
+            "PerconaXtraDBClusterBackup",
+            json!([
+                backup("good", "Succeeded", time_at(2 * number)),
+                backup("bad", "Failed", failed_at),
+            ]),
+        ),
         "secrets/keys" => json!({
             "apiVersion": "v1",
             "kind": "Secret",
             "metadata": metadata("keys", time_at(0)),
             "data": {"AWS_ACCESS_KEY_ID": "c2VzYW1l", "AWS_SECRET_ACCESS_KEY": "c2VzYW1l"},
         }),
-        "pods" => list(json!([{
-            "apiVersion": "v1",
-            "kind": "Pod",
-            "metadata": metadata("bad", failed_at),
-            "spec": {"containers": [{"name": "xtrabackup"}]},
-            "status": {"phase": "Failed", "containerStatuses": [{
-                "name": "xtrabackup",
-                "state": {"terminated": {"exitCode": 1, "finishedAt": failed_at}},
-            }]},
-        }])),
+        "pods" => list(
+            "v1",
+            "Pod",
+            json!([{
+                "apiVersion": "v1",
+                "kind": "Pod",
+                "metadata": metadata("bad", failed_at),
+                "spec": {"containers": [{"name": "xtrabackup"}]},
+                "status": {"phase": "Failed", "containerStatuses": [{
+                    "name": "xtrabackup",
+                    "state": {"terminated": {"exitCode": 1, "finishedAt": failed_at}},
+                }]},
+            }]),
+        ),
         "pods/bad/log" => {
             let log = format!(
                 "Could not connect to the endpoint URL: {}\n",
@@ -132,8 +142,10 @@ fn respond(cluster: &Value, number: usize, resource: &str) -> Option<Response> {
             );
             return Some(Response::new(200, log));
         }
-        _ if resource.contains('/') => return None,
-        _ => list(json!([])),
+        "perconaxtradbclusterrestores" => list(PXC_API, "PerconaXtraDBClusterRestore", json!([])),
+        "jobs" => list("batch/v1", "Job", json!([])),
+        "events" => list("v1", "Event", json!([])),
+        _ => return None,
     };
     Some(Response::json(200, &body))
 }

@@ -111,8 +111,7 @@ fn a_cluster_gets_its_pull_request_exactly_if_it_was_ready() {
             World::on_forge(random.pick(&ALL_KINDS), |repo| generate(repo, &mut random));
         world.run_schedules();
         for site in &world.sites {
-            let classes =
-                json!({"kind": "StorageClassList", "metadata": {}, "items": [default_class]});
+            let classes = json!({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClassList", "metadata": {}, "items": [default_class]});
             site.api.respond_once(
                 "/apis/storage.k8s.io/v1/storageclasses?limit=500",
                 Response::json(200, &classes),

@@ -38,7 +38,7 @@ fn proves_the_plans_lists_the_rest_and_changes_nothing() {
         assert_eq!(checks_in_state(cluster, "ready"), ["target", "plan"]);
         assert_eq!(
             checks_in_state(cluster, "not-checked").join(" "),
-            "backup schedule binlogs storage objects access write key-expiry certificate"
+            "backup schedule binlogs storage objects access write key-expiry certificate forge"
         );
     }
     assert_eq!(sites.repo.snapshot(), before);
@@ -143,7 +143,7 @@ fn rehearses_every_target_unless_one_is_named() {
 
     assert_eq!(
         problems(site_entry(&check(&sites, &[], FOUND), "eu")),
-        ["key-expires"]
+        ["target-ambiguous", "key-expires"]
     );
     assert_eq!(
         check(&sites, &[], FOUND)["clusters"][0]["findings"][0]["id"],

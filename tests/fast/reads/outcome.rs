@@ -56,10 +56,6 @@ impl Outcome {
             && self.pull_count == other.pull_count
     }
 
-    pub(super) fn passes_with_all_of(&self, other: &Self) -> bool {
-        self.exit_code == SUCCESS && self.clusters.len() == other.clusters.len()
-    }
-
     /// A run with another result than `expected` has to fail, with a new message that has one of
     /// `names`. Returns a description of a run that does not.
     pub(super) fn find_violation(&self, expected: &Self, names: &[String]) -> Option<String> {

@@ -54,7 +54,7 @@ fn missing_and_late_backups(env: &CheckEnv<'_>) {
 }
 
 fn healthy_setup(env: &CheckEnv<'_>) {
-    for (flags, unchecked) in [("", &["write"][..]), ("--write-probe", &[])] {
+    for (flags, unchecked) in [("", &["write", "forge"][..]), ("--write-probe", &["forge"])] {
         let report = env.expect_ready(flags);
 
         assert_eq!(report["findings"], json!([]));
@@ -166,7 +166,7 @@ fn expiring_and_limited_keys(env: &CheckEnv<'_>) {
     let report = env.expect_ready("");
     assert_eq!(
         checks_in_state(site_entry(&report, "us"), "not-checked"),
-        ["write"]
+        ["write", "forge"]
     );
     env.expect_in_us("--write-probe", "AccessDenied");
 
@@ -258,6 +258,6 @@ fn target_that_is_not_minio(env: &CheckEnv<'_>) {
 
     assert_eq!(
         checks_in_state(site_entry(&report, "us"), "not-checked"),
-        ["key-expiry"]
+        ["key-expiry", "forge"]
     );
 }

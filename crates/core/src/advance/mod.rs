@@ -18,7 +18,6 @@ mod progress;
 mod rescue;
 mod stage;
 mod symptoms;
-mod target;
 mod test_backups;
 #[cfg(test)]
 mod tests;
@@ -30,4 +29,3 @@ pub use rescue::{Outage, Rescue, RescueEvidence, SiteLocation};
 pub use stage::{MergedStage, StageStep};
 pub use symptoms::has_symptoms;
 pub(crate) use symptoms::is_stuck;
-pub use target::{judge_target, unchecked_target};

@@ -12,6 +12,7 @@ mod restore;
 mod result;
 mod schedule;
 mod storage_class;
+mod target;
 
 pub use access::{check_access, check_write};
 pub use expiry::{KeyExpiry, check_certificate, check_key_expiry, describe_key_expiry};
@@ -22,3 +23,4 @@ pub use restore::{RestoreFacts, check_paused_binlogs};
 pub use result::{CheckKind, CheckResult, Question, Readiness};
 pub use schedule::{check_backup_age, check_schedules, missing_schedule};
 pub use storage_class::check_storage_class;
+pub use target::{judge_target, unchecked_target};

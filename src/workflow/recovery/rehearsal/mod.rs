@@ -63,7 +63,8 @@ pub(crate) struct ServerFailure {
     pub endpoint: String,
     /// The target of an open incident for this failure. It is used if the cluster has it too.
     pub chosen_target: Option<String>,
-    /// Whether the diagnosis has ruled out the S3 targets.
+    /// Whether the diagnosis calls for a buffer. It may be that of another cluster, so this rules out
+    /// only S3 targets that have failed.
     pub prefers_buffer: bool,
     /// False for a cluster whose site is down, or is not part of the run.
     pub reads_site: bool,

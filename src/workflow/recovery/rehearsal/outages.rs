@@ -87,18 +87,7 @@ impl TargetFinder<'_> {
         failure: Option<&ServerFailure>,
     ) -> Vec<String> {
         let state = self.state;
-        let is_defined = |name: &&String| {
-            state.config.target(&cluster.id, name).is_some()
-                || cluster.backup.storages.contains_key(*name)
-        };
-        let chosen = failure.and_then(|failure| failure.chosen_target.as_ref());
-        if let Some(name) = state
-            .request
-            .target
-            .name
-            .as_ref()
-            .or(chosen.filter(is_defined))
-        {
+        if let Some(name) = &state.request.target.name {
             return vec![name.clone()];
         }
 
@@ -112,14 +101,21 @@ impl TargetFinder<'_> {
                 .collect()
         };
         let own_id = std::slice::from_ref(&cluster.id);
-        if failure.is_some_and(|failure| failure.prefers_buffer) {
+        let mut own = rank(own_id, None);
+        if failure.is_some_and(|failure| failure.prefers_buffer)
+            && own.iter().all(|name| has_failed(state, cluster, name))
+        {
             let buffers = rank(own_id, Some(Action::Buffer));
             if !buffers.is_empty() {
-                return buffers;
+                own = buffers;
             }
         }
+        if let Some(chosen) = failure.and_then(|failure| failure.chosen_target.as_ref())
+            && (own.contains(chosen) || target_endpoint(state, cluster, chosen).is_some())
+        {
+            return vec![chosen.clone()];
+        }
 
-        let own = rank(own_id, None);
         let common = self
             .common
             .entry(endpoint.clone())
@@ -143,18 +139,32 @@ fn list_outages(
         .into_iter()
         .map(|target| AssumedOutage {
             endpoint: endpoint.clone(),
-            target_endpoint: match state.config.target(&cluster.id, &target) {
-                Some(entry) => entry.canonical_endpoint(),
-                None => cluster
-                    .backup
-                    .storages
-                    .get(&target)
-                    .and_then(server_endpoint),
-            },
+            target_endpoint: target_endpoint(state, cluster, &target),
             target,
         })
         .filter(|outage| outage.target_endpoint != server_endpoint(storage))
         .collect()
+}
+
+/// Returns `None` for volumes, and for a name that the cluster does not know.
+fn target_endpoint(state: &BaseState, cluster: &Cluster, target: &str) -> Option<String> {
+    match state.config.target(&cluster.id, target) {
+        Some(entry) => entry.canonical_endpoint(),
+        None => cluster
+            .backup
+            .storages
+            .get(target)
+            .and_then(server_endpoint),
+    }
+}
+
+/// Returns whether an open incident has moved backups away from a target's server.
+fn has_failed(state: &BaseState, cluster: &Cluster, target: &str) -> bool {
+    target_endpoint(state, cluster, target).is_some_and(|endpoint| {
+        state
+            .incidents_in_base()
+            .any(|incident| incident.action.is_outage() && incident.affected.endpoint == endpoint)
+    })
 }
 
 fn server_endpoint(storage: &Storage) -> Option<String> {

@@ -3,11 +3,11 @@
 //! The probe runs on this machine, and the backups run in pods. So a fault counts only if the pods
 //! would have it too.
 
+use super::{CheckKind, Readiness, check_access};
 use crate::diagnose::{Cause, diagnose_probe};
 use crate::model::backup::Storage;
 use crate::model::finding::Finding;
 use crate::model::probe::ProbeLog;
-use crate::readiness::{CheckKind, Readiness, check_access};
 
 /// These can be due to this machine's address, clock or trusted CAs, or pass before the merge.
 const INCONCLUSIVE_CAUSES: [Cause; 6] = [
