@@ -1,9 +1,12 @@
 //! Reads the accounts of a credentials file in JSON or YAML. Text in another format gives no
 //! profile with keys.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use super::profile::{NOT_LITERAL, Profile};
+use super::decode_base64;
+use super::profile::{NOT_LITERAL, Profile, UNCLEAR};
 use crate::model::yaml;
 
 /// Returns one profile per object. It is named after the enclosing Kubernetes object, or else after
@@ -30,6 +33,10 @@ fn collect_profiles(name: &str, value: &Value, profiles: &mut Vec<Profile>) {
         Value::Array(values) => values
             .iter()
             .for_each(|value| collect_profiles(name, value, profiles)),
+        Value::Object(_) if value["kind"] == "Secret" && value["data"].is_object() => {
+            let name = value["metadata"]["name"].as_str().unwrap_or(name);
+            collect_profiles(name, &stored_data(value), profiles);
+        }
         Value::Object(fields) => {
             let declared_name = value.pointer("/metadata/name").and_then(Value::as_str);
             let mut profile = Profile::new(name);
@@ -51,4 +58,25 @@ fn collect_profiles(name: &str, value: &Value, profiles: &mut Vec<Profile>) {
         }
         _ => {}
     }
+}
+
+/// Returns `data` of a Secret as the API server would store it, where `stringData` takes precedence.
+fn stored_data(secret: &Value) -> Value {
+    let mut data = secret["data"].as_object().cloned().unwrap_or_default();
+    for (key, value) in secret["stringData"].as_object().into_iter().flatten() {
+        let encoded = value.as_str().map(|text| STANDARD.encode(text).into());
+        data.insert(key.clone(), encoded.unwrap_or_else(|| value.clone()));
+    }
+
+    // One invalid value must not make the others count as plain text.
+    let is_encoded = |value: &Value| value.as_str().and_then(decode_base64).is_some();
+    if data.values().any(is_encoded) {
+        for value in data
+            .values_mut()
+            .filter(|value| value.is_string() && !is_encoded(value))
+        {
+            *value = UNCLEAR.into();
+        }
+    }
+    Value::Object(data)
 }

@@ -35,6 +35,7 @@ fn reads_keys_as_tools_and_people_write_them() {
         r#"{"AccessKey": {"UserName": "u", "AccessKeyId": "a1", "SecretAccessKey": "b=c", "SessionToken": "t$"}}"#,
         r#"{"aliases": {"play": {"accessKey": "", "secretKey": ""}, "a": {"accessKey": "a1", "secretKey": "b=c", "sessionToken": "t$"}}}"#,
         // Kubernetes Secrets.
+        "kind: Secret\ndata: {AWS_ACCESS_KEY_ID: YTE=, AWS_SECRET_ACCESS_KEY: b2xk}\nstringData: {AWS_SECRET_ACCESS_KEY: b=c, AWS_SESSION_TOKEN: t$}",
         "kind: Secret\nstringData: {AWS_ACCESS_KEY_ID: a1, AWS_SECRET_ACCESS_KEY: b=c, AWS_SESSION_TOKEN: t$}",
         "kind: Secret\ndata: {AWS_ACCESS_KEY_ID: YTE=, AWS_SECRET_ACCESS_KEY: Yj1j, AWS_SESSION_TOKEN: dCQ=}",
     ];
@@ -257,6 +258,10 @@ fn a_refusal_names_the_line_but_not_its_content() {
         (
             4,
             "access_key=sesame\nsecret_key=b\n[default]\naccess_key=x\nsecret_key=y",
+        ),
+        (
+            4,
+            "kind: Secret\ndata:\n  ACCESS_KEY: YTE=\n  SECRET_KEY: sesame!",
         ),
         (3, "Password,Access key,Secret key\r\n\r\nopen,sesame,a1,b2"),
     ] {
