@@ -226,6 +226,10 @@ fn a_cluster_does_not_vanish_with_its_flux_object() {
         if contexts == CONTEXTS {
             commit_bytes(&repo, "flux/us.yaml", b"");
             assert_eq!(check(&repo, SUCCESS)[1]["cluster"], "us:shop/db");
+            let report = repo
+                .leeward(&["check", "--git-only", "--format", "json"])
+                .json();
+            assert_eq!(report["findings"][0]["id"], "root-unowned");
         }
     }
 }
@@ -282,4 +286,24 @@ fn a_check_in_which_nothing_could_run_cannot_tell() {
     let repo = TestRepo::with_files([("leeward.yaml", CONFIG), ("db.yaml.j2", CLUSTER)]);
 
     assert_eq!(check(&repo, EXTERNAL)[0]["state"], "not-checked");
+}
+
+#[test]
+fn a_broken_source_of_variables_is_named() {
+    let repo = TwoSites::new(NO_CONTEXTS).repo;
+    for site in SITES {
+        Layout::Manifest.apply(&repo, site);
+    }
+    let source = "spec:\n  postBuild: {substituteFrom: [{kind: ConfigMap, name: vars}]}\n";
+    repo.replace("flux/us.yaml", "spec:\n", source);
+    let broken = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: vars}\ndata:\n  SITE: 'us\n";
+
+    commit_bytes(
+        &repo,
+        "flux/vars.yaml",
+        broken.replace("vars", "web").as_bytes(),
+    );
+    assert_eq!(check(&repo, SUCCESS).len(), 2);
+    commit_bytes(&repo, "flux/vars.yaml", broken.as_bytes());
+    assert_reported(&repo, "root-unbuildable", &["flux/vars.yaml", "line"]);
 }

@@ -118,12 +118,19 @@ impl<'a> ConfigObjects<'a> {
 fn index_names<'a>(scan: &'a TreeScan<'_>) -> anyhow::Result<BTreeMap<String, Vec<&'a RepoPath>>> {
     let mut mentions: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for file in &scan.config_candidates {
-        for captures in NAME_FIELD.captures_iter(&read_text(scan.files, file)?) {
-            let (_, [name]) = captures.extract();
+        for name in mentioned_names(&read_text(scan.files, file)?) {
             mentions.entry(name.to_owned()).or_default().push(file);
         }
     }
     Ok(mentions)
+}
+
+/// Returns the values of all `name` fields, without parsing the text.
+pub(super) fn mentioned_names(text: &str) -> impl Iterator<Item = &str> {
+    NAME_FIELD.captures_iter(text).map(|captures| {
+        let (_, [name]) = captures.extract();
+        name
+    })
 }
 
 pub(super) fn mentions_config_kind(text: &str) -> bool {

@@ -9,6 +9,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::application_set::find_broken_files;
+use super::config_objects::mentioned_names;
 use super::read_error::{UnreadableFile, decode, is_template};
 use super::rendering::{parse_objects, read_text};
 use super::{IndexedTree, Root, documents, helm, scan};
@@ -45,6 +46,7 @@ impl IndexedTree<'_> {
         let mut files = self.helm_errors.files.clone();
         files.extend(self.find_broken_manifests(roots)?);
         files.extend(self.find_broken_generator_files(roots)?);
+        files.extend(self.find_broken_variable_files(roots)?);
         for file in files {
             found.entry(file.path.clone()).or_insert(file);
         }
@@ -105,6 +107,40 @@ impl IndexedTree<'_> {
                 for set in parse_objects(&file.text) {
                     found.extend(find_broken_files(&set.value["spec"], &self.scan)?);
                 }
+            }
+        }
+        Ok(found)
+    }
+
+    /// Returns the broken files that may define a source of a root's Flux variables.
+    fn find_broken_variable_files(&self, roots: &[&Root]) -> anyhow::Result<Vec<UnreadableFile>> {
+        let unresolved: BTreeSet<(&str, &str)> = roots
+            .iter()
+            .flat_map(|root| root.owners())
+            .flat_map(|owner| &owner.substitution)
+            .flat_map(|substitution| &substitution.sources)
+            .filter_map(|source| source.split_once('/'))
+            .collect();
+        if unresolved.is_empty() {
+            return Ok(Vec::new());
+        }
+
+        // Objects that only refer to the source have a `spec`.
+        let may_define_source = |document: &str| {
+            let has_name =
+                |kind| mentioned_names(document).any(|name| unresolved.contains(&(kind, name)));
+            !document.lines().any(|line| line.starts_with("spec:"))
+                && ["ConfigMap", "Secret"]
+                    .into_iter()
+                    .any(|kind| document.contains(kind) && has_name(kind))
+        };
+        let mut found = Vec::new();
+        for path in &self.scan.config_candidates {
+            let text = read_text(self.scan.files, path)?;
+            if let Some(cause) = documents::parse_matching(&text, may_define_source).error
+                && (self.is_applied(path) || !is_template(&text))
+            {
+                found.push(UnreadableFile::new(path, cause));
             }
         }
         Ok(found)

@@ -287,8 +287,12 @@ impl<'a> RootSelection<'a> {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        let mut findings: Vec<Finding> =
-            self.roots.values().filter_map(ownership_finding).collect();
+        let has_owned_root = self.roots.values().any(|root| root.owner.is_some());
+        let mut findings: Vec<Finding> = self
+            .roots
+            .values()
+            .filter_map(|root| ownership_finding(root, has_owned_root))
+            .collect();
         if self.tree.owners.reports_assumptions {
             findings.extend(
                 self.assumptions
@@ -332,13 +336,18 @@ impl<'a> RootSelection<'a> {
 }
 
 /// Reports a kustomization that has no owner, or a root that has several.
-fn ownership_finding(root: &Root) -> Option<Finding> {
+fn ownership_finding(root: &Root, has_owned_root: bool) -> Option<Finding> {
     let path = &root.path;
     if root.owner.is_none() && root.kustomization.is_some() {
         let message = format!(
             "no Flux Kustomization or Argo CD Application deploys `{path}`: assuming that something else does, since no kustomization includes it"
         );
-        return Some(Finding::note("root-unowned", message));
+        // If Git has the owners of other clusters, this one's may have a mistyped path.
+        return Some(if has_owned_root {
+            Finding::warn("root-unowned", message)
+        } else {
+            Finding::note("root-unowned", message)
+        });
     }
 
     if root.other_owners.is_empty() {

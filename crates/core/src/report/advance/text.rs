@@ -45,6 +45,12 @@ pub(super) fn render(report: &AdvanceReport, with_details: bool) -> StyledText {
     }
     write_awaited_events(&mut writer, &waiting, with_details);
 
+    if report.state == AdvanceState::CannotTell && in_state(AdvanceState::CannotTell).is_empty() {
+        writer.styled_line(
+            Style::Error,
+            "Cannot tell: a part of Git was not read, as the warnings say.",
+        );
+    }
     for (state, heading) in [
         (AdvanceState::CannotTell, "Cannot tell:"),
         (AdvanceState::NeedsPerson, "Needs a person:"),

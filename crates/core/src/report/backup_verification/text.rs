@@ -85,7 +85,7 @@ fn headline(report: &BackupVerificationReport) -> String {
     }
 
     if report.verdict == IntegrityVerdict::Failed && count("damaged") == 0 {
-        parts.push("but the binlogs do not continue the best one".to_owned());
+        parts.push("but the binlogs of the best one cannot all be replayed".to_owned());
     }
 
     let verdict = match report.verdict {
