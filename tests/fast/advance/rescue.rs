@@ -218,3 +218,24 @@ fn a_missing_secret_gets_a_command_for_each_site() {
         }
     }
 }
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn the_approver_learns_that_a_restore_would_skip_the_binlogs() {
+    let mut world = World::healthy_with(|repo| {
+        repo.replace(MANIFEST, "1.20.0", "1.17.0");
+        repo.replace(
+            "leeward.yaml",
+            "context: us",
+            "context: us, operatorVersion: 1.20.0",
+        );
+    });
+    world.start_outage();
+    world.fail_over();
+
+    assert_eq!(world.pulls().len(), 2);
+    for pull in world.pulls() {
+        let has_remedy = |line: &str| line.starts_with('>') && line.contains("1.18.0 or newer");
+        assert!(pull.body.lines().any(has_remedy), "{}", pull.body);
+    }
+}

@@ -4,7 +4,7 @@
 //! not possible is a warning.
 
 use super::GuardContext;
-use crate::integrity::{CheckedBackup, Restorability};
+use crate::integrity::{CheckedBackup, Continuity, Restorability, RestoreVersions};
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Stage};
 use crate::plan::hints::test_backup_command;
@@ -22,6 +22,29 @@ pub(in crate::plan) fn check(context: &GuardContext) -> Vec<Finding> {
             findings
         }
     }
+}
+
+/// Warns that a restore would ignore the binlogs whose collection the incident pauses or moves.
+pub(super) fn check_replay(context: &GuardContext) -> Option<Finding> {
+    let subject = context.subject;
+    // The check of a backup's binlogs has asked the running operator for its version.
+    let is_inspected = subject
+        .inspected_backups
+        .iter()
+        .any(|backup| !backup.restorability.binlogs.is_empty());
+    if is_inspected
+        || !(subject.without_overlay.backup.pitr.enabled || context.desired.backup.pitr.enabled)
+    {
+        return None;
+    }
+
+    let message = match RestoreVersions::from_rules(subject.rules).replay_restriction()? {
+        // A doubt matters only where point-in-time recovery is the purpose of the change.
+        Continuity::NotChecked(_) if context.request.stage != Stage::Resume => return None,
+        Continuity::NotChecked(unchecked) => unchecked.message,
+        state => format!("the binlogs {state}"),
+    };
+    Some(Finding::warn("binlogs-unusable", message))
 }
 
 /// Checks the backup that allows stage `resume` or `failback`.

@@ -100,5 +100,6 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
         .iter()
         .flat_map(|guard| guard(context))
         .chain(site_variable::check(context))
+        .chain(integrity::check_replay(context))
         .collect()
 }
