@@ -8,7 +8,7 @@ use super::connections::ConnectionPool;
 use super::snapshot::Snapshot;
 use crate::advance::{Outage, Progress, Reason, Rescue, RescueEvidence, SiteLocation};
 use crate::diagnose::{Cause, ProbeSummary};
-use crate::model::cluster::Cluster;
+use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::duration::format_time;
 use crate::model::observed::BackupObject;
 use crate::report::{AdvanceStep, DiagnosisReport, StepKind};
@@ -194,38 +194,17 @@ impl ClusterFailure<'_> {
 
     /// Returns whether the outage of `endpoint` calls for a rescue of another cluster too.
     pub(super) fn also_affects(&self, endpoint: &str, other: &Cluster) -> bool {
-        let spec = &other.backup;
-        let is_on_endpoint = |name: &String| {
-            (spec.storages.get(name)).is_some_and(|storage| storage.endpoint() == endpoint)
-        };
-        if !(spec.storages.keys()).any(|name| spec.uses(name) && is_on_endpoint(name)) {
-            return false;
-        }
-        let Ok(live) = self.snapshot.live(other) else {
-            return false;
-        };
-
-        let own_context = self.snapshot.access(self.cluster).context;
-        let other_context = self.snapshot.access(other).context;
         let outage = Outage {
             endpoint,
-            seen_from: SiteLocation {
-                context: own_context.as_deref(),
-                namespace: self.cluster.id.namespace.as_deref(),
-            },
+            seen_from: self.snapshot.location(&self.cluster.id),
             started_at: (self.report.site.as_ref())
                 .and_then(|site| Some(site.failure_period.as_ref()?.started_at)),
             is_confirmed_by_probe: self.is_confirmed_by_probe(),
         };
-        let location = SiteLocation {
-            context: other_context.as_deref(),
-            namespace: other.id.namespace.as_deref(),
-        };
-        let is_there = |backup: &&BackupObject| is_on_endpoint(&backup.storage);
-        outage.also_affects(location, live.backups.iter().filter(is_there))
+        self.snapshot.is_affected(other, &outage)
     }
 
-    fn is_confirmed_by_probe(&self) -> bool {
+    pub(super) fn is_confirmed_by_probe(&self) -> bool {
         let cause = self.report.leading_suspect.cause;
         let storages = &self.report.subject.storages;
         let confirms = |probe: &ProbeSummary| {
@@ -234,5 +213,42 @@ impl ClusterFailure<'_> {
         };
         // A name that does not resolve here may do so on the other site.
         cause != Cause::DnsFailure && self.report.probes.iter().any(confirms)
+    }
+}
+
+impl Snapshot<'_> {
+    pub(super) fn location<'a>(&'a self, id: &'a ClusterId) -> SiteLocation<'a> {
+        SiteLocation {
+            context: self
+                .config()
+                .resolve_context(id, self.request.access.context.as_deref()),
+            namespace: id.namespace.as_deref(),
+        }
+    }
+
+    /// Returns whether another cluster's outage calls for a rescue of `cluster` too.
+    pub(super) fn is_affected(&self, cluster: &Cluster, outage: &Outage<'_>) -> bool {
+        let spec = &cluster.backup;
+        let is_on_endpoint = |name: &String| {
+            spec.storages
+                .get(name)
+                .is_some_and(|storage| storage.endpoint() == outage.endpoint)
+        };
+        if !spec
+            .storages
+            .keys()
+            .any(|name| spec.uses(name) && is_on_endpoint(name))
+        {
+            return false;
+        }
+        let Ok(live) = self.live(cluster) else {
+            return false;
+        };
+
+        let is_there = |backup: &&BackupObject| is_on_endpoint(&backup.storage);
+        outage.also_affects(
+            self.location(&cluster.id),
+            live.backups.iter().filter(is_there),
+        )
     }
 }

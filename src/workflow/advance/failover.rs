@@ -22,7 +22,7 @@ use crate::model::incident::{Action, Stage};
 use crate::readiness::{RehearsalError, check_target_choice};
 use crate::report::DiagnosisReport;
 use crate::s3::{S3Location, StalledServers};
-use crate::suggestion::{Arguments, Hint, placeholder};
+use crate::suggestion::{ArgumentValue, Arguments, Hint, placeholder};
 use crate::workflow::recovery::{
     ClusterFindings, KeyOptions, RehearsedCluster, ServerFailure, ServerFailures, rehearse_failures,
 };
@@ -44,10 +44,16 @@ pub(super) fn propose_all(
         stalled: &diagnoser.probes.stalled,
     };
 
+    let mut left_out = Vec::new();
     for group in groups {
-        for batch in rehearsal.split_into_batches(group, tasks) {
+        let (batches, obstacles) = rehearsal.split_into_batches(group, tasks);
+        for batch in batches {
             batch.propose(group, &mut ids, tasks, log);
         }
+        left_out.extend(obstacles.into_iter().map(|clusters| (group, clusters)));
+    }
+    for (group, clusters) in left_out {
+        clusters.report(group, &mut ids, tasks);
     }
     Ok(())
 }
@@ -101,6 +107,35 @@ enum Obstacle {
     TargetUnusable(Vec<Finding>),
 }
 
+/// The tasks that have the same obstacle.
+struct LeftOut {
+    obstacle: Obstacle,
+    members: Vec<usize>,
+}
+
+impl LeftOut {
+    fn report(self, group: &RescueGroup<'_>, ids: &mut IncidentIds<'_>, tasks: &mut [Task<'_>]) {
+        // The action follows from the target that the person chooses.
+        let mut command = group.command(tasks, &self.members).without(&["--action"]);
+        // `propose` refuses to replace the other clusters on their branch.
+        if self.members.len() < group.members.len() {
+            command = command.flag(
+                "--incident",
+                ArgumentValue::known_or(ids.reserve(group).ok(), "ID"),
+            );
+        }
+
+        let progress = match self.obstacle {
+            Obstacle::PlanFailed(failure) => report_failure(&failure, &command),
+            Obstacle::PlanRefused(findings) => report_refusal(&findings, &command),
+            Obstacle::TargetUnusable(findings) => {
+                report_refusal(&findings, &command).hint(command.append(&buffer_flags()))
+            }
+        };
+        finish_all(tasks, &self.members, &progress, None);
+    }
+}
+
 /// The clusters of one pull request.
 struct Batch {
     action: Action,
@@ -112,10 +147,14 @@ struct Batch {
 }
 
 impl Rehearsal<'_> {
-    /// Groups the members by target, and reports those that are left out.
-    fn split_into_batches(&self, group: &RescueGroup<'_>, tasks: &mut [Task<'_>]) -> Vec<Batch> {
+    /// Groups the members by their target, or else by their obstacle.
+    fn split_into_batches(
+        &self,
+        group: &RescueGroup<'_>,
+        tasks: &[Task<'_>],
+    ) -> (Vec<Batch>, Vec<LeftOut>) {
         let mut batches: Vec<Batch> = Vec::new();
-        let mut left_out: Vec<(Obstacle, Vec<usize>)> = Vec::new();
+        let mut left_out: Vec<LeftOut> = Vec::new();
         for &index in &group.members {
             match self.to_batch(index, &tasks[index].cluster.id) {
                 Ok(single) => match batches
@@ -127,27 +166,18 @@ impl Rehearsal<'_> {
                 },
                 // Its open pull request stays as it is.
                 Err(_) if group.proposed_incident(&tasks[index]).is_some() => {}
-                Err(obstacle) => match left_out.iter_mut().find(|(other, _)| *other == obstacle) {
-                    Some((_, members)) => members.push(index),
-                    None => left_out.push((obstacle, vec![index])),
+                Err(obstacle) => match left_out.iter_mut().find(|other| other.obstacle == obstacle)
+                {
+                    Some(same) => same.members.push(index),
+                    None => left_out.push(LeftOut {
+                        obstacle,
+                        members: vec![index],
+                    }),
                 },
             }
         }
 
-        for (obstacle, members) in left_out {
-            // The action follows from the target that the person chooses.
-            let command = group.command(tasks, &members).without(&["--action"]);
-            let progress = match obstacle {
-                Obstacle::PlanFailed(failure) => report_failure(&failure, &command),
-                Obstacle::PlanRefused(findings) => report_refusal(&findings, &command),
-                Obstacle::TargetUnusable(findings) => {
-                    let buffer = command.clone().append(&buffer_flags());
-                    report_refusal(&findings, &command).hint(buffer)
-                }
-            };
-            finish_all(tasks, &members, &progress, None);
-        }
-        batches
+        (batches, left_out)
     }
 
     /// Returns a batch with only the task at `index`.

@@ -35,7 +35,7 @@ impl<'a> IncidentIds<'a> {
 
     /// Returns the incident for a proposal of `clusters`, or `None` if `propose` finds it by itself.
     pub(super) fn choose(
-        &self,
+        &mut self,
         group: &RescueGroup<'_>,
         action: Action,
         target: &str,
@@ -68,8 +68,14 @@ impl<'a> IncidentIds<'a> {
         {
             return Ok(None);
         }
-        let id = generate_incident_id(&group.storage, self.snapshot.now, &self.taken)?;
-        Ok(Some(id.to_string()))
+        self.reserve(group).map(Some)
+    }
+
+    /// Returns an id that no incident has.
+    pub(super) fn reserve(&mut self, group: &RescueGroup<'_>) -> Result<String, Failure> {
+        let id = generate_incident_id(&group.storage, self.snapshot.now, &self.taken)?.to_string();
+        self.taken.insert(id.clone());
+        Ok(id)
     }
 
     /// Records a proposal of this run.
@@ -84,9 +90,7 @@ impl Snapshot<'_> {
     pub(super) fn chosen_target(&self, group: &RescueGroup<'_>) -> Option<&String> {
         let newest = self
             .outage_incidents(&group.endpoint, group.action)
-            .filter(|open| {
-                open.is_merged() || (open.rollout == Rollout::Proposed && !is_declined(open))
-            })
+            .filter(|open| is_active(open))
             .max_by_key(|open| &open.incident.opened_at)?;
         Some(&newest.incident.destination.target)
     }
@@ -104,6 +108,11 @@ impl Snapshot<'_> {
                 && !incident.stage.has_reached(Stage::Failback)
         })
     }
+}
+
+/// Returns whether an incident is merged, or still may be.
+pub(super) fn is_active(open: &OpenIncident) -> bool {
+    open.is_merged() || (open.rollout == Rollout::Proposed && !is_declined(open))
 }
 
 /// Returns whether the first pull request of an incident was closed.

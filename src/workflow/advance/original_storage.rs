@@ -187,18 +187,22 @@ impl<'a> OriginalStorages<'a> {
     }
 }
 
+/// A storage that is full, or has lost its write quorum, can still be read.
+pub(super) fn needs_write_probe(incident: &Incident) -> bool {
+    [Cause::StorageFull, Cause::QuorumLost]
+        .iter()
+        .any(|cause| cause.name() == incident.cause.name)
+}
+
 fn to_job<'a>(subject: &ClusterIncident<'a>) -> DiagnosisJob<'a> {
     let snapshot = subject.snapshot;
     let incident = &subject.open.first_in_chain;
-    // A storage that is full, or has lost its write quorum, can still be read.
-    let needs_write = [Cause::StorageFull, Cause::QuorumLost]
-        .iter()
-        .any(|cause| cause.name() == incident.cause.name);
-
     DiagnosisJob {
         cluster: subject.cluster,
         storage: incident.original_storages().into_iter().next(),
-        writes_test_object: needs_write && snapshot.reads_secrets() && !snapshot.request.is_dry_run,
+        writes_test_object: needs_write_probe(incident)
+            && snapshot.reads_secrets()
+            && !snapshot.request.is_dry_run,
     }
 }
 
@@ -263,7 +267,7 @@ pub(super) fn suggest_staying(snapshot: &Snapshot<'_>, tasks: &mut [Task<'_>]) {
 
 /// Returns `None` if the probe has passed. Without keys, a probe can only show that an S3 server
 /// responds.
-fn describe_fault(probe: &ProbeSummary) -> Option<String> {
+pub(super) fn describe_fault(probe: &ProbeSummary) -> Option<String> {
     let is_clean = probe.server_responded && !probe.has_errors;
     match probe.cause {
         Cause::Healthy | Cause::CannotTell if is_clean => None,

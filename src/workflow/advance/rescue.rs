@@ -8,6 +8,7 @@ use super::RunLog;
 use super::declined::{EarlierRescue, OutageHistory};
 use super::diagnosis::{ClusterFailure, Diagnoser, DiagnosisJob};
 use super::failover;
+use super::left_behind::{LeftBehind, OpenOutages};
 use super::proposal_spec::{ProposalSpec, RescueSpec};
 use super::proposals::{self, finish_all};
 use super::snapshot::Snapshot;
@@ -105,8 +106,18 @@ fn find_groups<'a>(
     let mut grouped: BTreeSet<&ClusterId> = BTreeSet::new();
     let mut groups: Vec<RescueGroup<'a>> = Vec::new();
 
+    let outages = OpenOutages::new(snapshot);
+    let left_behind: Vec<Option<LeftBehind<'_>>> = tasks
+        .iter()
+        .map(|task| {
+            let looks_healthy =
+                !rescued.contains(&task.cluster.id) && !shows_failure(snapshot, task);
+            looks_healthy.then(|| outages.find(task.cluster)).flatten()
+        })
+        .collect();
     let failing = (0..tasks.len()).filter(|&index| {
-        shows_failure(snapshot, &tasks[index]) && skipped.insert(&tasks[index].cluster.id)
+        (left_behind[index].is_some() || shows_failure(snapshot, &tasks[index]))
+            && skipped.insert(&tasks[index].cluster.id)
     });
     let (first, rest) = partition_by_server(failing, |&index| {
         tasks[index].cluster.backup.storages.values()
@@ -116,7 +127,7 @@ fn find_groups<'a>(
         round.retain(|&index| !grouped.contains(&tasks[index].cluster.id));
         let to_job = |&index: &usize| DiagnosisJob {
             cluster: tasks[index].cluster,
-            storage: None,
+            storage: left_behind[index].as_ref().map(|left| left.storage.clone()),
             writes_test_object: false,
         };
         let jobs: Vec<DiagnosisJob<'_>> = round.iter().map(to_job).collect();
@@ -125,7 +136,12 @@ fn find_groups<'a>(
             if grouped.contains(&tasks[index].cluster.id) {
                 continue;
             }
-            let Some(mut group) = interpret_diagnosis(snapshot, report, &mut tasks[index]) else {
+            let Some(mut group) = interpret_diagnosis(
+                snapshot,
+                report,
+                left_behind[index].as_ref(),
+                &mut tasks[index],
+            ) else {
                 continue;
             };
 
@@ -172,6 +188,7 @@ fn shows_failure(snapshot: &Snapshot<'_>, task: &Task<'_>) -> bool {
 fn interpret_diagnosis<'a>(
     snapshot: &'a Snapshot<'a>,
     report: anyhow::Result<DiagnosisReport>,
+    left_behind: Option<&LeftBehind<'_>>,
     task: &mut Task<'a>,
 ) -> Option<RescueGroup<'a>> {
     let cluster = task.cluster;
@@ -194,7 +211,16 @@ fn interpret_diagnosis<'a>(
         return None;
     }
 
+    if left_behind.is_some_and(|left| !left.is_at_risk(&failure)) {
+        return None;
+    }
+
     let progress = match (rescue, failure.failing_storage()) {
+        _ if let Some(left) = left_behind
+            && !is_outage =>
+        {
+            left.to_progress(snapshot, cluster)
+        }
         (Rescue::NotNeeded, _) if task.incident.is_some() => return None,
         (Rescue::NotNeeded, _) => {
             let message =

@@ -157,3 +157,40 @@ fn clusters_with_different_targets_get_a_pull_request_each() {
     world.run_backups();
     world.advance().assert_reasons(["approval"; 2]);
 }
+
+/// Takes the storage down, and lets only `eu` try a backup.
+fn fail_only_eu(world: &mut World) {
+    world.old.set_down(true);
+    world.sites[0].schedule_backup(world.now);
+    world.run_backups();
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_cluster_that_was_left_out_is_not_forgotten_before_its_next_backup() {
+    let mut world = World::healthy_with(|repo| override_target(repo, "us", "http://127.0.0.1:2"));
+    fail_only_eu(&mut world);
+    world.advance().assert_reasons(["approval", "refused"]);
+    world.advance().assert_reasons(["approval", "refused"]);
+    world.merge_and_apply();
+    world.advance().assert_reasons(["backup", "refused"]);
+
+    world.old.set_down(false);
+    world.advance().assert_reasons(["backup", "no-failure"]);
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_site_that_was_down_joins_before_its_next_backup() {
+    let mut world = World::healthy();
+    fail_only_eu(&mut world);
+    world.sites[1].api.set_down(true);
+    world
+        .advance()
+        .assert_reasons(["approval", "request-failed"]);
+
+    world.sites[1].api.set_down(false);
+    world.advance().assert_reasons(["approval"; 2]);
+    world.merge_and_apply();
+    assert_eq!(scheduled_storages(&world), ["new"; 2]);
+}
