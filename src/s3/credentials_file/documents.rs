@@ -6,7 +6,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
 use super::decode_base64;
-use super::profile::{NOT_LITERAL, Profile, UNCLEAR};
+use super::profile::{NOT_BASE64, NOT_LITERAL, Profile};
 use crate::model::yaml;
 
 /// Returns one profile per object. It is named after the enclosing Kubernetes object, or else after
@@ -75,7 +75,7 @@ fn stored_data(secret: &Value) -> Value {
             .values_mut()
             .filter(|value| value.is_string() && !is_encoded(value))
         {
-            *value = UNCLEAR.into();
+            *value = NOT_BASE64.into();
         }
     }
     Value::Object(data)

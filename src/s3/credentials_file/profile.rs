@@ -8,6 +8,8 @@ use super::Keys;
 pub(super) const NOT_LITERAL: &str = "\0";
 /// Replaces text that can be read in more than one way.
 pub(super) const UNCLEAR: &str = "\u{1}";
+/// Replaces a value in `data` of a Secret that cannot be decoded.
+pub(super) const NOT_BASE64: &str = "\u{2}";
 
 /// The names that one family of tools uses, in lower case and without punctuation.
 struct KeyNames {

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::Keys;
-use super::profile::{NOT_LITERAL, Setting, UNCLEAR, lines_naming};
+use super::profile::{NOT_BASE64, NOT_LITERAL, Setting, UNCLEAR, lines_naming};
 use crate::failure::{Failure, refused};
 use crate::s3::sign::{is_header_safe, is_valid_secret_key};
 
@@ -14,6 +14,13 @@ const MAX_LISTED_LINES: usize = 9;
 /// Checks the keys that were found in `text`.
 pub(super) fn validate(keys: &Keys<Setting>, text: &str) -> Result<(), Failure> {
     let check = |part: &str, setting: &Setting, is_valid: fn(&str) -> bool| {
+        if setting.value == NOT_BASE64 {
+            let message = format!(
+                "its {part}{} is not base64",
+                describe_position(setting, text)
+            );
+            return Err(refused(message).hint("encode it, or move it from `data` to `stringData`"));
+        }
         let Some(problem) = find_problem(&setting.value, is_valid) else {
             return Ok(());
         };
