@@ -13,6 +13,7 @@ use crate::advance::{Outage, Progress, Reason};
 use crate::lifecycle::Rollout;
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Incident, Stage};
+use crate::workflow::recovery::storages_in_use;
 use crate::workflow::status::OpenIncident;
 
 /// A cluster's storage on a server that has failed for other clusters.
@@ -53,9 +54,9 @@ impl<'a> OpenOutages<'a> {
     /// Returns `None` if the cluster uses none of the servers, or has backed up there since.
     pub(super) fn find(&self, cluster: &'a Cluster) -> Option<LeftBehind<'a>> {
         let spec = &cluster.backup;
-        let mut used = spec
-            .storages
-            .values()
+        let mut used = storages_in_use(&[cluster])
+            .into_iter()
+            .filter_map(|name| spec.storages.get(&name))
             .filter(|storage| spec.uses(&storage.name) && !storage.is_volume());
         used.find_map(|storage| {
             let incidents = self.by_endpoint.get(storage.endpoint().as_str())?;

@@ -194,3 +194,24 @@ fn a_site_that_was_down_joins_before_its_next_backup() {
     world.merge_and_apply();
     assert_eq!(scheduled_storages(&world), ["new"; 2]);
 }
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn the_hint_for_a_cluster_that_was_left_out_works_beside_the_open_pull_request() {
+    let mut world = World::healthy_with(|repo| {
+        override_target(repo, "us", "http://127.0.0.1:2");
+        repo.write(
+            MANIFEST,
+            &repo.read(MANIFEST).replace("old-binlogs", "logs"),
+        );
+    });
+    fail_only_eu(&mut world);
+    let hints = world.advance().hints();
+    assert_eq!(world.advance().hints(), hints);
+
+    world
+        .follow(&hints.last().unwrap().replace("QUANTITY", "10Gi"))
+        .success();
+    world.advance().assert_reasons(["approval"; 2]);
+    assert_eq!(world.open_pulls().len(), 2);
+}

@@ -160,3 +160,21 @@ fn refuses_storage_names_that_1_16_0_makes_too_long() {
         .with_operator("1.16.0")
         .assert_findings("operator-fault", "");
 }
+
+#[test]
+fn warns_if_a_restore_would_skip_the_binlogs() {
+    for (operator, cr, is_skipped) in [
+        ("1.20.0", "1.17.0", true),
+        ("1.20.0", "1.18.0", false),
+        ("1.19.0", "1.17.0", false),
+    ] {
+        for case in [PlanCase::failover(), PlanCase::resume()] {
+            let findings = with_versions(case, operator, cr).findings("binlogs-unusable");
+            assert_eq!(
+                findings.starts_with("warn:"),
+                is_skipped,
+                "{operator}, {cr}"
+            );
+        }
+    }
+}
