@@ -6,7 +6,6 @@
 use serde_json::Value;
 
 use super::Forge;
-use super::api::number_field;
 use super::error::{ApiError, ApiErrorKind};
 use super::find::TokenUser;
 use super::kind::ForgeKind;
@@ -47,7 +46,14 @@ impl Forge {
 
         let (project, scopes) = self.client.http.get_with_scopes(&self.client.api_path)?;
         // Any other JSON would look like a project without restrictions.
-        number_field(&project, "id")?;
+        if !project["id"].is_u64() {
+            let message = format!(
+                "the response of `{}` for `{}` is not a repository",
+                self.project.host(),
+                self.project.path
+            );
+            return Err(ApiError::new(ApiErrorKind::InvalidResponse, message));
+        }
         self.require_writable(&project)?;
         self.api().list_pulls(&self.client, SAMPLE_BRANCH, None)?;
 
