@@ -8,22 +8,24 @@
 use std::cmp::Reverse;
 
 use super::cause::{Cause, Confidence};
+use super::context::failure_context::FailureContext;
 use super::evidence::{DatedLog, Evidence, Log, LogOrigin};
-use super::failure_context::FailureContext;
-use super::history::{LastSuccesses, LocationHistory, all_locations, is_collector_failing};
-use super::judge::{Judgement, judge_logs};
-use super::line_subject::StorageHosts;
-use super::observed::Observed;
-use super::probe::{
+use super::objects::history::{
+    LastSuccesses, LocationHistory, all_locations, is_collector_failing,
+};
+use super::objects::observed::Observed;
+use super::probe::comparison::{
+    Contradiction, Mismatch, ProbeSummary, find_contradiction, summarize_probes,
+};
+use super::probe::results::{
     PROBE_LOG_NAME, is_failed_storage_ambiguous, is_probe_of_other_storage, is_storage_probe,
     probe_notes, scan_probe,
 };
-use super::probe_comparison::{
-    Contradiction, Mismatch, ProbeSummary, find_contradiction, summarize_probes,
-};
-use super::suspect::Suspect;
-use super::unrestorable::apply_restorability;
-use super::unused_storages::{
+use super::scan::line_subject::StorageHosts;
+use super::weigh::judge::{Judgement, judge_logs};
+use super::weigh::suspect::Suspect;
+use super::weigh::unrestorable::apply_restorability;
+use super::weigh::unused_storages::{
     is_failed_unused_probe, retired_locations, unused_storage_notes, without_unused_endpoints,
 };
 use crate::model::probe::ProbeLog;

@@ -7,12 +7,12 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::cause::Confidence;
-use super::line_match::LineMatch;
-use super::line_subject::LineSubject;
-use super::log_time::LogTime;
-use super::observed::Observed;
+use super::classify::signature::{LineMeaning, Signature, Specificity};
+use super::objects::observed::Observed;
 use super::parse::ErrorFields;
-use super::signature::{LineMeaning, Signature, Specificity};
+use super::scan::line_match::LineMatch;
+use super::scan::line_subject::LineSubject;
+use super::text::log_time::LogTime;
 
 /// All input of one diagnosis.
 #[derive(Debug, Clone, Default)]
@@ -147,7 +147,7 @@ pub struct Log {
     /// The last line of a part in which only known errors were searched for.
     pub(super) partly_read_until: Option<u64>,
     /// The matching lines, grouped by signature, in order of first occurrence.
-    pub sightings: Vec<Sighting>,
+    pub sightings: Vec<MatchedLines>,
     /// The position of the latest line that reports an uploaded chunk of a full backup.
     pub last_chunk_upload: Option<u64>,
     /// The position of the latest line that reports an uploaded binlog.
@@ -163,7 +163,7 @@ pub struct Log {
 /// A group of log lines that match the same signature, mention the same host and come from the same
 /// pod.
 #[derive(Debug, Clone)]
-pub struct Sighting {
+pub struct MatchedLines {
     /// The signature that the lines match.
     pub signature: &'static Signature,
     /// The host or service that the lines mention.
@@ -199,37 +199,37 @@ pub struct MatchedLine {
     pub(super) fields: ErrorFields,
 }
 
-/// The number of distinct lines that a sighting keeps.
+/// The number of distinct lines that a group keeps.
 const MAX_SAMPLE_LINES: usize = 4;
 /// Bounds memory use: beyond this limit, matches are no longer grouped by host and pod.
-const MAX_SIGHTINGS_PER_SIGNATURE: usize = 32;
+const MAX_GROUPS_PER_SIGNATURE: usize = 32;
 
 impl Log {
     /// Returns whether any line has the `wanted` meaning.
     pub(super) fn has_line_meaning(&self, wanted: LineMeaning) -> bool {
         self.sightings
             .iter()
-            .any(|sighting| sighting.signature.meaning == wanted)
+            .any(|matched| matched.signature.meaning == wanted)
     }
 
     /// Drops the closing lines that claim a success, for each pod that also gave up an upload.
     pub(super) fn drop_false_successes(&mut self) {
         let failed_pods: Vec<Option<String>> = (self.sightings.iter())
-            .filter(|sighting| sighting.signature.meaning == LineMeaning::UploadAbandoned)
-            .map(|sighting| sighting.writer_pod.clone())
+            .filter(|matched| matched.signature.meaning == LineMeaning::UploadAbandoned)
+            .map(|matched| matched.writer_pod.clone())
             .collect();
-        self.sightings.retain(|sighting| {
+        self.sightings.retain(|matched| {
             let Signature {
                 meaning,
                 specificity,
                 ..
-            } = *sighting.signature;
+            } = *matched.signature;
             (meaning, specificity) != (LineMeaning::Succeeded, Specificity::Closing)
-                || !failed_pods.contains(&sighting.writer_pod)
+                || !failed_pods.contains(&matched.writer_pod)
         });
     }
 
-    /// Records that line `number` is `found`, and returns the index of its sighting.
+    /// Records that line `number` is `found`, and returns the index of its group.
     pub(super) fn record_match(
         &mut self,
         found: &LineMatch,
@@ -237,15 +237,15 @@ impl Log {
         time: Option<LogTime>,
     ) -> usize {
         let is_from_collector = self.context.is_from_collector || found.is_from_collector;
-        let is_similar = |sighting: &Sighting| {
-            std::ptr::eq(sighting.signature, found.signature)
-                && sighting.is_from_collector == is_from_collector
+        let is_similar = |matched: &MatchedLines| {
+            std::ptr::eq(matched.signature, found.signature)
+                && matched.is_from_collector == is_from_collector
         };
         let find_group = |subject: &LineSubject, writer_pod: &Option<String>| {
-            self.sightings.iter().position(|sighting| {
-                is_similar(sighting)
-                    && sighting.subject == *subject
-                    && sighting.writer_pod == *writer_pod
+            self.sightings.iter().position(|matched| {
+                is_similar(matched)
+                    && matched.subject == *subject
+                    && matched.writer_pod == *writer_pod
             })
         };
 
@@ -255,9 +255,9 @@ impl Log {
             && self
                 .sightings
                 .iter()
-                .filter(|sighting| is_similar(sighting))
+                .filter(|matched| is_similar(matched))
                 .count()
-                >= MAX_SIGHTINGS_PER_SIGNATURE
+                >= MAX_GROUPS_PER_SIGNATURE
         {
             group = (&LineSubject::Unknown, &None);
             index = find_group(group.0, group.1);
@@ -273,7 +273,7 @@ impl Log {
             return index;
         }
 
-        self.sightings.push(Sighting {
+        self.sightings.push(MatchedLines {
             signature: found.signature,
             subject: group.0.clone(),
             is_from_collector,
@@ -290,7 +290,7 @@ impl Log {
     }
 }
 
-impl Sighting {
+impl MatchedLines {
     fn add_line(&mut self, line: MatchedLine, time: Option<LogTime>) {
         self.count += 1;
         self.last_position = line.number;

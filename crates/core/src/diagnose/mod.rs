@@ -5,80 +5,59 @@
 //! lines that support it. The cause determines the remedy, so a wrong key must not be mistaken for
 //! an unreachable storage.
 //!
+//! The evidence passes through the folders in this order:
+//!
+//! 1. `objects` and `probe` turn Kubernetes objects and test requests into logs.
+//! 2. `text` splits a log into lines, and `scan` selects the lines that matter.
+//! 3. `parse` splits a line into the parts of an error, and `classify` assigns it a signature.
+//! 4. `weigh` ranks the causes, and `context` adds what else blocks backups.
+//! 5. `settings` decides whether the storage ever worked, and `remedy` chooses the next step.
+//!
+//! [`clock`] estimates how much data is at risk in the meantime.
+//!
 //! This module does no I/O and does not depend on [`crate::plan`].
 
-mod advice;
 mod cause;
-mod chronology;
 mod classify;
 pub mod clock;
-mod clue_advice;
-mod decision;
+mod context;
 mod diagnosis;
-mod endpoint_mistakes;
 mod evidence;
-mod failing_storage;
-mod failure_context;
-mod history;
-mod judge;
-mod line_decoder;
-mod line_match;
-mod line_subject;
-mod line_text;
-mod log_metadata;
-#[cfg(test)]
-mod log_properties;
-mod log_selection;
-mod log_time;
-mod masker;
-mod meaning;
-mod object_logs;
-mod observed;
-mod obstacle;
-mod outcome;
+mod objects;
 mod parse;
-mod paste;
 mod probe;
-mod probe_comparison;
-#[cfg(test)]
-mod properties;
-mod quote;
-mod ranking;
-mod recovery_groups;
-mod redact_object;
-mod repair;
-mod scanner;
-mod settings_evidence;
-mod signature;
-mod storage_settings;
-mod suspect;
+mod remedy;
+mod scan;
+mod settings;
 #[cfg(test)]
 mod tests;
-mod triggers;
-mod unrestorable;
-mod unused_storages;
-mod uploads;
-mod waiting;
-mod worked_before;
+mod text;
+mod weigh;
 
-pub use advice::{Advice, Check};
 pub use cause::{Cause, Confidence, Remedy, Side};
-pub use decision::{Decision, Intent, NextStep, decide};
+pub use context::failure_context::{
+    FailureContext, FailurePeriod, LastGoodBackup, PendingDeletion,
+};
 pub use diagnosis::{Diagnosis, OtherFailure, diagnose, diagnose_probe, failing_storage};
 pub use evidence::{ContainerLogId, Evidence, Log, LogContext, LogOrigin, PodRole};
-pub use failing_storage::live_storage_name;
-pub use failure_context::{FailureContext, FailurePeriod, LastGoodBackup, PendingDeletion};
-pub use log_selection::OperatorLogFilter;
-pub use masker::Masker;
-pub use observed::{BACKUPS_LABEL, ClusterSnapshot, FailedRead, JOBS_LABEL, LEASE_LABEL, Observed};
+pub use objects::log_selection::OperatorLogFilter;
+pub use objects::observed::{
+    BACKUPS_LABEL, ClusterSnapshot, FailedRead, JOBS_LABEL, LEASE_LABEL, Observed,
+};
 pub use parse::{Client, ErrorFields, Step};
-pub use probe::{PROBE_LOG_NAME, error_lines, is_probe, probe_log_name, scan_probe};
-pub use probe_comparison::{Contradiction, Mismatch, ProbeSummary};
-pub use recovery_groups::{DeclaredEndpoints, RecoveryGroup, RecoveryNeed, group_recoveries};
-pub use scanner::Scanner;
-pub use settings_evidence::{
+pub use probe::comparison::{Contradiction, Mismatch, ProbeSummary};
+pub use probe::results::{PROBE_LOG_NAME, error_lines, is_probe, probe_log_name, scan_probe};
+pub use remedy::advice::{Advice, Check};
+pub use remedy::decision::{Decision, Intent, NextStep, decide};
+pub use remedy::recovery_groups::{
+    DeclaredEndpoints, RecoveryGroup, RecoveryNeed, group_recoveries,
+};
+pub use scan::scanner::Scanner;
+pub use settings::failing_storage::live_storage_name;
+pub use settings::settings_evidence::{
     CommitSummary, DeclaredStorage, EarlierSettings, SettingsEvidence, SettingsHistory,
 };
-pub use storage_settings::{SettingChange, StorageSettings, is_same_server};
-pub use suspect::{Citation, Suspect};
-pub use worked_before::{TrackRecord, WorkedBefore, needs_git_history};
+pub use settings::storage_settings::{SettingChange, StorageSettings, is_same_server};
+pub use settings::worked_before::{TrackRecord, WorkedBefore, needs_git_history};
+pub use text::masker::Masker;
+pub use weigh::suspect::{Citation, Suspect};

@@ -5,9 +5,11 @@ use crate::diagnose::cause::Cause::{
 };
 use crate::diagnose::cause::Confidence::{Certain, Likely};
 use crate::diagnose::cause::Remedy::{FixWiring, LookAtDatabase};
+use crate::diagnose::classify::signature::source::{
+    BUG_REPORTS, LIBRARIES, OPERATOR_CODE, OPERATOR_DOCS,
+};
+use crate::diagnose::classify::signature::{Signature, cause};
 use crate::diagnose::parse::Step;
-use crate::diagnose::signature::source::{BUG_REPORTS, LIBRARIES, OPERATOR_CODE, OPERATOR_DOCS};
-use crate::diagnose::signature::{Signature, cause};
 use crate::model::setting::Setting;
 
 const NOT_FOUND: &str = "not found|doesn't exist|does not exist";

@@ -4,8 +4,8 @@
 use crate::diagnose::cause::Cause::{ClientTimeout, DatabaseSide};
 use crate::diagnose::cause::Confidence::{Certain, Likely, Possible};
 use crate::diagnose::cause::Remedy::{LookAtDatabase, TakeBackup};
-use crate::diagnose::signature::source::{BUG_REPORTS, LIBRARIES, OPERATOR_DOCS};
-use crate::diagnose::signature::{Signature, cause};
+use crate::diagnose::classify::signature::source::{BUG_REPORTS, LIBRARIES, OPERATOR_DOCS};
+use crate::diagnose::classify::signature::{Signature, cause};
 use crate::model::setting::Setting;
 
 pub(super) static SIGNATURES: &[Signature] = &[

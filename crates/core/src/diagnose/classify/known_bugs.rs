@@ -4,9 +4,9 @@
 use crate::diagnose::cause::Cause::{ClientTimeout, ClusterWiring, DatabaseSide, S3Dialect};
 use crate::diagnose::cause::Confidence::{Certain, Likely};
 use crate::diagnose::cause::Remedy::FixWiring;
+use crate::diagnose::classify::signature::source::{BUG_REPORTS, OPERATOR_CODE};
+use crate::diagnose::classify::signature::{Signature, cause};
 use crate::diagnose::parse::Client;
-use crate::diagnose::signature::source::{BUG_REPORTS, OPERATOR_CODE};
-use crate::diagnose::signature::{Signature, cause};
 use crate::model::setting::Setting;
 
 pub(super) static SIGNATURES: &[Signature] = &[

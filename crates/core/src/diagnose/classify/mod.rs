@@ -10,13 +10,14 @@ mod operator;
 mod recorded;
 mod s3;
 mod script;
+pub(super) mod signature;
 #[cfg(test)]
 mod tests;
 mod transport;
 mod unknown;
 
+use self::signature::Signature;
 use super::parse::{ParsedLine, Peer};
-use super::signature::Signature;
 pub(super) use operator::WAITING_STATES;
 
 static ALL_TABLES: [&[Signature]; 11] = [

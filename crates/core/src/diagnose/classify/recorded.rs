@@ -3,11 +3,11 @@
 
 use crate::diagnose::cause::Cause::{ClockSkew, ClusterWiring, EndpointUnreachable};
 use crate::diagnose::cause::Confidence::{Certain, Likely, Possible};
-use crate::diagnose::signature::LineMeaning::{
+use crate::diagnose::classify::signature::LineMeaning::{
     Failed, ProbeNote, Proves, Succeeded, UnusedStorage, UsedEnvironmentKeys,
 };
-use crate::diagnose::signature::source::{LIBRARIES, OPERATOR_CODE, S3_ERRORS};
-use crate::diagnose::signature::{AccessLevel, Signature, Specificity, cause, signature};
+use crate::diagnose::classify::signature::source::{LIBRARIES, OPERATOR_CODE, S3_ERRORS};
+use crate::diagnose::classify::signature::{AccessLevel, Signature, Specificity, cause, signature};
 
 pub(super) static SIGNATURES: &[Signature] = &[
     signature("backup-succeeded", Succeeded, OPERATOR_CODE),

@@ -4,7 +4,6 @@
 //! to the least telling part of a response: a distinctive message, a specific code, a keyword in
 //! the message, a general code, and the status.
 
-use crate::diagnose::advice::Check;
 use crate::diagnose::cause::Cause::{
     AccessDenied, AccessKeyUnknown, BucketMissing, ClockSkew, ClusterWiring, QuorumLost,
     QuotaExceeded, RegionMismatch, RequestRefused, S3Dialect, SecretKeyWrong, SecretMissing,
@@ -12,11 +11,14 @@ use crate::diagnose::cause::Cause::{
 };
 use crate::diagnose::cause::Confidence::{Certain, Likely, Possible};
 use crate::diagnose::cause::Remedy::{FixPolicy, FixWiring, Wait};
+use crate::diagnose::classify::signature::LineMeaning::ConnectionBroke;
+use crate::diagnose::classify::signature::Specificity::General;
+use crate::diagnose::classify::signature::source::{
+    BUG_REPORTS, LIBRARIES, OPERATOR_DOCS, S3_ERRORS,
+};
+use crate::diagnose::classify::signature::{Signature, cause, signature};
 use crate::diagnose::parse::{Client, Step};
-use crate::diagnose::signature::LineMeaning::ConnectionBroke;
-use crate::diagnose::signature::Specificity::General;
-use crate::diagnose::signature::source::{BUG_REPORTS, LIBRARIES, OPERATOR_DOCS, S3_ERRORS};
-use crate::diagnose::signature::{Signature, cause, signature};
+use crate::diagnose::remedy::advice::Check;
 use crate::model::setting::Setting;
 
 const SIGNATURE_MISMATCH: &str = "signature mismatch|invalid signature|signature validation failed";

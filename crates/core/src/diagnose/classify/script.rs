@@ -1,16 +1,18 @@
 //! The lines that frame a backup's log: normal output, and the lines that report a failure without
 //! its reason.
 
-use crate::diagnose::advice::Check;
 use crate::diagnose::cause::Cause::{BufferFull, ClusterWiring, DatabaseSide};
 use crate::diagnose::cause::Confidence::{Likely, Possible};
 use crate::diagnose::cause::Remedy::{FixWiring, LookAtDatabase};
-use crate::diagnose::signature::LineMeaning::{
+use crate::diagnose::classify::signature::LineMeaning::{
     Connected, Failed, FalseAlarm, ManualCommand, ScriptCommand, Succeeded, UploadAbandoned,
 };
-use crate::diagnose::signature::Specificity::{Closing, Summary};
-use crate::diagnose::signature::source::{BUG_REPORTS, LIBRARIES, OPERATOR_CODE, OPERATOR_DOCS};
-use crate::diagnose::signature::{Signature, cause, signature};
+use crate::diagnose::classify::signature::Specificity::{Closing, Summary};
+use crate::diagnose::classify::signature::source::{
+    BUG_REPORTS, LIBRARIES, OPERATOR_CODE, OPERATOR_DOCS,
+};
+use crate::diagnose::classify::signature::{Signature, cause, signature};
+use crate::diagnose::remedy::advice::Check;
 
 /// Lines that report no failure, whatever else they contain.
 pub(super) static NORMAL_LINES: &[Signature] = &[

@@ -1,6 +1,6 @@
 use super::*;
 use crate::diagnose::cause::Cause;
-use crate::diagnose::signature::LineMeaning;
+use crate::diagnose::classify::signature::LineMeaning;
 
 fn signature_id(line: &str) -> Option<&'static str> {
     classify(&ParsedLine::parse(line)).map(|signature| signature.id)

@@ -6,7 +6,7 @@ use regex::Regex;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::diagnose::line_text::{contains_any, regex};
+use crate::diagnose::text::line_text::{contains_any, regex};
 
 /// `Error 1045 (28000):` and `Error 1045:`, as the MySQL client and the Go driver print them.
 static MYSQL_ERROR: LazyLock<Regex> =

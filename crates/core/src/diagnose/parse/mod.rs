@@ -15,8 +15,8 @@ mod tests;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::line_text::{contains_any, without_names};
-use super::log_metadata::strip_metadata;
+use super::text::line_text::{contains_any, without_names};
+use super::text::log_metadata::strip_metadata;
 pub use client::Client;
 pub(super) use severity::ERROR_MARKERS;
 use step::FailedStep;

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use crate::diagnose::line_text::regex;
+use crate::diagnose::text::line_text::regex;
 
 /// Each form of a name. The groups are the text before and after the name.
 static NAMES: LazyLock<Regex> = LazyLock::new(|| {

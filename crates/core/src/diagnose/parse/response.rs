@@ -7,7 +7,7 @@ use regex::{Captures, Regex};
 use super::Client;
 use super::s3_messages::{self, S3Error};
 use super::step::FailedStep;
-use crate::diagnose::line_text::regex;
+use crate::diagnose::text::line_text::regex;
 
 /// The reason phrases of the statuses that S3 servers and proxies return. Clients print them in
 /// place of a message if the response has no body.

@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use crate::diagnose::line_text::regex;
+use crate::diagnose::text::line_text::regex;
 
 /// Every line for which [`is_error`] holds contains one of these, in some case.
 pub(in crate::diagnose) const ERROR_MARKERS: &str = "erro|fata|panic|failed|failure|exception|unable to|cannot |can't |could not|\

@@ -9,7 +9,7 @@ use regex::Regex;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::diagnose::line_text::regex;
+use crate::diagnose::text::line_text::regex;
 
 /// The start of a sentence. By convention, Go's own errors start with a lower-case letter.
 static SENTENCE_START: LazyLock<Regex> = LazyLock::new(|| regex(r"[:.] [A-Z]"));

@@ -1,0 +1,7 @@
+//! Reads evidence from Kubernetes objects: which backups fail, and which logs explain why.
+
+pub(super) mod history;
+pub(super) mod log_selection;
+mod object_logs;
+pub(super) mod observed;
+mod redact_object;

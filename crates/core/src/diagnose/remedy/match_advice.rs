@@ -1,0 +1,92 @@
+//! Derives the advice for a cause from the error that shows it best.
+
+use super::advice::{Advice, Check};
+use super::endpoint_mistakes::advice_for_address;
+use crate::diagnose::cause::{Cause, Remedy, Side};
+use crate::diagnose::classify::signature::LineMeaning;
+use crate::diagnose::probe::results::is_probe;
+use crate::diagnose::scan::line_subject::Relevance;
+use crate::diagnose::weigh::ranking::ClassifiedMatch;
+use crate::model::region::expected_region;
+use crate::model::setting::Setting;
+
+/// The id of the signature for the error of a proxy in front of the storage.
+const GATEWAY_SIGNATURE: &str = "gateway";
+
+/// Returns the advice for `classified`, which is the strongest of `all_matches` for its cause.
+pub(crate) fn advise(
+    classified: &ClassifiedMatch<'_>,
+    all_matches: &[ClassifiedMatch<'_>],
+) -> Advice {
+    let cause = classified.meaning.cause;
+    let is_probed = all_matches.iter().any(|other| is_probe(&other.log.name));
+    // If several hosts fail, the address of one does not explain it.
+    let mut hosts = all_matches
+        .iter()
+        .filter_map(|other| other.matched.subject.host());
+    let has_one_host = hosts.all(|host| Some(host) == classified.matched.subject.host());
+    let mut advice = specific_advice(classified)
+        .or_else(|| advice_for_address(cause, classified.matched).filter(|_| has_one_host))
+        .unwrap_or_else(|| cause.into());
+
+    // The advice asks for a check that the probe has already made.
+    if is_probed && advice.check.take().is_some() && cause.is_connection_failure() {
+        return cause.into();
+    }
+    if let Some(repair) = &mut advice.repair
+        && repair.field == Setting::Region
+    {
+        repair.value = expected_region(&classified.matched.latest_line.text);
+    }
+    advice
+}
+
+fn specific_advice(classified: &ClassifiedMatch<'_>) -> Option<Advice> {
+    let (cause, matched) = (classified.meaning.cause, classified.matched);
+    let from_signature = matched.signature.advice.map(Advice::from);
+    let is_signatures_cause = match matched.signature.meaning {
+        LineMeaning::Cause(own_cause, _) => own_cause == cause,
+        meaning => meaning == LineMeaning::ConnectionBroke && cause.side() == Side::Storage,
+    };
+
+    match (cause, classified.meaning.relevance) {
+        (Cause::ConnectionLost, _) if matched.signature.id == GATEWAY_SIGNATURE => {
+            Some(gateway_advice(matched.latest_line.fields.status))
+        }
+        // The earlier uploads already show what a check would.
+        (Cause::ConnectionLost, _) => from_signature.filter(|advice| advice.check.is_none()),
+        _ if is_signatures_cause && from_signature.is_some() => from_signature,
+        (Cause::DatabaseSide | Cause::ClusterWiring, Relevance::Service(service)) => Some(Advice {
+            text: format!(
+                "{} fails, not the storage. Check it and the network path to it",
+                service.name
+            ),
+            ..cause.into()
+        }),
+        _ => None,
+    }
+}
+
+/// Returns the advice for an error of a proxy in the middle of an upload.
+fn gateway_advice(status: Option<u16>) -> Advice {
+    let (remedy, text, check) = if status == Some(504) {
+        (
+            Remedy::FixWiring,
+            "a proxy or load balancer timed out after the storage had accepted parts of this upload. Raise the proxy's timeout",
+            None,
+        )
+    } else {
+        (
+            Remedy::LookFurther,
+            "a proxy or load balancer lost the storage behind it during the upload. Probe whether the storage is down now; \
+             if it works, read the logs of the proxy and the server",
+            Some(Check::WriteProbe),
+        )
+    };
+    Advice {
+        remedy,
+        text: text.to_owned(),
+        repair: None,
+        check,
+    }
+}

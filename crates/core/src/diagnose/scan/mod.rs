@@ -1,0 +1,7 @@
+//! Finds the lines of a log that match a signature (a known message pattern).
+
+pub(super) mod line_match;
+pub(super) mod line_subject;
+pub(super) mod scanner;
+pub(super) mod triggers;
+pub(super) mod uploads;

@@ -1,0 +1,5 @@
+//! Tests of a whole diagnosis, from the evidence to the cause.
+
+mod history_properties;
+mod log_properties;
+mod ranking;

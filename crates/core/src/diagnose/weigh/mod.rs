@@ -1,0 +1,11 @@
+//! Weighs the matched lines of all logs against each other, and ranks the causes that they show.
+
+pub(super) mod chronology;
+pub(super) mod judge;
+mod meaning;
+mod outcome;
+mod quote;
+pub(super) mod ranking;
+pub(super) mod suspect;
+pub(super) mod unrestorable;
+pub(super) mod unused_storages;

@@ -1,0 +1,253 @@
+//! Reads the outcome of logs: chooses between `Healthy` and `CannotTell` if they show no specific
+//! cause, and lists caveats such as an empty log.
+//!
+//! A log is either from a real backup or from a probe (test requests from this machine). Its
+//! matches are the groups of lines that match a known message.
+
+use std::cmp::Reverse;
+
+use super::meaning::{Resolution, collector_fails, resolution};
+use super::suspect::{Citation, MAX_CITATIONS, Suspect};
+use crate::diagnose::cause::{Cause, Confidence};
+use crate::diagnose::classify::signature::{LineMeaning, Specificity};
+use crate::diagnose::evidence::{Log, LogOrigin, MatchedLines};
+use crate::diagnose::probe::results::{includes_write, is_probe, is_unused_storage_probe};
+use crate::diagnose::remedy::advice::{Advice, Check};
+
+/// Returns `Healthy` or `CannotTell` for logs that show no current cause, with the supporting
+/// lines.
+///
+/// `has_unordered_error` means that some error could have come either before or after a success.
+pub(super) fn healthy_or_unknown(
+    logs: &[&Log],
+    resolved: &[Suspect],
+    has_unordered_error: bool,
+) -> Suspect {
+    let successful_logs: Vec<&Log> = logs
+        .iter()
+        .copied()
+        .filter(|log| ends_in_success(log))
+        .collect();
+    let has_real_backup = successful_logs.iter().any(|log| !is_probe(&log.name));
+
+    // Without a real backup, every probe of a storage in use must have succeeded.
+    let has_inconclusive_probe = logs
+        .iter()
+        .any(|log| is_probe(&log.name) && !is_unused_storage_probe(log) && !ends_in_success(log));
+    let is_healthy = !has_unordered_error
+        && !successful_logs.is_empty()
+        && !logs.iter().any(|log| ends_in_failure(log))
+        && (has_real_backup || !has_inconclusive_probe);
+
+    // Reads alone prove little, because they also succeed on a full storage.
+    let has_written = has_real_backup || successful_logs.iter().all(|log| includes_write(log));
+    let confidence = if !is_healthy || !has_written {
+        Confidence::Possible
+    } else if resolved.is_empty() {
+        Confidence::Certain
+    } else {
+        Confidence::Likely
+    };
+
+    let (cause, cited) = if is_healthy {
+        let is_success =
+            |matched: &MatchedLines| matched.signature.meaning == LineMeaning::Succeeded;
+        (Cause::Healthy, newest_first(logs, is_success))
+    } else {
+        (Cause::CannotTell, failures_without_cause(logs))
+    };
+    let advice = cited
+        .iter()
+        .find_map(|(_, matched)| matched.signature.advice.map(Advice::from))
+        .unwrap_or_else(|| default_advice(cause, cited.first().map(|(log, _)| *log), resolved));
+    let citations: Vec<Citation> = cited
+        .iter()
+        .take(MAX_CITATIONS)
+        .map(|(log, matched)| Citation::new(log, matched, &matched.latest_line))
+        .collect();
+    let is_from_outside = citations.iter().all(|citation| is_probe(&citation.source));
+
+    Suspect {
+        cause,
+        confidence,
+        advice,
+        has_earlier_upload: false,
+        operations: Vec::new(),
+        endpoint: None,
+        line_count: citations.len() as u64,
+        citations,
+        is_from_outside,
+    }
+}
+
+/// Returns the advice if no cited line has any.
+fn default_advice(cause: Cause, failed_log: Option<&Log>, resolved: &[Suspect]) -> Advice {
+    match (cause, resolved.first()) {
+        (Cause::CannotTell, _) if failed_log.is_some_and(has_start_of_backup) => Advice {
+            text: "the log reports the failure, but no error of the storage. Read the donor node's log and its \
+                   `/var/lib/mysql/innobackup.backup.log`, and check the pod's events".to_owned(),
+            ..cause.into()
+        },
+        (Cause::CannotTell, _) if failed_log.is_some() => Advice {
+            text: "this line reports the failure, but not its reason. That is earlier in the log of the pod that failed"
+                .to_owned(),
+            check: Some(Check::BackupLogs),
+            ..cause.into()
+        },
+        (Cause::CannotTell, Some(earlier)) => Advice {
+            text: format!(
+                "the last error ({}) is over, but the log shows no completed backup. If that error \
+                 returns: {}",
+                earlier.cause.name(),
+                earlier.advice.text
+            ),
+            ..cause.into()
+        },
+        _ => cause.into(),
+    }
+}
+
+/// Returns whether a log is more than an excerpt, so that asking for it again would not help.
+pub(super) fn has_start_of_backup(log: &Log) -> bool {
+    log.has_line_meaning(LineMeaning::Connected) || log.has_line_meaning(LineMeaning::ScriptCommand)
+}
+
+/// Returns the matched lines that satisfy `predicate`, the newest first.
+fn newest_first<'a>(
+    logs: &[&'a Log],
+    predicate: impl Fn(&MatchedLines) -> bool,
+) -> Vec<(&'a Log, &'a MatchedLines)> {
+    let mut logs = logs.to_vec();
+    // Logs from a cluster are sorted oldest first. The order of supplied logs is the user's.
+    if logs
+        .iter()
+        .any(|log| log.context.source != LogOrigin::Supplied)
+    {
+        logs.reverse();
+    }
+
+    let mut found = Vec::new();
+    for log in logs {
+        let mut groups: Vec<&MatchedLines> = log
+            .sightings
+            .iter()
+            .filter(|matched| predicate(matched))
+            .collect();
+        groups.sort_by_key(|matched| Reverse(matched.last_position));
+        found.extend(groups.into_iter().map(|matched| (log, matched)));
+    }
+    found
+}
+
+/// Returns the current failures that name no cause, the most informative first. Without any, returns
+/// the false alarms that the user may have taken for one.
+fn failures_without_cause<'a>(logs: &[&'a Log]) -> Vec<(&'a Log, &'a MatchedLines)> {
+    let mut failures = newest_first(logs, is_failure);
+    failures.retain(|(log, matched)| {
+        resolution(log, matched, Cause::CannotTell) != Resolution::Resolved
+    });
+    failures.sort_by_key(|(_, matched)| {
+        Reverse((matched.is_relevant_error(), matched.signature.specificity))
+    });
+    if failures.is_empty() {
+        return newest_first(logs, |matched| {
+            matched.signature.meaning == LineMeaning::FalseAlarm
+        });
+    }
+    failures
+}
+
+/// Returns a note that quotes the latest error that no cause explains.
+pub(super) fn unexplained_error_note(logs: &[&Log]) -> Option<String> {
+    let (log, matched) = failures_without_cause(logs)
+        .into_iter()
+        .find(|(log, matched)| {
+            matched.is_relevant_error()
+                && matched.signature.specificity == Specificity::General
+                && !is_probe(&log.name)
+        })?;
+    let citation = Citation::new(log, matched, &matched.latest_line);
+    Some(format!(
+        "`{}` has an error that leeward does not know: {}",
+        citation.position(),
+        citation.text
+    ))
+}
+
+/// Returns whether the lines report a failure without giving its cause.
+fn is_failure(matched: &MatchedLines) -> bool {
+    matches!(
+        matched.signature.meaning,
+        LineMeaning::Failed | LineMeaning::UploadAbandoned
+    )
+}
+
+/// Returns whether a backup or the binlog collector is still failing at the end of `log`.
+fn ends_in_failure(log: &Log) -> bool {
+    (last_failure(log).is_some() && !ends_in_success(log)) || collector_fails(log)
+}
+
+/// Returns whether `log` reports a success with no failure after it.
+pub(super) fn ends_in_success(log: &Log) -> bool {
+    let successes = log
+        .sightings
+        .iter()
+        .filter(|matched| matched.signature.meaning == LineMeaning::Succeeded);
+    successes.map(|matched| matched.last_position).max() > last_failure(log)
+}
+
+/// Returns the position of the last failure without a cause. A line that was not parsed may be one.
+fn last_failure(log: &Log) -> Option<u64> {
+    let failures = log
+        .sightings
+        .iter()
+        .filter(|matched| is_failure(matched) && matched.is_relevant_error());
+    failures
+        .map(|matched| matched.last_position)
+        .max()
+        .max(log.partly_read_until)
+}
+
+/// Returns notes about logs that are empty, are truncated, or show a success although others show a
+/// failure.
+pub(super) fn log_caveats(logs: &[&Log], suspects: &[Suspect]) -> Vec<String> {
+    let mut notes = Vec::new();
+    let supplied = || {
+        logs.iter()
+            .filter(|log| log.context.source == LogOrigin::Supplied)
+    };
+    let is_cited = |log: &Log| {
+        suspects
+            .iter()
+            .flat_map(|suspect| &suspect.citations)
+            .any(|citation| citation.source == log.name)
+    };
+
+    // A successful log that supports none of the suspected causes may be newer than the failure.
+    let uncited_success = supplied().find(|log| {
+        !is_probe(&log.name) && log.has_line_meaning(LineMeaning::Succeeded) && !is_cited(log)
+    });
+    if !suspects.is_empty()
+        && let Some(log) = uncited_success
+    {
+        notes.push(format!(
+            "`{}` shows a successful backup: if it is newer than the failed one, the problem is over",
+            log.name
+        ));
+    }
+
+    let empty = supplied().filter(|log| log.byte_count == 0);
+    notes.extend(empty.map(|log| format!("`{}` is empty", log.name)));
+    notes.extend(logs.iter().filter(|log| log.partly_read_until.is_some()).map(|log| {
+        format!("`{}` has very many unknown errors: its middle was searched only for known ones", log.name)
+    }));
+    let truncated = logs.iter().filter(|log| log.has_overlong_line);
+    notes.extend(truncated.map(|log| {
+        format!(
+            "`{}` has a very long line: only its start was read",
+            log.name
+        )
+    }));
+
+    notes
+}
